@@ -5,6 +5,7 @@
 //! a slow disk is in nobody's way. But two changes of threads take about as long as a good disk does. So where a thread
 //! serves few peers, it does a commit itself as long as they are [quick](Pace).
 
+mod ahead;
 mod held;
 mod pace;
 mod shelf;
@@ -26,6 +27,11 @@ pub(crate) const MAX_WAITING_BYTES: usize = 8 << 20;
 
 /// A write: a key, and its new value or none.
 pub(crate) type Write = (Vec<u8>, Option<Vec<u8>>);
+
+/// The bytes of a key and its value.
+fn length((key, value): &Write) -> usize {
+    key.len() + value.as_ref().map_or(0, Vec::len)
+}
 
 /// Why the disk failed; a peer cannot go on without.
 #[derive(Debug, thiserror::Error)]
@@ -106,9 +112,8 @@ impl Disk {
 
     /// Takes writes that nobody waits for.
     pub fn write_behind(&mut self, writes: impl IntoIterator<Item = Write>) {
-        let bytes = |(key, value): &Write| key.len() + value.as_ref().map_or(0, Vec::len);
         let waiting_bytes = &mut self.waiting_bytes;
-        self.waiting.extend(writes.into_iter().inspect(|write| *waiting_bytes += bytes(write)));
+        self.waiting.extend(writes.into_iter().inspect(|write| *waiting_bytes += length(write)));
     }
 
     /// Is so much waiting that the peer should pause?

@@ -6,13 +6,17 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 
+use super::ahead::Ahead;
 use super::{DiskError, Write};
 
 /// The name of the database's folder in a peer's folder.
 const FOLDER: &str = "disk";
 
-/// What has this name beside it is half made or half removed: nobody needs it.
+/// What has this name beside it is half removed: nobody needs it.
 const SCRAP: &str = "disk.scrap";
+
+/// An empty file of this name beside it says that it is half made.
+const HALF: &str = "disk.half";
 
 /// The least that the database may keep in memory before it writes a table, in bytes.
 const MEMTABLE_BYTES_MIN: usize = 4 << 20;
@@ -25,6 +29,7 @@ const JOURNAL_BYTES: u64 = 64 << 20;
 pub(crate) struct Shelf {
     path: Arc<Path>,
     open: Arc<Mutex<Option<Open>>>,
+    ahead: Arc<Mutex<Ahead>>,
     cache_bytes: usize,
 }
 
@@ -38,7 +43,10 @@ impl Shelf {
     /// The database in `folder`, with what an earlier life wrote.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, DiskError> {
         let path: PathBuf = folder.join(FOLDER);
-        let shelf = Self { path: path.into(), open: Arc::default(), cache_bytes };
+        let shelf = Self { path: path.into(), open: Arc::default(), ahead: Arc::default(), cache_bytes };
+        if folder.join(HALF).exists() {
+            wipe(folder).map_err(|error| shelf.failed(error))?;
+        }
         if shelf.path.exists() {
             shelf.opened()?;
         }
@@ -55,22 +63,25 @@ impl Shelf {
         if let Some(open) = &*slot {
             return Ok(open.clone());
         }
-        if !self.path.exists() {
-            self.make().map_err(|error| self.failed(error))?;
-        }
-        let open = self.open_at(&self.path).map_err(|error| self.failed(error))?;
-        Ok(slot.insert(open).clone())
+        let is_new = !self.path.exists();
+        let open = if is_new { self.make() } else { self.open_at(&self.path) };
+        Ok(slot.insert(open.map_err(|error| self.failed(error))?).clone())
     }
 
-    /// Makes an empty database. It gets its name when it is whole: one that a kill left half made cannot be opened.
-    fn make(&self) -> Result<(), fjall::Error> {
-        let scrap = self.path.with_file_name(SCRAP);
-        remove(&scrap)?;
-        drop(self.open_at(&scrap)?);
-        std::fs::rename(&scrap, &self.path)?;
-        // What is written from now on must not come back from a power cut under the name of scrap.
-        self.path.parent().map_or(Ok(()), |folder| std::fs::File::open(folder)?.sync_all())?;
-        Ok(())
+    /// Makes an empty database. Until it is whole, a file beside it says so: one that a kill left half made cannot be
+    /// opened.
+    fn make(&self) -> Result<Open, fjall::Error> {
+        let half = self.path.with_file_name(HALF);
+        let folder = self.path.parent().unwrap_or(&self.path);
+        std::fs::create_dir_all(folder)?;
+        wipe(folder)?;
+        std::fs::File::create(&half)?;
+        sync(folder)?;
+        let open = self.open_at(&self.path)?;
+        std::fs::remove_file(&half)?;
+        // What is written from now on must not be taken for half made after a power cut.
+        sync(folder)?;
+        Ok(open)
     }
 
     fn open_at(&self, path: &Path) -> Result<Open, fjall::Error> {
@@ -84,6 +95,9 @@ impl Shelf {
     /// Makes writes durable, all of them or none: one sync of the log of commits.
     pub fn commit(&self, writes: Vec<Write>) -> Result<(), DiskError> {
         let Open { database, keys } = self.opened()?;
+        // Until the end, for whoever wrote to the log meanwhile would be overwritten.
+        let mut ahead = self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
+        ahead.expect(&self.path, &writes);
         let mut batch = database.batch().durability(Some(PersistMode::SyncData));
         for (key, value) in last_of_each(writes) {
             match value {
@@ -144,7 +158,13 @@ pub(crate) fn wipe(folder: &Path) -> io::Result<()> {
     remove(&scrap)?;
     // At once: nobody finds half a database after a kill.
     absent_is_fine(std::fs::rename(folder.join(FOLDER), &scrap))?;
-    remove(&scrap)
+    remove(&scrap)?;
+    absent_is_fine(std::fs::remove_file(folder.join(HALF)))
+}
+
+/// Makes the names in a folder durable.
+fn sync(folder: &Path) -> io::Result<()> {
+    std::fs::File::open(folder)?.sync_all()
 }
 
 fn remove(folder: &Path) -> io::Result<()> {
@@ -252,7 +272,7 @@ mod tests {
         assert!(Shelf::open(killed.path(), 1 << 20).unwrap().get(&[9]).unwrap().is_some());
     }
 
-    /// Each file of a new database in turn is the last that a kill let through.
+    /// Each file of a new database in turn is the last that a kill let through, when it was made and when it was wiped.
     #[test]
     fn a_disk_that_was_half_made_or_half_wiped_is_made_anew() {
         let made = tempfile::tempdir().unwrap();
@@ -261,10 +281,13 @@ mod tests {
         let mut files: Vec<_> = std::fs::read_dir(made.path().join(FOLDER)).unwrap().map(Result::unwrap).collect();
         files.sort_by_key(std::fs::DirEntry::file_name);
         assert!(files.len() > 2);
-        for missing in files {
+        for (missing, left) in files.iter().flat_map(|file| [(file, FOLDER), (file, SCRAP)]) {
             let killed = tempfile::tempdir().unwrap();
-            copy(&made.path().join(FOLDER), &killed.path().join(SCRAP));
-            let missing = killed.path().join(SCRAP).join(missing.file_name());
+            copy(&made.path().join(FOLDER), &killed.path().join(left));
+            if left == FOLDER {
+                std::fs::write(killed.path().join(HALF), b"").unwrap();
+            }
+            let missing = killed.path().join(left).join(missing.file_name());
             std::fs::remove_file(&missing).or_else(|_| std::fs::remove_dir_all(&missing)).unwrap();
             let shelf = Shelf::open(killed.path(), 1 << 20).unwrap();
             assert_eq!(shelf.get(b"a").unwrap(), None);
@@ -272,6 +295,31 @@ mod tests {
             assert_eq!(shelf.get(b"a").unwrap(), Some(vec![1]));
             let left: Vec<_> = std::fs::read_dir(killed.path()).unwrap().map(|it| it.unwrap().file_name()).collect();
             assert_eq!(left, [FOLDER]);
+        }
+    }
+
+    /// Commits from several threads fill the log's first blocks, and those that are taken ahead.
+    #[test]
+    fn what_is_committed_where_blocks_were_taken_ahead_is_there_after_a_kill() {
+        let folder = tempfile::tempdir().unwrap();
+        let shelf = Shelf::open(folder.path(), 1 << 20).unwrap();
+        let content = |thread: u8, number: u32| (format!("{thread} {number}").into_bytes(), vec![number as u8; 600]);
+        std::thread::scope(|threads| {
+            for thread in 0..4 {
+                let shelf = shelf.clone();
+                threads.spawn(move || {
+                    for number in 0..700 {
+                        let (key, value) = content(thread, number);
+                        shelf.commit(vec![(key, Some(value))]).unwrap();
+                    }
+                });
+            }
+        });
+        let killed = tempfile::tempdir().unwrap();
+        copy(folder.path(), killed.path());
+        let after = Shelf::open(killed.path(), 1 << 20).unwrap();
+        for (key, value) in (0..4).flat_map(|thread| (0..700).map(move |number| content(thread, number))) {
+            assert_eq!(after.get(&key).unwrap(), Some(value), "{}", key.escape_ascii());
         }
     }
 
