@@ -1,11 +1,9 @@
 //! Bytes to commands: finds where one ends, has it decoded, and refuses what no client sends.
 //!
 //! A command is an array of bulk strings (<https://redis.io/docs/latest/develop/reference/protocol-spec/>), or a
-//! line of words. The library decodes it; before, it is made sure that it is flat and of bounded size, because
-//! the library follows nested arrays as deep as they go.
+//! line of words. A library decodes it; before, it is made sure that it is whole and of bounded size, and a client that
+//! sends it piece by piece does not have it decoded again for each.
 
-use redis_protocol::resp2::decode::decode_range;
-use redis_protocol::resp2::types::RangeFrame;
 use smallvec::SmallVec;
 
 /// The most words of one command.
@@ -151,20 +149,9 @@ fn words(command: &[u8]) -> Result<SmallVec<[&[u8]; 4]>, ProtocolError> {
     if command[0] != b'*' {
         return Ok(command.split(u8::is_ascii_whitespace).filter(|word| !word.is_empty()).collect());
     }
-    match decode_range(command) {
-        Ok(Some((RangeFrame::Array(items), _))) => {
-            let mut words = SmallVec::new();
-            for item in items {
-                let RangeFrame::BulkString((from, to)) = item else {
-                    return Err(ProtocolError("expected bulk strings".into()));
-                };
-                words.push(&command[from..to]);
-            }
-            Ok(words)
-        }
-        Ok(Some((RangeFrame::Null, _))) => Ok(SmallVec::new()),
-        Ok(_) => Err(ProtocolError("not a command".into())),
-        Err(error) => Err(ProtocolError(error.to_string())),
+    match redust_resp::from_bytes::<Option<SmallVec<_>>>(command) {
+        Ok((words, _)) => Ok(words.unwrap_or_default()),
+        Err(error) => Err(ProtocolError(error.data.to_string())),
     }
 }
 
@@ -218,6 +205,14 @@ mod tests {
         assert_eq!(next(), [&b"SET"[..], b"a", b"1"]);
         assert!(next().is_empty());
         assert_eq!(next(), [&b"get"[..], b"a"]);
+    }
+
+    #[test]
+    fn an_array_without_words_is_no_command() {
+        for empty in [&b"*0\r\n"[..], b"*-1\r\n"] {
+            let found = CommandLine::default().next(empty).unwrap().unwrap();
+            assert_eq!((found.words.len(), found.length), (0, empty.len()));
+        }
     }
 
     #[test]
