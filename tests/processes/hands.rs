@@ -166,13 +166,14 @@ fn break_links(hands: &mut Hands) {
 fn disturb_peers(hands: &mut Hands) {
     let by = Duration::from_millis(250);
     assert!(hands.gaps(2, 0.0).iter().any(|&gap| gap < by.as_secs_f64()), "fast before");
-    hands.inject(slow(by));
+    let at = hands.inject(slow(by));
     hands.wait("peer 2 is slow", || {
-        let gaps = hands.gaps(2, hands.done.last()?.0);
-        // What it was at when it heard of the fault was done at once.
-        let first = gaps.iter().position(|&gap| gap >= by.as_secs_f64())?;
-        let slow = &gaps[first..];
-        (slow.len() >= 4 && slow.iter().all(|&gap| gap >= by.as_secs_f64())).then_some(())
+        // Messages come faster than it handles them, and yet its timers have their turn.
+        hands.intervals(2, at).get(1)?;
+        let gaps = hands.gaps(2, at);
+        // Until it hears of the fault, it is as fast as before.
+        let last = &gaps[gaps.len().checked_sub(4)?..];
+        last.iter().all(|&gap| gap >= by.as_secs_f64()).then_some(())
     });
     hands.inject(slow(Duration::ZERO));
 

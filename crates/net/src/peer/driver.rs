@@ -76,6 +76,8 @@ pub(super) struct Driver<P: Launch> {
     /// What a slow peer works on until then.
     working: Option<(Instant, Work<P>)>,
     paused: bool,
+    /// If there are messages, is it their turn?
+    inbox_is_next: bool,
     /// Buffers that are empty between two uses.
     wishes: Wishes<P>,
     pub(super) body: Vec<u8>,
@@ -133,6 +135,7 @@ impl<P: Launch> Driver<P> {
             slow_by: Duration::ZERO,
             working: None,
             paused: false,
+            inbox_is_next: false,
             wishes,
             body: Vec::new(),
             mentions: Vec::new(),
@@ -190,7 +193,17 @@ impl<P: Launch> Driver<P> {
 
     /// Waits for the next thing to do; of several, any may come first, so that none is starved.
     async fn wake(&mut self) -> Result<Wake<P>, PeerFailure> {
-        let (awake, idle, heard) = (!self.paused, self.idle(), self.unheard.is_empty());
+        // Most often it is a message, and to ask all others takes as long as to handle one: every other time that the peer
+        // takes input, nobody else is asked.
+        let idle = self.idle();
+        if idle && std::mem::replace(&mut self.inbox_is_next, true) {
+            let has_some = self.parts.inbox.len() + self.parts.port.inbox().len() > 0;
+            self.inbox_is_next = !has_some;
+            if has_some {
+                return Ok(Wake::Inbox);
+            }
+        }
+        let (awake, heard) = (!self.paused, self.unheard.is_empty());
         let now = self.clock.now();
         let (clock, mut slow) = (self.clock, Sleeper::default());
         let worked = sleep(clock, now, self.working.as_ref().map(|(until, _)| *until), &mut slow);

@@ -55,8 +55,8 @@ fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot)
 }
 
 /// What a timestamp says of lines of updates, one by one.
-fn counted(timestamp: &Timestamp) -> Timestamp {
-    timestamp.parts().filter(|&(slot, _)| slot != Slot::ENDED).collect()
+fn counted(timestamp: &Timestamp) -> impl Iterator<Item = (Slot, u64)> {
+    timestamp.parts().filter(|&(slot, _)| slot != Slot::ENDED)
 }
 
 impl<A: Application> Replica<A> {
@@ -69,8 +69,8 @@ impl<A: Application> Replica<A> {
     pub(super) fn status(&self) -> Status {
         Status {
             role: Role::Replica,
-            replica_timestamp: counted(self.log.held()),
-            value_timestamp: counted(&self.value_timestamp),
+            replica_timestamp: counted(self.log.held()).collect(),
+            value_timestamp: counted(&self.value_timestamp).collect(),
             log: self.log.len() as u64,
             calls: self.calls.len() as u64,
             waiting: (self.parked.len() + self.delayed()) as u64,
@@ -90,7 +90,7 @@ impl<A: Application> Replica<A> {
 
     /// Says how far it is from having nothing left to do: a run may end when all replicas have all.
     pub(super) fn report(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let held: u64 = counted(self.log.held()).parts().map(|(_, count)| count).sum();
+        let held: u64 = counted(self.log.held()).map(|(_, count)| count).sum();
         let catches_up = u64::from(self.recovery.is_some() && self.is_member());
         let spread = (held - self.log.len() as u64, held + catches_up);
         if self.measured.spread.replace(spread) != Some(spread) {
@@ -122,7 +122,9 @@ impl<A: Application> Replica<A> {
 
     /// Tells the trace what has changed. Returns whether anything has.
     fn measure(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
-        let (mut is_news, held, value) = (false, counted(self.log.held()), counted(&self.value_timestamp));
+        let held: Timestamp = counted(self.log.held()).collect();
+        let value: Timestamp = counted(&self.value_timestamp).collect();
+        let mut is_news = false;
         let outside = !self.is_member();
         let measured = &mut self.measured;
         if mem::replace(&mut measured.outside, outside) != outside {
