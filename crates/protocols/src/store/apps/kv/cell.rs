@@ -1,10 +1,9 @@
 //! A place for one value: a string, a field of a hash, or a member of a set.
 
-use std::collections::BTreeMap;
-
 use serde::{Deserialize, Serialize};
 
 use super::Error;
+use super::ops::Ops;
 use crate::store::apps::Bytes;
 use crate::store::{SessionId, Stamp};
 
@@ -35,7 +34,7 @@ pub(super) struct Tail {
     pub(super) base: Option<Bytes>,
     /// The writes. An overwritten value is seen never again, so only the newest one is kept; that one was
     /// written is, for it decides of what kind the key was at the time.
-    pub(super) ops: BTreeMap<Stamp, Action>,
+    pub(super) ops: Ops,
     /// The newest of those that put or remove, and what it put.
     newest: Option<(Stamp, Option<Bytes>)>,
     /// How many additions come after `newest`, and the sums of those up and of those down.
@@ -103,8 +102,7 @@ impl Cell {
     pub(super) fn prune(&mut self, upto: Stamp) {
         self.tail = self.tail.take().and_then(|mut tail| {
             tail.base = None;
-            tail.ops = tail.ops.split_off(&upto);
-            tail.ops.remove(&upto);
+            tail.ops.remove_upto(upto);
             tail.recount();
             (!tail.ops.is_empty()).then_some(tail)
         });
@@ -114,8 +112,8 @@ impl Cell {
     /// Drops the writes in this range of times, as if they had never been; says whether there were any.
     pub(super) fn drop_range(&mut self, from: u64, to: u64) -> bool {
         let Some(tail) = &mut self.tail else { return false };
-        let stamps: Vec<Stamp> = tail.ops.range(beginning(from)..beginning(to)).map(|(&stamp, _)| stamp).collect();
-        for stamp in &stamps {
+        let stamps: Vec<Stamp> = tail.between(from, to).map(|(stamp, _)| stamp).collect();
+        for &stamp in &stamps {
             tail.ops.remove(stamp);
         }
         tail.recount();
@@ -127,22 +125,20 @@ impl Cell {
 
     /// Takes the writes before `floor` away, at most `most` of them, the oldest. The caller says what they came
     /// to by [`Cell::set_base`], and then calls [`Cell::close`].
-    pub(super) fn take_before(&mut self, floor: u64, most: usize) -> BTreeMap<Stamp, Action> {
-        let mut old = BTreeMap::new();
+    pub(super) fn take_before(&mut self, floor: u64, most: usize) -> Vec<(Stamp, Action)> {
+        let mut old = Vec::new();
         let Some(tail) = &mut self.tail else { return old };
         while old.len() < most
-            && let Some(first) = tail.ops.first_entry()
-            && first.key().time < floor
+            && let Some((stamp, action)) = tail.ops.pop_before(floor)
         {
-            let (stamp, action) = first.remove_entry();
             tail.uncount(stamp, action);
-            old.insert(stamp, action);
+            old.push((stamp, action));
         }
         old
     }
 
     /// Settles its writes before `floor`, at most `most` of them, if all of its writes count; returns them.
-    pub(super) fn settle(&mut self, floor: u64, most: usize) -> BTreeMap<Stamp, Action> {
+    pub(super) fn settle(&mut self, floor: u64, most: usize) -> Vec<(Stamp, Action)> {
         let old = self.take_before(floor, most);
         let Some(tail) = &mut self.tail else { return old };
         let mut cell = Self::settled(tail.base.take());
@@ -158,7 +154,7 @@ impl Cell {
     /// After writes were taken away, and the base changed: is the tail still needed, and its newest write?
     pub(super) fn close(&mut self) {
         let Some(tail) = &mut self.tail else { return };
-        tail.newest.take_if(|(newest, _)| !tail.ops.contains_key(newest));
+        tail.newest.take_if(|(newest, _)| !tail.ops.contains(*newest));
         if tail.ops.is_empty() {
             self.tail = None;
         }
@@ -166,6 +162,11 @@ impl Cell {
 }
 
 impl Tail {
+    /// The writes from one time on, and before another.
+    pub(super) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = (Stamp, Action)> {
+        self.ops.since(beginning(from)).take_while(move |(stamp, _)| stamp.time < to)
+    }
+
     /// The value that this write put, if it is the newest.
     pub(super) fn value_at(&self, stamp: Stamp) -> Option<&Bytes> {
         self.newest.as_ref().filter(|(newest, _)| *newest == stamp).and_then(|(_, value)| value.as_ref())
@@ -188,11 +189,11 @@ impl Tail {
     /// Finds the newest write again, after some are gone.
     fn recount(&mut self) {
         if let Some((newest, _)) = &self.newest
-            && !self.ops.contains_key(newest)
+            && !self.ops.contains(*newest)
         {
             // Either all writes up to it are gone, or it is replaced by what is recorded next.
             let rest = self.ops.iter().rev().find(|(_, action)| !matches!(action, Action::Add(_)));
-            self.newest = rest.map(|(&stamp, action)| (stamp, (*action == Action::Put).then(Bytes::new)));
+            self.newest = rest.map(|(stamp, action)| (stamp, (action == Action::Put).then(Bytes::new)));
         }
         self.count_all();
     }
@@ -200,8 +201,8 @@ impl Tail {
     fn count_all(&mut self) {
         (self.adds, self.plus, self.minus) = (0, 0, 0);
         let from = self.newest.as_ref().map_or(beginning(0), |(newest, _)| *newest);
-        let adds = self.ops.range(from..).filter_map(|(_, action)| match action {
-            Action::Add(by) => Some(*by),
+        let adds = self.ops.since(from).filter_map(|(_, action)| match action {
+            Action::Add(by) => Some(by),
             _ => None,
         });
         for by in adds.collect::<Vec<_>>() {
@@ -237,9 +238,9 @@ impl Tail {
         }
         let after = self.newest.as_ref().map_or(beginning(0), |(newest, _)| *newest);
         let mut cell = Cell::settled(start.cloned());
-        for (_, action) in self.ops.range(after..).filter(|(_, action)| matches!(action, Action::Add(_))) {
+        for (_, action) in self.ops.since(after).filter(|(_, action)| matches!(action, Action::Add(_))) {
             // One that overflows is refused.
-            let _ = cell.apply(*action, None);
+            let _ = cell.apply(action, None);
         }
         cell.seen
     }

@@ -1,12 +1,14 @@
 //! One key: what is seen of it, and the writes that are not settled.
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::VecDeque;
 
 use serde::{Deserialize, Serialize};
 
 use super::cell::{Action, Cell};
+use super::table::{Key, Table};
 use super::{Error, Kind};
 use crate::store::Stamp;
+use crate::store::application::fingerprint;
 use crate::store::apps::Bytes;
 
 /// Which of a key's cells.
@@ -31,6 +33,15 @@ impl Register {
     }
 }
 
+impl Key for Register {
+    fn tag(&self) -> u32 {
+        match self {
+            Self::Text => 0,
+            Self::Field(name) | Self::Member(name) => fingerprint(name) as u32,
+        }
+    }
+}
+
 /// One key.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Entry {
@@ -40,7 +51,7 @@ pub(super) struct Entry {
     pub(super) count: usize,
     pub(super) text: Cell,
     /// Fields and members.
-    pub(super) rest: BTreeMap<Register, Cell>,
+    pub(super) rest: Table<Register, Cell>,
     /// What is not settled.
     pub(super) recent: Option<Box<Recent>>,
 }
@@ -85,7 +96,7 @@ impl Entry {
     pub(super) fn cell_mut(&mut self, register: &Register) -> &mut Cell {
         match register {
             Register::Text => &mut self.text,
-            register => self.rest.entry(register.clone()).or_default(),
+            register => self.rest.or_default(register),
         }
     }
 
@@ -99,6 +110,11 @@ impl Entry {
         self.recent.as_ref().and_then(|recent| recent.born)
     }
 
+    /// Was the key set or deleted since a write with this stamp?
+    pub(super) fn is_void(&self, stamp: Stamp) -> bool {
+        self.born().is_some_and(|born| stamp <= born)
+    }
+
     fn last(&self) -> Option<Stamp> {
         let recent = self.recent.as_ref()?;
         recent.later.as_ref().map_or(recent.born, |later| later.last)
@@ -108,12 +124,14 @@ impl Entry {
         let kind = self.kind;
         let recent = self.recent.get_or_insert_default();
         let last = recent.born;
-        recent.later.get_or_insert_with(|| Box::new(Later { base: kind, last, ..Later::default() }))
+        // A counter has one cell.
+        let later = || Later { base: kind, last, cells: VecDeque::with_capacity(1), ..Later::default() };
+        recent.later.get_or_insert_with(|| Box::new(later()))
     }
 
     /// The registers of all cells but the string's.
     pub(super) fn registers(&self) -> impl Iterator<Item = &Register> {
-        self.rest.keys()
+        self.rest.iter().map(|(register, _)| register)
     }
 
     /// Sets the key to a string, or deletes it.
@@ -124,9 +142,7 @@ impl Entry {
         if self.last().is_none_or(|last| last <= stamp) {
             self.kind = if value.is_some() { Kind::String } else { Kind::None };
             self.count = 0;
-            if !self.rest.is_empty() {
-                self.rest.clear();
-            }
+            self.rest = Table::default();
             self.text = Cell::settled(value.cloned());
             let recent = self.recent.get_or_insert_default();
             (recent.born, recent.later) = (Some(stamp), None);
@@ -134,7 +150,7 @@ impl Entry {
         }
         self.text.prune(stamp);
         self.text.set_base(value.cloned());
-        self.rest.retain(|_, cell| {
+        self.rest.retain(|cell| {
             cell.prune(stamp);
             !cell.is_vacant()
         });
@@ -152,7 +168,7 @@ impl Entry {
         action: Action,
         value: Option<&Bytes>,
     ) -> Result<(), Error> {
-        if self.born().is_some_and(|born| stamp <= born) {
+        if self.is_void(stamp) {
             return Ok(());
         }
         if self.last().is_none_or(|last| last <= stamp) {
@@ -289,7 +305,7 @@ impl Entry {
         let mut ops = Vec::new();
         for register in registers {
             let Some(tail) = self.cell(register).and_then(|cell| cell.tail.as_ref()) else { continue };
-            for (&stamp, &action) in tail.ops.iter().filter(|(stamp, _)| which(**stamp)) {
+            for (stamp, action) in tail.ops.iter().filter(|(stamp, _)| which(*stamp)) {
                 ops.push((stamp, register, action, tail.value_at(stamp).cloned()));
             }
         }
@@ -302,7 +318,7 @@ impl Entry {
     }
 
     /// Settles all writes before `floor` of a key whose kind changes among them; returns those of each cell.
-    pub(super) fn settle_all(&mut self, floor: u64) -> Vec<(Register, Vec<Stamp>)> {
+    pub(super) fn settle_all(&mut self, floor: u64) -> Vec<(Register, Vec<(Stamp, Action)>)> {
         let registers = self.clear();
         self.show_bases(&registers);
         self.run(&registers, |stamp| stamp.time < floor);
@@ -314,9 +330,9 @@ impl Entry {
                 cell.set_base(cell.seen.clone());
                 cell.close();
             }
-            settled.push((register.clone(), old.into_keys().collect()));
+            settled.push((register.clone(), old));
         }
-        self.rest.retain(|_, cell| !cell.is_vacant());
+        self.rest.retain(|cell| !cell.is_vacant());
         self.recount();
         self.replay();
         settled
@@ -332,10 +348,10 @@ impl Entry {
                 later.base = register.kind();
             }
             let Some(tail) = &cell.tail else { continue };
-            for (&stamp, &action) in &tail.ops {
+            for (stamp, action) in tail.ops.iter() {
                 later.note(stamp, register, action);
             }
-            let oldest = tail.ops.first_key_value().map_or(0, |(stamp, _)| stamp.time);
+            let oldest = tail.ops.oldest().map_or(0, |stamp| stamp.time);
             later.cells.push_back((oldest, register.clone()));
         }
         recent.later = (!later.cells.is_empty()).then(|| Box::new(later));

@@ -26,10 +26,13 @@ mod cell;
 mod entry;
 mod exercise;
 mod glob;
+mod hints;
 mod operation;
+mod ops;
 mod part;
 mod query;
 mod settle;
+mod table;
 #[cfg(test)]
 mod tests;
 mod update;
@@ -42,6 +45,7 @@ use serde::{Serialize, Serializer};
 
 use self::entry::{Entry, Register};
 use self::part::PartKey;
+use self::table::{Key, Table};
 use crate::store::apps::Bytes;
 use crate::store::{Application, Changed, PartError, Stamp};
 
@@ -56,11 +60,11 @@ const MAX_SETTLED: usize = 20_000;
 /// A key-value store.
 #[derive(Clone, Debug, Default)]
 pub struct KeyValue {
-    entries: BTreeMap<Place, Entry>,
+    entries: Table<Place, Entry>,
     /// How many keys are seen.
     size: usize,
-    /// Keys with writes that are not settled, each once: the time of the oldest, and the key's hash.
-    due: VecDeque<(u64, u64)>,
+    /// Keys with writes that are not settled, each once, with the time of the oldest.
+    due: VecDeque<(u64, Place)>,
 }
 
 /// A key, in the order of a hash: so comparing is fast, and a number names a place in the order.
@@ -74,6 +78,12 @@ struct Place {
 impl Place {
     fn of(key: Bytes) -> Self {
         Self { hash: crate::store::application::fingerprint(&key) >> 11, key }
+    }
+}
+
+impl Key for Place {
+    fn tag(&self) -> u32 {
+        self.hash as u32
     }
 }
 
@@ -93,26 +103,19 @@ impl Application for KeyValue {
     fn settle(&mut self, floor: u64, changed: &mut Changed) {
         let mut left = MAX_SETTLED;
         while left > 0
-            && let Some((_, hash)) = self.due.pop_front_if(|(time, _)| *time < floor)
+            && let Some((_, place)) = self.due.pop_front_if(|(time, _)| *time < floor)
         {
-            let mut next = None;
-            let first = Place { hash, key: Bytes::new() };
-            let after = Place { hash: hash + 1, key: Bytes::new() };
-            let mut vacant = Vec::new();
-            for (place, entry) in self.entries.range_mut(first..after) {
-                let (oldest, settled) = settle::settle(entry, floor, left, &mut |register, bucket| {
-                    changed.part_with(|| part::encode(place, register, bucket));
-                });
-                next = oldest.into_iter().chain(next).min();
-                left = left.saturating_sub(settled.max(1));
-                if entry.is_vacant() {
-                    vacant.push(place.clone());
-                }
+            let entry = self.entries.or_default(&place);
+            let (next, settled) = settle::settle(entry, floor, left, &mut |register, bucket| {
+                changed.part_with(|| part::encode(&place, register, bucket));
+            });
+            left = left.saturating_sub(settled.max(1));
+            if entry.is_vacant() {
+                self.entries.remove(&place);
             }
-            vacant.iter().for_each(|place| drop(self.entries.remove(place)));
             match next {
-                Some(time) if time < floor => self.due.push_front((time, hash)),
-                Some(time) => self.due.push_back((time, hash)),
+                Some(time) if time < floor => self.due.push_front((time, place)),
+                Some(time) => self.due.push_back((time, place)),
                 None => {}
             }
         }
@@ -142,7 +145,7 @@ impl Application for KeyValue {
 
     fn restore(&mut self, key: &[u8], value: &[u8]) -> Result<(), PartError> {
         let part = PartKey::decode(key).ok_or_else(|| PartError { why: "a name of no part".into() })?;
-        self.with(part.place, |entry| entry.restore(&part.register, part.bucket, value))
+        self.with(&part.place, |entry| entry.restore(&part.register, part.bucket, value))
     }
 
     fn name_of_update(update: &Update) -> &'static str {
@@ -171,22 +174,16 @@ impl KeyValue {
     }
 
     /// Does something with a key, and keeps the books.
-    fn with<T>(&mut self, place: Place, work: impl FnOnce(&mut Entry) -> T) -> T {
-        use std::collections::btree_map::Entry::{Occupied, Vacant};
-        let hash = place.hash;
-        let mut occupied = match self.entries.entry(place) {
-            Occupied(occupied) => occupied,
-            Vacant(vacant) => vacant.insert_entry(Entry::default()),
-        };
-        let entry = occupied.get_mut();
+    fn with<T>(&mut self, place: &Place, work: impl FnOnce(&mut Entry) -> T) -> T {
+        let entry = self.entries.or_default(place);
         let (was_seen, was_due) = (entry.kind != Kind::None, entry.recent.is_some());
         let result = work(entry);
         self.size = self.size + usize::from(entry.kind != Kind::None) - usize::from(was_seen);
         if let (false, Some(oldest)) = (was_due, settle::oldest(entry)) {
-            self.due.push_back((oldest, hash));
+            self.due.push_back((oldest, place.clone()));
         }
         if entry.is_vacant() {
-            occupied.remove();
+            self.entries.remove(place);
         }
         result
     }

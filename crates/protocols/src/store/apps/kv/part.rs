@@ -148,9 +148,9 @@ impl Entry {
             (Some(bucket), _) => {
                 let tail = cell.tail.as_ref()?;
                 let (from, to) = span(bucket);
-                let writes = tail.ops.range(beginning(from)..beginning(to));
+                let writes = tail.between(from, to);
                 let writes: Vec<Write> =
-                    writes.map(|(&stamp, &action)| (stamp, action, tail.value_at(stamp).cloned())).collect();
+                    writes.map(|(stamp, action)| (stamp, action, tail.value_at(stamp).cloned())).collect();
                 if writes.is_empty() {
                     return None;
                 }
@@ -173,8 +173,8 @@ impl Entry {
                 return Some((register.clone(), None));
             }
             let from = after.flatten().map_or(0, |bucket| span(bucket).1);
-            let (next, _) = cell.tail.as_ref()?.ops.range(beginning(from)..).next()?;
-            Some((register.clone(), Some(bucket(*next))))
+            let (next, _) = cell.tail.as_ref()?.ops.since(beginning(from)).next()?;
+            Some((register.clone(), Some(bucket(next))))
         })
     }
 
@@ -192,8 +192,8 @@ impl Entry {
         if head.text.is_some() {
             self.refuse_other_bases(Kind::String)?;
         }
-        let tails = std::iter::once(&self.text).chain(self.rest.values()).filter_map(|cell| cell.tail.as_ref());
-        let oldest = tails.filter_map(|tail| tail.ops.keys().next()).min().copied();
+        let cells = std::iter::once(&self.text).chain(self.rest.iter().map(|(_, cell)| cell));
+        let oldest = cells.filter_map(|cell| cell.tail.as_ref()?.ops.oldest()).min();
         if oldest.is_some_and(|oldest| Some(oldest) <= head.born) {
             return Err(PartError { why: "a key that is younger than writes of it".into() });
         }

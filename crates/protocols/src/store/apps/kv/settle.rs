@@ -28,8 +28,8 @@ pub(super) fn settle(
         settle_cells(entry, floor, most, changed)
     } else {
         let all = entry.settle_all(floor);
-        all.iter().for_each(|(register, stamps)| note(register, stamps.iter(), changed));
-        all.iter().map(|(_, stamps)| stamps.len()).sum()
+        all.iter().for_each(|(register, old)| note(register, old, changed));
+        all.iter().map(|(_, old)| old.len()).sum()
     };
     (oldest(entry), settled)
 }
@@ -51,7 +51,7 @@ fn settle_cells(entry: &mut Entry, floor: u64, most: usize, changed: &mut impl F
             old
         };
         let has_base = cell.base().is_some();
-        let next = cell.tail.as_ref().and_then(|tail| tail.ops.first_key_value()).map(|(stamp, _)| stamp.time);
+        let next = cell.tail.as_ref().and_then(|tail| tail.ops.oldest()).map(|stamp| stamp.time);
         if cell.is_vacant() {
             entry.rest.remove(&register);
         }
@@ -66,7 +66,7 @@ fn settle_cells(entry: &mut Entry, floor: u64, most: usize, changed: &mut impl F
             None => {}
         }
         settled += old.len().max(1);
-        note(&register, old.keys(), changed);
+        note(&register, &old, changed);
     }
     if let Some(recent) = &mut entry.recent {
         recent.later.take_if(|later| later.cells.is_empty());
@@ -77,13 +77,9 @@ fn settle_cells(entry: &mut Entry, floor: u64, most: usize, changed: &mut impl F
     settled
 }
 
-fn note<'a>(
-    register: &Register,
-    stamps: impl Iterator<Item = &'a Stamp>,
-    changed: &mut impl FnMut(&Register, Option<u64>),
-) {
+fn note(register: &Register, writes: &[(Stamp, Action)], changed: &mut impl FnMut(&Register, Option<u64>)) {
     let mut last = None;
-    for stamp in stamps {
+    for (stamp, _) in writes {
         let bucket = Some(bucket(*stamp));
         if last.is_none() {
             changed(register, None);

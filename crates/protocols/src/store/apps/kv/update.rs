@@ -63,7 +63,7 @@ impl KeyValue {
     fn reset(&mut self, stamp: Stamp, key: &Bytes, value: Option<&Bytes>, changed: &mut Changed) -> bool {
         let place = Place::of(key.clone());
         changed.part_with(|| part::encode(&place, &Register::Text, None));
-        self.with(place, |entry| {
+        self.with(&place, |entry| {
             note_all(entry, key, changed);
             let was_seen = entry.kind != Kind::None;
             entry.reset(stamp, value);
@@ -74,7 +74,7 @@ impl KeyValue {
     fn add(&mut self, stamp: Stamp, key: &Bytes, register: &Register, by: i64, changed: &mut Changed) -> Answer {
         let place = Place::of(key.clone());
         changed.part_with(|| part::encode(&place, register, Some(part::bucket(stamp))));
-        let result = self.with(place, |entry| {
+        let result = self.with(&place, |entry| {
             entry.write(stamp, register, Action::Add(by), None)?;
             if entry.kind != Kind::None && entry.kind != register.kind() {
                 return Err(Error::WrongType);
@@ -95,11 +95,14 @@ impl KeyValue {
         changed: &mut Changed,
     ) -> Answer {
         let place = Place::of(key.clone());
-        self.with(place.clone(), |entry| {
+        self.with(&place, |entry| {
             let mut differences = 0;
             for (register, action, value) in writes {
                 changed.part_with(|| part::encode(&place, &register, Some(part::bucket(stamp))));
-                let before = entry.seen(&register).is_some();
+                if entry.is_void(stamp) {
+                    continue;
+                }
+                let before = entry.cell_mut(&register).seen.is_some();
                 // Whether it was refused is told by the kind of the key below.
                 let _ = entry.write(stamp, &register, action, value);
                 let after = entry.seen(&register).is_some();

@@ -1,0 +1,185 @@
+//! A map in order that finds most of its keys by a hash.
+//!
+//! In a tree of 100,000 keys a search misses the processor's cache a dozen times. A hash table would not, but it has no
+//! order, and its hash must be the same in every run, so that anybody could choose keys that collide. So a tree has all
+//! keys, and [`Hints`] spare most searches the way through it: keys that collide take as long as the tree does.
+
+use std::collections::BTreeMap;
+use std::ops::RangeBounds;
+
+use super::hints::Hints;
+
+/// Rows that lie together. A table grows by so many, and never moves all that it has.
+const CHUNK: usize = 1 << 10;
+
+/// What a [`Table`] is asked for.
+pub(super) trait Key: Ord + Clone {
+    /// A hash of it, the same in every run.
+    fn tag(&self) -> u32;
+}
+
+/// A map in the order of its keys. An empty one takes a word: most keys of a store have no fields.
+#[derive(Clone, Debug)]
+pub(super) struct Table<K, V>(Option<Box<Rows<K, V>>>);
+
+/// Keys with their values, numbered without gaps.
+#[derive(Clone, Debug)]
+struct Rows<K, V> {
+    chunks: Vec<Vec<(K, V)>>,
+    numbers: BTreeMap<K, u32>,
+    hints: Hints,
+}
+
+impl<K, V> Default for Table<K, V> {
+    fn default() -> Self {
+        Self(None)
+    }
+}
+
+impl<K: Key, V: Default> Table<K, V> {
+    pub(super) fn is_empty(&self) -> bool {
+        self.0.is_none()
+    }
+
+    pub(super) fn get(&self, key: &K) -> Option<&V> {
+        let rows = self.0.as_ref()?;
+        let number = rows.hinted(key.tag(), key).or_else(|| rows.numbers.get(key).copied())?;
+        Some(&rows.at(number).1)
+    }
+
+    /// The value of a key; if there is none, it is made.
+    pub(super) fn or_default(&mut self, key: &K) -> &mut V {
+        let empty = || Box::new(Rows { chunks: Vec::new(), numbers: BTreeMap::new(), hints: Hints::default() });
+        let (rows, tag) = (self.0.get_or_insert_with(empty), key.tag());
+        let number = rows.hinted(tag, key).unwrap_or_else(|| rows.seat(tag, key));
+        &mut rows.at_mut(number).1
+    }
+
+    pub(super) fn remove(&mut self, key: &K) {
+        self.0.take_if(|rows| {
+            rows.remove(key);
+            rows.numbers.is_empty()
+        });
+    }
+
+    /// Changes each value, and keeps those of which `keeps` says so.
+    pub(super) fn retain(&mut self, mut keeps: impl FnMut(&mut V) -> bool) {
+        let all = self.0.iter_mut().flat_map(|rows| rows.chunks.iter_mut().flatten());
+        let gone: Vec<K> = all.filter_map(|(key, value)| (!keeps(value)).then(|| key.clone())).collect();
+        gone.iter().for_each(|key| self.remove(key));
+    }
+
+    /// These keys with their values, in order.
+    pub(super) fn range<R: RangeBounds<K>>(&self, keys: R) -> impl Iterator<Item = (&K, &V)> + use<'_, K, V, R> {
+        let rows = self.0.as_ref();
+        rows.map(|rows| rows.numbers.range(keys).map(|(key, &number)| (key, &rows.at(number).1))).into_iter().flatten()
+    }
+
+    /// All of them.
+    pub(super) fn iter(&self) -> impl Iterator<Item = (&K, &V)> {
+        self.range(..)
+    }
+}
+
+impl<K: Key, V: Default> Rows<K, V> {
+    fn at(&self, number: u32) -> &(K, V) {
+        &self.chunks[number as usize / CHUNK][number as usize % CHUNK]
+    }
+
+    fn at_mut(&mut self, number: u32) -> &mut (K, V) {
+        &mut self.chunks[number as usize / CHUNK][number as usize % CHUNK]
+    }
+
+    fn hinted(&self, tag: u32, key: &K) -> Option<u32> {
+        self.hints.of(tag).find(|&number| self.at(number).0 == *key)
+    }
+
+    /// The row of a key without a hint: a new one, if it has none.
+    fn seat(&mut self, tag: u32, key: &K) -> u32 {
+        assert!(self.numbers.len() < u32::MAX as usize, "a table has fewer than 2³² keys");
+        let next = self.numbers.len() as u32;
+        let number = *self.numbers.entry(key.clone()).or_insert(next);
+        if number == next {
+            let row = (key.clone(), V::default());
+            match self.chunks.last_mut().filter(|chunk| chunk.len() < CHUNK) {
+                Some(chunk) => chunk.push(row),
+                None => self.chunks.push(vec![row]),
+            }
+            self.hints.fit(self.numbers.len());
+        }
+        self.hints.add(tag, number);
+        number
+    }
+
+    /// The last row takes the place of the one that goes.
+    fn remove(&mut self, key: &K) {
+        let Some(number) = self.numbers.remove(key) else { return };
+        let last = self.numbers.len() as u32;
+        self.hints.remove(key.tag(), number);
+        let moved = self.chunks.last_mut().and_then(Vec::pop).filter(|_| number != last);
+        self.chunks.pop_if(|chunk| chunk.is_empty());
+        if let Some((key, value)) = moved {
+            self.hints.remove(key.tag(), last);
+            self.hints.add(key.tag(), number);
+            self.numbers.insert(key.clone(), number);
+            *self.at_mut(number) = (key, value);
+        }
+        self.hints.fit(self.numbers.len());
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use rumormill_core::Rng;
+    use rumormill_core::rng::mix;
+
+    use super::*;
+
+    /// A number, and how many hashes there are.
+    impl Key for (u64, u64) {
+        fn tag(&self) -> u32 {
+            (mix(self.0) % self.1) as u32
+        }
+    }
+
+    proptest! {
+        #![proptest_config(ProptestConfig::with_cases(48))]
+        #[test]
+        fn it_is_a_map_in_order_however_many_keys_collide(
+            seed: u64,
+            keys in prop::sample::select(vec![3, 40, 3 * CHUNK as u64]),
+            hashes in prop::sample::select(vec![1, 7, u64::MAX]),
+        ) {
+            let (mut table, mut model, mut rng) = (Table::<_, u64>::default(), BTreeMap::new(), Rng::new(seed));
+            for removals in [0.1, 1.0, 0.5] {
+                for step in 0..4 * keys {
+                    let key = (rng.below(keys), hashes);
+                    prop_assert_eq!(table.get(&key), model.get(&key));
+                    if rng.chance(removals) {
+                        table.remove(&key);
+                        model.remove(&key);
+                    } else {
+                        *table.or_default(&key) += step;
+                        *model.entry(key).or_default() += step;
+                    }
+                    prop_assert_eq!(table.is_empty(), model.is_empty());
+                }
+                prop_assert!(table.iter().eq(&model));
+                table.retain(|value| *value % 5 != 0);
+                model.retain(|_, value| *value % 5 != 0);
+                prop_assert!(table.range((keys / 2, 0)..).eq(model.range((keys / 2, 0)..)));
+            }
+        }
+    }
+
+    #[test]
+    fn few_keys_are_without_a_hint() {
+        let mut table = Table::<_, ()>::default();
+        (0..30_000).for_each(|number| *table.or_default(&(number, u64::MAX)));
+        (0..10_000).for_each(|number| table.remove(&(number, u64::MAX)));
+        let rows = table.0.unwrap();
+        let without = rows.numbers.keys().filter(|key| rows.hinted(key.tag(), key).is_none()).count();
+        assert!(without < 600, "{without} of 20,000");
+    }
+}
