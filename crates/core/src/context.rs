@@ -94,7 +94,7 @@ impl<'a, P: Protocol> Context<'a, P> {
     }
 
     /// As [`Context::write`], for what nobody waits for: what the peer says from now on may be heard although a crash
-    /// loses this write.
+    /// loses this write. Writes of either kind become durable in the order in which they were made.
     pub fn write_behind(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.effects.write_behind(key, value);
     }

@@ -35,15 +35,15 @@ pub(super) enum Observed {
 pub(super) struct Wishes<P: Protocol> {
     pub timers: Vec<(Duration, P::Timer)>,
     pub writes: Vec<Write>,
-    /// Writes that nobody waits for.
-    pub behind: Vec<Write>,
+    /// Does the rest wait for the writes? Not when all were written behind.
+    pub is_awaited: bool,
     pub rest: Vec<Wish<P>>,
     recording: bool,
 }
 
 impl<P: Protocol> Wishes<P> {
     pub fn new(recording: bool) -> Self {
-        Self { timers: Vec::new(), writes: Vec::new(), behind: Vec::new(), rest: Vec::new(), recording }
+        Self { timers: Vec::new(), writes: Vec::new(), is_awaited: false, rest: Vec::new(), recording }
     }
 }
 
@@ -65,11 +65,12 @@ impl<P: Protocol> Effects<P> for Wishes<P> {
     }
 
     fn write(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
-        self.writes.push((key, value));
+        self.is_awaited = true;
+        self.write_behind(key, value);
     }
 
     fn write_behind(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
-        self.behind.push((key, value));
+        self.writes.push((key, value));
     }
 
     fn progress(&mut self, target: &'static str, current: u64, goal: u64) {

@@ -459,10 +459,10 @@ impl<P: Launch> Driver<P> {
                 self.note("timer queue full", || brief(&timer));
             }
         }
-        if !wishes.behind.is_empty() {
-            self.parts.disk.write_behind(wishes.behind.drain(..));
+        let ticket = std::mem::take(&mut wishes.is_awaited).then(|| self.parts.disk.write(wishes.writes.drain(..)));
+        if !wishes.writes.is_empty() {
+            self.parts.disk.write_behind(wishes.writes.drain(..));
         }
-        let ticket = (!wishes.writes.is_empty()).then(|| self.parts.disk.write(wishes.writes.drain(..)));
         if ticket.is_none() && self.held.is_empty() {
             self.grant(now, cause, wishes.rest.drain(..));
         } else if ticket.is_some() || !wishes.rest.is_empty() {

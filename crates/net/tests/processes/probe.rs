@@ -82,7 +82,9 @@ impl Protocol for Probe {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         let boots = cx.stored(BOOTS).map_or(0, |value| value[0]) + 1;
-        cx.persist(BOOTS, &[boots]);
+        // Of two writes the later one counts, though nobody waits for it.
+        cx.forget(BOOTS);
+        cx.write_behind(BOOTS.to_vec(), Some(vec![boots]));
         cx.note(format_args!("boot {boots}"));
         cx.progress("pongs", 0, cx.config.pongs);
         cx.set_timer(Duration::ZERO, 0);
