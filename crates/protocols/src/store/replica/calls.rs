@@ -1,6 +1,6 @@
 //! The call table: which updates of each session are executed, and what they answered.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::{Deserialize, Serialize};
 
@@ -44,7 +44,7 @@ pub(super) struct Session<A: Application> {
     /// No copies of updates up to this are sent any more.
     finished: u64,
     /// The answers of later ones, in the order in which they were executed.
-    answers: Vec<Kept<A>>,
+    answers: VecDeque<Kept<A>>,
     /// The time of its newest executed update.
     newest: u64,
     /// A number, and a time that no later number's update is before: for closing gaps.
@@ -90,7 +90,7 @@ impl<A: Application> Default for CallTable<A> {
 impl<A: Application> Default for Session<A> {
     fn default() -> Self {
         let executed = Numbers::default();
-        Self { executed, finished: 0, answers: Vec::new(), newest: 0, mark: (0, 0) }
+        Self { executed, finished: 0, answers: VecDeque::new(), newest: 0, mark: (0, 0) }
     }
 }
 
@@ -99,9 +99,9 @@ impl<A: Application> Session<A> {
     pub(super) fn keep(&mut self, number: u64, at: (Slot, u64), answer: A::Answer) {
         if number > self.finished {
             if self.answers.len() == MAX_ANSWERS {
-                self.answers.remove(0);
+                self.answers.pop_front();
             }
-            self.answers.push(Kept { number, answer, at });
+            self.answers.push_back(Kept { number, answer, at });
         }
     }
 }

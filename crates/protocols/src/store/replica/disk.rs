@@ -188,7 +188,7 @@ impl Disk {
     /// Removes batches that need not be kept: some of them, for there may be many.
     pub(super) fn remove_spent<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>) {
         for batch in self.spent.drain(..self.spent.len().min(MAX_REMOVED)) {
-            cx.write(key(LOG, &batch.to_be_bytes()), None);
+            cx.write_behind(key(LOG, &batch.to_be_bytes()), None);
         }
     }
 
@@ -197,11 +197,12 @@ impl Disk {
         self.next = Slices { generation: self.next.generation.max(self.state.generation) + 1, count: 0, bytes: 0 };
     }
 
-    /// Writes a slice of the next state: where it has a part of an earlier one, this one counts.
+    /// Writes a slice of the next state: where it has a part of an earlier one, this one counts. No answer waits
+    /// for it: it means nothing before `meta` names it, which is written later.
     pub(super) fn write_slice<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, slice: &Slice) {
         let bytes = encode(slice);
         self.next.bytes += bytes.len() as u64;
-        cx.write(slice_key(self.next.generation, self.next.count), Some(bytes));
+        cx.write_behind(slice_key(self.next.generation, self.next.count), Some(bytes));
         self.next.count += 1;
     }
 
