@@ -81,11 +81,10 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
 
 /// A 64-bit hash of bytes; not for security.
 pub(super) fn fingerprint(bytes: &[u8]) -> u64 {
-    bytes.chunks(8).fold(bytes.len() as u64, |hash, chunk| {
-        let mut word = [0; 8];
-        word[..chunk.len()].copy_from_slice(chunk);
-        rumormill_core::rng::mix(hash ^ u64::from_le_bytes(word))
-    })
+    let (words, rest) = bytes.as_chunks::<8>();
+    let last = rest.iter().rev().map(|&byte| u64::from(byte)).reduce(|word, byte| word << 8 | byte);
+    let words = words.iter().map(|&word| u64::from_le_bytes(word)).chain(last);
+    words.fold(bytes.len() as u64, |hash, word| rumormill_core::rng::mix(hash ^ word))
 }
 
 /// Bytes that are no part of this application's state.

@@ -1,24 +1,61 @@
 //! Keys and values: bytes of any kind, short ones without an allocation.
 
 use std::borrow::Borrow;
+use std::cmp::Ordering;
 use std::fmt;
+use std::hash::{Hash, Hasher};
 use std::ops::Deref;
 
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
-use smallvec::SmallVec;
 
-/// Bytes of any kind, mostly text. Up to 23 of them lie in the value itself.
+/// The most bytes that lie in the value itself.
+const SHORT: usize = 22;
+
+/// Bytes of any kind, mostly text. Up to 22 of them lie in the value itself.
 ///
 /// People are shown text: a serializer for them gets a string, in which bytes that are no UTF-8 are replaced.
-#[derive(Default, PartialEq, Eq, PartialOrd, Ord, Hash)]
-pub struct Bytes(SmallVec<[u8; 23]>);
+#[derive(Clone, PartialEq, Eq)]
+pub struct Bytes(Form);
 
-/// In one piece: a derived one copies byte by byte.
-impl Clone for Bytes {
+/// The same bytes always have the same form: short ones are copied and compared as a few words.
+#[derive(Clone, PartialEq, Eq)]
+enum Form {
+    /// Filled up with zeros, and how many they are.
+    Short([u8; SHORT], u8),
+    Long(Box<[u8]>),
+}
+
+// Every call, record and cell has some.
+const _: () = assert!(size_of::<Option<Bytes>>() == 24);
+
+impl Default for Bytes {
+    fn default() -> Self {
+        Self(Form::Short([0; SHORT], 0))
+    }
+}
+
+impl Ord for Bytes {
     #[inline]
-    fn clone(&self) -> Self {
-        Self(SmallVec::from_slice(&self.0))
+    fn cmp(&self, other: &Self) -> Ordering {
+        let (Form::Short(left, _), Form::Short(right, _)) = (&self.0, &other.0) else { return self[..].cmp(other) };
+        // The two words overlap; where they do, they are equal if the second is asked.
+        let words = |bytes: &[u8; SHORT]| {
+            (bytes.first_chunk().copied().map(u128::from_be_bytes), bytes.last_chunk().copied().map(u64::from_be_bytes))
+        };
+        words(left).cmp(&words(right)).then_with(|| self.len().cmp(&other.len()))
+    }
+}
+
+impl PartialOrd for Bytes {
+    fn partial_cmp(&self, other: &Self) -> Option<Ordering> {
+        Some(self.cmp(other))
+    }
+}
+
+impl Hash for Bytes {
+    fn hash<H: Hasher>(&self, state: &mut H) {
+        self[..].hash(state);
     }
 }
 
@@ -33,34 +70,43 @@ impl Bytes {
 impl Deref for Bytes {
     type Target = [u8];
 
+    #[inline]
     fn deref(&self) -> &[u8] {
-        &self.0
+        match &self.0 {
+            Form::Short(bytes, length) => &bytes[..usize::from(*length)],
+            Form::Long(bytes) => bytes,
+        }
     }
 }
 
 /// Ordered and compared as its bytes are, so that maps can be asked with a slice.
 impl Borrow<[u8]> for Bytes {
     fn borrow(&self) -> &[u8] {
-        &self.0
+        self
     }
 }
 
 impl AsRef<[u8]> for Bytes {
     fn as_ref(&self) -> &[u8] {
-        &self.0
+        self
     }
 }
 
 impl From<&[u8]> for Bytes {
     #[inline]
     fn from(bytes: &[u8]) -> Self {
-        Self(SmallVec::from_slice(bytes))
+        if bytes.len() > SHORT {
+            return Self(Form::Long(bytes.into()));
+        }
+        let mut short = [0; SHORT];
+        short[..bytes.len()].copy_from_slice(bytes);
+        Self(Form::Short(short, bytes.len() as u8))
     }
 }
 
 impl From<Vec<u8>> for Bytes {
     fn from(bytes: Vec<u8>) -> Self {
-        if bytes.len() <= 23 { Self::from(bytes.as_slice()) } else { Self(SmallVec::from_vec(bytes)) }
+        if bytes.len() <= SHORT { Self::from(bytes.as_slice()) } else { Self(Form::Long(bytes.into())) }
     }
 }
 
@@ -155,6 +201,16 @@ mod tests {
             let sent = postcard::to_stdvec(&bytes).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Bytes>(&sent).unwrap(), bytes.clone());
             prop_assert_eq!(bytes.cmp(&Bytes::from(other.clone())), one.cmp(&other));
+        }
+
+        #[test]
+        fn those_that_differ_late_or_by_zeros_compare_as_they_are(
+            same in prop::collection::vec(0..2_u8, 0..24),
+            ends in prop::array::uniform2(prop::collection::vec(0..2_u8, 0..3)),
+        ) {
+            let [one, other] = ends.map(|end| [same.clone(), end].concat());
+            let (left, right) = (Bytes::from(one.as_slice()), Bytes::from(other.clone()));
+            prop_assert_eq!((left.cmp(&right), left == right), (one.cmp(&other), one == other));
         }
 
         #[test]
