@@ -11,6 +11,9 @@ use crate::store::Stamp;
 use crate::store::application::fingerprint;
 use crate::store::apps::Bytes;
 
+/// The kinds of keys that are there.
+const KINDS: [Kind; 3] = [Kind::String, Kind::Hash, Kind::Set];
+
 /// Which of a key's cells.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) enum Register {
@@ -52,16 +55,9 @@ pub(super) struct Entry {
     pub(super) text: Cell,
     /// Fields and members.
     pub(super) rest: Table<Register, Cell>,
-    /// What is not settled.
-    pub(super) recent: Option<Box<Recent>>,
-}
-
-/// What is known of a key's writes that are not settled.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Recent {
-    /// When it was last set or deleted: what is older counts no more.
+    /// When it was last set or deleted, if that is not settled: what is older counts no more.
     pub(super) born: Option<Stamp>,
-    /// About later writes.
+    /// About later writes that are not settled.
     pub(super) later: Option<Box<Later>>,
 }
 
@@ -70,8 +66,10 @@ pub(super) struct Recent {
 pub(super) struct Later {
     /// The greatest stamp of one.
     last: Option<Stamp>,
-    /// The least of one to each kind of cell: string, hash, set. May be one that is settled by now.
-    first: [Option<Stamp>; 3],
+    /// The least, which may be settled by now, and to what kind of cell it was.
+    first: Option<(Stamp, Kind)>,
+    /// To which of [`KINDS`] of cells there were any.
+    written: [bool; 3],
     /// Of what kind the key was, or may have been, before all of them.
     base: Kind,
     /// Does any of them remove something?
@@ -83,7 +81,7 @@ pub(super) struct Later {
 impl Entry {
     /// Is there nothing to know of this key?
     pub(super) fn is_vacant(&self) -> bool {
-        self.kind == Kind::None && self.recent.is_none() && self.rest.is_empty()
+        self.kind == Kind::None && self.is_settled() && self.rest.is_empty()
     }
 
     pub(super) fn cell(&self, register: &Register) -> Option<&Cell> {
@@ -105,28 +103,25 @@ impl Entry {
         self.cell(register)?.seen.as_ref()
     }
 
-    /// When the key was last set or deleted, if that is not settled.
-    pub(super) fn born(&self) -> Option<Stamp> {
-        self.recent.as_ref().and_then(|recent| recent.born)
+    /// Are all of its writes settled?
+    pub(super) fn is_settled(&self) -> bool {
+        self.born.is_none() && self.later.is_none()
     }
 
     /// Was the key set or deleted since a write with this stamp?
     pub(super) fn is_void(&self, stamp: Stamp) -> bool {
-        self.born().is_some_and(|born| stamp <= born)
+        self.born.is_some_and(|born| stamp <= born)
     }
 
     fn last(&self) -> Option<Stamp> {
-        let recent = self.recent.as_ref()?;
-        recent.later.as_ref().map_or(recent.born, |later| later.last)
+        self.later.as_ref().map_or(self.born, |later| later.last)
     }
 
     pub(super) fn later_mut(&mut self) -> &mut Later {
-        let kind = self.kind;
-        let recent = self.recent.get_or_insert_default();
-        let last = recent.born;
         // A counter has one cell.
-        let later = || Later { base: kind, last, cells: VecDeque::with_capacity(1), ..Later::default() };
-        recent.later.get_or_insert_with(|| Box::new(later()))
+        let later =
+            || Later { base: self.kind, last: self.born, cells: VecDeque::with_capacity(1), ..Later::default() };
+        self.later.get_or_insert_with(|| Box::new(later()))
     }
 
     /// The registers of all cells but the string's.
@@ -136,7 +131,7 @@ impl Entry {
 
     /// Sets the key to a string, or deletes it.
     pub(super) fn reset(&mut self, stamp: Stamp, value: Option<&Bytes>) {
-        if self.born().is_some_and(|born| stamp < born) {
+        if self.born.is_some_and(|born| stamp < born) {
             return;
         }
         if self.last().is_none_or(|last| last <= stamp) {
@@ -144,8 +139,7 @@ impl Entry {
             self.count = 0;
             self.rest = Table::default();
             self.text = Cell::settled(value.cloned());
-            let recent = self.recent.get_or_insert_default();
-            (recent.born, recent.later) = (Some(stamp), None);
+            (self.born, self.later) = (Some(stamp), None);
             return;
         }
         self.text.prune(stamp);
@@ -154,7 +148,7 @@ impl Entry {
             cell.prune(stamp);
             !cell.is_vacant()
         });
-        self.recent.get_or_insert_default().born = Some(stamp);
+        self.born = Some(stamp);
         self.recount();
         self.replay();
     }
@@ -239,16 +233,14 @@ impl Entry {
     /// The one kind of which the key is whenever there is one, if that can be told without looking at its
     /// writes in order. Then writes to other kinds of cells are void, and cells do not concern each other.
     pub(super) fn sole_kind(&self) -> Option<Kind> {
-        let Some(later) = self.recent.as_ref().and_then(|recent| recent.later.as_ref()) else {
+        let Some(later) = &self.later else {
             return Some(self.kind);
         };
-        let mut kinds = [Kind::String, Kind::Hash, Kind::Set].into_iter().zip(later.first);
-        let mut written = kinds.clone().filter(|(kind, first)| first.is_some() || later.base == *kind);
+        let mut written = KINDS.into_iter().zip(later.written).filter(|&(kind, is)| is || later.base == kind);
         if let (Some((kind, _)), None) = (written.next(), written.next()) {
             return Some(kind);
         }
-        let earliest = kinds.by_ref().filter(|(_, first)| first.is_some()).min_by_key(|(_, first)| *first);
-        let begins = if later.base == Kind::None { earliest?.0 } else { later.base };
+        let begins = if later.base == Kind::None { later.first?.1 } else { later.base };
         // Only deletion ends a string, and what is never removed from stays.
         (begins == Kind::String || !later.removals).then_some(begins)
     }
@@ -340,8 +332,10 @@ impl Entry {
 
     /// Finds out again what is known of the writes after the key was last set or deleted.
     pub(super) fn recount(&mut self) {
-        let Some(recent) = &mut self.recent else { return };
-        let mut later = Later { last: recent.born, ..Later::default() };
+        if self.is_settled() {
+            return;
+        }
+        let mut later = Later { last: self.born, ..Later::default() };
         let rest = self.rest.iter();
         for (register, cell) in std::iter::once((&Register::Text, &self.text)).chain(rest) {
             if cell.base().is_some() {
@@ -354,21 +348,17 @@ impl Entry {
             let oldest = tail.ops.oldest().map_or(0, |stamp| stamp.time);
             later.cells.push_back((oldest, register.clone()));
         }
-        recent.later = (!later.cells.is_empty()).then(|| Box::new(later));
-        if recent.later.is_none() && recent.born.is_none() {
-            self.recent = None;
-        }
+        self.later = (!later.cells.is_empty()).then(|| Box::new(later));
     }
 }
 
 impl Later {
     fn note(&mut self, stamp: Stamp, register: &Register, action: Action) {
-        let first = match register {
-            Register::Text => &mut self.first[0],
-            Register::Field(_) => &mut self.first[1],
-            Register::Member(_) => &mut self.first[2],
-        };
-        *first = Some(first.map_or(stamp, |first| first.min(stamp)));
+        let this = (stamp, register.kind());
+        self.first = Some(self.first.map_or(this, |first| first.min(this)));
+        for (kind, written) in KINDS.into_iter().zip(&mut self.written) {
+            *written |= kind == register.kind();
+        }
         self.last = self.last.max(Some(stamp));
         self.removals |= action == Action::Remove;
     }

@@ -176,10 +176,10 @@ impl KeyValue {
     /// Does something with a key, and keeps the books.
     fn with<T>(&mut self, place: &Place, work: impl FnOnce(&mut Entry) -> T) -> T {
         let entry = self.entries.or_default(place);
-        let (was_seen, was_due) = (entry.kind != Kind::None, entry.recent.is_some());
+        let (was_seen, was_due) = (entry.kind != Kind::None, !entry.is_settled());
         let result = work(entry);
         self.size = self.size + usize::from(entry.kind != Kind::None) - usize::from(was_seen);
-        if let (false, Some(oldest)) = (was_due, settle::oldest(entry)) {
+        if !was_due && let Some(oldest) = settle::oldest(entry) {
             self.due.push_back((oldest, place.clone()));
         }
         if entry.is_vacant() {

@@ -138,7 +138,7 @@ impl Entry {
         let cell = self.cell(register)?;
         let bytes = match (bucket, register) {
             (None, Register::Text) => {
-                let head = Head { born: self.born(), text: cell.base().cloned() };
+                let head = Head { born: self.born, text: cell.base().cloned() };
                 if head.born.is_none() && head.text.is_none() {
                     return None;
                 }
@@ -168,7 +168,7 @@ impl Entry {
         let rest = self.rest.range(first.clone()..);
         text.into_iter().chain(rest).find_map(|(register, cell)| {
             let after = after.filter(|(after, _)| *after == register).map(|(_, bucket)| bucket);
-            let has_base = cell.base().is_some() || (*register == Register::Text && self.born().is_some());
+            let has_base = cell.base().is_some() || (*register == Register::Text && self.born.is_some());
             if after.is_none() && has_base {
                 return Some((register.clone(), None));
             }
@@ -198,9 +198,7 @@ impl Entry {
             return Err(PartError { why: "a key that is younger than writes of it".into() });
         }
         self.text.set_base(head.text);
-        if head.born.is_some() || self.recent.is_some() {
-            self.recent.get_or_insert_default().born = head.born;
-        }
+        self.born = head.born;
         self.recount();
         self.replay();
         Ok(())
@@ -212,7 +210,7 @@ impl Entry {
         if self.kind != kind || self.sole_kind() != Some(kind) {
             self.refuse_other_bases(kind)?;
         }
-        if let Some(later) = self.recent.as_mut().and_then(|recent| recent.later.as_mut()) {
+        if let Some(later) = &mut self.later {
             later.raise_base(kind);
         }
         let cell = self.cell_mut(register);

@@ -14,13 +14,10 @@ pub(super) fn settle(
     most: usize,
     changed: &mut impl FnMut(&Register, Option<u64>),
 ) -> (Option<u64>, usize) {
-    if let Some(recent) = &mut entry.recent
-        && recent.born.is_some_and(|born| born.time < floor)
-    {
-        recent.born = None;
+    if entry.born.take_if(|born| born.time < floor).is_some() {
         // Of a string, that would write all of them twice: a stamp that stays on disk does no harm, for all
         // that comes is newer.
-        if recent.later.is_some() || entry.kind != Kind::String {
+        if entry.later.is_some() || entry.kind != Kind::String {
             changed(&Register::Text, None);
         }
     }
@@ -38,8 +35,9 @@ pub(super) fn settle(
 fn settle_cells(entry: &mut Entry, floor: u64, most: usize, changed: &mut impl FnMut(&Register, Option<u64>)) -> usize {
     let Some(kind) = entry.sole_kind() else { return 0 };
     let mut settled = 0;
-    while settled < most && entry.recent.as_ref().is_some_and(|recent| recent.later.is_some()) {
-        let later = entry.later_mut();
+    while settled < most
+        && let Some(later) = &mut entry.later
+    {
         let Some((_, register)) = later.cells.pop_front_if(|(time, _)| *time < floor) else { break };
         let cell = entry.cell_mut(&register);
         let old = if register.kind() == kind {
@@ -68,12 +66,7 @@ fn settle_cells(entry: &mut Entry, floor: u64, most: usize, changed: &mut impl F
         settled += old.len().max(1);
         note(&register, &old, changed);
     }
-    if let Some(recent) = &mut entry.recent {
-        recent.later.take_if(|later| later.cells.is_empty());
-        if recent.later.is_none() && recent.born.is_none() {
-            entry.recent = None;
-        }
-    }
+    entry.later.take_if(|later| later.cells.is_empty());
     settled
 }
 
@@ -93,9 +86,8 @@ fn note(register: &Register, writes: &[(Stamp, Action)], changed: &mut impl FnMu
 
 /// When the oldest write was made that is not settled.
 pub(super) fn oldest(entry: &Entry) -> Option<u64> {
-    let recent = entry.recent.as_ref()?;
-    let cells = recent.later.iter().filter_map(|later| later.cells.front().map(|(time, _)| *time));
-    cells.chain(recent.born.map(|born| born.time)).min()
+    let cells = entry.later.iter().filter_map(|later| later.cells.front().map(|(time, _)| *time));
+    cells.chain(entry.born.map(|born| born.time)).min()
 }
 
 /// Can this write be one of such a cell?

@@ -134,7 +134,7 @@ proptest! {
             state.settle(u64::MAX, &mut Changed::default());
             prop_assert_eq!(seen(state), model.0.clone());
             prop_assert!(state.due.is_empty());
-            prop_assert!(state.entries.iter().all(|(_, entry)| entry.recent.is_none() && entry.kind != super::super::Kind::None));
+            prop_assert!(state.entries.iter().all(|(_, entry)| entry.is_settled() && entry.kind != super::super::Kind::None));
         }
         prop_assert_eq!(parts(&states[0]), parts(&states[1]));
     }
