@@ -52,6 +52,10 @@ impl Reply {
         };
         // Only frames of a kind that is never made here cannot be encoded.
         debug_assert!(written.is_ok(), "{written:?}");
+        // The library makes room by a logarithm, which finds a digit too many in 999,999,999,999,999. No reply ends in zero.
+        while buffer.last() == Some(&0) {
+            buffer.truncate(buffer.len() - 1);
+        }
     }
 
     fn second(self) -> Frame2 {
@@ -100,6 +104,16 @@ mod tests {
         let mut buffer = BytesMut::new();
         reply.write(version, &mut buffer);
         String::from_utf8(buffer.to_vec()).unwrap()
+    }
+
+    #[test]
+    fn nothing_follows_a_number_of_any_length() {
+        let around = (0..19).map(|digits| 10_i64.pow(digits)).flat_map(|power| [power - 1, power, 1 - power, -power]);
+        for number in around.chain([i64::MIN, i64::MAX]) {
+            for version in [Version::Resp2, Version::Resp3] {
+                assert_eq!(written(Reply::Integer(number), version), format!(":{number}\r\n"));
+            }
+        }
     }
 
     #[test]
