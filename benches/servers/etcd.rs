@@ -11,7 +11,7 @@ use super::load::{Figures, Load};
 const KEYS: u64 = 100_000;
 
 /// Measures a server on this port, if it understands such calls: it has no pipelines, counters or hashes.
-pub fn measure(port: u16, load: Load, scale: u64) -> Option<Figures> {
+pub fn measure(port: u16, load: Load, calls: u64) -> Option<Figures> {
     let path = match load.call {
         "set" => "put",
         "get" => "range",
@@ -21,7 +21,7 @@ pub fn measure(port: u16, load: Load, scale: u64) -> Option<Figures> {
         return None;
     }
     let url = format!("http://127.0.0.1:{port}/v3/kv/{path}");
-    let each = load.calls(scale) / u64::from(load.clients);
+    let each = calls / u64::from(load.clients);
     let begun = Instant::now();
     let clients: Vec<_> = (0..u64::from(load.clients))
         .map(|client| {

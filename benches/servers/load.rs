@@ -36,12 +36,17 @@ impl Load {
         format!("{} {} {}", self.call, self.clients, self.pipeline)
     }
 
-    /// How many calls: some hundred milliseconds of them.
+    /// Does its name begin with the words of this filter? `set 50 1` names neither `hset 50 1` nor `set 50 16`.
+    pub fn is_named(self, filter: &str) -> bool {
+        format!("{} ", self.name()).starts_with(&format!("{} ", filter.trim()))
+    }
+
+    /// How many calls: about a second of them, so that what a server does once a second is part of it.
     pub fn calls(self, scale: u64) -> u64 {
         let calls = match (self.clients, self.pipeline) {
-            (1, _) => 500,
-            (_, 1) => 10_000,
-            _ => 40_000,
+            (1, _) => 2_000,
+            (_, 1) => 100_000,
+            _ => 160_000,
         };
         calls * scale
     }

@@ -4,7 +4,7 @@
 //! Each row is of one operation and one way to call: one client, 50 clients, or 50 clients that send 16 commands
 //! at a time. redis-benchmark calls the store and Redis alike. etcd is called with JSON over HTTP, one put or
 //! range at a time. Servers are measured in turn, several times over, and the medians are shown; each runs only
-//! while it is measured.
+//! while it is measured. `-- get "set 50 1"` measures only loads whose call, clients and pipeline begin so.
 //!
 //! Rows are only comparable where the guarantees are, so each names its own:
 //! - *rumormill fsync*: three replicas; an update is on one replica's disk when it is answered, and sessions are
@@ -33,14 +33,18 @@ use servers::{Kind, Server};
 fn main() {
     let arguments: Vec<String> = std::env::args().skip(1).filter(|argument| argument != "--bench").collect();
     let (scale, repeats) = (number("RUMORMILL_BENCH_SCALE", 1), number("RUMORMILL_BENCH_REPEATS", 3));
+    let is_asked = |load: &Load| arguments.is_empty() || arguments.iter().any(|filter| load.is_named(filter));
+    let loads: Vec<Load> = Load::all().filter(is_asked).collect();
+    if loads.is_empty() {
+        return println!("no load is called so; there are {:?}", Load::all().map(Load::name).collect::<Vec<_>>());
+    }
     let kinds: Vec<Kind> = Kind::ALL.into_iter().filter(|kind| is_there(*kind)).collect();
     let mut figures: BTreeMap<(Load, Kind), Vec<Figures>> = BTreeMap::new();
     for repeat in 1..=repeats {
         for &kind in &kinds {
             eprintln!("{repeat} of {repeats}: {kind}");
             let server = Server::start(kind);
-            for load in Load::all().filter(|load| arguments.iter().all(|filter| load.name().contains(filter.as_str())))
-            {
+            for &load in &loads {
                 if let Some(measured) = server.measure(load, scale) {
                     figures.entry((load, kind)).or_default().push(measured);
                 }
@@ -67,7 +71,7 @@ fn is_there(kind: Kind) -> bool {
 /// One row for each load and server, with what it does in relation to our own with the nearest guarantee.
 fn print(figures: &BTreeMap<(Load, Kind), Vec<Figures>>, kinds: &[Kind]) {
     println!(
-        "{:<5} {:>7} {:>8} {:<18} {:>9} {:>9} {:>8} {:>9}  guarantee",
+        "{:<5} {:>7} {:>8} {:<18} {:>9} {:>9} {:>8} {:>19}  guarantee",
         "call", "clients", "pipeline", "server", "calls/s", "p99 (ms)", "CPU (µs)", "ours / it"
     );
     for load in Load::all() {
@@ -78,16 +82,22 @@ fn print(figures: &BTreeMap<(Load, Kind), Vec<Figures>>, kinds: &[Kind]) {
             let cpu = measured.iter().all(|figures| figures.cpu.is_some());
             let cpu = if cpu { median(measured.iter().filter_map(|figures| figures.cpu)) } else { f64::NAN };
             let ours = kind.ours().and_then(|ours| figures.get(&(load, ours)));
-            let ratio = ours.map(|ours| median(ours.iter().map(|figures| figures.per_second)) / per_second);
-            let ratio = ratio.map_or_else(String::new, |ratio| format!("{ratio:.2}"));
+            let ratio = ours.map_or_else(String::new, |ours| ratio(ours, measured));
             let (call, clients, pipeline) = (load.call, load.clients, load.pipeline);
             println!(
-                "{call:<5} {clients:>7} {pipeline:>8} {:<18} {per_second:>9.0} {p99:>9.2} {cpu:>8.1} {ratio:>9}  {}",
+                "{call:<5} {clients:>7} {pipeline:>8} {:<18} {per_second:>9.0} {p99:>9.2} {cpu:>8.1} {ratio:>19}  {}",
                 kind.to_string(),
                 kind.guarantee()
             );
         }
     }
+}
+
+/// Our speed by theirs in the same repeat, for a machine's own changes meanwhile: the median, the least and the most.
+fn ratio(ours: &[Figures], theirs: &[Figures]) -> String {
+    let pairs = || ours.iter().zip(theirs).map(|(ours, theirs)| ours.per_second / theirs.per_second);
+    let (least, most) = (pairs().fold(f64::MAX, f64::min), pairs().fold(0.0, f64::max));
+    format!("{:.2} ({least:.2} to {most:.2})", median(pairs()))
 }
 
 fn median(values: impl Iterator<Item = f64>) -> f64 {

@@ -8,9 +8,9 @@ use super::load::{Figures, Load};
 const KEYS: &str = "100000";
 
 /// Measures a server on this port.
-pub fn measure(port: u16, load: Load, scale: u64) -> Figures {
+pub fn measure(port: u16, load: Load, calls: u64) -> Figures {
     let (clients, pipeline) = (load.clients.to_string(), load.pipeline.to_string());
-    let (port, calls) = (port.to_string(), load.calls(scale).to_string());
+    let (port, calls) = (port.to_string(), calls.to_string());
     let output = Command::new("redis-benchmark")
         .args(["-p", &port, "-t", load.call, "-n", &calls, "-c", &clients, "-P", &pipeline, "-r", KEYS, "--csv"])
         .output()

@@ -119,13 +119,15 @@ impl Server {
 
     /// Asks it for this, if it understands that.
     pub fn measure(&self, load: Load, scale: u64) -> Option<Figures> {
+        // It takes about as long for a tenth.
+        let calls = load.calls(scale) / if self.kind == Kind::Etcd && load.clients > 1 { 10 } else { 1 };
         let before = busy(&self.workers);
         let figures = match self.kind {
-            Kind::Etcd => etcd::measure(self.port, load, scale)?,
-            _ => redis::measure(self.port, load, scale),
+            Kind::Etcd => etcd::measure(self.port, load, calls)?,
+            _ => redis::measure(self.port, load, calls),
         };
         let busy = before.zip(busy(&self.workers)).map(|(before, after)| after.saturating_sub(before));
-        let cpu = busy.map(|busy| busy as f64 / 1_000.0 / load.calls(scale) as f64);
+        let cpu = busy.map(|busy| busy as f64 / 1_000.0 / calls as f64);
         Some(Figures { cpu, ..figures })
     }
 }
