@@ -18,6 +18,10 @@ const WRITERS: usize = 4;
 /// Kills in one test, unless `RUMORMILL_KILLS` says how many.
 const KILLS: u32 = 20;
 
+/// After so many kills the front ends may come back. Else, once all processes are down, each is killed the moment that it is
+/// started, and there is no load any more.
+const BURST: u32 = 5;
+
 /// Between two kills, in milliseconds: often before who was killed last is back.
 const PAUSE_MS: std::ops::Range<u64> = 20..400;
 
@@ -69,7 +73,12 @@ fn survives(arguments: &[&str], processes: usize, seed: u64) {
 fn kill_some(store: &Store, processes: usize, seed: u64) {
     let kills = std::env::var("RUMORMILL_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
     let mut random = Random(seed);
-    for _ in 0..kills {
+    for kill in 0..kills {
+        if kill % BURST == 0 {
+            let listens = |place| Client::connect(&store.redis(place)).is_ok();
+            let back = eventually(Duration::from_secs(60), || (0..2).all(listens).then_some(()));
+            assert!(back.is_some(), "the front ends are not back after {kill} kills");
+        }
         thread::sleep(Duration::from_millis(random.below(PAUSE_MS.end - PAUSE_MS.start) + PAUSE_MS.start));
         let there = eventually(Duration::from_secs(20), || Some(store.processes()).filter(|all| !all.is_empty()));
         let there: Vec<u32> = there.unwrap().into_iter().filter(|&pid| alive(pid)).collect();
