@@ -11,6 +11,7 @@ use rumormill_protocols::store::Ack;
 use rumormill_serve::{CLUSTER_FILE, Cluster, DISK_FORMAT, Place, Settings};
 
 use super::args::{Lease, UpArgs};
+use super::ports::Ports;
 
 /// Replicas of a new store, when nobody says how many.
 const REPLICAS: u32 = 3;
@@ -22,15 +23,15 @@ const FRONT_ENDS: u32 = 1;
 const LEASE_MOST_MS: u64 = 60_000;
 
 /// The store in `folder`: the one that is there, or a new one.
-pub(super) fn open(folder: &Path, args: &UpArgs) -> anyhow::Result<Cluster> {
+pub(super) fn open(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let file = folder.join(CLUSTER_FILE);
-    let cluster = if file.exists() { go_on(&file, args)? } else { create(folder, args)? };
+    let cluster = if file.exists() { go_on(&file, args, ports)? } else { create(folder, args, ports)? };
     cluster.write(&file)?;
     Ok(cluster)
 }
 
 /// The store that is there, as it was but for what is said now: how it works may change, who is in it may not.
-fn go_on(file: &Path, args: &UpArgs) -> anyhow::Result<Cluster> {
+fn go_on(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let mut cluster = Cluster::read(file)?;
     let there = [&cluster.replicas, &cluster.front_ends, &cluster.spares].map(|places| places.len() as u32);
     let said = [args.replicas, args.front_ends, args.spares];
@@ -44,17 +45,20 @@ fn go_on(file: &Path, args: &UpArgs) -> anyhow::Result<Cluster> {
     }
     cluster.settings = settings(args, cluster.settings, there[0])?;
     move_clients(&mut cluster, args)?;
-    move_links(&mut cluster)?;
+    for place in [&cluster.replicas, &cluster.front_ends, &cluster.spares].into_iter().flatten() {
+        [Some(place.address), place.http, place.redis].into_iter().flatten().for_each(|address| ports.keep(address));
+    }
+    move_links(&mut cluster, ports)?;
     Ok(cluster)
 }
 
 /// Where all reach each other: as before, but for ports that another program has taken since. As nobody of the store runs,
 /// all of them hear of it.
-fn move_links(cluster: &mut Cluster) -> anyhow::Result<()> {
+fn move_links(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
     let Cluster { replicas, front_ends, spares, .. } = cluster;
     for place in [replicas, front_ends, spares].into_iter().flatten() {
         if UdpSocket::bind(place.address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse) {
-            place.address = free_for_links()?;
+            place.address = ports.choose(any())?;
         }
     }
     Ok(())
@@ -73,7 +77,7 @@ fn move_clients(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
     for front_end in &cluster.front_ends {
         for address in [front_end.http, front_end.redis].into_iter().flatten() {
             let number = front_end.number;
-            free_for_clients(address, "the address")
+            can_listen(address, "the address")
                 .with_context(|| format!("front end {number} cannot listen; is this store running already?"))?;
         }
     }
@@ -109,28 +113,33 @@ fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Se
     Ok(settings)
 }
 
-fn create(folder: &Path, args: &UpArgs) -> anyhow::Result<Cluster> {
+fn create(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
     let count = args.replicas.unwrap_or(REPLICAS);
     let settings = settings(args, Settings::default(), count)?;
-    let place = |number: u32, name: String| -> anyhow::Result<Place> {
+    for (wanted, option) in [(args.http, "--http"), (args.redis, "--redis")] {
+        can_listen(wanted, option)?;
+        ports.keep(wanted);
+    }
+    let place = |number: u32, name: String, ports: &mut Ports| -> anyhow::Result<Place> {
         let own = folder.join(&name);
         std::fs::create_dir_all(&own).with_context(|| format!("cannot make {}", own.display()))?;
         let key = Identity::load_or_create(&own)?.key();
-        Ok(Place { number, key, address: free_for_links()?, folder: name.into(), http: None, redis: None })
+        Ok(Place { number, key, address: ports.choose(any())?, folder: name.into(), http: None, redis: None })
     };
-    let replicas = (1..=count).map(|number| place(number, format!("replica-{number}")));
+    let replicas = (1..=count).map(|number| place(number, format!("replica-{number}"), ports));
     let replicas = replicas.collect::<anyhow::Result<Vec<Place>>>()?;
     let mut front_ends = Vec::new();
     for nth in 1..=args.front_ends.unwrap_or(FRONT_ENDS) {
-        let mut front_end = place(count + nth, format!("front-end-{nth}"))?;
+        let mut front_end = place(count + nth, format!("front-end-{nth}"), ports)?;
         let [http, redis] = if nth == 1 { [args.http, args.redis] } else { [any(); 2] };
-        front_end.http = Some(free_for_clients(http, "--http")?);
-        front_end.redis = Some(free_for_clients(redis, "--redis")?);
+        front_end.http = Some(ports.choose(http)?);
+        front_end.redis = Some(ports.choose(redis)?);
         front_ends.push(front_end);
     }
     let others = count + front_ends.len() as u32;
     let spares = (1..=args.spares.unwrap_or(0)).map(|nth| others + nth);
-    let spares = spares.map(|number| place(number, format!("replica-{number}"))).collect::<anyhow::Result<_>>()?;
+    let spares =
+        spares.map(|number| place(number, format!("replica-{number}"), ports)).collect::<anyhow::Result<_>>()?;
     Ok(Cluster { replicas, front_ends, spares, settings, founded: false, disk_format: DISK_FORMAT })
 }
 
@@ -138,13 +147,9 @@ fn any() -> SocketAddr {
     (Ipv4Addr::LOCALHOST, 0).into()
 }
 
-/// A free port for links. It stays the same when the process is started again, so that the others find it.
-fn free_for_links() -> anyhow::Result<SocketAddr> {
-    UdpSocket::bind(any()).and_then(|socket| socket.local_addr()).context("no free port on this machine")
-}
-
-fn free_for_clients(wanted: SocketAddr, option: &str) -> anyhow::Result<SocketAddr> {
+/// Can clients be served at this address? With port 0: at any of its ports.
+fn can_listen(wanted: SocketAddr, option: &str) -> anyhow::Result<()> {
     TcpListener::bind(wanted)
-        .and_then(|listener| listener.local_addr())
+        .map(drop)
         .with_context(|| format!("{option} {wanted} cannot be listened on; name another one"))
 }

@@ -4,6 +4,7 @@ mod args;
 mod create;
 mod members;
 mod one;
+mod ports;
 mod server;
 mod settle;
 mod up;

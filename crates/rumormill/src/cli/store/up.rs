@@ -11,6 +11,7 @@ use tokio::sync::{Notify, oneshot};
 use tokio::task::LocalSet;
 
 use super::args::UpArgs;
+use super::ports::Ports;
 use super::{create, settle};
 use crate::cli::announced::{self, Announcement};
 use crate::cli::bar::Bar;
@@ -44,7 +45,8 @@ pub(super) fn up(args: &UpArgs) -> Done {
     std::fs::create_dir_all(&folder).map_err(|error| {
         Failure::input(anyhow::Error::new(error).context(format!("cannot make the folder {}", folder.display())))
     })?;
-    let cluster = create::open(&folder, args).map_err(Failure::Input)?;
+    let mut ports = Ports::new();
+    let cluster = create::open(&folder, args, &mut ports).map_err(Failure::Input)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
     LocalSet::new().block_on(&runtime, keep(args, cluster, &folder, filling))
 }

@@ -1,0 +1,89 @@
+//! Ports for a store's processes, which stay theirs while they start, and while they are dead.
+//!
+//! A port that the system picks would not do: as soon as it is let go, the system may pick it again, for this store or for
+//! any program's connection.
+
+use std::hash::{BuildHasher as _, RandomState};
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::ops::Range;
+
+use anyhow::Context as _;
+
+/// Below those that systems pick from: 32,768 and up on Linux, 49,152 and up elsewhere.
+const RANGE: Range<u16> = 21_000..32_000;
+
+/// The ports of one store. They are even; holding the UDP port above each keeps other stores away while this lives.
+pub(super) struct Ports {
+    /// Where the search begins.
+    first: u16,
+    claims: Vec<UdpSocket>,
+}
+
+impl Ports {
+    /// None yet. The search begins anywhere, so that it seldom meets the ports of a store that rests.
+    pub(super) fn new() -> Self {
+        let offset = RandomState::new().hash_one(()) % RANGE.len() as u64;
+        Self { first: RANGE.start + offset as u16, claims: Vec::new() }
+    }
+
+    /// `wanted`, with a port that is free for both TCP and UDP in place of port 0.
+    pub(super) fn choose(&mut self, wanted: SocketAddr) -> anyhow::Result<SocketAddr> {
+        if wanted.port() != 0 {
+            return Ok(wanted);
+        }
+        let free = (self.first..RANGE.end).chain(RANGE.start..self.first).find_map(|port| {
+            // The claim comes first: even trying a port would take it from its store for a moment.
+            let (claim, address) = (claim(port)?, SocketAddr::new(wanted.ip(), port));
+            (TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok()).then_some((claim, address))
+        });
+        let (claim, address) =
+            free.with_context(|| format!("no port from {} to {} is free", RANGE.start, RANGE.end))?;
+        self.claims.push(claim);
+        Ok(address)
+    }
+
+    /// Keeps other stores from a port that this one has.
+    pub(super) fn keep(&mut self, address: SocketAddr) {
+        self.claims.extend(claim(address.port()));
+    }
+}
+
+/// `None` when the port is claimed already, or is none that stores choose.
+fn claim(port: u16) -> Option<UdpSocket> {
+    let is_chosen = RANGE.contains(&port) && port.is_multiple_of(2);
+    is_chosen.then(|| UdpSocket::bind((Ipv4Addr::LOCALHOST, port + 1)).ok())?
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    use super::*;
+
+    fn from(first: u16) -> Ports {
+        Ports { first, claims: Vec::new() }
+    }
+
+    fn next(ports: &mut Ports) -> SocketAddr {
+        ports.choose((Ipv4Addr::LOCALHOST, 0).into()).unwrap()
+    }
+
+    #[test]
+    fn no_port_is_chosen_twice_though_nobody_listens_yet() {
+        let mut stores = [from(RANGE.end - 9), from(RANGE.end - 9)];
+        let chosen: BTreeSet<u16> = (0..40).map(|nth| next(&mut stores[nth % 2]).port()).collect();
+        assert_eq!(chosen.len(), 40);
+        assert!(chosen.iter().all(|port| RANGE.contains(port)), "{chosen:?}");
+    }
+
+    #[test]
+    fn ports_in_use_and_those_that_a_store_keeps_are_passed_over() {
+        let mut before = from(26_500);
+        let taken = [(); 3].map(|()| next(&mut before));
+        drop(before);
+        let _used = (TcpListener::bind(taken[0]).unwrap(), UdpSocket::bind(taken[1]).unwrap());
+        let mut again = Ports::new();
+        again.keep(taken[2]);
+        assert!(!taken.contains(&next(&mut from(26_500))));
+    }
+}
