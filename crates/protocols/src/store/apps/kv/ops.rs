@@ -1,7 +1,7 @@
 //! The writes of one cell, in the order of their stamps.
 //!
 //! Most cells have one or a few, each newer than the one before: those lie in a short list. A counter may have millions,
-//! and get as many in between when a partition heals: those are in a tree.
+//! and get as many in between when a partition heals: so a list that is full goes into a tree, as it is.
 
 use std::collections::BTreeMap;
 
@@ -10,15 +10,19 @@ use smallvec::SmallVec;
 use super::cell::Action;
 use crate::store::Stamp;
 
-/// The most writes in the list.
+/// The most writes in a list.
 const FEW: usize = 64;
+
+/// Writes in order.
+type List = SmallVec<[(Stamp, Action); 1]>;
 
 /// Writes by their stamps.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ops {
-    older: BTreeMap<Stamp, Action>,
-    /// In order, and after all of `older`.
-    newer: SmallVec<[(Stamp, Action); 1]>,
+    /// Each list has the writes up to its bound and after the bound before it. None is empty.
+    older: BTreeMap<Stamp, List>,
+    /// Those after all bounds.
+    newer: List,
 }
 
 impl Ops {
@@ -28,43 +32,48 @@ impl Ops {
 
     /// Keeps a write, in place of one with the same stamp.
     pub(super) fn insert(&mut self, stamp: Stamp, action: Action) {
-        if self.newer.len() == FEW {
-            self.older.extend(self.newer.drain(..));
+        if let Some(&(last, _)) = self.newer.last()
+            && last < stamp
+        {
+            if self.newer.len() == FEW {
+                self.older.insert(last, std::mem::replace(&mut self.newer, List::with_capacity(FEW)));
+            }
+            return self.newer.push((stamp, action));
         }
-        if self.newer.last().is_some_and(|(last, _)| *last < stamp) {
-            self.newer.push((stamp, action));
-        } else if self.older.last_key_value().is_some_and(|(last, _)| stamp <= *last) {
-            self.older.insert(stamp, action);
-        } else {
-            match self.find(stamp) {
-                Ok(place) => self.newer[place].1 = action,
-                Err(place) => self.newer.insert(place, (stamp, action)),
+        let list = self.list_mut(stamp);
+        match find(list, stamp) {
+            Ok(place) => list[place].1 = action,
+            Err(place) if list.len() < FEW => list.insert(place, (stamp, action)),
+            Err(_) => {
+                let half: List = list.drain(..FEW / 2).collect();
+                self.older.insert(half[FEW / 2 - 1].0, half);
+                self.insert(stamp, action);
             }
         }
     }
 
     pub(super) fn contains(&self, stamp: Stamp) -> bool {
-        self.find(stamp).is_ok() || self.older.contains_key(&stamp)
+        self.since(stamp).next().is_some_and(|(next, _)| next == stamp)
     }
 
     pub(super) fn remove(&mut self, stamp: Stamp) {
-        match self.find(stamp) {
-            Ok(place) => drop(self.newer.remove(place)),
-            Err(_) => drop(self.older.remove(&stamp)),
-        }
+        self.retain_around(stamp, |other| other != stamp);
     }
 
     /// Removes this one and all before it.
     pub(super) fn remove_upto(&mut self, upto: Stamp) {
         self.older = self.older.split_off(&upto);
-        self.older.remove(&upto);
-        self.newer.retain(|(stamp, _)| *stamp > upto);
+        self.retain_around(upto, |other| other > upto);
     }
 
     /// Takes the oldest one, if it is of before this time.
     pub(super) fn pop_before(&mut self, time: u64) -> Option<(Stamp, Action)> {
         self.oldest().filter(|oldest| oldest.time < time)?;
-        self.older.pop_first().or_else(|| Some(self.newer.remove(0)))
+        Some(match self.older.first_entry() {
+            Some(list) if list.get().len() == 1 => list.remove()[0],
+            Some(list) => list.into_mut().remove(0),
+            None => self.newer.remove(0),
+        })
     }
 
     pub(super) fn oldest(&self) -> Option<Stamp> {
@@ -72,20 +81,34 @@ impl Ops {
     }
 
     pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (Stamp, Action)> {
-        self.older.iter().map(|(&stamp, &action)| (stamp, action)).chain(self.newer.iter().copied())
+        self.older.values().flatten().chain(&self.newer).copied()
     }
 
     /// This one, if it is there, and all after it.
     pub(super) fn since(&self, first: Stamp) -> impl Iterator<Item = (Stamp, Action)> {
         // From the end: most often the newest is asked for, and the others need not be fetched.
         let start = self.newer.iter().rposition(|(stamp, _)| *stamp < first).map_or(0, |before| before + 1);
-        let older = self.older.range(first..).map(|(&stamp, &action)| (stamp, action));
-        older.chain(self.newer[start..].iter().copied())
+        let lists = if start == 0 { self.older.range(first..) } else { Default::default() };
+        let older = lists.flat_map(|(_, list)| list).skip_while(move |(stamp, _)| *stamp < first);
+        older.chain(&self.newer[start..]).copied()
     }
 
-    fn find(&self, stamp: Stamp) -> Result<usize, usize> {
-        self.newer.binary_search_by_key(&stamp, |(stamp, _)| *stamp)
+    /// The list in which a write with this stamp belongs.
+    fn list_mut(&mut self, stamp: Stamp) -> &mut List {
+        self.older.range_mut(stamp..).next().map_or(&mut self.newer, |(_, list)| list)
     }
+
+    /// Keeps only these of the list in which `stamp` belongs.
+    fn retain_around(&mut self, stamp: Stamp, stays: impl Fn(Stamp) -> bool) {
+        self.list_mut(stamp).retain(|(other, _)| stays(*other));
+        if let Some((&bound, _)) = self.older.range(stamp..).next().filter(|(_, list)| list.is_empty()) {
+            self.older.remove(&bound);
+        }
+    }
+}
+
+fn find(list: &List, stamp: Stamp) -> Result<usize, usize> {
+    list.binary_search_by_key(&stamp, |(stamp, _)| *stamp)
 }
 
 #[cfg(test)]
@@ -124,8 +147,18 @@ mod tests {
                 }
                 prop_assert!(ops.since(stamp).eq(model.range(stamp..).map(|(&stamp, &action)| (stamp, action))));
                 prop_assert_eq!(ops.is_empty(), model.is_empty());
+                prop_assert!(ops.older.values().all(|list| (1..=FEW).contains(&list.len())));
             }
-            prop_assert!(ops.iter().eq(model));
+            prop_assert!(ops.iter().eq(model.clone()));
+            prop_assert!(std::iter::from_fn(|| ops.pop_before(u64::MAX)).eq(model));
+            prop_assert!(ops.is_empty());
         }
+    }
+
+    #[test]
+    fn writes_that_come_in_order_leave_no_room_unused() {
+        let mut ops = Ops::default();
+        (0..100 * FEW as u64).for_each(|time| ops.insert(beginning(time), Action::Add(1)));
+        assert_eq!(ops.older.values().chain([&ops.newer]).map(List::capacity).sum::<usize>(), 100 * FEW);
     }
 }
