@@ -50,6 +50,10 @@ fn the_session_checks_of_the_guide() {
     keys.sort();
     assert_eq!(keys, ["crew", "film", "fruit", "visits"]);
     assert_eq!(ask("DBSIZE"), "4");
+    assert_eq!(ask("CONFIG GET appendonly"), "appendonly\nyes");
+    for other in ["CONFIG GET", "CONFIG GET maxmemory", "CONFIG SET save save"] {
+        assert!(ask(other).starts_with("ERR there is only CONFIG GET"), "{other}");
+    }
     // 6: what is refused.
     assert!(ask("LPUSH list 1").starts_with("ERR unknown command 'LPUSH'"), "{}", ask("LPUSH list 1"));
     assert!(ask("GET film").starts_with("WRONGTYPE"), "{}", ask("GET film"));
@@ -250,7 +254,7 @@ fn the_benchmark_of_redis_runs_clean() {
     command.args(["-p", &store.port(0), "-t", "set,get,incr,hset", "-n", "2000", "--csv"]);
     let child = command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn();
     let said = finish(child.expect("redis-benchmark is there: `cargo xtask test` installs it")).expect(0);
-    assert!(!said.err.contains("rror") && !said.out.contains("rror"), "{said:#?}");
+    assert!(said.err.is_empty() && !said.out.contains("rror"), "{said:#?}");
     for test in ["\"SET\"", "\"GET\"", "\"INCR\"", "\"HSET\""] {
         assert!(said.out.contains(test), "{said:#?}");
     }

@@ -1,4 +1,4 @@
-//! Commands about the server itself: PING, INFO, COMMAND.
+//! Commands about the server itself: PING, INFO, CONFIG, COMMAND.
 
 use bytes::Bytes;
 
@@ -18,6 +18,24 @@ pub(super) fn ping(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
 /// `INFO [section ...]`: always all of it, for it is short.
 pub(super) fn info(_: &[&[u8]], client: &mut Client) -> Result<Deed, String> {
     Ok(Deed::Reply(Reply::text(client.server.info())))
+}
+
+/// `CONFIG GET name ...`, of the two settings without which redis-benchmark warns: every update goes to a log, and no dump is
+/// made by the clock.
+pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
+    const SETTINGS: [(&str, &str); 2] = [("appendonly", "yes"), ("save", "")];
+    let setting = |word: &&[u8]| {
+        let (name, value) = SETTINGS.into_iter().find(|(name, _)| word.eq_ignore_ascii_case(name.as_bytes()))?;
+        Some((Reply::text(name), Reply::text(value)))
+    };
+    let is_get = words.len() > 2 && words[1].eq_ignore_ascii_case(b"get");
+    match words[2..].iter().map(setting).collect() {
+        Some(settings) if is_get => Ok(Deed::Reply(Reply::Map(settings))),
+        _ => {
+            Err("ERR there is only CONFIG GET of appendonly and save; for settings see rumormill store up --help"
+                .into())
+        }
+    }
 }
 
 /// COMMAND, COMMAND COUNT, COMMAND INFO name ..., COMMAND LIST, COMMAND DOCS name ...

@@ -52,6 +52,7 @@ const NONE: (i64, i64, i64) = (0, 0, 0);
 pub(super) const COMMANDS: &[Command] = &[
     command("client", -2, NONE, SERVER, connected::client),
     command("command", -1, NONE, SERVER, about::command),
+    command("config", -2, NONE, SERVER, about::config),
     command("dbsize", 1, NONE, READ, |_, _| query(Query::Size)),
     command("decr", 2, ONE, WRITE, |words, _| add(words[1], -1)),
     command("decrby", 3, ONE, WRITE, |words, _| {
