@@ -7,9 +7,6 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 
 use super::load::{Figures, Load};
 
-/// Keys that calls are about.
-const KEYS: u64 = 100_000;
-
 /// Measures a server on this port, if it understands such calls: it has no pipelines, counters or hashes.
 pub fn measure(port: u16, load: Load, calls: u64) -> Option<Figures> {
     let path = match load.call {
@@ -38,9 +35,9 @@ pub fn measure(port: u16, load: Load, calls: u64) -> Option<Figures> {
 /// One client's calls, one after the other; how long each took.
 fn call(url: &str, client: u64, calls: u64) -> Vec<Duration> {
     let agent = ureq::Agent::from(ureq::Agent::config_builder().proxy(None).build());
-    let put = url.ends_with("put");
+    let (put, keys) = (url.ends_with("put"), super::keys());
     let one = |nth: u64| {
-        let key = BASE64.encode(format!("key:{:012}", (nth * 7_919 + client * 104_729) % KEYS));
+        let key = BASE64.encode(format!("key:{:012}", (nth * 7_919 + client * 104_729) % keys));
         let value = if put { r#","value":"eHh4""# } else { "" };
         let body = format!(r#"{{"key":"{key}"{value}}}"#);
         let begun = Instant::now();

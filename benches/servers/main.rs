@@ -15,6 +15,7 @@
 //!
 //! `RUMORMILL_BENCH_SCALE=10` makes ten times as many calls; `RUMORMILL_BENCH_REPEATS` says how often all is
 //! measured (default 3); `RUMORMILL_BENCH_PROGRAM` names another program than the one built beside this one.
+//! `RUMORMILL_BENCH_KEYS=1` has all calls go to one key, as those of redis-benchmark without `-r` do (default 100,000).
 //! Servers that are not installed are left out, and that is said.
 #![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
 
@@ -52,6 +53,11 @@ fn main() {
         }
     }
     print(&figures, &kinds);
+}
+
+/// How many keys calls are about.
+fn keys() -> u64 {
+    number("RUMORMILL_BENCH_KEYS", 100_000).max(1)
 }
 
 /// A number from the environment.

@@ -4,15 +4,13 @@ use std::process::Command;
 
 use super::load::{Figures, Load};
 
-/// Keys that calls are about.
-const KEYS: &str = "100000";
-
 /// Measures a server on this port.
 pub fn measure(port: u16, load: Load, calls: u64) -> Figures {
     let (clients, pipeline) = (load.clients.to_string(), load.pipeline.to_string());
     let (port, calls) = (port.to_string(), calls.to_string());
+    let keys = super::keys().to_string();
     let output = Command::new("redis-benchmark")
-        .args(["-p", &port, "-t", load.call, "-n", &calls, "-c", &clients, "-P", &pipeline, "-r", KEYS, "--csv"])
+        .args(["-p", &port, "-t", load.call, "-n", &calls, "-c", &clients, "-P", &pipeline, "-r", &keys, "--csv"])
         .output()
         .unwrap();
     let text = String::from_utf8_lossy(&output.stdout);
