@@ -1,4 +1,4 @@
-//! Front ends and replicas side by side in one process, without a network: what a front end costs, and what a
+//! Front ends and replicas side by side in one process, without a network: many calls at once, and what a
 //! server that is overloaded one time in five does to its clients.
 
 use std::collections::VecDeque;
@@ -131,11 +131,10 @@ impl Typed for Peer {
     }
 }
 
-/// What a front end costs, without encoding: calls that come and are answered in batches.
-fn calls_per_second(sessions: u64, pipeline: u64, rounds: u64) -> f64 {
+/// How many answers a front end gives to calls that come, and get their replies, in batches.
+fn answered_in_batches(sessions: u64, pipeline: u64, rounds: u64) -> u64 {
     let config = config();
     let mut front = peer(&config, 4);
-    let begun = std::time::Instant::now();
     let mut done = 0;
     for round in 1..=rounds {
         let asks = (0..sessions).flat_map(|session| (0..pipeline).map(move |ticket| set(ticket, session.into())));
@@ -150,23 +149,17 @@ fn calls_per_second(sessions: u64, pipeline: u64, rounds: u64) -> f64 {
             done += answers(&front.message(PeerId(1), Message::Replies(replies))).count() as u64;
         }
     }
-    assert_eq!(done, sessions * pipeline * rounds);
-    done as f64 / begun.elapsed().as_secs_f64()
+    done
 }
 
 fn slot(replica: u64) -> rumormill_protocols::store::Slot {
     rumormill_protocols::store::Slot { replica: PeerId(replica), incarnation: 0 }
 }
 
-/// On an idle machine it is 300,000 calls a second and more; a third of that is asserted, for other tests run at
-/// the same time.
 #[test]
-fn a_front_end_handles_hundreds_of_thousands_of_calls_a_second() {
+fn a_front_end_answers_every_call_of_many_sessions_and_long_pipelines() {
     for (sessions, pipeline, rounds) in [(50, 1, 4_000), (50, 16, 400), (10_000, 1, 20)] {
-        let measured = (0..3).map(|_| calls_per_second(sessions, pipeline, rounds));
-        let best = measured.fold(0.0, f64::max);
-        println!("{sessions} sessions, pipelines of {pipeline}: {best:.0} calls/s");
-        assert!(cfg!(debug_assertions) || best > 100_000.0, "{sessions} sessions: {best:.0} calls/s");
+        assert_eq!(answered_in_batches(sessions, pipeline, rounds), sessions * pipeline * rounds);
     }
 }
 

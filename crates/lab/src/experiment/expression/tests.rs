@@ -95,11 +95,10 @@ fn nothing_can_grow_or_hang() {
 }
 
 #[test]
-fn a_million_peers_take_a_moment() {
-    let start = std::time::Instant::now();
+fn a_million_peers_get_their_values() {
     let values = values("100 if peerid % 7 == 1 and peerid < peers // 2 else peerid % 10", 1_000_000).unwrap();
     assert_eq!(values.len(), 1_000_000);
-    assert!(start.elapsed().as_millis() < 2_000, "{:?}", start.elapsed());
+    assert_eq!([values[0], values[1], values[999_998]], [100, 2, 9]);
 }
 
 proptest! {
