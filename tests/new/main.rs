@@ -5,7 +5,7 @@
 mod support;
 
 use std::fs;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::process::Command;
 
 use serde_json::json;
@@ -24,13 +24,18 @@ fn cargo(folder: &Path) -> Command {
             cargo.env_remove(&name);
         }
     }
-    cargo.current_dir(folder).env("CARGO_TARGET_DIR", target()).env("CARGO_NET_OFFLINE", "true");
+    cargo.current_dir(folder).env("CARGO_TARGET_DIR", built().parent().unwrap()).env("CARGO_NET_OFFLINE", "true");
     cargo
 }
 
-/// Where cargo put the binary under test: target/release/rumormill.
-fn target() -> PathBuf {
-    Path::new(env!("CARGO_BIN_EXE_rumormill")).ancestors().nth(2).unwrap().to_path_buf()
+/// Where cargo put the binary under test: target/PROFILE.
+fn built() -> &'static Path {
+    Path::new(env!("CARGO_BIN_EXE_rumormill")).parent().unwrap()
+}
+
+/// The profile in which it was built: `suite` or `release`.
+fn profile() -> &'static str {
+    built().file_name().unwrap().to_str().unwrap()
 }
 
 /// The libraries that the new crate asks for, as they were built for the binary under test.
@@ -38,14 +43,13 @@ fn target() -> PathBuf {
 /// Cargo would build all of ours again for a crate that lies elsewhere, which takes longer than all other tests. So cargo only
 /// says which versions the new crate gets, and the compiler is called as cargo would.
 fn libraries() -> Vec<String> {
-    let built =
-        succeed(cargo(root()).args(["build", "--release", "--package=rumormill", "--lib", "--message-format=json"]));
+    let build = ["build", "--profile", profile(), "--package=rumormill", "--lib", "--message-format=json"];
     let mut libraries = Vec::new();
-    for line in built.lines() {
+    for line in succeed(cargo(root()).args(build)).lines() {
         let line: serde_json::Value = serde_json::from_str(line).unwrap();
         let name = line["target"]["name"].as_str().unwrap_or_default();
         // What programs that run while building need is built otherwise.
-        if ["rumormill", "serde"].contains(&name) && line["profile"]["opt_level"] == "3" {
+        if name == "rumormill" || (name == "serde" && line["profile"]["opt_level"] == "3") {
             let files = line["filenames"].as_array().unwrap().iter().filter_map(|file| file.as_str());
             libraries.extend(files.filter(|file| file.ends_with(".rlib")).map(|file| format!("{name}={file}")));
         }
@@ -57,8 +61,8 @@ fn libraries() -> Vec<String> {
 /// Compiles the new crate, as a program or as its tests.
 fn compile(folder: &Path, libraries: &[String], output: &Path, more: &[&str]) {
     let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
-    rustc.current_dir(folder).args(["--edition=2024", "--crate-name=hearsay", "src/main.rs", "-Copt-level=1", "-o"]);
-    rustc.arg(output).arg("-L").arg(target().join("release/deps")).args(more);
+    rustc.current_dir(folder).args(["--edition=2024", "--crate-name=hearsay", "src/main.rs", "-o"]);
+    rustc.arg(output).arg("-L").arg(built().join("deps")).args(more);
     libraries.iter().for_each(|library| _ = rustc.arg("--extern").arg(library));
     succeed(&mut rustc);
 }

@@ -45,7 +45,7 @@ fn crashed(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
 
 #[test]
 fn peers_hold_only_what_was_created_and_forget_nothing() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --release --test simulation only_what", |seed| {
+    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation only_what", |seed| {
         let case = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) };
         let restarted = crashed(&case.plan, seed, case.peers);
         let mut run = case.simulation();
@@ -69,7 +69,7 @@ fn peers_hold_only_what_was_created_and_forget_nothing() {
 
 #[test]
 fn every_message_is_somewhere_before_it_is_there() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --release --test simulation somewhere", |seed| {
+    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation somewhere", |seed| {
         let report = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) }.run();
         let messages = report.messages;
         if messages.delivered + messages.dropped > messages.sent + messages.duplicated {

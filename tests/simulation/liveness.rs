@@ -18,7 +18,7 @@ fn flood_completes_under_loss_partition_and_crashes() {
 
 #[test]
 fn flood_completes_whatever_went_wrong_once_it_is_mended() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --release --test simulation whatever", |seed| {
+    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation whatever", |seed| {
         let case = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) };
         completed(&case.run())
     });

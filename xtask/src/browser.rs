@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use anyhow::{Context, Result};
 
-use crate::command::{npm, read, target};
+use crate::command::{PROFILE, npm, read, target};
 use crate::tally::Tally;
 
 /// How long the lab may take to print its address.
@@ -27,7 +27,7 @@ pub fn run(tally: &mut Tally) -> Result<bool> {
         let _ = fs::remove_dir_all(folder); // it may not be there
         fs::create_dir_all(folder).with_context(|| format!("cannot create {}", folder.display()))?;
     }
-    let binary = target().join("release/rumormill");
+    let binary = target().join(PROFILE).join("rumormill");
     let mut command = Command::new(&binary);
     command.args(["lab", "--no-open", "--listen", "127.0.0.1:0", "--runs"]).arg(&runs);
     let mut lab = Lab::start(command.arg("--experiments").arg(&experiments))?;

@@ -6,6 +6,9 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
+/// The profile in which tests are built; Cargo.toml says what it is.
+pub const PROFILE: &str = "suite";
+
 /// The folder of the checkout.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("."))
@@ -18,14 +21,8 @@ pub fn target() -> PathBuf {
 
 /// The cargo that runs this program, without what it told this program about itself: ring builds itself, and
 /// all that stands on it, again whenever one of these differs.
-///
-/// It leaves out the last optimization, within each crate: tests run a quarter longer without it, and what takes most of
-/// the time, compiling them, takes a third less. `.ci/run` says the same to its own steps.
 pub fn cargo() -> Command {
     let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    if std::env::var_os("CARGO_PROFILE_RELEASE_LTO").is_none() {
-        cargo.env("CARGO_PROFILE_RELEASE_LTO", "off");
-    }
     for (name, _) in std::env::vars_os() {
         if name.to_string_lossy().starts_with("CARGO_PKG_") || name == "CARGO_MANIFEST_DIR" {
             cargo.env_remove(name);

@@ -4,7 +4,7 @@ use std::time::{Duration, Instant};
 
 use anyhow::{Result, bail};
 
-use crate::command::{cargo, read};
+use crate::command::{PROFILE, cargo, read};
 use crate::tally::Tally;
 use crate::{browser, needs, page};
 
@@ -15,8 +15,8 @@ pub enum Step {
     Build,
     /// Every Rust test.
     Rust,
-    /// The deterministic crates with debug assertions.
-    Debug,
+    /// The pinned digests in another build.
+    Digests,
     /// The page's own tests.
     Page,
     /// The committed page against its source.
@@ -27,14 +27,14 @@ pub enum Step {
 
 impl Step {
     /// Every step, in the order in which they run.
-    pub const ALL: [Self; 6] = [Self::Build, Self::Rust, Self::Debug, Self::Page, Self::Dist, Self::Browser];
+    pub const ALL: [Self; 6] = [Self::Build, Self::Rust, Self::Digests, Self::Page, Self::Dist, Self::Browser];
 
     /// The name on the command line.
     pub const fn name(self) -> &'static str {
         match self {
             Self::Build => "build",
             Self::Rust => "rust",
-            Self::Debug => "debug",
+            Self::Digests => "digests",
             Self::Page => "page",
             Self::Dist => "dist",
             Self::Browser => "browser",
@@ -44,9 +44,9 @@ impl Step {
     /// What it does.
     pub const fn about(self) -> &'static str {
         match self {
-            Self::Build => "compiles everything in the release profile, once for all other steps",
+            Self::Build => "compiles everything, once for all other steps",
             Self::Rust => "every Rust test: units, scenarios, the command line, real processes, fuzz smoke, docs",
-            Self::Debug => "the deterministic crates' units with debug assertions: the same digests as in release",
+            Self::Digests => "without optimization and assertions, simulations give the same pinned digests",
             Self::Page => "the page's types, lints and unit tests",
             Self::Dist => "builds the page and compares it with the committed ui/dist",
             Self::Browser => "drives the real lab in Chromium; screenshots stay in target/screenshots",
@@ -77,12 +77,11 @@ impl Step {
                 let tests = workspace(&mut cargo).arg("--no-fail-fast").env("RUMORMILL_MIROS", needs::miros());
                 read(tests, |line| tally.read(line))
             }
-            Self::Debug => {
-                let packages =
-                    ["core", "protocols", "charts", "check", "sim"].map(|name| format!("--package=rumormill-{name}"));
-                // The long scenarios ran in release; here, a test of each part meets the assertions.
-                let targets = ["--lib", "--test=digest", "--test=it"];
-                read(cargo().args(["test", "--no-fail-fast"]).args(packages).args(targets), |line| tally.read(line))
+            Self::Digests => {
+                let mut cargo = cargo();
+                cargo.args(["test", "--no-fail-fast", "--config=profile.dev.debug-assertions=false"]);
+                cargo.args(["--package=rumormill-protocols", "--test=digest", "--package=rumormill-sim", "--test=it"]);
+                read(cargo.arg("pinned"), |line| tally.read(line))
             }
             Self::Page => {
                 needs::node_packages()?;
@@ -105,7 +104,7 @@ impl Step {
 /// The one build that all share: the same packages and features, so that nothing is compiled twice. The
 /// benches stay out: what they compare with asks for other features of tokio.
 fn workspace(cargo: &mut std::process::Command) -> &mut std::process::Command {
-    cargo.args(["test", "--release", "--workspace", "--exclude", "rumormill-benches"])
+    cargo.args(["test", "--profile", PROFILE, "--workspace", "--exclude", "rumormill-benches"])
 }
 
 /// Runs the steps, all of them also after one failed, and prints what came of each; false when any failed.

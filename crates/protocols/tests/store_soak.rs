@@ -16,7 +16,7 @@ use rumormill_protocols::store::{
 };
 
 /// Rounds of updates in each half.
-const ROUNDS: u64 = if cfg!(debug_assertions) { 500 } else { 5_000 };
+const ROUNDS: u64 = 5_000;
 
 /// The time from one to the next.
 const ROUND: Duration = Duration::from_millis(20);
