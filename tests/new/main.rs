@@ -33,9 +33,9 @@ fn built() -> &'static Path {
     Path::new(env!("CARGO_BIN_EXE_rumormill")).parent().unwrap()
 }
 
-/// The profile in which it was built: `suite` or `release`.
+/// The profile of the libraries: one that is optimized, and if possible built already.
 fn profile() -> &'static str {
-    built().file_name().unwrap().to_str().unwrap()
+    if built().ends_with("suite") { "suite" } else { "release" }
 }
 
 /// The libraries that the new crate asks for, as they were built for the binary under test.
@@ -62,7 +62,7 @@ fn libraries() -> Vec<String> {
 fn compile(folder: &Path, libraries: &[String], output: &Path, more: &[&str]) {
     let mut rustc = Command::new(std::env::var_os("RUSTC").unwrap_or_else(|| "rustc".into()));
     rustc.current_dir(folder).args(["--edition=2024", "--crate-name=hearsay", "src/main.rs", "-o"]);
-    rustc.arg(output).arg("-L").arg(built().join("deps")).args(more);
+    rustc.arg(output).arg("-L").arg(built().with_file_name(profile()).join("deps")).args(more);
     libraries.iter().for_each(|library| _ = rustc.arg("--extern").arg(library));
     succeed(&mut rustc);
 }

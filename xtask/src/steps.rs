@@ -81,7 +81,8 @@ impl Step {
                 let mut cargo = cargo();
                 cargo.args(["test", "--no-fail-fast", "--config=profile.dev.debug-assertions=false"]);
                 cargo.args(["--package=rumormill-protocols", "--test=digest", "--package=rumormill-sim", "--test=it"]);
-                read(cargo.arg("pinned"), |line| tally.read(line))
+                // Cargo does not mind when no test has such a name.
+                Ok(read(cargo.arg("pinned"), |line| tally.read(line))? && tally.passed > 0)
             }
             Self::Page => {
                 needs::node_packages()?;
