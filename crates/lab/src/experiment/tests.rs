@@ -196,8 +196,8 @@ fn files_cannot_run_away() {
     ];
     for bomb in bombs {
         let start = std::time::Instant::now();
-        assert!(read(bomb).unwrap_err().starts_with("it.star"), "{bomb}");
-        assert!(!read(bomb).unwrap_err().contains("says no experiment"), "{bomb}");
+        let why = read(bomb).unwrap_err();
+        assert!(why.starts_with("it.star") && !why.contains("says no experiment"), "{bomb}: {why}");
         assert!(start.elapsed() < Duration::from_secs(30), "{bomb}: {:?}", start.elapsed());
     }
     for deep in ["(", "-", "not ", "lambda: ", "[", "{1:", "1 if 1 else ", "x(", "1+", "x.", "if 1:\n "] {

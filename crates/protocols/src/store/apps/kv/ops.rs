@@ -156,6 +156,14 @@ mod tests {
     }
 
     #[test]
+    fn a_list_goes_with_its_last_write() {
+        let (mut ops, stamps) = (Ops::default(), (0..3 * FEW as u64).map(beginning));
+        stamps.clone().for_each(|stamp| ops.insert(stamp, Action::Add(1)));
+        stamps.for_each(|stamp| ops.remove(stamp));
+        assert!(ops.is_empty());
+    }
+
+    #[test]
     fn writes_that_come_in_order_leave_no_room_unused() {
         let mut ops = Ops::default();
         (0..100 * FEW as u64).for_each(|time| ops.insert(beginning(time), Action::Add(1)));
