@@ -101,10 +101,11 @@ fn what_is_not_said_stays_as_it_was() {
         let text = std::fs::read_to_string(folder.path().join("shop/cluster.json")).unwrap();
         serde_json::from_str::<Value>(&text).unwrap()["settings"].clone()
     };
-    let first = settings(&made);
-    assert_eq!(first["lease_ms"], json!(5_000));
+    let first = settings(&[&made[..], &["--busy-poll", "50us"]].concat());
+    assert_eq!((&first["lease_ms"], &first["busy_poll_us"]), (&json!(5_000), &json!(50)));
     assert_eq!(settings(&["--dir", "shop"]), first);
-    let last = settings(&["--dir", "shop", "--lease", "none"]);
+    let last = settings(&["--dir", "shop", "--lease", "none", "--busy-poll", "0"]);
+    assert_eq!(last["busy_poll_us"], json!(0));
     assert_eq!((&last["lease_ms"], &last["ack"]), (&json!(null), &first["ack"]));
 }
 
@@ -133,6 +134,7 @@ fn what_makes_no_sense_is_refused_before_anything_starts() {
         (&["--overload", "1", "--sample"], "take in no movies"),
         (&["--lease", "1s"], "--lease must be between 2000ms"),
         (&["--lease", "1h"], "--lease must be between 2000ms"),
+        (&["--busy-poll", "1s"], "at most 1000us"),
         (&["--spares", "65"], "65"),
         (&["--gossip-every", "soon"], "100ms"),
         (&["--data", "nowhere"], "name a folder"),

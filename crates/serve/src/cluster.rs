@@ -21,6 +21,9 @@ const MAX_BYTES: u64 = 1 << 20;
 /// The most replicas, the most front ends, and the most spares.
 pub const MAX_PLACES: usize = 64;
 
+/// The longest [`Settings::busy_poll_us`]: after a longer pause, the time that waking takes does not count.
+pub const MAX_BUSY_POLL_US: u64 = 1_000;
+
 /// Updates after which a replica tells the news without waiting for its time: enough that a message costs little for
 /// each, and few enough that nobody waits long while another replica's are executed.
 const GOSSIP_AFTER: usize = 512;
@@ -90,14 +93,25 @@ pub struct Settings {
     pub lease_ms: Option<u64>,
     /// How long a front end waits for a replica before it asks another one, in milliseconds.
     pub retry_ms: u64,
+    /// How long a front end looks for the next call before it sleeps, while that pays, in microseconds: 0 (never) to
+    /// [`MAX_BUSY_POLL_US`].
+    pub busy_poll_us: u64,
     /// The share of calls that a replica refuses as overloaded, 0 to 1.
     pub overload: f64,
 }
 
 impl Default for Settings {
     fn default() -> Self {
-        let (ack, lease_ms) = (Ack::Fsync, None);
-        Self { ack, gossip_ms: 100, delta_ms: 30_000, council_ms: 1_000, lease_ms, retry_ms: 250, overload: 0.0 }
+        Self {
+            ack: Ack::Fsync,
+            gossip_ms: 100,
+            delta_ms: 30_000,
+            council_ms: 1_000,
+            lease_ms: None,
+            retry_ms: 250,
+            busy_poll_us: 100,
+            overload: 0.0,
+        }
     }
 }
 
@@ -212,6 +226,9 @@ impl Cluster {
         let Settings { gossip_ms, retry_ms, delta_ms, council_ms, lease_ms, .. } = self.settings;
         if [gossip_ms, retry_ms, delta_ms, council_ms].contains(&0) {
             return Err("gossip_ms, retry_ms, delta_ms and council_ms must be at least 1".into());
+        }
+        if self.settings.busy_poll_us > MAX_BUSY_POLL_US {
+            return Err(format!("busy_poll_us: must be at most {MAX_BUSY_POLL_US}"));
         }
         // A lease is asked for with each round of gossip, and given by a primary that hears of the others.
         let least = self.settings.lease_least_ms();
@@ -393,6 +410,13 @@ mod tests {
         assert!(Cluster::parse(&old.to_string()).is_ok());
         old.as_object_mut().unwrap().remove("disk_format").unwrap();
         assert!(Cluster::parse(&old.to_string()).unwrap_err().starts_with("another version of rumormill wrote"));
+    }
+
+    #[test]
+    fn a_front_end_polls_for_no_more_than_a_moment() {
+        let cluster = |busy_poll_us| cluster(Settings { busy_poll_us, ..Settings::default() }, Vec::new());
+        assert!(cluster(0).is_ok() && cluster(1_000).is_ok());
+        assert_eq!(cluster(1_001).unwrap_err(), "busy_poll_us: must be at most 1000");
     }
 
     #[test]

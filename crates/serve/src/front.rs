@@ -3,6 +3,7 @@
 use std::net::SocketAddr;
 use std::path::Path;
 use std::rc::Rc;
+use std::time::Duration;
 
 use rumormill_net::{Node, NodeHandle};
 use rumormill_protocols::store::Store;
@@ -10,6 +11,7 @@ use rumormill_protocols::store::apps::Bundle;
 use tokio::net::TcpListener;
 use tokio::task::{JoinHandle, spawn_local};
 
+use crate::busy_poll::BusyPoll;
 use crate::cluster::Cluster;
 use crate::desk::Desk;
 use crate::replica::{Neighbors, ServeError, settings, tell};
@@ -45,6 +47,7 @@ impl FrontEnd {
         let desk = Rc::new(Desk::new(node.clone(), is_alone));
         let (hands_in, hands_out) = (Rc::clone(&desk), Rc::clone(&desk));
         let redis_desk = Rc::clone(&desk);
+        let mut busy_poll = BusyPoll::new(Duration::from_micros(cluster.settings.busy_poll_us));
         let tasks = vec![
             spawn_local(async move { hands_in.hand_in().await }),
             spawn_local(async move {
@@ -52,6 +55,7 @@ impl FrontEnd {
                     if let Some(other) = hands_out.hand_out(indication) {
                         tell(&other);
                     }
+                    busy_poll.until(|| hands_out.waiting() > 0).await;
                 }
             }),
             spawn_local(async move {

@@ -4,6 +4,7 @@
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod busy_poll;
 mod cluster;
 mod desk;
 pub mod drizzle;
@@ -21,7 +22,7 @@ pub mod tracker;
 
 #[doc(hidden)]
 pub use cluster::fuzz as fuzz_cluster;
-pub use cluster::{CLUSTER_FILE, Cluster, ClusterError, DISK_FORMAT, MAX_PLACES, Place, Settings};
+pub use cluster::{CLUSTER_FILE, Cluster, ClusterError, DISK_FORMAT, MAX_BUSY_POLL_US, MAX_PLACES, Place, Settings};
 pub use front::FrontEnd;
 #[doc(hidden)]
 pub use http::fuzz as fuzz_http;

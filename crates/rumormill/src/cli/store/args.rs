@@ -6,6 +6,7 @@ use std::time::Duration;
 
 use clap::{Args, Subcommand};
 use rumormill_protocols::store::Ack;
+use rumormill_serve::MAX_BUSY_POLL_US;
 
 use crate::cli::args::JsonArgs;
 
@@ -112,6 +113,10 @@ pub(crate) struct UpArgs {
     /// [default: none, it always takes them]
     #[arg(long, value_name = "SPAN", value_parser = lease)]
     pub(crate) lease: Option<Lease>,
+    /// While clients call without a pause, a front end looks so long for the next call before it sleeps; 0 turns that
+    /// off [default: 100us]
+    #[arg(long, value_name = "SPAN", value_parser = busy_poll)]
+    pub(crate) busy_poll: Option<Duration>,
     /// The share of calls that a replica refuses as overloaded [default: 0]
     #[arg(long, value_name = "FRACTION")]
     pub(crate) overload: Option<f64>,
@@ -193,6 +198,11 @@ fn ack(text: &str) -> Result<Ack, String> {
 
 fn lease(text: &str) -> Result<Lease, String> {
     if text == "none" { Ok(Lease(None)) } else { span(text).map(|span| Lease(Some(span))) }
+}
+
+fn busy_poll(text: &str) -> Result<Duration, String> {
+    let span = humantime::parse_duration(text).map_err(|error| format!("{error}; write for example 50us or 0"))?;
+    if span > Duration::from_micros(MAX_BUSY_POLL_US) { Err(format!("at most {MAX_BUSY_POLL_US}us")) } else { Ok(span) }
 }
 
 fn span(text: &str) -> Result<Duration, String> {

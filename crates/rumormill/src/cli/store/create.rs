@@ -91,6 +91,7 @@ fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Se
         ack: args.ack.unwrap_or(before.ack),
         gossip_ms: span(args.gossip_every, before.gossip_ms),
         delta_ms: span(args.delta, before.delta_ms),
+        busy_poll_us: args.busy_poll.map_or(before.busy_poll_us, |span| span.as_micros() as u64),
         overload: args.overload.unwrap_or(before.overload),
         lease_ms: args.lease.map_or(before.lease_ms, |Lease(lease)| lease.map(|lease| lease.as_millis() as u64)),
         ..before

@@ -1,0 +1,97 @@
+//! Busy polling: having answered all calls, a front end looks for the next one for a moment before it sleeps.
+//!
+//! To put a core to sleep and wake it takes longer than a call does, above all in a virtual machine. Polling pays only when
+//! clients call again at once, so after each poll in vain twice as many are left out. Linux's `haltpoll` governor adapts for
+//! the same reason.
+
+use std::time::Duration;
+
+use tokio::task::yield_now;
+use tokio::time::Instant;
+
+/// The most polls that are left out after one in vain.
+const MAX_BACKOFF: u32 = 255;
+
+/// Polls for as long as that pays.
+pub(crate) struct BusyPoll {
+    /// How long a poll lasts, at most.
+    limit: Duration,
+    /// So many polls were to be left out after the last one,
+    backoff: u32,
+    /// and so many of them have been.
+    skipped: u32,
+}
+
+impl BusyPoll {
+    /// With a `limit` of zero it never polls.
+    pub fn new(limit: Duration) -> Self {
+        Self { limit, backoff: 0, skipped: 0 }
+    }
+
+    /// Keeps the thread awake until it has work, or gives up. Its other tasks and its sockets are served meanwhile.
+    pub async fn until(&mut self, has_work: impl Fn() -> bool) {
+        if self.limit.is_zero() || has_work() {
+            return;
+        }
+        if self.skipped < self.backoff {
+            self.skipped += 1;
+            return;
+        }
+        let begun = Instant::now();
+        self.skipped = 0;
+        self.backoff = loop {
+            // Tokio asks the system for news before it comes back to a task that yielded.
+            yield_now().await;
+            if has_work() {
+                break self.backoff / 2;
+            }
+            if begun.elapsed() >= self.limit {
+                break (self.backoff * 2 + 1).min(MAX_BACKOFF);
+            }
+        };
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::cell::Cell;
+    use std::io::Write as _;
+    use std::os::unix::net::UnixStream;
+
+    use super::*;
+
+    /// Which of so many chances it takes, counted from 0. `pays`: does work come as soon as it polls?
+    async fn polls(busy_poll: &mut BusyPoll, chances: u32, pays: bool) -> Vec<u32> {
+        let mut taken = Vec::new();
+        for chance in 0..chances {
+            let looks = Cell::new(0);
+            busy_poll.until(|| looks.replace(looks.get() + 1) > 0 && pays).await;
+            taken.extend((looks.get() > 1).then_some(chance));
+        }
+        taken
+    }
+
+    #[tokio::test]
+    async fn it_polls_seldom_while_that_is_in_vain_and_always_once_it_pays() {
+        let mut busy_poll = BusyPoll::new(Duration::from_micros(1));
+        assert_eq!(polls(&mut busy_poll, 1_024, false).await, [0, 2, 6, 14, 30, 62, 126, 254, 510, 766, 1_022]);
+        polls(&mut busy_poll, 512, true).await;
+        assert_eq!(polls(&mut busy_poll, 3, true).await, [0, 1, 2]);
+    }
+
+    #[tokio::test]
+    async fn without_time_it_never_polls() {
+        assert!(polls(&mut BusyPoll::new(Duration::ZERO), 3, true).await.is_empty());
+    }
+
+    #[tokio::test]
+    async fn sockets_are_served_meanwhile() {
+        let (mut client, server) = UnixStream::pair().unwrap();
+        server.set_nonblocking(true).unwrap();
+        let server = tokio::net::UnixStream::from_std(server).unwrap();
+        let reader = tokio::spawn(async move { server.readable().await });
+        client.write_all(b"PING").unwrap();
+        BusyPoll::new(Duration::from_secs(10)).until(|| reader.is_finished()).await;
+        assert!(reader.is_finished());
+    }
+}
