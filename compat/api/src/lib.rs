@@ -1,0 +1,49 @@
+//! A compile test of the Rust API of release fd13aca, written as a downstream crate would use it.
+//!
+//! `paths` was generated once from the release's rustdoc JSON. It names every public path of the twelve crates, calls
+//! every function with its argument types, and implements the traits. Do not edit it to follow a change: a compile
+//! error here means that the change breaks users, so restore the old name as a deprecated alias.
+#![allow(deprecated)]
+
+#[macro_use]
+mod macros;
+mod paths;
+
+/// An expression of any type, for code that is type-checked and never run.
+fn value<T>() -> T {
+    unreachable!("the API checks are only compiled")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeSet;
+
+    const PROTOCOLS: &str = "dht election flood overlay raft ring store swarm swim";
+    const EXPERIMENTS: &str = "dht election flood flood-faults overlay raft ring ring-partition store store-faults \
+                               store-members store-ratings swarm swim swim-partition";
+
+    /// Later releases may add names, but not remove any.
+    #[track_caller]
+    fn assert_includes<'a>(found: impl Iterator<Item = &'a str>, expected: &str) {
+        let found: BTreeSet<&str> = found.collect();
+        let missing: Vec<&str> = expected.split(' ').filter(|name| !found.contains(name)).collect();
+        assert!(missing.is_empty(), "{missing:?} missing from {found:?}");
+    }
+
+    #[test]
+    fn a_new_registry_has_the_built_in_protocols() {
+        assert_includes(rumormill_lab::Registry::new().names(), PROTOCOLS);
+        assert_includes(rumormill_registry::Registry::new().names(), PROTOCOLS);
+        assert_eq!(rumormill_registry::Registry::empty().names().count(), 0);
+    }
+
+    #[test]
+    fn a_new_gallery_has_the_built_in_experiments() {
+        for gallery in [rumormill::experiment::Gallery::new(), rumormill_lab::experiment::Gallery::new()] {
+            let entries = gallery.entries();
+            let readable = entries.iter().filter(|entry| entry.experiment.is_ok());
+            assert_includes(readable.map(|entry| entry.name.as_str()), EXPERIMENTS);
+        }
+        assert!(rumormill::experiment::Gallery::empty().entries().is_empty());
+    }
+}
