@@ -40,7 +40,7 @@ fn settings(seed: u64, peers: u32, threads: u32, loss: f64, stop: StopRule) -> S
 }
 
 fn run<P: Simulate>(parameters: &Parameters, settings: Settings) -> (u64, Duration) {
-    let mut simulation = Simulation::<P>::new(P::config(parameters).unwrap(), settings).unwrap();
+    let mut simulation = Simulation::<P>::monomorphized(P::config(parameters).unwrap(), settings).unwrap();
     let begun = Instant::now();
     let report = simulation.run();
     (report.events, begun.elapsed())

@@ -12,6 +12,7 @@
 
 pub mod chart;
 mod context;
+pub mod dynamic;
 mod effects;
 pub mod escape;
 mod id;

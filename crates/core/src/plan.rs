@@ -3,6 +3,7 @@
 
 pub mod words;
 
+use std::ops::Range;
 use std::sync::Arc;
 use std::time::Duration;
 
@@ -325,6 +326,34 @@ fn draw_some(mut rng: crate::Rng, mut all: Vec<u32>, count: usize) -> Vec<u32> {
 }
 
 impl Plan {
+    /// Drops each message with this probability, 0 to 1, for the whole run.
+    #[must_use]
+    pub fn with_loss(mut self, probability: f64) -> Self {
+        self.network.conditions.loss = probability;
+        self
+    }
+
+    /// Adds a fault at a time after the start of the run.
+    #[must_use]
+    pub fn with_fault(mut self, at: Duration, fault: Fault) -> Self {
+        self.faults.push(Timed { at, fault });
+        self
+    }
+
+    /// Partitions `group` from all other peers for an interval. The interval ends with [`Fault::Heal`], which also
+    /// ends every other partition, cut and link condition.
+    #[must_use]
+    pub fn with_partition(self, during: Range<Duration>, group: Peers) -> Self {
+        self.with_fault(during.start, Fault::Partition { groups: vec![group] }).with_fault(during.end, Fault::Heal)
+    }
+
+    /// Crashes `peers` at the start of an interval and restarts them at its end, with their durable writes.
+    #[must_use]
+    pub fn with_crash(self, during: Range<Duration>, peers: Peers) -> Self {
+        self.with_fault(during.start, Fault::Crash { peers: peers.clone() })
+            .with_fault(during.end, Fault::Restart { peers, disk: DiskFate::Kept })
+    }
+
     /// The faults in the order in which they happen; those of one moment as they stand in the plan.
     #[must_use]
     pub fn schedule(&self) -> Vec<&Timed> {

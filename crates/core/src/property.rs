@@ -278,7 +278,7 @@ pub struct World<'a, P: Protocol> {
     pub seed: u64,
     /// What all peers share.
     pub config: &'a P::Config,
-    peers: &'a dyn Peers<P>,
+    pub(crate) peers: &'a dyn Peers<P>,
 }
 
 impl<'a, P: Protocol> World<'a, P> {

@@ -11,7 +11,8 @@ use std::time::Duration;
 
 use futures_util::FutureExt as _;
 use futures_util::future::join_all;
-use rumormill_core::{Launch, ParameterError};
+use rumormill_core::dynamic::{Config, Dynamic, Local};
+use rumormill_core::{Launch, ParameterError, Parameters};
 use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedWriteHalf;
 use tokio::sync::{Semaphore, mpsc};
@@ -74,9 +75,18 @@ pub enum PeerError {
 /// # Errors
 /// When the peers cannot be set up, or the supervisor is lost.
 pub fn peer_main<P: Launch + 'static>(assignment: Assignment) -> Result<(), PeerError> {
+    run_process(assignment, |parameters| P::config(parameters).map(Config::new::<P>))
+}
+
+/// Builds the erased configuration, which identifies the protocol.
+type Configure = fn(&Parameters) -> Result<Config<Local>, ParameterError>;
+
+/// Not generic and out of line, so that the runtime is compiled once for all protocols.
+#[inline(never)]
+fn run_process(assignment: Assignment, configure: Configure) -> Result<(), PeerError> {
     tie_to_parent(assignment.parent)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(8).build()?;
-    let result = LocalSet::new().block_on(&runtime, Process::<P>::run(assignment));
+    let result = LocalSet::new().block_on(&runtime, Process::run(assignment, configure));
     runtime.shutdown_timeout(Duration::from_millis(200));
     result
 }
@@ -91,8 +101,8 @@ fn tie_to_parent(parent: u32) -> Result<(), PeerError> {
 }
 
 /// A peer process.
-struct Process<P: Launch> {
-    shared: Rc<Shared<P>>,
+struct Process {
+    shared: Rc<Shared<Dynamic<Local>>>,
     peers: Rc<RefCell<BTreeMap<u32, Running>>>,
     reports: mpsc::Sender<Up>,
     clock: RunClock,
@@ -105,8 +115,8 @@ struct Running {
     task: JoinHandle<()>,
 }
 
-impl<P: Launch + 'static> Process<P> {
-    async fn run(assignment: Assignment) -> Result<(), PeerError> {
+impl Process {
+    async fn run(assignment: Assignment, configure: Configure) -> Result<(), PeerError> {
         let stream = TcpStream::connect(assignment.control.address).await?;
         stream.set_nodelay(true)?;
         let (mut orders, mut control) = stream.into_split();
@@ -117,7 +127,7 @@ impl<P: Launch + 'static> Process<P> {
         let outbox = Rc::new(RefCell::new(Outbox::new(assignment.recording, &assignment.protocol)));
         let (reports, waiting) = mpsc::channel(MAX_REPORTS);
         let reporter = spawn_local(report(control, Rc::clone(&outbox), waiting));
-        let mut process = Self::new(assignment, outbox, reports)?;
+        let mut process = Self::new(assignment, configure, outbox, reports)?;
         tokio::select! {
             prepared = process.prepare_all() => prepared?,
             // Nothing is said before the peers are ready: this is the end of the connection.
@@ -138,12 +148,17 @@ impl<P: Launch + 'static> Process<P> {
         Ok(())
     }
 
-    fn new(assignment: Assignment, outbox: Rc<RefCell<Outbox>>, reports: mpsc::Sender<Up>) -> Result<Self, PeerError> {
+    fn new(
+        assignment: Assignment,
+        configure: Configure,
+        outbox: Rc<RefCell<Outbox>>,
+        reports: mpsc::Sender<Up>,
+    ) -> Result<Self, PeerError> {
         let members = Arc::new(Members::new(assignment.members.clone()));
         let salt = u64::from(assignment.control.unit) << 32 | u64::from(assignment.control.generation);
         let weather =
             Weather::new(assignment.network.clone(), assignment.seed, members.count(), rumormill_core::rng::mix(salt));
-        let config = P::config(&assignment.parameters)?;
+        let config = configure(&assignment.parameters)?;
         let weather = Rc::new(RefCell::new(weather));
         let world = World {
             seed: assignment.seed,
@@ -280,21 +295,21 @@ async fn measure(peers: Rc<RefCell<BTreeMap<u32, Running>>>) {
 }
 
 /// What it takes to start a peer.
-struct Starting<P: Launch> {
-    shared: Rc<Shared<P>>,
+struct Starting {
+    shared: Rc<Shared<Dynamic<Local>>>,
     peers: Rc<RefCell<BTreeMap<u32, Running>>>,
     reports: mpsc::Sender<Up>,
 }
 
-impl<P: Launch + 'static> Starting<P> {
-    fn of(process: &Process<P>) -> Self {
+impl Starting {
+    fn of(process: &Process) -> Self {
         Self { shared: Rc::clone(&process.shared), peers: Rc::clone(&process.peers), reports: process.reports.clone() }
     }
 
     /// Sets the peer up and lets it wait for the start of the run.
     async fn start(self, seat: &AssignedSeat) -> Result<(), String> {
         let Self { shared, peers, reports } = self;
-        let (peer, handle) = Peer::<P>::prepare(shared, seat).await.map_err(|error| error.to_string())?;
+        let (peer, handle) = Peer::prepare(shared, seat).await.map_err(|error| error.to_string())?;
         let peerid = seat.peerid;
         let task = spawn_local(async move {
             let error = match AssertUnwindSafe(peer.run()).catch_unwind().await {

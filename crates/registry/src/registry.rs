@@ -1,14 +1,14 @@
 //! Where types end and names begin.
 
 use std::collections::BTreeMap;
-use std::marker::PhantomData;
 use std::sync::Arc;
 
 use rumormill_check::Judge;
 use rumormill_core::chart::Chart;
+use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::Fault;
 use rumormill_core::trace::Sink;
-use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Wire};
+use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Protocol, Wire};
 use rumormill_net::{Assignment, PeerError};
 use rumormill_sim::{Report, Settings, SettingsError, Simulate, Simulation, Status};
 use serde::Serialize;
@@ -44,10 +44,21 @@ impl Registry {
             .protocol::<rumormill_protocols::Overlay>("overlay")
     }
 
-    /// Adds a protocol under the name by which experiments call it; one of the same name is replaced.
+    /// Registers a protocol under the name that experiments use for it, replacing any protocol of that name. It runs
+    /// on the runtimes that are compiled once for all protocols.
     #[must_use]
     pub fn protocol<P: Simulate + Clone + Serialize>(mut self, name: &'static str) -> Self {
-        self.protocols.insert(name, Arc::new(Entry::<P> { name, protocol: PhantomData }));
+        let entry = Entry::<P> { name, unrecorded: Simulation::new, state_bytes: boxed_bytes(size_of::<P>()) };
+        self.protocols.insert(name, Arc::new(entry));
+        self
+    }
+
+    /// Like [`Registry::protocol`], but simulations that are neither recorded nor checked use
+    /// [`Simulation::monomorphized`]. That makes very large runs faster and smaller, and the build slower.
+    #[must_use]
+    pub fn protocol_monomorphized<P: Simulate + Clone + Serialize>(mut self, name: &'static str) -> Self {
+        let entry = Entry::<P> { name, unrecorded: Simulation::monomorphized, state_bytes: size_of::<P>() };
+        self.protocols.insert(name, Arc::new(entry));
         self
     }
 
@@ -91,7 +102,7 @@ pub trait Runnable: Send + Sync {
     /// The statechart that the protocol publishes.
     fn chart(&self) -> Option<Chart>;
 
-    /// Bytes of one peer's state, without what it holds on the heap.
+    /// The bytes that an unrecorded simulation needs for one peer's state, without the state's own allocations.
     fn state_bytes(&self) -> usize;
 
     /// Checks what only the protocol understands of the settings: requests and changed parameters.
@@ -175,9 +186,19 @@ pub enum SimulateError {
     Settings(#[from] SettingsError),
 }
 
-struct Entry<P> {
+struct Entry<P: Simulate> {
     name: &'static str,
-    protocol: PhantomData<fn() -> P>,
+    /// Creates a simulation that is neither recorded nor checked: this selects the engine.
+    unrecorded: Constructor<P>,
+    state_bytes: usize,
+}
+
+type Constructor<P> = fn(<P as Protocol>::Config, Settings) -> Result<Simulation<P>, SettingsError>;
+
+/// The memory that the erased engine needs for a state of `bytes`: a wide pointer and a heap block, which allocators
+/// round up to 16 bytes.
+pub(crate) const fn boxed_bytes(bytes: usize) -> usize {
+    size_of::<Dynamic>() + bytes.next_multiple_of(16)
 }
 
 /// Why a peer process does not run.
@@ -208,7 +229,7 @@ impl<P: Simulate + Clone + Serialize> Runnable for Entry<P> {
     }
 
     fn state_bytes(&self) -> usize {
-        size_of::<P>()
+        self.state_bytes
     }
 
     fn simulate(
@@ -220,7 +241,7 @@ impl<P: Simulate + Clone + Serialize> Runnable for Entry<P> {
         let config = P::config(parameters)?;
         let settings = Settings { community: self.name, parameters: parameters.clone(), ..settings };
         Ok(match sink {
-            None => Box::new(Simulation::<P>::new(config, settings)?),
+            None => Box::new((self.unrecorded)(config, settings)?),
             Some(sink) => Box::new(Simulation::<P, _>::recorded(config, settings, Tap(sink))?),
         })
     }
@@ -295,5 +316,34 @@ impl<P: Simulate, S: Sink> Simulated for Simulation<P, S> {
 
     fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError> {
         self.inject(fault)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::Value;
+    use rumormill_protocols::Flood;
+
+    use super::*;
+
+    #[test]
+    fn both_registrations_give_the_same_run_and_report_their_own_memory() {
+        let registry = Registry::empty().protocol::<Flood>("erased").protocol_monomorphized::<Flood>("inline");
+        let values = [
+            ("peers", Value::Count(30)),
+            ("messages", Value::PerPeer([2; 30].into())),
+            ("signed", Value::Text("no".into())),
+            ("anti_entropy", Value::Flag(true)),
+        ];
+        let parameters = Parameters(values.into_iter().map(|(name, value)| (name.into(), value)).collect());
+        let [erased, inline] = ["erased", "inline"].map(|name| {
+            let protocol = registry.get(name).unwrap();
+            let mut simulation = protocol.simulate(&parameters, Settings::new(3, 30), None).unwrap();
+            assert_eq!(simulation.run_until(Instant::MAX), Some(Outcome::Completed));
+            (simulation.report(), protocol.state_bytes())
+        });
+        assert_eq!(erased.0, inline.0);
+        assert_eq!(inline.1, size_of::<Flood>());
+        assert!(erased.1 >= inline.1 + size_of::<Dynamic>());
     }
 }

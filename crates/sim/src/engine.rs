@@ -18,18 +18,19 @@ use crate::event::Form;
 use crate::faults::Moment;
 use crate::guard::Checks;
 use crate::inspection::Inspection;
+use crate::machine::{Control, FaultCounts, Machine, Simulable};
 use crate::network::Model;
 use crate::peers::keys::Keys;
 use crate::peers::{Cell, UP};
 use crate::recording::Recording;
 use crate::report::{Report, Status};
 use crate::retrace::Found;
-use crate::settings::meaning;
+use crate::settings::meaning::Validators;
 use crate::settings::{Settings, SettingsError};
 use crate::shard::activate::Occasion;
 use crate::shard::probe::Probe;
 use crate::shard::{CauseOf, Shard, Shared, Tally};
-use crate::simulation::Simulate;
+use crate::simulation::saved::{self, BodyOf, Head};
 
 mod board;
 mod course;
@@ -41,52 +42,6 @@ mod threads;
 pub(crate) use course::Course;
 use course::Step;
 
-/// A run in motion, whatever its form.
-pub(crate) trait Machine<P: Protocol>: Send {
-    /// Moves on as far as it can without passing `until`; the outcome when the run has ended.
-    fn advance(&mut self, until: Instant, tape: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome>;
-    /// Counts events from now on instead of recording them, to find one of them again.
-    fn count_only(&mut self);
-    /// Lets a fault happen now; when that is.
-    fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError>;
-    fn request(&mut self, peerid: u32, request: P::Request);
-    fn state(&self, peerid: u32) -> Option<&P>;
-    /// What can be seen of a peer, at most `limit` of each kind.
-    fn inspect(&self, peerid: u32, limit: usize) -> Option<Inspection>;
-    fn activations(&self, peerid: u32) -> u32;
-    /// How many events were counted of a peer, or of the run: 0.
-    fn recorded(&self, peerid: u32) -> u64;
-    fn now(&self) -> Instant;
-    /// When a fault happens that is injected now.
-    fn next_fault_at(&self) -> Instant;
-    /// Goes on by about so many activations, but not beyond `until`.
-    fn go_some(&mut self, until: Instant, activations: u64) -> Option<Outcome>;
-    /// How many activations there were.
-    fn events(&self) -> u64;
-    /// Goes on until right after an event, but not beyond `until`: only where events are counted.
-    fn seek(&mut self, event: EventId, until: Instant) -> Option<Found>;
-    /// Keeps what this peer was before its last activation.
-    fn watch(&mut self, peerid: u32)
-    where
-        P: Clone;
-    /// What a watched peer was before its last activation.
-    fn before(&self, peerid: u32) -> Option<&P>;
-    /// What a watched peer was right after the event that was looked for, if it went on since.
-    fn sealed(&self, peerid: u32) -> Option<&P>;
-    /// Checks these properties; before the run begins.
-    fn check_properties(&mut self, checks: &Checks<P>);
-    fn is_up(&self, peerid: u32) -> bool;
-    fn report(&self) -> Report;
-    fn status(&self) -> Status;
-    fn duplicate(&self) -> Box<dyn Machine<P>>
-    where
-        P: Clone;
-    fn save(&self) -> Result<Vec<u8>, postcard::Error>
-    where
-        P: serde::Serialize,
-        P::Timer: serde::Serialize;
-}
-
 /// A run of one form.
 pub(crate) struct Engine<P: Protocol, F: Form<P>> {
     pub(crate) settings: Settings,
@@ -94,7 +49,7 @@ pub(crate) struct Engine<P: Protocol, F: Form<P>> {
     pub(crate) course: Course,
 }
 
-impl<P: Simulate, F: Form<P>> Engine<P, F> {
+impl<P: Simulable, F: Form<P>> Engine<P, F> {
     /// A run that has not begun. The settings must have been checked.
     pub(crate) fn new(config: P::Config, settings: Settings) -> Self {
         let mut engine = Self::without_plan(config, settings);
@@ -176,7 +131,8 @@ impl<P: Simulate, F: Form<P>> Engine<P, F> {
         let mut timeline: Vec<(u64, &str, &Fault)> = planned.chain([(at, "fault", fault)]).collect();
         timeline.sort_by_key(|(at, ..)| *at);
         let faults = timeline.into_iter().map(|(_, field, fault)| (field.to_string(), fault));
-        meaning::check::<P>(&self.settings.parameters, faults).map(drop)
+        Validators::with::<P, _>(&self.shards[0].config, |protocol| protocol.check(&self.settings.parameters, faults))
+            .map(drop)
     }
 
     /// Moves on by one window after the other, all by the calling thread.
@@ -214,7 +170,7 @@ fn emit(events: &mut Vec<TraceEvent>, tape: &mut dyn FnMut(&TraceEvent)) {
     events.drain(..).for_each(|event| tape(&event));
 }
 
-impl<P: Simulate, F: Form<P>> Machine<P> for Engine<P, F> {
+impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
     fn advance(&mut self, until: Instant, tape: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome> {
         if F::Tape::ON {
             self.look_for(None);
@@ -248,19 +204,6 @@ impl<P: Simulate, F: Form<P>> Machine<P> for Engine<P, F> {
         let moment = Arc::new(Moment::new(at, fault, self.settings.seed, self.settings.peers));
         self.shards.iter_mut().for_each(|shard| shard.add_fault(Arc::clone(&moment)));
         Ok(Duration::from_nanos(at))
-    }
-
-    fn request(&mut self, peerid: u32, request: P::Request) {
-        if self.course.ended.is_none() && self.is_up(peerid) {
-            let (shard, index) = self.place_of(peerid);
-            let cause = CauseOf::<P, F>::default();
-            self.shards[shard].request(Occasion { time: self.course.now(), index, cause }, request);
-            self.settle();
-        }
-    }
-
-    fn state(&self, peerid: u32) -> Option<&P> {
-        self.cell(peerid).map(|cell| &cell.state)
     }
 
     fn inspect(&self, peerid: u32, limit: usize) -> Option<Inspection> {
@@ -309,25 +252,6 @@ impl<P: Simulate, F: Form<P>> Machine<P> for Engine<P, F> {
         self.shards.iter().find_map(found)
     }
 
-    fn watch(&mut self, peerid: u32)
-    where
-        P: Clone,
-    {
-        self.put_probe(peerid, P::clone);
-    }
-
-    fn before(&self, peerid: u32) -> Option<&P> {
-        self.probe(peerid)?.before.as_ref()
-    }
-
-    fn sealed(&self, peerid: u32) -> Option<&P> {
-        self.probe(peerid)?.after.as_ref()
-    }
-
-    fn check_properties(&mut self, checks: &Checks<P>) {
-        self.put_guard(checks);
-    }
-
     fn is_up(&self, peerid: u32) -> bool {
         self.cell(peerid).is_some_and(|cell| cell.book.is(UP))
     }
@@ -363,20 +287,49 @@ impl<P: Simulate, F: Form<P>> Machine<P> for Engine<P, F> {
         }
     }
 
-    fn duplicate(&self) -> Box<dyn Machine<P>>
-    where
-        P: Clone,
-    {
-        let shards = self.shards.iter().map(Shard::duplicate).collect();
+    fn fault_counts(&self) -> FaultCounts {
+        let cells = self.shards.iter().flat_map(|shard| &shard.cells);
+        FaultCounts { applied: self.shards[0].faults, crashes: cells.map(|cell| u64::from(cell.book.life)).sum() }
+    }
+}
+
+impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
+    fn request(&mut self, peerid: u32, request: P::Request) {
+        if self.course.ended.is_none() && self.is_up(peerid) {
+            let (shard, index) = self.place_of(peerid);
+            let cause = CauseOf::<P, F>::default();
+            self.shards[shard].request(Occasion { time: self.course.now(), index, cause }, request);
+            self.settle();
+        }
+    }
+
+    fn state(&self, peerid: u32) -> Option<&P> {
+        self.cell(peerid).map(|cell| &cell.state)
+    }
+
+    fn before(&self, peerid: u32) -> Option<&P> {
+        self.probe(peerid)?.before.as_ref()
+    }
+
+    fn sealed(&self, peerid: u32) -> Option<&P> {
+        self.probe(peerid)?.after.as_ref()
+    }
+
+    fn check_properties(&mut self, checks: &Checks<P>) {
+        self.put_guard(checks);
+    }
+
+    fn watch(&mut self, peerid: u32, clone: fn(&P) -> P) {
+        self.put_probe(peerid, clone);
+    }
+
+    fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>> {
+        let shards = self.shards.iter().map(|shard| shard.duplicate(clone)).collect();
         Box::new(Self { settings: self.settings.clone(), shards, course: self.course })
     }
 
-    fn save(&self) -> Result<Vec<u8>, postcard::Error>
-    where
-        P: serde::Serialize,
-        P::Timer: serde::Serialize,
-    {
-        crate::simulation::saved::save(self)
+    fn save(&self) -> (Head, BodyOf<'_, P>) {
+        saved::parts(self)
     }
 }
 
@@ -393,7 +346,7 @@ pub(crate) struct Standing {
     violated: Option<u64>,
 }
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// What the course of the run depends on.
     pub(crate) fn standing(&self) -> Standing {
         let sent = self.outgoing.iter().flatten().map(|(time, _)| time >> BUCKET_BITS).min();

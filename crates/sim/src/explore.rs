@@ -81,6 +81,11 @@ pub fn explore(
     Exploration { failing, held, cancelled }
 }
 
+/// The number of threads that this machine can run at once.
+pub(crate) fn available_threads() -> u32 {
+    std::thread::available_parallelism().map_or(1, |threads| threads.get() as u32)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;

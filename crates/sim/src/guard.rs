@@ -6,16 +6,17 @@
 
 use std::borrow::Cow;
 
+use rumormill_core::dynamic::{self, Dynamic};
 use rumormill_core::property::{Monitor, Peer, Peers, Property, Rule, Violation, World};
 use rumormill_core::trace::{Event as TraceEvent, EventId, Kind};
 use rumormill_core::{Instant, PeerId, Protocol, Seat};
 
 use crate::event::Form;
+use crate::machine::Simulable;
 use crate::peers::{Cell, UP};
 use crate::recording::Recording;
 use crate::shard::activate::Occasion;
 use crate::shard::{CauseOf, Shard};
-use crate::simulation::Simulate;
 
 /// In runs of up to this many peers, a property over all peers is looked at after every activation.
 pub const EXACT_PEERS: u32 = 256;
@@ -51,6 +52,14 @@ impl<P: Protocol> Checks<P> {
     #[must_use]
     pub fn need_one_thread(&self) -> bool {
         self.properties.iter().any(|property| matches!(property.rule, Rule::Always(_)))
+    }
+
+    /// The same checks for the erased engine.
+    pub(crate) fn erase(&self) -> Checks<Dynamic>
+    where
+        P: 'static,
+    {
+        Checks { properties: self.properties.iter().map(dynamic::property).collect(), exactly_from: self.exactly_from }
     }
 }
 
@@ -176,7 +185,7 @@ impl<P: Protocol> Guard<P> {
     }
 }
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Looks at what an activation made of its peer, and of all peers.
     pub(crate) fn look(&mut self, occasion: &Occasion<CauseOf<P, F>>) {
         let Some(mut guard) = self.guard.take() else { return };

@@ -32,6 +32,7 @@ mod faults;
 mod guard;
 mod inspection;
 pub mod limits;
+mod machine;
 mod network;
 mod peers;
 mod recording;
@@ -41,6 +42,7 @@ mod settings;
 mod shard;
 mod shrink;
 mod simulation;
+pub mod testing;
 
 pub use digest::{Digest, DigestError};
 pub use explore::{Exploration, Explored, Verdict, explore};

@@ -12,7 +12,6 @@ pub(crate) mod neighbors;
 pub(crate) mod targets;
 
 /// A peer: everything that an event needs, side by side, and in this order.
-#[derive(Clone)]
 #[repr(C)]
 pub(crate) struct Cell<P> {
     pub(crate) book: Book,

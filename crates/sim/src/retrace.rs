@@ -1,14 +1,16 @@
 //! Running a recorded run again to look at it.
 
+use std::any::Any;
+use std::marker::PhantomData;
+
+use rumormill_core::dynamic::{Config, Dynamic};
 use rumormill_core::trace::{Event, EventId};
 use rumormill_core::{Instant, Outcome};
 
-use crate::engine::Machine;
 use crate::inspection::Inspection;
-use crate::recording::Taping;
+use crate::machine::{self, Machine};
 use crate::shard::probe::Body;
-use crate::simulation::{Fresh, Simulate, with_form};
-use crate::{Report, Settings, SettingsError, Status};
+use crate::{Report, Settings, SettingsError, Simulate, Status};
 
 /// A run that is run again to be looked at: it counts its events as a recording does, so that it can stop
 /// right after any of them. Cloning it is the way back.
@@ -25,9 +27,11 @@ use crate::{Report, Settings, SettingsError, Status};
 /// # Ok(())
 /// # }
 /// ```
-pub struct Retrace<P: Simulate> {
-    machine: Box<dyn Machine<P>>,
+pub struct Retrace<P: ?Sized> {
+    machine: Box<dyn Machine<Dynamic>>,
     watched: u32,
+    clone: fn(&Dynamic) -> Dynamic,
+    protocol: PhantomData<fn(&P)>,
 }
 
 /// An event that was found again.
@@ -46,12 +50,33 @@ impl<P: Simulate + Clone> Retrace<P> {
     /// When the settings are wrong: says which field and why.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
-        let mut retrace = Self { machine: with_form::<P, Taping>(Fresh { config, settings }), watched: 0 };
+        let machine = machine::recorded(Config::new::<P>(config), settings);
+        let mut retrace = Self { machine, watched: 0, clone: Dynamic::clone_as::<P>, protocol: PhantomData };
         retrace.machine.count_only();
         retrace.watch(0);
         Ok(retrace)
     }
 
+    /// The watched peer's state before its last activation, or `None` if it has not been activated while watched.
+    #[must_use]
+    pub fn before(&self) -> Option<&P> {
+        self.erased_before()?.downcast_ref()
+    }
+
+    /// A peer's state, even if it is down, or `None` if there is no such peer.
+    #[must_use]
+    pub fn state(&self, peerid: u32) -> Option<&P> {
+        self.erased_state(peerid)?.downcast_ref()
+    }
+
+    /// Drops the protocol's type, for callers that are compiled once for all protocols.
+    #[must_use]
+    pub fn erase(self) -> Retrace<dyn Any> {
+        Retrace { machine: self.machine, watched: self.watched, clone: self.clone, protocol: PhantomData }
+    }
+}
+
+impl<P: ?Sized> Retrace<P> {
     /// Goes on until exactly this time: see [`Simulation::run_until`](crate::Simulation::run_until).
     pub fn run_until(&mut self, until: Instant) -> Option<Outcome> {
         self.machine.advance(until, &mut |_| {})
@@ -78,20 +103,20 @@ impl<P: Simulate + Clone> Retrace<P> {
     /// Remembers from now on what this peer was before its last activation. Another one is then forgotten.
     pub fn watch(&mut self, peerid: u32) {
         self.watched = peerid;
-        self.machine.watch(peerid);
+        self.machine.watch(peerid, self.clone);
     }
 
-    /// The watched peer before its last activation; none when it was not activated since it is watched.
+    /// Like [`Retrace::before`], without the state's type.
     #[must_use]
-    pub fn before(&self) -> Option<&P> {
-        self.machine.before(self.watched)
+    pub fn erased_before(&self) -> Option<&dyn Any> {
+        self.machine.before(self.watched).map(Dynamic::as_any)
     }
 
-    /// The state of a peer, also when it is down; none for numbers that no peer has.
+    /// Like [`Retrace::state`], without the state's type.
     #[must_use]
-    pub fn state(&self, peerid: u32) -> Option<&P> {
+    pub fn erased_state(&self, peerid: u32) -> Option<&dyn Any> {
         let sealed = self.machine.sealed(peerid).filter(|_| peerid == self.watched);
-        sealed.or_else(|| self.machine.state(peerid))
+        sealed.or_else(|| self.machine.state(peerid)).map(Dynamic::as_any)
     }
 
     /// What is kept of a peer besides its state, at most `limit` of each kind.
@@ -138,10 +163,10 @@ impl<P: Simulate + Clone> Retrace<P> {
     }
 }
 
-impl<P: Simulate + Clone> Clone for Retrace<P> {
+impl<P: ?Sized> Clone for Retrace<P> {
     /// The run as it is now, to go on from. Nobody is watched in it.
     fn clone(&self) -> Self {
-        let mut clone = Self { machine: self.machine.duplicate(), watched: 0 };
+        let mut clone = Self { machine: self.machine.duplicate(self.clone), watched: 0, ..*self };
         clone.watch(0);
         clone
     }

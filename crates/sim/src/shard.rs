@@ -10,6 +10,7 @@ use crate::digest::Digest;
 use crate::event::{Event, EventOf, Form, Input};
 use crate::faults::Moment;
 use crate::guard::Guard;
+use crate::machine::Simulable;
 use crate::network::Network;
 use crate::peers::clock::Clock;
 use crate::peers::disk::Disk;
@@ -20,7 +21,6 @@ use crate::peers::targets::Targets;
 use crate::peers::{Book, Cell, Sparse};
 use crate::recording::Recording;
 use crate::report::Messages;
-use crate::simulation::Simulate;
 use crate::{Settings, shard::desk::Wish, shard::probe::Probe};
 
 pub(crate) mod activate;
@@ -121,7 +121,7 @@ impl Tally {
     }
 }
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// The shard of this index, before anything happened. Its calendar holds no plan yet.
     pub(crate) fn new(
         (shared, config): (Arc<Shared>, Arc<P::Config>),
@@ -132,7 +132,7 @@ impl<P: Simulate, F: Form<P>> Shard<P, F> {
         let first = index * shared.per_shard + 1;
         let count = shared.per_shard.min(shared.peers + 1 - first);
         let seat = |number| Seat { peerid: number, peers: shared.peers };
-        let cell = |number| Cell { state: P::peer(&config, seat(number)), book: Book::default() };
+        let cell = |number| Cell { state: P::new_peer(&config, seat(number)), book: Book::default() };
         let mut cells: Vec<Cell<P>> = (first..first + count).map(cell).collect();
         let books = cells.iter_mut().map(|cell| &mut cell.book);
         let neighbors = Neighbors::new(settings.topology, shared.seed, shared.peers, first, books);
@@ -181,16 +181,13 @@ impl<P: Simulate, F: Form<P>> Shard<P, F> {
     }
 
     /// The same shard once more.
-    pub(crate) fn duplicate(&self) -> Self
-    where
-        P: Clone,
-    {
+    pub(crate) fn duplicate(&self, clone: fn(&P) -> P) -> Self {
         Self {
             shared: Arc::clone(&self.shared),
             config: Arc::clone(&self.config),
             parameters: self.parameters.clone(),
             first: self.first,
-            cells: self.cells.clone(),
+            cells: self.cells.iter().map(|cell| Cell { book: cell.book, state: clone(&cell.state) }).collect(),
             neighbors: self.neighbors.clone(),
             calendar: self.calendar.clone(),
             outgoing: self.outgoing.clone(),

@@ -2,15 +2,15 @@
 
 use std::time::Duration;
 
+use rumormill_core::dynamic::Config;
 use rumormill_core::plan::Fault;
 use rumormill_core::trace::{Event as TraceEvent, Sink};
 use rumormill_core::{Instant, Launch, Outcome, Protocol};
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use crate::engine::{Engine, Machine};
-use crate::event::{Boxed, Form, Inline, Shape, fits};
-use crate::recording::{Recording, Silent, Taping};
+use crate::machine::{self, Backend};
+use crate::recording::{Silent, Taping};
 use crate::{Report, Settings, SettingsError, Status};
 
 mod checked;
@@ -40,7 +40,7 @@ impl<P: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static
 /// A run that is recorded gives every trace event to a sink, in the order of (time, event id), and is the
 /// same run otherwise: it has the same digest. A run that is not recorded contains no code for it.
 pub struct Simulation<P: Simulate, S = Unrecorded> {
-    machine: Box<dyn Machine<P>>,
+    backend: Backend<P>,
     sink: S,
 }
 
@@ -59,7 +59,20 @@ impl<P: Simulate> Simulation<P> {
     /// When the settings are wrong: says which field and why.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
-        Ok(Self { machine: with_form::<P, Silent>(Fresh { config, settings }), sink: Unrecorded })
+        Ok(Self { backend: Backend::Erased(machine::unrecorded(Config::new::<P>(config), settings)), sink: Unrecorded })
+    }
+
+    /// Like [`Simulation::new`], on an engine that is compiled for `P`: for runs of up to millions of peers.
+    ///
+    /// The run and its digest are the same. States and small messages are stored inline and calls are static, which
+    /// saves time and memory, but the calling crate compiles its own copy of the engine.
+    ///
+    /// # Errors
+    /// When the settings are invalid; the error names the field.
+    pub fn monomorphized(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
+        settings.validate_for::<P>()?;
+        let machine = machine::monomorphized::<P, Silent>(config, settings);
+        Ok(Self { backend: Backend::Monomorphized(machine), sink: Unrecorded })
     }
 
     /// A run as [`Simulation::save`] stored it; goes on exactly as the stored one would have. The
@@ -72,7 +85,7 @@ impl<P: Simulate> Simulation<P> {
         P: DeserializeOwned,
         P::Timer: DeserializeOwned,
     {
-        Ok(Self { machine: loaded::load::<P>(config, bytes, threads)?, sink: Unrecorded })
+        Ok(Self { backend: Backend::Erased(loaded::load::<P>(config, bytes, threads)?), sink: Unrecorded })
     }
 }
 
@@ -83,7 +96,17 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// When the settings are wrong: says which field and why.
     pub fn recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
-        Ok(Self { machine: with_form::<P, Taping>(Fresh { config, settings }), sink })
+        Ok(Self { backend: Backend::Erased(machine::recorded(Config::new::<P>(config), settings)), sink })
+    }
+
+    /// Like [`Simulation::recorded`], on an engine that is compiled for `P`: see [`Simulation::monomorphized`]. The
+    /// trace is the same.
+    ///
+    /// # Errors
+    /// When the settings are invalid; the error names the field.
+    pub fn monomorphized_recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
+        settings.validate_for::<P>()?;
+        Ok(Self { backend: Backend::Monomorphized(machine::monomorphized::<P, Taping>(config, settings)), sink })
     }
 
     /// Goes on to the end.
@@ -96,7 +119,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// Returns the outcome when the run has ended. Where and how often a run stops does not change what
     /// happens.
     pub fn run_until(&mut self, until: Instant) -> Option<Outcome> {
-        self.machine.advance(until, &mut |event| self.sink.event(event))
+        self.backend.control_mut().advance(until, &mut |event| self.sink.event(event))
     }
 
     /// Goes on for this long from [`Simulation::now`]: see [`Simulation::run_until`].
@@ -108,7 +131,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// The time up to which everything has happened.
     #[must_use]
     pub fn now(&self) -> Instant {
-        self.machine.status().now
+        self.backend.control().status().now
     }
 
     /// A fault happens now. Returns its time: a run whose plan has the fault at that time, after all others
@@ -118,36 +141,36 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// # Errors
     /// When the fault is wrong: says which of its fields and why. When the run has ended.
     pub fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError> {
-        self.machine.inject(fault)
+        self.backend.control_mut().inject(fault)
     }
 
     /// Asks something of a peer, now. A peer that is down or does not exist is not asked.
     pub fn request(&mut self, peerid: u32, request: P::Request) {
-        self.machine.request(peerid, request);
+        self.backend.request(peerid, request);
     }
 
     /// The state of peer number `peerid`, 1 to N, also when it is down; none for other numbers.
     #[must_use]
     pub fn state(&self, peerid: u32) -> Option<&P> {
-        self.machine.state(peerid)
+        self.backend.state(peerid)
     }
 
     /// Is peer number `peerid` up?
     #[must_use]
     pub fn is_up(&self, peerid: u32) -> bool {
-        self.machine.is_up(peerid)
+        self.backend.control().is_up(peerid)
     }
 
     /// What the run did; [`Outcome::Stopped`] when it has not ended.
     #[must_use]
     pub fn report(&self) -> Report {
-        self.machine.report()
+        self.backend.control().report()
     }
 
     /// How far the run is, for a progress bar.
     #[must_use]
     pub fn status(&self) -> Status {
-        self.machine.status()
+        self.backend.control().status()
     }
 
     /// The run as it is now, to go on from as often as wanted.
@@ -156,7 +179,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     where
         P: Clone,
     {
-        Snapshot { machine: self.machine.duplicate() }
+        Snapshot { backend: self.backend.duplicate() }
     }
 
     /// Goes back (or forth) to a snapshot of a run. Event ids are counted on from there, so a sink that
@@ -165,7 +188,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     where
         P: Clone,
     {
-        self.machine = snapshot.machine.duplicate();
+        self.backend = snapshot.backend.duplicate();
     }
 
     /// The run as bytes, for a file. What is recorded is not part of it.
@@ -177,7 +200,8 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         P: Serialize,
         P::Timer: Serialize,
     {
-        Ok(self.machine.save()?)
+        let (head, body) = self.backend.save();
+        Ok(postcard::to_extend(&body, head.encode()?)?)
     }
 
     /// The sink.
@@ -194,46 +218,13 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
 
 /// A run at one moment, to go on from as often as wanted: with other faults or requests, runs branch.
 pub struct Snapshot<P: Protocol> {
-    machine: Box<dyn Machine<P>>,
+    backend: Backend<P>,
 }
 
 impl<P: Simulate + Clone> Snapshot<P> {
     /// A run that goes on from here.
     #[must_use]
     pub fn branch(&self) -> Simulation<P> {
-        Simulation { machine: self.machine.duplicate(), sink: Unrecorded }
-    }
-}
-
-/// Makes an engine of a form that is chosen for it.
-pub(crate) trait Build<P: Simulate> {
-    fn build<F: Form<P>>(self) -> Box<dyn Machine<P>>;
-}
-
-/// Lays the events of an engine out for the protocol's types: in place when they fit.
-pub(crate) fn with_form<P: Simulate, R: Recording>(engine: impl Build<P>) -> Box<dyn Machine<P>> {
-    type In<V> = Inline<V>;
-    type Out<V> = Boxed<V>;
-    // One of these arms is compiled for each protocol.
-    if const { fits::<In<P::Message>, In<P::Timer>>() } {
-        engine.build::<Shape<In<P::Message>, In<P::Timer>, R>>()
-    } else if const { fits::<In<P::Message>, Out<P::Timer>>() } {
-        engine.build::<Shape<In<P::Message>, Out<P::Timer>, R>>()
-    } else if const { fits::<Out<P::Message>, In<P::Timer>>() } {
-        engine.build::<Shape<Out<P::Message>, In<P::Timer>, R>>()
-    } else {
-        engine.build::<Shape<Out<P::Message>, Out<P::Timer>, R>>()
-    }
-}
-
-/// A run at its beginning.
-pub(crate) struct Fresh<P: Simulate> {
-    pub(crate) config: P::Config,
-    pub(crate) settings: Settings,
-}
-
-impl<P: Simulate> Build<P> for Fresh<P> {
-    fn build<F: Form<P>>(self) -> Box<dyn Machine<P>> {
-        Box::new(Engine::<P, F>::new(self.config, self.settings))
+        Simulation { backend: self.backend.duplicate(), sink: Unrecorded }
     }
 }

@@ -2,8 +2,9 @@
 //! all of it into the trace.
 
 use bytes::Bytes;
+use rumormill_core::dynamic::Hosted;
 use rumormill_core::trace::{BODY_BYTES_MAX, EventId, Kind, POSITION, RANGES, related_text};
-use rumormill_core::{Instant, Launch, PeerId, Wire as _};
+use rumormill_core::{Instant, PeerId, Wire as _};
 use tokio::sync::mpsc::error::TrySendError;
 
 use super::activation::{Observed, Wish};
@@ -17,7 +18,7 @@ use crate::weather::Fate;
 /// What the buffer for encoding messages may hold on to.
 const KEPT_BYTES: usize = 64 << 10;
 
-impl<P: Launch> Driver<P> {
+impl<P: Hosted> Driver<P> {
     /// Lets leave what waited for this write, not all at once: links that have room for it one after the other
     /// would have none for all of it.
     pub(super) async fn release(&mut self, durable: u64) {
@@ -168,7 +169,7 @@ impl<P: Launch> Driver<P> {
             at: now,
         };
         let drop_for = |why| drop_message(&parts.scribe, self.clock, &outgoing(Bytes::new()), why);
-        if body.len() > P::Message::MAX_BYTES {
+        if body.len() > P::max_message_bytes(&parts.world.config) {
             return drop_for("longer than the protocol allows");
         }
         if to == parts.me {

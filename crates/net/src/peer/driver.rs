@@ -11,8 +11,9 @@ use std::future::pending;
 use std::rc::Rc;
 use std::time::Duration;
 
+use rumormill_core::dynamic::Hosted;
 use rumormill_core::trace::{EventId, Kind};
-use rumormill_core::{Activation, Context, Instant, Launch, PeerId, Rng, Wire as _, WireError};
+use rumormill_core::{Activation, Context, Instant, PeerId, Rng, Wire as _, WireError};
 use tokio::sync::mpsc;
 
 use super::activation::{Wish, Wishes};
@@ -31,7 +32,7 @@ use crate::scribe::{Scribe, brief, name_of};
 use crate::waiting::Waiting;
 
 /// What a driver is made of.
-pub(super) struct Parts<P: Launch> {
+pub(super) struct Parts<P: Hosted> {
     pub state: P,
     pub me: PeerId,
     pub peerid: u32,
@@ -55,7 +56,7 @@ pub(super) struct Parts<P: Launch> {
 pub(super) const AT_ONCE: usize = 256;
 
 /// One peer and all that it waits for.
-pub(super) struct Driver<P: Launch> {
+pub(super) struct Driver<P: Hosted> {
     pub(super) parts: Parts<P>,
     pub(super) clock: RunClock,
     activations: u64,
@@ -85,7 +86,7 @@ pub(super) struct Driver<P: Launch> {
 }
 
 /// What activates a protocol after its boot.
-enum Work<P: Launch> {
+enum Work<P: Hosted> {
     Input(Input),
     Handed(Handed<P>),
     Timer(P::Timer, Option<EventId>),
@@ -93,7 +94,7 @@ enum Work<P: Launch> {
 }
 
 /// What the loop woke up for.
-enum Wake<P: Launch> {
+enum Wake<P: Hosted> {
     Order(Option<Command>),
     Durable(u64),
     Departure,
@@ -117,7 +118,7 @@ async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &
     }
 }
 
-impl<P: Launch> Driver<P> {
+impl<P: Hosted> Driver<P> {
     pub fn new(parts: Parts<P>) -> Self {
         let activations = parts.incarnation << 40;
         let wishes = Wishes::new(parts.scribe.recording());
@@ -377,7 +378,7 @@ impl<P: Launch> Driver<P> {
     }
 
     fn request(&mut self, text: &str) -> Result<(), PeerFailure> {
-        match P::request(text) {
+        match P::parse_request(&self.parts.world.config, text) {
             Some(request) => self.activate(None, |state, cx| state.on_request(cx, request)),
             None => Ok(()),
         }
@@ -395,14 +396,16 @@ impl<P: Launch> Driver<P> {
             }
             Work::Request(request) => self.activate(None, |state, cx| state.on_request(cx, request)),
             Work::Input(Input::Link { peer, link }) => self.activate(None, |state, cx| state.on_link(cx, peer, link)),
-            Work::Input(Input::Message { from, cause, body }) => match P::Message::decode(&body) {
-                Ok(message) => self.deliver(from, cause, message, body.len()),
-                Err(error) => {
-                    let why: &WireError = &error;
-                    self.parts.links.misbehaved(from, &why.to_string());
-                    Ok(())
+            Work::Input(Input::Message { from, cause, body }) => {
+                match P::decode_message(&self.parts.world.config, &body) {
+                    Ok(message) => self.deliver(from, cause, message, body.len()),
+                    Err(error) => {
+                        let why: &WireError = &error;
+                        self.parts.links.misbehaved(from, &why.to_string());
+                        Ok(())
+                    }
                 }
-            },
+            }
             // As over links, only members are heard.
             Work::Handed(Handed { from, .. }) if self.parts.world.members.number(from).is_none() => Ok(()),
             Work::Handed(Handed { from, cause, message }) => self.deliver(from, cause, message, 0),

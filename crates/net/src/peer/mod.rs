@@ -13,8 +13,9 @@ use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
 
+use rumormill_core::dynamic::Hosted;
 use rumormill_core::plan::Fault;
-use rumormill_core::{Instant, Launch, PeerId, Protocol, Seat, Wire as _};
+use rumormill_core::{Instant, PeerId, Protocol, Seat};
 use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use crate::assignment::{AssignedSeat, Assignment};
@@ -38,7 +39,7 @@ use driver::Driver;
 const MAX_COMMANDS: usize = 256;
 
 /// What the peers of a process share while they run.
-pub(crate) struct World<P: Launch> {
+pub(crate) struct World<P: Hosted> {
     /// Of the random numbers of all its peers.
     pub seed: u64,
     pub config: P::Config,
@@ -51,7 +52,7 @@ pub(crate) struct World<P: Launch> {
 }
 
 /// What all peers of a run's process share.
-pub(crate) struct Shared<P: Launch> {
+pub(crate) struct Shared<P: Hosted> {
     pub assignment: Assignment,
     pub world: Rc<World<P>>,
     pub weather: Rc<RefCell<Weather>>,
@@ -101,7 +102,7 @@ pub(crate) enum PeerFailure {
 }
 
 /// A peer that is ready and waits for [`Command::Go`].
-pub(crate) struct Peer<P: Launch> {
+pub(crate) struct Peer<P: Hosted> {
     driver: Driver<P>,
 }
 
@@ -119,7 +120,7 @@ pub(crate) struct Desk<P: Protocol> {
 }
 
 /// What a peer starts with, in a run or by itself.
-pub(crate) struct Outfit<P: Launch> {
+pub(crate) struct Outfit<P: Hosted> {
     pub world: Rc<World<P>>,
     pub identity: Identity,
     pub seat: Seat,
@@ -137,7 +138,7 @@ pub(crate) struct Outfit<P: Launch> {
     pub loopback: Loopback<P>,
 }
 
-impl<P: Launch + 'static> Peer<P> {
+impl<P: Hosted + 'static> Peer<P> {
     /// Opens the folder and the socket of a run's peer and meets the tracker.
     pub async fn prepare(shared: Rc<Shared<P>>, seat: &AssignedSeat) -> Result<(Self, Handle), PeerFailure> {
         let (world, tracker) = (&shared.world, &shared.assignment.tracker);
@@ -183,14 +184,14 @@ impl<P: Launch + 'static> Peer<P> {
             trust,
             book: book.clone(),
             hello,
-            body_limit: P::Message::MAX_BYTES,
+            body_limit: P::max_message_bytes(&world.config),
             listen,
             inbox: inbox.clone(),
             scribe: scribe.clone(),
             dials: Arc::clone(&world.dials),
         })?;
         let driver = Driver::new(driver::Parts {
-            state: P::peer(&world.config, seat),
+            state: P::new_peer(&world.config, seat),
             me: identity.id(),
             peerid: seat.peerid,
             incarnation,
@@ -227,7 +228,7 @@ pub(crate) async fn open_disk(folder: &Path, cache_bytes: usize) -> Result<Disk,
     Disk::open(folder, cache_bytes)
 }
 
-fn neighbors<P: Launch>(shared: &Shared<P>, peerid: u32) -> Vec<PeerId> {
+fn neighbors<P: Hosted>(shared: &Shared<P>, peerid: u32) -> Vec<PeerId> {
     let (assignment, members) = (&shared.assignment, &shared.world.members);
     let mut numbers = Vec::new();
     assignment.topology.neighbors(assignment.seed, members.count(), peerid, &mut numbers);

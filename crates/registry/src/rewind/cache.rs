@@ -1,12 +1,15 @@
 //! A run with clones of it at moments of its past.
 
+use std::any::Any;
+use std::marker::PhantomData;
+
 use rumormill_core::trace::{Event, EventId};
 use rumormill_core::{Instant, Outcome};
 use rumormill_sim::{Body, Found, Retrace, Settings, SettingsError, Simulate};
 use serde::Serialize;
 
 use super::encode::tree;
-use super::{At, Rewind, RewindError, Seen};
+use super::{At, Rewind, RewindError, Seen, Tree};
 
 /// The most clones of one run.
 const CLONES_MAX: usize = 64;
@@ -22,21 +25,36 @@ const EVERY: u64 = 2_048;
 /// Peers whose encoded states are measured to guess what all take.
 const SAMPLE: u32 = 32;
 
-/// A run with clones of it at moments of its past.
+/// A simulation that can be inspected at any past moment, by replaying it from the nearest checkpoint.
 pub struct Rewinder<P: Simulate> {
+    cache: Cache,
+    protocol: PhantomData<fn() -> P>,
+}
+
+/// A replayable run of any protocol.
+type Run = Retrace<dyn Any>;
+
+/// The checkpoints of a run. Not generic, so that it is compiled once.
+struct Cache {
+    /// The size of a peer's state, without its heap.
+    state_bytes: usize,
+    /// The length of a state's encoding.
+    encoded_bytes: fn(&dyn Any) -> Option<usize>,
+    /// A state as a tree.
+    tree: fn(&dyn Any) -> Option<Tree>,
     /// In the order of time, the first at the beginning.
-    clones: Vec<Kept<P>>,
+    clones: Vec<Kept>,
     every: u64,
     /// The run as far as anybody went.
-    front: Retrace<P>,
+    front: Run,
     ended: Option<Outcome>,
     peers: u32,
     /// Where somebody looked last, and at which peer: the next look is mostly a little later.
-    here: Option<(u32, Retrace<P>)>,
+    here: Option<(u32, Run)>,
 }
 
-struct Kept<P: Simulate> {
-    run: Retrace<P>,
+struct Kept {
+    run: Run,
     bytes: u64,
 }
 
@@ -47,11 +65,57 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
     /// When the settings are wrong.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
         let peers = settings.peers;
-        let front = Retrace::new(config, Settings { threads: 1, ..settings })?;
-        let first = Kept { run: front.clone(), bytes: 0 };
-        Ok(Self { clones: vec![first], every: EVERY, front, ended: None, peers, here: None })
+        let front = Retrace::<P>::new(config, Settings { threads: 1, ..settings })?.erase();
+        let cache = Cache {
+            state_bytes: crate::registry::boxed_bytes(size_of::<P>()),
+            encoded_bytes: |state| Some(postcard::to_stdvec(state.downcast_ref::<P>()?).ok()?.len()),
+            tree: |state| state.downcast_ref::<P>().map(tree),
+            clones: vec![Kept { run: front.clone(), bytes: 0 }],
+            every: EVERY,
+            front,
+            ended: None,
+            peers,
+            here: None,
+        };
+        Ok(Self { cache, protocol: PhantomData })
     }
 
+    /// The number of checkpoints.
+    #[cfg(test)]
+    pub fn clones(&self) -> usize {
+        self.cache.clones.len()
+    }
+
+    /// The most activations between two consecutive checkpoints, and the activations of the whole run so far.
+    #[cfg(test)]
+    pub fn longest_replay(&self) -> (u64, u64) {
+        let runs = self.cache.clones.iter().map(|clone| &clone.run).chain([&self.cache.front]);
+        let events: Vec<u64> = runs.map(Run::events).collect();
+        (events.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0), self.cache.front.events())
+    }
+}
+
+impl<P: Simulate + Clone + Serialize> Rewind for Rewinder<P> {
+    fn state(&mut self, peer: u32, at: At, latest: Instant) -> Result<Seen, RewindError> {
+        self.cache.state(peer, at, latest)
+    }
+
+    fn message(&mut self, event: EventId, latest: Instant) -> Result<(Event, Body), RewindError> {
+        self.cache.message(event, latest)
+    }
+
+    fn fault_time(&mut self, at: At, latest: Instant) -> Result<Instant, RewindError> {
+        self.cache.fault_time(at, latest)
+    }
+
+    #[cfg(test)]
+    fn report(&mut self) -> rumormill_sim::Report {
+        self.cache.reach(At::Time(Instant::MAX), Instant::MAX);
+        self.cache.front.report()
+    }
+}
+
+impl Cache {
     /// Goes on, leaving clones behind, until this moment lies in the past or the run is over.
     fn reach(&mut self, at: At, latest: Instant) {
         while self.ended.is_none() && self.front.now() < latest && !has_passed(&self.front, at) {
@@ -68,27 +132,21 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
         }
     }
 
-    /// How many clones there are.
-    #[cfg(test)]
-    pub fn clones(&self) -> usize {
-        self.clones.len()
-    }
-
     /// About the bytes of a clone of the front: states as they are encoded, twice for what a heap adds, and
     /// what is under way.
     fn bytes(&self) -> u64 {
         let step = (self.peers / SAMPLE).max(1);
-        let sample = (1..=self.peers).step_by(step as usize).filter_map(|peer| self.front.state(peer));
-        let encoded = sample.map(|state| postcard::to_stdvec(state).map_or(0, |bytes| bytes.len() as u64));
+        let sample = (1..=self.peers).step_by(step as usize).filter_map(|peer| self.front.erased_state(peer));
+        let encoded = sample.map(|state| (self.encoded_bytes)(state).unwrap_or(0) as u64);
         let (count, sum) = encoded.fold((0, 0), |(count, sum), bytes| (count + 1, sum + bytes));
         let messages = self.front.status().messages;
         let under_way = (messages.sent + messages.duplicated).saturating_sub(messages.delivered + messages.dropped);
-        let each = size_of::<P>() as u64 + 64 + 2 * sum / u64::max(count, 1);
+        let each = self.state_bytes as u64 + 64 + 2 * sum / u64::max(count, 1);
         u64::from(self.peers) * (each + 96) + under_way * 64
     }
 
     fn thin_out(&mut self) {
-        let too_many = |clones: &[Kept<P>]| {
+        let too_many = |clones: &[Kept]| {
             clones.len() > CLONES_MAX || clones.iter().map(|clone| clone.bytes).sum::<u64>() > BYTES_MAX
         };
         while self.clones.len() > 1 && too_many(&self.clones) {
@@ -102,14 +160,14 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
     }
 
     /// The run at a moment, with its watched peer; and the event, if it is one.
-    fn go(&mut self, peer: u32, at: At, latest: Instant) -> Result<(Retrace<P>, Option<Found>), RewindError> {
+    fn go(&mut self, peer: u32, at: At, latest: Instant) -> Result<(Run, Option<Found>), RewindError> {
         self.reach(at, latest);
-        let lies_before = |run: &Retrace<P>| match at {
+        let lies_before = |run: &Run| match at {
             At::Time(time) => run.now() <= time,
             At::Event(event) => EventId::new(event.peerid(), run.recorded(event.peerid())) < event,
         };
         let nearest = self.clones.iter().rev().find(|clone| lies_before(&clone.run)).unwrap_or(&self.clones[0]);
-        let is_nearer = |run: &Retrace<P>| lies_before(run) && run.events() >= nearest.run.events();
+        let is_nearer = |run: &Run| lies_before(run) && run.events() >= nearest.run.events();
         let mut run = match self.here.take() {
             Some((watched, run)) if watched == peer && is_nearer(&run) => run,
             _ => {
@@ -129,9 +187,9 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
     }
 
     /// The peer before its last activation up to where this run is.
-    fn before(&self, peer: u32, run: &Retrace<P>) -> Option<P> {
-        if let Some(before) = run.before() {
-            return Some(before.clone());
+    fn before(&self, peer: u32, run: &Run) -> Option<Tree> {
+        if let Some(before) = run.erased_before() {
+            return (self.tree)(before);
         }
         let activations = run.activations(peer);
         let place = self.clones.iter().rposition(|clone| clone.run.activations(peer) < activations)?;
@@ -139,34 +197,36 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
         let mut earlier = self.clones[place].run.clone();
         earlier.watch(peer);
         earlier.run_until(until);
-        earlier.before().cloned()
+        earlier.erased_before().and_then(self.tree)
     }
 }
 
 /// Has the run gone past this moment?
-fn has_passed<P: Simulate + Clone>(run: &Retrace<P>, at: At) -> bool {
+fn has_passed(run: &Run, at: At) -> bool {
     match at {
         At::Time(time) => run.now() >= time,
         At::Event(event) => EventId::new(event.peerid(), run.recorded(event.peerid())) >= event,
     }
 }
 
-impl<P: Simulate + Clone + Serialize> Rewind for Rewinder<P> {
+impl Cache {
     fn state(&mut self, peer: u32, at: At, latest: Instant) -> Result<Seen, RewindError> {
         let missing = RewindError::Peer { peer, peers: self.peers };
         if peer == 0 || peer > self.peers {
             return Err(missing);
         }
         let (run, found) = self.go(peer, at, latest)?;
-        let (Some(state), Some(kept)) = (run.state(peer), run.inspect(peer, Seen::LISTED_MAX)) else {
+        let (Some(state), Some(kept)) =
+            (run.erased_state(peer).and_then(self.tree), run.inspect(peer, Seen::LISTED_MAX))
+        else {
             return Err(missing);
         };
-        let before = self.before(peer, &run).map(|before| tree(&before));
+        let before = self.before(peer, &run);
         let now = match at {
             At::Time(time) => time.min(latest),
             At::Event(_) => run.now(),
         };
-        let seen = Seen::new(peer, now, found.map(|found| found.event.id), tree(state), before, kept);
+        let seen = Seen::new(peer, now, found.map(|found| found.event.id), state, before, kept);
         self.here = Some((peer, run));
         Ok(seen)
     }
@@ -184,11 +244,5 @@ impl<P: Simulate + Clone + Serialize> Rewind for Rewinder<P> {
             run.run_until(found.event.time);
         }
         Ok(run.next_fault_at())
-    }
-
-    #[cfg(test)]
-    fn report(&mut self) -> rumormill_sim::Report {
-        self.reach(At::Time(Instant::MAX), Instant::MAX);
-        self.front.report()
     }
 }

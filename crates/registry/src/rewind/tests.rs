@@ -1,7 +1,7 @@
 //! What is shown of the past is what was.
 
 use std::collections::BTreeMap;
-use std::time::{Duration, Instant as Wall};
+use std::time::Duration;
 
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Network, Peers, Plan, Timed};
 use rumormill_core::trace::{Event, EventId, Kind};
@@ -132,12 +132,12 @@ fn a_long_run_is_near_at_every_moment_and_its_clones_are_few() {
     let mut rewinder = rewinder(&run);
     let end = rewinder.report().virtual_time.as_nanos() as u64;
     assert!(rewinder.clones() <= 64, "{}", rewinder.clones());
-    let mut rng = Rng::new(1);
-    let began = Wall::now();
-    for _ in 0..20 {
-        rewinder.state(7, At::Time(Instant::from_nanos(rng.below(end))), Instant::MAX).unwrap();
-    }
-    assert!(began.elapsed().as_secs() < 20, "{:?}", began.elapsed());
+    let (longest, all) = rewinder.longest_replay();
+    assert!(longest < all / 8, "{longest} of {all} activations lie between two checkpoints");
+    let time = Instant::from_nanos(end / 2);
+    let mut fresh = Simulation::<Flood>::new(Flood::config(&run.0).unwrap(), run.1.clone()).unwrap();
+    fresh.run_until(time);
+    assert_eq!(rewinder.state(7, At::Time(time), Instant::MAX).unwrap().state, tree(fresh.state(7).unwrap()));
 }
 
 /// Everything that a state can be made of.

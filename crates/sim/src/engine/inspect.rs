@@ -5,13 +5,13 @@ use rumormill_core::{Instant, PeerId, Wire};
 use super::Engine;
 use crate::event::{EventOf, Form, Hold, Input};
 use crate::inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
+use crate::machine::Simulable;
 use crate::peers::disk::Held;
 use crate::peers::{AWAY, CRASHED, GATED, UP};
 use crate::recording::{Recording, name_of, text_of};
 use crate::shard::Shard;
-use crate::simulation::Simulate;
 
-impl<P: Simulate, F: Form<P>> Engine<P, F> {
+impl<P: Simulable, F: Form<P>> Engine<P, F> {
     /// What is kept of a peer, at most `limit` of each kind.
     pub(super) fn look_at(&self, peerid: u32, limit: usize) -> Option<Inspection> {
         let book = self.cell(peerid)?.book;
@@ -64,7 +64,7 @@ fn status(book: crate::peers::Book, gate: Option<bool>) -> PeerStatus {
 }
 
 /// Something that comes, or waits, in words.
-fn pending<P: Simulate, F: Form<P>>(shard: &Shard<P, F>, time: Option<u64>, event: &EventOf<P, F>) -> Pending {
+fn pending<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, time: Option<u64>, event: &EventOf<P, F>) -> Pending {
     let at = time.map(Instant::from_nanos);
     match &event.input {
         Input::Message(message) => {
@@ -91,7 +91,7 @@ fn pending<P: Simulate, F: Form<P>>(shard: &Shard<P, F>, time: Option<u64>, even
     }
 }
 
-fn disk<P: Simulate, F: Form<P>>(shard: &Shard<P, F>, index: usize, limit: usize) -> DiskView {
+fn disk<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, index: usize, limit: usize) -> DiskView {
     let Some(disk) = shard.disks.get(&(index as u64)) else { return DiskView::default() };
     let (durable, outbox) = disk.store();
     let under_way = outbox.filter_map(|held| match held {

@@ -7,11 +7,11 @@ use rumormill_core::{Instant, Outcome, Protocol};
 use super::Engine;
 use crate::event::Form;
 use crate::guard::{Checks, Guard};
+use crate::machine::Simulable;
 use crate::peers::UP;
 use crate::shard::Shard;
-use crate::simulation::Simulate;
 
-impl<P: Simulate, F: Form<P>> Engine<P, F> {
+impl<P: Simulable, F: Form<P>> Engine<P, F> {
     /// Checks these properties from now on.
     pub(super) fn put_guard(&mut self, checks: &Checks<P>) {
         let peers = self.settings.peers;
@@ -48,7 +48,7 @@ impl<P: Simulate, F: Form<P>> Engine<P, F> {
 /// All peers of a run, wherever they are.
 struct Everyone<'a, P: Protocol, F: Form<P>>(&'a [Shard<P, F>]);
 
-impl<P: Simulate, F: Form<P>> Peers<P> for Everyone<'_, P, F> {
+impl<P: Simulable, F: Form<P>> Peers<P> for Everyone<'_, P, F> {
     fn count(&self) -> u32 {
         self.0[0].shared.peers
     }

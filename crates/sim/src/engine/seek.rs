@@ -6,11 +6,11 @@ use rumormill_core::trace::EventId;
 use super::Engine;
 use super::course::Step;
 use crate::event::Form;
+use crate::machine::Simulable;
 use crate::recording::Recording;
 use crate::shard::probe::Probe;
-use crate::simulation::Simulate;
 
-impl<P: Simulate, F: Form<P>> Engine<P, F> {
+impl<P: Simulable, F: Form<P>> Engine<P, F> {
     /// Goes on until right after this event, but not beyond `until`; says whether it happened. Whatever else
     /// happens at its time in other shards has happened then.
     pub(super) fn go_to(&mut self, event: EventId, until: u64) -> bool {

@@ -8,9 +8,9 @@ use super::board::Board;
 use super::course::{Course, Step};
 use super::emit;
 use crate::event::{EventOf, Form};
+use crate::machine::Simulable;
 use crate::recording::Recording;
 use crate::shard::Shard;
-use crate::simulation::Simulate;
 
 /// Makes several things at once, each on a thread of its own.
 pub(super) fn in_parallel<I: Send, T: Send>(inputs: Vec<I>, make: impl Fn(I) -> T + Sync) -> Vec<T> {
@@ -30,7 +30,7 @@ pub(super) fn in_parallel<I: Send, T: Send>(inputs: Vec<I>, make: impl Fn(I) -> 
 }
 
 /// Moves a run on, each shard by a thread of its own; the calling thread takes the first.
-pub(super) fn advance<P: Simulate, F: Form<P>>(
+pub(super) fn advance<P: Simulable, F: Form<P>>(
     shards: &mut [Shard<P, F>],
     course: &mut Course,
     until: u64,
@@ -49,7 +49,7 @@ pub(super) fn advance<P: Simulate, F: Form<P>>(
 }
 
 /// What each thread does: the decision about the next window is made by all of them, from the same facts.
-fn follow<P: Simulate, F: Form<P>>(
+fn follow<P: Simulable, F: Form<P>>(
     board: &Board<EventOf<P, F>>,
     shard: &mut Shard<P, F>,
     index: usize,

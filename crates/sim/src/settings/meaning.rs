@@ -1,7 +1,8 @@
 //! Finds what is wrong with requests and changed parameters: only the protocol knows what they mean.
 
+use rumormill_core::dynamic::Hosted;
 use rumormill_core::plan::Fault;
-use rumormill_core::{Launch, Parameters};
+use rumormill_core::{Launch, ParameterError, Parameters};
 
 use super::{Settings, SettingsError};
 
@@ -11,37 +12,61 @@ impl Settings {
     /// # Errors
     /// The first value that is wrong, by the path of its field.
     pub fn validate_for<P: Launch>(&self) -> Result<(), SettingsError> {
+        self.validate_with(Validators {
+            is_request: &|text| P::request(text).is_some(),
+            check_parameters: &|parameters| P::config(parameters).map(drop),
+        })
+    }
+
+    pub(crate) fn validate_with(&self, protocol: Validators<'_>) -> Result<(), SettingsError> {
         self.validate()?;
         let mut timeline: Vec<_> = self.plan.faults.iter().enumerate().collect();
         timeline.sort_by_key(|(_, timed)| timed.at);
         let faults = timeline.into_iter().map(|(index, timed)| (format!("plan.faults[{index}]"), &timed.fault));
-        check::<P>(&self.parameters, faults).map(drop)
+        protocol.check(&self.parameters, faults).map(drop)
     }
 }
 
-/// Checks faults in the order in which they happen. Returns the parameters after all of them.
-pub(crate) fn check<'a, P: Launch>(
-    parameters: &Parameters,
-    faults: impl IntoIterator<Item = (String, &'a Fault)>,
-) -> Result<Parameters, SettingsError> {
-    let mut now = parameters.clone();
-    for (field, fault) in faults {
-        match fault {
-            Fault::Request { text, .. } if P::request(text).is_none() => {
-                let why = format!("\"{text}\" is nothing that this protocol can be asked");
-                return Err(SettingsError::Value { field: format!("{field}.text"), why });
-            }
-            Fault::Set { parameters } => {
-                names_known(&field, &now, parameters)?;
-                now.0.extend(parameters.0.clone());
-                let wrong =
-                    |error: rumormill_core::ParameterError| SettingsError::Value { field, why: error.to_string() };
-                P::config(&now).map_err(wrong)?;
-            }
-            _ => {}
-        }
+/// The protocol's own validation of requests and parameters.
+#[derive(Clone, Copy)]
+pub(crate) struct Validators<'a> {
+    pub(crate) is_request: &'a dyn Fn(&str) -> bool,
+    pub(crate) check_parameters: &'a dyn Fn(&Parameters) -> Result<(), ParameterError>,
+}
+
+impl Validators<'_> {
+    /// Calls `run` with the validators of the protocol that `config` belongs to.
+    pub(crate) fn with<P: Hosted, R>(config: &P::Config, run: impl FnOnce(Validators<'_>) -> R) -> R {
+        run(Validators {
+            is_request: &|text| P::parse_request(config, text).is_some(),
+            check_parameters: &|parameters| P::reconfigure(config, parameters).map(drop),
+        })
     }
-    Ok(now)
+
+    /// Checks faults in the order in which they happen. Returns the parameters after all of them.
+    pub(crate) fn check<'a>(
+        self,
+        parameters: &Parameters,
+        faults: impl IntoIterator<Item = (String, &'a Fault)>,
+    ) -> Result<Parameters, SettingsError> {
+        let mut now = parameters.clone();
+        for (field, fault) in faults {
+            match fault {
+                Fault::Request { text, .. } if !(self.is_request)(text) => {
+                    let why = format!("\"{text}\" is nothing that this protocol can be asked");
+                    return Err(SettingsError::Value { field: format!("{field}.text"), why });
+                }
+                Fault::Set { parameters } => {
+                    names_known(&field, &now, parameters)?;
+                    now.0.extend(parameters.0.clone());
+                    let wrong = |error: ParameterError| SettingsError::Value { field, why: error.to_string() };
+                    (self.check_parameters)(&now).map_err(wrong)?;
+                }
+                _ => {}
+            }
+        }
+        Ok(now)
+    }
 }
 
 /// Parameters that the run does not have, or that nothing can change.

@@ -6,10 +6,10 @@ use super::desk::{Desk, ShardHost, Wish};
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::{Event, Form, Hold, Input};
+use crate::machine::Simulable;
 use crate::peers::disk::Held;
 use crate::peers::{HELD, SKEWED};
 use crate::recording::Recording;
-use crate::simulation::Simulate;
 
 /// Which peer is activated when, and what led to it.
 pub(crate) struct Occasion<C> {
@@ -18,7 +18,7 @@ pub(crate) struct Occasion<C> {
     pub(crate) cause: C,
 }
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Calls a handler of a peer that is up. `content` tells the digest what the handler is told.
     #[inline]
     pub(super) fn activate(

@@ -8,10 +8,10 @@ use rumormill_core::{Rng, time::nanos};
 
 use super::{CauseOf, Shard};
 use crate::event::{Event, Form, Input};
+use crate::machine::Simulable;
 use crate::peers::{AWAY, UP};
-use crate::simulation::Simulate;
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Puts the first absences into the calendar.
     pub(super) fn plan_churn(&mut self) {
         let shared = std::sync::Arc::clone(&self.shared);

@@ -10,13 +10,13 @@ use super::desk::Wish;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::{Event, Form, Hold, Input};
+use crate::machine::Simulable;
 use crate::network::{Fate, Loss, Parcel};
 use crate::peers::targets::Standing;
 use crate::peers::{DONE, FINISHED, SKEWED, UP};
 use crate::recording::{Recording, name_of, text_of};
-use crate::simulation::Simulate;
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Carries out one wish, now.
     #[inline]
     pub(super) fn carry_out(&mut self, occasion: &Occasion<CauseOf<P, F>>, wish: Wish<P>) {
@@ -55,7 +55,7 @@ impl<P: Simulate, F: Form<P>> Shard<P, F> {
         let cause = self.tape_sending(occasion, to, measure.bytes, &message);
         let fate = if to.0.wrapping_sub(1) >= u64::from(self.shared.peers) {
             Fate::Lost(Loss::Nobody)
-        } else if measure.bytes as usize > P::Message::MAX_BYTES {
+        } else if measure.bytes as usize > P::max_message_bytes(&self.config) {
             Fate::Lost(Loss::TooLong)
         } else {
             self.network.fate(Parcel { time, from, to: to.0 as u32, sequence, bytes: measure.bytes })
@@ -90,7 +90,7 @@ impl<P: Simulate, F: Form<P>> Shard<P, F> {
     fn through_codec(&mut self, message: P::Message) -> P::Message {
         let mut bytes = Vec::new();
         message.encode(&mut bytes);
-        let wrong = match P::Message::decode(&bytes) {
+        let wrong = match P::decode_message(&self.config, &bytes) {
             Ok(decoded) if decoded.measure() == message.measure() => return decoded,
             Ok(decoded) => format!("decodes to {}", text_of(&decoded)),
             Err(error) => error.to_string(),

@@ -11,12 +11,12 @@ use super::activate::Occasion;
 use super::{CauseOf, Shard};
 use crate::digest::{Entry, hash_bytes};
 use crate::event::{Event, Form, Input};
+use crate::machine::Simulable;
 use crate::peers::clock::Clock;
 use crate::peers::{CRASHED, GATED, SKEWED, UP};
 use crate::recording::Recording;
-use crate::simulation::Simulate;
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// A fault of the timeline happens.
     pub(super) fn fault(&mut self, time: u64, place: usize) {
         let moment = Arc::clone(&self.timeline[place]);
@@ -47,7 +47,7 @@ impl<P: Simulate, F: Form<P>> Shard<P, F> {
     /// From now on some parameters are others.
     fn set(&mut self, changes: &Parameters) {
         self.parameters.0.extend(changes.0.clone());
-        match P::config(&self.parameters) {
+        match P::reconfigure(&self.config, &self.parameters) {
             Ok(config) => self.config = Arc::new(config),
             // Unless the protocol changed its mind: the plan was checked.
             Err(error) => _ = self.failure.get_or_insert(error.to_string()),
@@ -93,7 +93,7 @@ impl<P: Simulate, F: Form<P>> Shard<P, F> {
     pub(super) fn ask(&mut self, occasion: Occasion<CauseOf<P, F>>, place: usize) {
         let moment = Arc::clone(&self.timeline[place]);
         if let Fault::Request { text, .. } = &moment.fault
-            && let Some(request) = P::request(text)
+            && let Some(request) = P::parse_request(&self.config, text)
         {
             self.request(occasion, request);
         }

@@ -5,11 +5,11 @@ use rumormill_core::PeerId;
 use super::activate::Occasion;
 use super::{CauseOf, Shard};
 use crate::event::{Event, EventOf, Form, Hold, Input};
+use crate::machine::Simulable;
 use crate::network::Loss;
 use crate::peers::{GATED, UP};
-use crate::simulation::Simulate;
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Lets an event happen.
     #[inline]
     pub(super) fn handle(&mut self, time: u64, event: EventOf<P, F>) {

@@ -9,12 +9,12 @@ use super::activate::Occasion;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::Form;
+use crate::machine::Simulable;
 use crate::network::Loss;
 use crate::peers::{AWAY, CRASHED, DONE, FINISHED, GATED, GONE, HELD, UP};
 use crate::recording::Recording;
-use crate::simulation::Simulate;
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// The first boot of all peers that are there from the start.
     pub(super) fn begin(&mut self, time: u64) {
         for index in 0..self.cells.len() {
@@ -52,7 +52,7 @@ impl<P: Simulate, F: Form<P>> Shard<P, F> {
             disk.wipe();
         }
         let seat = Seat { peerid: self.first + index as u32, peers: self.shared.peers };
-        self.cells[index].state = P::peer(&self.config, seat);
+        self.cells[index].state = P::new_peer(&self.config, seat);
         self.boot(time, index, Kind::Restarted);
     }
 

@@ -6,8 +6,8 @@ use rumormill_core::trace::{Event, Kind};
 
 use super::{CauseOf, Shard};
 use crate::event::Form;
+use crate::machine::Simulable;
 use crate::recording::Recording;
-use crate::simulation::Simulate;
 
 /// What is kept of a peer, and of the event that is looked for.
 pub(crate) struct Probe<P> {
@@ -31,7 +31,7 @@ pub struct Body {
     pub text: String,
 }
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// A peer is about to be activated, by this cause.
     #[inline]
     pub(super) fn probe_state(&mut self, index: usize, cause: CauseOf<P, F>) {

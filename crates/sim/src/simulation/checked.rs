@@ -1,10 +1,11 @@
 //! Runs whose properties are checked.
 
+use rumormill_core::dynamic::Config;
 use rumormill_core::trace::Sink;
 
-use super::{Fresh, Simulate, Simulation, Unrecorded, with_form};
+use super::{Simulate, Simulation, Unrecorded};
 use crate::guard::Checks;
-use crate::recording::Taping;
+use crate::machine::{self, Backend};
 use crate::{Settings, SettingsError};
 
 impl<P: Simulate, S: Sink> Simulation<P, S> {
@@ -17,10 +18,9 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// # Errors
     /// When the settings are wrong: says which field and why.
     pub fn checked(config: P::Config, settings: Settings, checks: &Checks<P>, sink: S) -> Result<Self, SettingsError> {
-        let settings = settings_for(settings, checks)?;
-        let mut machine = with_form::<P, Taping>(Fresh { config, settings });
-        machine.check_properties(checks);
-        Ok(Self { machine, sink })
+        settings.validate_for::<P>()?;
+        let machine = machine::checked(Config::new::<P>(config), settings, &checks.erase(), true);
+        Ok(Self { backend: Backend::Erased(machine), sink })
     }
 }
 
@@ -30,18 +30,8 @@ impl<P: Simulate> Simulation<P> {
     /// # Errors
     /// When the settings are wrong: says which field and why.
     pub fn checked_only(config: P::Config, settings: Settings, checks: &Checks<P>) -> Result<Self, SettingsError> {
-        if checks.need_trace() {
-            return Self::checked(config, settings, checks, Unrecorded);
-        }
-        let settings = settings_for(settings, checks)?;
-        let mut machine = with_form::<P, Taping>(Fresh { config, settings });
-        machine.count_only();
-        machine.check_properties(checks);
-        Ok(Self { machine, sink: Unrecorded })
+        settings.validate_for::<P>()?;
+        let machine = machine::checked(Config::new::<P>(config), settings, &checks.erase(), false);
+        Ok(Self { backend: Backend::Erased(machine), sink: Unrecorded })
     }
-}
-
-fn settings_for<P: Simulate>(settings: Settings, checks: &Checks<P>) -> Result<Settings, SettingsError> {
-    settings.validate_for::<P>()?;
-    Ok(if checks.need_one_thread() { Settings { threads: 1, ..settings } } else { settings })
 }

@@ -2,20 +2,24 @@
 
 use std::sync::Arc;
 
+use rumormill_core::dynamic::{self, Dynamic, Hosted};
 use rumormill_core::plan::Fault;
 use rumormill_core::{MAX_PEERS, Parameters};
 use serde::de::DeserializeOwned;
 
 use super::Simulate;
 use super::saved::{BodyRead, Head, LoadError, StoredDisk, StoredEvent, StoredGate, StoredWish, VERSION};
-use crate::engine::{Engine, Machine};
+use crate::engine::Engine;
 use crate::event::{Event, Form, Hold, Input};
 use crate::faults::Moment;
+use crate::machine::{ErasedForm, Machine, Simulable};
 use crate::peers::disk::{Disk, Held};
 use crate::peers::gate::Gate;
 use crate::peers::targets::Standing;
 use crate::peers::{FINISHED, GATED, GONE, HELD, SKEWED, UP};
-use crate::settings::{Settings, meaning};
+use crate::recording::Silent;
+use crate::settings::Settings;
+use crate::settings::meaning::Validators;
 use crate::shard::desk::Wish;
 use crate::shard::{Shard, Tally};
 
@@ -23,32 +27,45 @@ use crate::shard::{Shard, Tally};
 const TARGETS_MAX: usize = 256;
 
 /// A run from bytes.
-pub(super) fn load<P>(config: P::Config, bytes: &[u8], threads: u32) -> Result<Box<dyn Machine<P>>, LoadError>
+pub(super) fn load<P>(config: P::Config, bytes: &[u8], threads: u32) -> Result<Box<dyn Machine<Dynamic>>, LoadError>
 where
     P: Simulate + DeserializeOwned,
     P::Timer: DeserializeOwned,
 {
-    let (head, body) = read::<P>(bytes)?;
-    let settings = settings(&head, threads)?;
-    let parameters = parameters::<P>(&head)?;
-    let changed = (parameters != head.parameters).then(|| P::config(&parameters).ok()).flatten();
-    let config = changed.unwrap_or(config);
-    check::<P>(&head, &body, &settings)?;
-    Ok(super::with_form::<P, crate::recording::Silent>(Load { config, parameters, settings, head, body }))
+    let (head, bytes) = read_head(bytes)?;
+    let (body, rest) = postcard::take_from_bytes::<BodyRead<P>>(bytes)?;
+    if !rest.is_empty() {
+        return Err(LoadError::Inconsistent("something follows its end"));
+    }
+    let body = body.map(Dynamic::new, dynamic::Message::new::<P>, dynamic::Timer::new::<P>);
+    restore(dynamic::Config::new::<P>(config), head, body, threads)
 }
 
-fn read<P>(bytes: &[u8]) -> Result<(Head, BodyRead<P>), LoadError>
-where
-    P: Simulate + DeserializeOwned,
-    P::Timer: DeserializeOwned,
-{
+fn read_head(bytes: &[u8]) -> Result<(Head, &[u8]), LoadError> {
     let (&version, bytes) = bytes.split_first().ok_or(LoadError::Inconsistent("it is empty"))?;
     if version != VERSION {
         return Err(LoadError::Version { found: version });
     }
-    let (head, bytes) = postcard::take_from_bytes(bytes)?;
-    let (body, rest) = postcard::take_from_bytes(bytes)?;
-    if rest.is_empty() { Ok((head, body)) } else { Err(LoadError::Inconsistent("something follows its end")) }
+    Ok(postcard::take_from_bytes(bytes)?)
+}
+
+/// Validates a saved run and builds its engine. Not generic, so that it is compiled once.
+#[inline(never)]
+fn restore(
+    config: dynamic::Config,
+    head: Head,
+    body: BodyRead<Dynamic>,
+    threads: u32,
+) -> Result<Box<dyn Machine<Dynamic>>, LoadError> {
+    let settings = settings(&head, threads)?;
+    let parameters = Validators::with::<Dynamic, _>(&config, |protocol| parameters(&head, protocol))?;
+    let changed = (parameters != head.parameters).then(|| Dynamic::reconfigure(&config, &parameters).ok()).flatten();
+    check::<Dynamic>(&head, &body, &settings)?;
+    let mut engine = Engine::<Dynamic, ErasedForm<Silent>>::without_plan(changed.unwrap_or(config), settings);
+    engine.course = head.course;
+    put_back_head(&mut engine, head, &parameters);
+    put_back_body(&mut engine, body);
+    Ok(Box::new(engine))
 }
 
 fn settings(head: &Head, threads: u32) -> Result<Settings, LoadError> {
@@ -68,17 +85,17 @@ fn settings(head: &Head, threads: u32) -> Result<Settings, LoadError> {
 }
 
 /// The parameters after the faults that have happened. Those still to come must mean something, too.
-fn parameters<P: Simulate>(head: &Head) -> Result<Parameters, LoadError> {
+fn parameters(head: &Head, protocol: Validators<'_>) -> Result<Parameters, LoadError> {
     let mut timeline: Vec<&(u64, Fault, bool)> = head.timeline.iter().collect();
     timeline.sort_by_key(|(at, ..)| *at);
     let all = timeline.iter().map(|(_, fault, _)| ("timeline".to_string(), fault));
-    meaning::check::<P>(&head.parameters, all)?;
+    protocol.check(&head.parameters, all)?;
     let past = timeline.iter().filter(|(_, _, happened)| *happened);
-    Ok(meaning::check::<P>(&head.parameters, past.map(|(_, fault, _)| ("timeline".to_string(), fault)))?)
+    Ok(protocol.check(&head.parameters, past.map(|(_, fault, _)| ("timeline".to_string(), fault)))?)
 }
 
 /// Do the parts fit together? What passes can go on without a panic.
-fn check<P: Simulate>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> Result<(), LoadError> {
+fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> Result<(), LoadError> {
     let ensure = |holds: bool, why| if holds { Ok(()) } else { Err(LoadError::Inconsistent(why)) };
     let peers = head.peers;
     let exists = |peer: u32| (1..=peers).contains(&peer);
@@ -115,28 +132,7 @@ fn check<P: Simulate>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> R
     )
 }
 
-/// A stored run, ready to be laid out.
-struct Load<P: Simulate> {
-    config: P::Config,
-    /// As they are now.
-    parameters: Parameters,
-    settings: Settings,
-    head: Head,
-    body: BodyRead<P>,
-}
-
-impl<P: Simulate> super::Build<P> for Load<P> {
-    fn build<F: Form<P>>(self) -> Box<dyn Machine<P>> {
-        let Self { config, parameters, settings, head, body } = self;
-        let mut engine = Engine::<P, F>::without_plan(config, settings);
-        engine.course = head.course;
-        put_back_head(&mut engine, head, &parameters);
-        put_back_body(&mut engine, body);
-        Box::new(engine)
-    }
-}
-
-fn put_back_head<P: Simulate, F: Form<P>>(engine: &mut Engine<P, F>, head: Head, parameters: &Parameters) {
+fn put_back_head<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, head: Head, parameters: &Parameters) {
     let (seed, peers) = (head.seed, head.peers);
     let moment = |(at, fault, _): &(u64, _, bool)| Arc::new(Moment::new(*at, Clone::clone(fault), seed, peers));
     let timeline: Vec<Arc<Moment>> = head.timeline.iter().map(moment).collect();
@@ -185,11 +181,11 @@ fn put_back_head<P: Simulate, F: Form<P>>(engine: &mut Engine<P, F>, head: Head,
         (head.tally.digest, head.tally.messages, head.tally.events);
 }
 
-fn count<P: Simulate, F: Form<P>>(shard: &Shard<P, F>, holds: impl Fn(&crate::peers::Book) -> bool) -> u32 {
+fn count<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, holds: impl Fn(&crate::peers::Book) -> bool) -> u32 {
     shard.cells.iter().filter(|cell| holds(&cell.book)).count() as u32
 }
 
-fn put_back_body<P: Simulate, F: Form<P>>(engine: &mut Engine<P, F>, body: BodyRead<P>) {
+fn put_back_body<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, body: BodyRead<P>) {
     let mut states = body.states.into_iter();
     for cell in engine.shards.iter_mut().flat_map(|shard| &mut shard.cells) {
         if let Some(state) = states.next() {
@@ -224,7 +220,7 @@ fn put_back_body<P: Simulate, F: Form<P>>(engine: &mut Engine<P, F>, body: BodyR
     }
 }
 
-fn each_shard<P: Simulate, F: Form<P>>(
+fn each_shard<P: Simulable, F: Form<P>>(
     engine: &mut Engine<P, F>,
     time: u64,
     input: impl Fn() -> Input<F::Message, F::Timer>,
@@ -235,13 +231,13 @@ fn each_shard<P: Simulate, F: Form<P>>(
         .for_each(|shard| shard.calendar.push(time, Event::planned(0, Default::default(), input())));
 }
 
-fn laid_out<P: Simulate, F: Form<P>>(
+fn laid_out<P: Simulable, F: Form<P>>(
     (to, from, input): StoredEvent<P::Message, P::Timer>,
 ) -> crate::event::EventOf<P, F> {
     Event { to, from, cause: Default::default(), input: input.map(Hold::hold, Hold::hold) }
 }
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     fn put_back_target(&mut self, name: &str, index: usize, standing: Standing) {
         let number = self.targets.number_of_stored(name);
         self.targets.put_back(number, index, standing);

@@ -8,10 +8,10 @@ use rumormill_core::plan::{Conditions, Fault, Plan};
 use rumormill_core::{Parameters, PeerId, Protocol, Topology};
 use serde::{Deserialize, Serialize};
 
-use super::Simulate;
 use crate::engine::{Course, Engine};
 use crate::event::{EventOf, Form, Hold, Input};
 use crate::faults::Moment;
+use crate::machine::Simulable;
 use crate::peers::Book;
 use crate::peers::clock::Clock;
 use crate::peers::disk::{Disk, Held};
@@ -52,7 +52,7 @@ pub enum LoadError {
 
 /// Everything but what each peer is. Peers follow, then events: with a state of their own types.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Head {
+pub(crate) struct Head {
     pub(super) seed: u64,
     pub(super) peers: u32,
     pub(super) topology: Topology,
@@ -78,7 +78,7 @@ pub(super) struct Head {
 
 /// What differs with the protocol: `S` is its state, `D` what is durable on a disk.
 #[derive(Serialize, Deserialize)]
-pub(super) struct Body<S, M, T, D> {
+pub(crate) struct Body<S, M, T, D> {
     pub(super) states: Vec<S>,
     pub(super) events: Vec<(u64, StoredEvent<M, T>)>,
     pub(super) disks: Vec<StoredDisk<M, D>>,
@@ -113,17 +113,54 @@ pub(super) enum StoredWish<M> {
 }
 
 /// What is durable on a disk.
-pub(super) type Durable = BTreeMap<Vec<u8>, Vec<u8>>;
+pub(crate) type Durable = BTreeMap<Vec<u8>, Vec<u8>>;
 /// A body that borrows from a run.
-type BodyOf<'a, P> = Body<&'a P, &'a <P as Protocol>::Message, &'a <P as Protocol>::Timer, &'a Durable>;
+pub(crate) type BodyOf<'a, P> = Body<&'a P, &'a <P as Protocol>::Message, &'a <P as Protocol>::Timer, &'a Durable>;
 /// A body that was read.
 pub(super) type BodyRead<P> = Body<P, <P as Protocol>::Message, <P as Protocol>::Timer, Durable>;
 
-/// A run as bytes.
-pub(crate) fn save<P: Simulate + Serialize, F: Form<P>>(engine: &Engine<P, F>) -> Result<Vec<u8>, postcard::Error>
-where
-    P::Timer: Serialize,
-{
+impl Head {
+    /// The version byte and the head. The body follows them.
+    pub(super) fn encode(&self) -> Result<Vec<u8>, postcard::Error> {
+        postcard::to_extend(self, vec![VERSION])
+    }
+}
+
+impl<S, M, T, D> Body<S, M, T, D> {
+    /// Converts states, messages and timers: between their concrete and their erased types.
+    pub(crate) fn map<R, N, U>(self, state: fn(S) -> R, message: fn(M) -> N, timer: fn(T) -> U) -> Body<R, N, U, D> {
+        let event = |(to, from, input): StoredEvent<M, T>| (to, from, input.map(message, timer));
+        let held = |held| match held {
+            Held::Writes { durable_at, writes } => Held::Writes { durable_at, writes },
+            Held::Effect(effect) => Held::Effect(match effect {
+                StoredWish::Send(to, sent) => StoredWish::Send(to, message(sent)),
+                StoredWish::Progress(name, current, goal) => StoredWish::Progress(name, current, goal),
+                StoredWish::Done => StoredWish::Done,
+            }),
+        };
+        let disk = |StoredDisk { peer, durable, outbox }| StoredDisk {
+            peer,
+            durable,
+            outbox: outbox.into_iter().map(held).collect(),
+        };
+        let gate = |StoredGate { peer, paused, by, waking, waiting }| StoredGate {
+            peer,
+            paused,
+            by,
+            waking,
+            waiting: waiting.into_iter().map(event).collect(),
+        };
+        Body {
+            states: self.states.into_iter().map(state).collect(),
+            events: self.events.into_iter().map(|(time, stored)| (time, event(stored))).collect(),
+            disks: self.disks.into_iter().map(disk).collect(),
+            gates: self.gates.into_iter().map(gate).collect(),
+        }
+    }
+}
+
+/// The parts of a saved run.
+pub(crate) fn parts<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> (Head, BodyOf<'_, P>) {
     let mut body = BodyOf::<P> { states: Vec::new(), events: Vec::new(), disks: Vec::new(), gates: Vec::new() };
     for shard in &engine.shards {
         body.states.extend(shard.cells.iter().map(|cell| &cell.state));
@@ -133,15 +170,14 @@ where
         body.disks.extend(shard.stored_disks());
         body.gates.extend(shard.stored_gates());
     }
-    let bytes = postcard::to_extend(&head(engine), vec![VERSION])?;
-    postcard::to_extend(&body, bytes)
+    (head(engine), body)
 }
 
-fn stored<P: Simulate, F: Form<P>>(event: &EventOf<P, F>) -> StoredEvent<&P::Message, &P::Timer> {
+fn stored<P: Simulable, F: Form<P>>(event: &EventOf<P, F>) -> StoredEvent<&P::Message, &P::Timer> {
     (event.to, event.from, event.input.as_ref().map(Hold::value, Hold::value))
 }
 
-fn head<P: Simulate, F: Form<P>>(engine: &Engine<P, F>) -> Head {
+fn head<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> Head {
     let (settings, leader) = (&engine.settings, &engine.shards[0]);
     let happened = leader.timeline.iter().zip(&leader.happened);
     let place = |moment: &Arc<Moment>| leader.timeline.iter().position(|other| Arc::ptr_eq(moment, other));
@@ -177,7 +213,7 @@ fn head<P: Simulate, F: Form<P>>(engine: &Engine<P, F>) -> Head {
     }
 }
 
-impl<P: Simulate, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
     fn number(&self, index: u64) -> u32 {
         self.first + index as u32
     }

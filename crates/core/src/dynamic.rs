@@ -1,0 +1,342 @@
+//! Type erasure at the handlers, so that a runtime is compiled once for all protocols.
+//!
+//! [`Dynamic`] is a [`Protocol`] that wraps any other. Its state, configuration, messages and timers are boxed trait
+//! objects, and it forwards every input and effect unchanged. A runtime that is generic over [`Hosted`] and
+//! instantiated for `Dynamic` in a non-generic function is compiled in its own crate; the protocol's crate compiles
+//! only its handlers and a thin adapter.
+//!
+//! The cost is one allocation for each peer, message, timer, request and indication that is not zero-sized, and a
+//! few virtual calls for each activation. Only runtimes need this module.
+
+use std::any::Any;
+use std::fmt::{self, Debug};
+use std::sync::Arc;
+
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+
+use crate::property::{Peer, Peers, Property, Rule, World};
+use crate::{Context, Launch, Link, Measure, ParameterError, Parameters, PeerId, Protocol, Seat, Wire, WireError};
+
+mod adapter;
+
+use adapter::{
+    AnyConfig, AnyMessage, AnyRequest, AnyState, AnyTimer, Input, TypedConfig, TypedMessage, TypedTimer, cast,
+};
+pub use adapter::{Erase, Local, Sendable, Threading};
+
+/// A protocol as a runtime sees it. Implemented for every [`Launch`] and for [`Dynamic`].
+///
+/// These are the static items of [`Launch`] and [`Wire`] with the run's configuration as an extra argument, through
+/// which an erased protocol finds its concrete type.
+pub trait Hosted: Protocol {
+    /// See [`Launch::peer`].
+    fn new_peer(config: &Self::Config, seat: Seat) -> Self;
+
+    /// See [`Launch::config`].
+    ///
+    /// # Errors
+    /// When the protocol rejects the parameters.
+    fn reconfigure(config: &Self::Config, parameters: &Parameters) -> Result<Self::Config, ParameterError>;
+
+    /// See [`Launch::request`].
+    fn parse_request(config: &Self::Config, text: &str) -> Option<Self::Request>;
+
+    /// See [`Wire::decode`].
+    ///
+    /// # Errors
+    /// When the bytes are not a message of the protocol.
+    fn decode_message(config: &Self::Config, bytes: &[u8]) -> Result<Self::Message, WireError>;
+
+    /// See [`Wire::MAX_BYTES`].
+    fn max_message_bytes(config: &Self::Config) -> usize;
+}
+
+impl<P: Launch> Hosted for P {
+    #[inline]
+    fn new_peer(config: &P::Config, seat: Seat) -> Self {
+        P::peer(config, seat)
+    }
+
+    fn reconfigure(_: &P::Config, parameters: &Parameters) -> Result<P::Config, ParameterError> {
+        P::config(parameters)
+    }
+
+    fn parse_request(_: &P::Config, text: &str) -> Option<P::Request> {
+        P::request(text)
+    }
+
+    #[inline]
+    fn decode_message(_: &P::Config, bytes: &[u8]) -> Result<P::Message, WireError> {
+        P::Message::decode(bytes)
+    }
+
+    #[inline]
+    fn max_message_bytes(_: &P::Config) -> usize {
+        P::Message::MAX_BYTES
+    }
+}
+
+/// The state of one peer of any protocol. `T` says whether the erased values can move between threads.
+///
+/// All erased values of a run must come from the same protocol: its handlers and the `downcast_ref` methods panic on
+/// a value of another one.
+pub struct Dynamic<T: Threading = Sendable>(Box<T::State>);
+
+/// The configuration of a [`Dynamic`] protocol.
+pub struct Config<T: Threading = Sendable>(Box<T::Config>);
+
+/// A message of a [`Dynamic`] protocol. Decode it with [`Hosted::decode_message`] and read its size limit from
+/// [`Hosted::max_message_bytes`]: the static items of [`Wire`] cannot know the concrete type.
+pub struct Message<T: Threading = Sendable>(Box<T::Message>);
+
+/// A timer of a [`Dynamic`] protocol.
+pub struct Timer<T: Threading = Sendable>(Box<T::Timer>);
+
+/// A request to a [`Dynamic`] protocol.
+pub struct Request(Box<dyn AnyRequest>);
+
+impl<T: Threading> Dynamic<T> {
+    /// Erases a peer's state.
+    pub fn new<P: Launch>(state: P) -> Self
+    where
+        T: Erase<P>,
+    {
+        Self(T::state(state))
+    }
+
+    /// The concrete state, for code that does not know its type.
+    #[must_use]
+    pub fn as_any(&self) -> &dyn Any {
+        self.0.as_any()
+    }
+
+    /// The concrete state.
+    #[must_use]
+    pub fn downcast_ref<P: 'static>(&self) -> &P {
+        cast(self.as_any())
+    }
+
+    /// Clones the state of a `P`. Cloning is not part of the erased interface because it is optional for protocols.
+    #[must_use]
+    pub fn clone_as<P: Launch + Clone + 'static>(&self) -> Self
+    where
+        T: Erase<P>,
+    {
+        Self::new(self.downcast_ref::<P>().clone())
+    }
+}
+
+impl<T: Threading> Config<T> {
+    /// Erases a configuration of `P`.
+    pub fn new<P: Launch>(config: P::Config) -> Self
+    where
+        T: Erase<P>,
+    {
+        Self(T::config(TypedConfig(config)))
+    }
+
+    /// The concrete configuration.
+    #[must_use]
+    pub fn downcast_ref<P: Protocol + 'static>(&self) -> &P::Config {
+        &cast::<TypedConfig<P>>(self.0.as_any()).0
+    }
+}
+
+impl<T: Threading> Message<T> {
+    /// Erases a message of `P`.
+    pub fn new<P: Launch>(message: P::Message) -> Self
+    where
+        T: Erase<P>,
+    {
+        Self(T::message(TypedMessage(message)))
+    }
+
+    /// The concrete message.
+    #[must_use]
+    pub fn downcast_ref<P: Protocol + 'static>(&self) -> &P::Message {
+        &cast::<TypedMessage<P>>(self.0.as_any()).0
+    }
+}
+
+impl<T: Threading> Timer<T> {
+    /// Erases a timer of `P`.
+    pub fn new<P: Launch>(timer: P::Timer) -> Self
+    where
+        T: Erase<P>,
+    {
+        Self(T::timer(TypedTimer(timer)))
+    }
+
+    /// The concrete timer.
+    #[must_use]
+    pub fn downcast_ref<P: Protocol + 'static>(&self) -> &P::Timer {
+        &cast::<TypedTimer<P>>(self.0.as_any()).0
+    }
+}
+
+impl Request {
+    /// Erases a request.
+    pub fn new(request: impl Debug + 'static) -> Self {
+        Self(Box::new(request))
+    }
+}
+
+impl<T: Threading> Protocol for Dynamic<T> {
+    type Config = Config<T>;
+    type Message = Message<T>;
+    type Timer = Timer<T>;
+    type Request = Request;
+    type Indication = Box<dyn Debug>;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        self.0.activate(cx, Input::Start);
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message<T>) {
+        self.0.activate(cx, Input::Message(from, message.0.into_any()));
+    }
+
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer<T>) {
+        self.0.activate(cx, Input::Timer(timer.0.into_any()));
+    }
+
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
+        self.0.activate(cx, Input::Request(request.0));
+    }
+
+    fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
+        self.0.activate(cx, Input::Link(peer, link));
+    }
+}
+
+impl<T: Threading> Hosted for Dynamic<T> {
+    fn new_peer(config: &Config<T>, seat: Seat) -> Self {
+        config.0.new_peer(seat)
+    }
+
+    fn reconfigure(config: &Config<T>, parameters: &Parameters) -> Result<Config<T>, ParameterError> {
+        config.0.reconfigure(parameters)
+    }
+
+    fn parse_request(config: &Config<T>, text: &str) -> Option<Request> {
+        config.0.parse_request(text)
+    }
+
+    fn decode_message(config: &Config<T>, bytes: &[u8]) -> Result<Message<T>, WireError> {
+        config.0.decode_message(bytes)
+    }
+
+    fn max_message_bytes(config: &Config<T>) -> usize {
+        config.0.max_message_bytes()
+    }
+}
+
+impl<T: Threading> Wire for Message<T> {
+    fn kind(&self) -> &'static str {
+        self.0.kind()
+    }
+
+    fn community(&self) -> &'static str {
+        self.0.community()
+    }
+
+    fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
+        self.0.mentions(visit);
+    }
+
+    fn may_be_lost(&self) -> bool {
+        self.0.may_be_lost()
+    }
+
+    fn encode(&self, buffer: &mut Vec<u8>) {
+        self.0.encode(buffer);
+    }
+
+    fn measure(&self) -> Measure {
+        self.0.measure()
+    }
+}
+
+/// Serializes the encoded message as a byte string.
+impl<T: Threading> Serialize for Message<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut bytes = Vec::new();
+        self.encode(&mut bytes);
+        serializer.serialize_bytes(&bytes)
+    }
+}
+
+/// Required by [`Wire`]. Always fails, because the bytes do not name the concrete type.
+impl<'de, T: Threading> Deserialize<'de> for Message<T> {
+    fn deserialize<D: Deserializer<'de>>(_: D) -> Result<Self, D::Error> {
+        Err(serde::de::Error::custom("an erased message has no type to decode to; use Hosted::decode_message"))
+    }
+}
+
+impl<T: Threading> Clone for Message<T> {
+    fn clone(&self) -> Self {
+        self.0.duplicate()
+    }
+}
+
+impl<T: Threading> Clone for Timer<T> {
+    fn clone(&self) -> Self {
+        self.0.duplicate()
+    }
+}
+
+impl<T: Threading> Debug for Message<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.as_debug().fmt(f)
+    }
+}
+
+impl<T: Threading> Debug for Timer<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.as_debug().fmt(f)
+    }
+}
+
+impl Debug for Request {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        self.0.fmt(f)
+    }
+}
+
+/// Converts a property of `P` into the same property of its erased form.
+#[must_use]
+pub fn property<P: Protocol + 'static>(property: &Property<P>) -> Property<Dynamic> {
+    let over_world = |check: Arc<crate::property::WorldCheck<P>>| {
+        Arc::new(move |world: &World<'_, Dynamic>| {
+            check(&World::new(world.time, world.seed, world.config.downcast_ref::<P>(), &TypedPeers(world.peers)))
+        })
+    };
+    let rule = match property.rule.clone() {
+        Rule::Each(check) => {
+            Rule::Each(Arc::new(move |&Peer { seat, is_up, state, config, time }: &Peer<'_, Dynamic>| {
+                check(&Peer { seat, is_up, state: state.downcast_ref(), config: config.downcast_ref::<P>(), time })
+            }))
+        }
+        Rule::Always(check) => Rule::Always(over_world(check)),
+        Rule::Eventually(check) => Rule::Eventually(over_world(check)),
+        Rule::Trace(monitor) => Rule::Trace(monitor),
+    };
+    Property { name: property.name, about: property.about, rule }
+}
+
+/// Erased peers, viewed as their concrete type.
+struct TypedPeers<'a>(&'a dyn Peers<Dynamic>);
+
+impl<P: Protocol + 'static> Peers<P> for TypedPeers<'_> {
+    fn count(&self) -> u32 {
+        self.0.count()
+    }
+
+    fn peer(&self, peerid: u32) -> (&P, bool) {
+        let (state, is_up) = self.0.peer(peerid);
+        (state.downcast_ref(), is_up)
+    }
+}
+
+#[cfg(test)]
+mod tests;

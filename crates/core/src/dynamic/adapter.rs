@@ -1,0 +1,319 @@
+//! The object-safe traits behind [`Dynamic`], and their implementations for a concrete protocol. This is the only
+//! runtime code that is compiled for each protocol, so keep it small.
+
+use std::any::Any;
+use std::fmt::Debug;
+use std::marker::PhantomData;
+use std::time::Duration;
+
+use super::{Config, Dynamic, Message, Request, Timer};
+use crate::{
+    Context, Effects, Launch, Link, Measure, Observation, ParameterError, Parameters, PeerId, Protocol, Seat, Wire,
+    WireError,
+};
+
+/// Selects the trait objects of a [`Dynamic`] protocol: [`Sendable`] or [`Local`].
+pub trait Threading: Sized + 'static {
+    /// The erased state.
+    type State: ?Sized + AnyState<Self>;
+    /// The erased configuration.
+    type Config: ?Sized + AnyConfig<Self>;
+    /// The erased message.
+    type Message: ?Sized + AnyMessage<Self>;
+    /// The erased timer.
+    type Timer: ?Sized + AnyTimer<Self>;
+}
+
+/// Implemented when the types of `P` meet the bounds of a [`Threading`].
+pub trait Erase<P: Launch>: Threading {
+    /// Boxes a state.
+    fn state(state: P) -> Box<Self::State>;
+    /// Boxes a configuration.
+    fn config(config: TypedConfig<P>) -> Box<Self::Config>;
+    /// Boxes a message.
+    fn message(message: TypedMessage<P>) -> Box<Self::Message>;
+    /// Boxes a timer.
+    fn timer(timer: TypedTimer<P>) -> Box<Self::Timer>;
+}
+
+/// Erased values that can move between threads, as the simulator requires.
+#[derive(Debug)]
+pub enum Sendable {}
+
+/// Erased values that stay on one thread. Accepts every protocol.
+#[derive(Debug)]
+pub enum Local {}
+
+impl Threading for Sendable {
+    type State = dyn AnyState<Self> + Send;
+    type Config = dyn AnyConfig<Self> + Send + Sync;
+    type Message = dyn AnyMessage<Self> + Send;
+    type Timer = dyn AnyTimer<Self> + Send;
+}
+
+impl Threading for Local {
+    type State = dyn AnyState<Self>;
+    type Config = dyn AnyConfig<Self>;
+    type Message = dyn AnyMessage<Self>;
+    type Timer = dyn AnyTimer<Self>;
+}
+
+/// The methods of [`Erase`]: identical for both implementations, which differ only in the coercion.
+macro_rules! box_each {
+    () => {
+        fn state(state: P) -> Box<Self::State> {
+            Box::new(state)
+        }
+
+        fn config(config: TypedConfig<P>) -> Box<Self::Config> {
+            Box::new(config)
+        }
+
+        fn message(message: TypedMessage<P>) -> Box<Self::Message> {
+            Box::new(message)
+        }
+
+        fn timer(timer: TypedTimer<P>) -> Box<Self::Timer> {
+            Box::new(timer)
+        }
+    };
+}
+
+impl<P: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Erase<P> for Sendable {
+    box_each!();
+}
+
+impl<P: Launch + 'static> Erase<P> for Local {
+    box_each!();
+}
+
+/// A configuration, tagged with its protocol.
+pub struct TypedConfig<P: Protocol>(pub(super) P::Config);
+
+/// A message, tagged with its protocol.
+pub struct TypedMessage<P: Protocol>(pub(super) P::Message);
+
+/// A timer, tagged with its protocol.
+pub struct TypedTimer<P: Protocol>(pub(super) P::Timer);
+
+/// The input of one activation.
+pub enum Input {
+    Start,
+    Message(PeerId, Box<dyn Any>),
+    Timer(Box<dyn Any>),
+    Request(Box<dyn Any>),
+    Link(PeerId, Link),
+}
+
+/// A peer's state and handlers.
+pub trait AnyState<T: Threading> {
+    fn as_any(&self) -> &dyn Any;
+    fn activate(&mut self, cx: &mut Context<'_, Dynamic<T>>, input: Input);
+}
+
+/// A configuration, and the static items of its protocol: see [`Hosted`](super::Hosted).
+pub trait AnyConfig<T: Threading> {
+    fn as_any(&self) -> &dyn Any;
+    fn new_peer(&self, seat: Seat) -> Dynamic<T>;
+    fn reconfigure(&self, parameters: &Parameters) -> Result<Config<T>, ParameterError>;
+    fn parse_request(&self, text: &str) -> Option<Request>;
+    fn decode_message(&self, bytes: &[u8]) -> Result<Message<T>, WireError>;
+    fn max_message_bytes(&self) -> usize;
+}
+
+/// A message: see [`Wire`].
+pub trait AnyMessage<T: Threading> {
+    fn as_any(&self) -> &dyn Any;
+    fn into_any(self: Box<Self>) -> Box<dyn Any>;
+    fn as_debug(&self) -> &dyn Debug;
+    fn duplicate(&self) -> Message<T>;
+    fn kind(&self) -> &'static str;
+    fn community(&self) -> &'static str;
+    fn mentions(&self, visit: &mut dyn FnMut(PeerId));
+    fn may_be_lost(&self) -> bool;
+    fn encode(&self, buffer: &mut Vec<u8>);
+    fn measure(&self) -> Measure;
+}
+
+/// A timer.
+pub trait AnyTimer<T: Threading> {
+    fn as_any(&self) -> &dyn Any;
+    fn into_any(self: Box<Self>) -> Box<dyn Any>;
+    fn as_debug(&self) -> &dyn Debug;
+    fn duplicate(&self) -> Timer<T>;
+}
+
+/// A request.
+pub trait AnyRequest: Any + Debug {}
+
+impl<R: Any + Debug> AnyRequest for R {}
+
+pub(super) fn cast<V: 'static>(value: &dyn Any) -> &V {
+    value.downcast_ref().unwrap_or_else(|| mixed_protocols())
+}
+
+fn unbox<V: 'static>(value: Box<dyn Any>) -> V {
+    *value.downcast().unwrap_or_else(|_| mixed_protocols())
+}
+
+#[cold]
+fn mixed_protocols() -> ! {
+    panic!("an erased value was used with a protocol other than the one that created it")
+}
+
+impl<P: Launch + 'static, T: Erase<P>> AnyState<T> for P {
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+
+    fn activate(&mut self, outer: &mut Context<'_, Dynamic<T>>, input: Input) {
+        let cx = &mut Context::<P> {
+            me: outer.me,
+            now: outer.now,
+            neighbors: outer.neighbors,
+            rng: outer.rng.clone(),
+            config: outer.config.downcast_ref::<P>(),
+            host: outer.host,
+            effects: &mut Forward::<P, T>(&mut *outer.effects, PhantomData),
+        };
+        match input {
+            Input::Start => self.on_start(cx),
+            Input::Message(from, message) => self.on_message(cx, from, unbox::<TypedMessage<P>>(message).0),
+            Input::Timer(timer) => self.on_timer(cx, unbox::<TypedTimer<P>>(timer).0),
+            Input::Request(request) => self.on_request(cx, unbox(request)),
+            Input::Link(peer, link) => self.on_link(cx, peer, link),
+        }
+        outer.rng = cx.rng.clone();
+    }
+}
+
+impl<P: Launch + 'static, T: Erase<P>> AnyConfig<T> for TypedConfig<P> {
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+
+    fn new_peer(&self, seat: Seat) -> Dynamic<T> {
+        Dynamic::new(P::peer(&self.0, seat))
+    }
+
+    fn reconfigure(&self, parameters: &Parameters) -> Result<Config<T>, ParameterError> {
+        Ok(Config::new::<P>(P::config(parameters)?))
+    }
+
+    fn parse_request(&self, text: &str) -> Option<Request> {
+        Some(Request::new(P::request(text)?))
+    }
+
+    fn decode_message(&self, bytes: &[u8]) -> Result<Message<T>, WireError> {
+        Ok(Message::new::<P>(P::Message::decode(bytes)?))
+    }
+
+    fn max_message_bytes(&self) -> usize {
+        P::Message::MAX_BYTES
+    }
+}
+
+impl<P: Launch + 'static, T: Erase<P>> AnyMessage<T> for TypedMessage<P> {
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+
+    fn into_any(self: Box<Self>) -> Box<dyn Any> {
+        self
+    }
+
+    fn as_debug(&self) -> &dyn Debug {
+        &self.0
+    }
+
+    fn duplicate(&self) -> Message<T> {
+        Message::new::<P>(self.0.clone())
+    }
+
+    fn kind(&self) -> &'static str {
+        self.0.kind()
+    }
+
+    fn community(&self) -> &'static str {
+        self.0.community()
+    }
+
+    fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
+        self.0.mentions(visit);
+    }
+
+    fn may_be_lost(&self) -> bool {
+        self.0.may_be_lost()
+    }
+
+    fn encode(&self, buffer: &mut Vec<u8>) {
+        self.0.encode(buffer);
+    }
+
+    fn measure(&self) -> Measure {
+        self.0.measure()
+    }
+}
+
+impl<P: Launch + 'static, T: Erase<P>> AnyTimer<T> for TypedTimer<P> {
+    fn as_any(&self) -> &dyn Any {
+        self
+    }
+
+    fn into_any(self: Box<Self>) -> Box<dyn Any> {
+        self
+    }
+
+    fn as_debug(&self) -> &dyn Debug {
+        &self.0
+    }
+
+    fn duplicate(&self) -> Timer<T> {
+        Timer::new::<P>(self.0.clone())
+    }
+}
+
+/// Erases the effects of `P` and passes them to the runtime.
+struct Forward<'a, P, T: Threading>(&'a mut dyn Effects<Dynamic<T>>, PhantomData<P>);
+
+impl<P: Launch + 'static, T: Erase<P>> Effects<P> for Forward<'_, P, T> {
+    fn send(&mut self, to: PeerId, message: P::Message) {
+        self.0.send(to, Message::new::<P>(message));
+    }
+
+    fn set_timer(&mut self, after: Duration, timer: P::Timer) {
+        self.0.set_timer(after, Timer::new::<P>(timer));
+    }
+
+    fn indicate(&mut self, indication: P::Indication) {
+        self.0.indicate(Box::new(indication));
+    }
+
+    fn persist(&mut self, key: &[u8], value: Option<&[u8]>) {
+        self.0.persist(key, value);
+    }
+
+    fn write(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
+        self.0.write(key, value);
+    }
+
+    fn write_behind(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
+        self.0.write_behind(key, value);
+    }
+
+    fn progress(&mut self, target: &'static str, current: u64, goal: u64) {
+        self.0.progress(target, current, goal);
+    }
+
+    fn done(&mut self) {
+        self.0.done();
+    }
+
+    fn observe(&mut self, observation: Observation<'_>) {
+        self.0.observe(observation);
+    }
+
+    fn recording(&self) -> bool {
+        self.0.recording()
+    }
+}

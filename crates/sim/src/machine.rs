@@ -1,0 +1,186 @@
+//! The object-safe interface of the engine, and the one place where the engine is instantiated.
+//!
+//! By default a protocol runs as a [`Dynamic`], on an engine that [`unrecorded`] and [`recorded`] compile into this
+//! crate. They must stay non-generic and out of line: otherwise every protocol's crate compiles the engine again.
+
+use std::time::Duration;
+
+use rumormill_core::dynamic::{self, Dynamic, Hosted};
+use rumormill_core::plan::Fault;
+use rumormill_core::trace::{Event as TraceEvent, EventId};
+use rumormill_core::{Instant, Outcome, Protocol};
+
+use crate::engine::Engine;
+use crate::event::{Boxed, Form, Inline, Shape, fits};
+use crate::guard::Checks;
+use crate::recording::{Recording, Silent, Taping};
+use crate::simulation::saved::{BodyOf, Head};
+use crate::{Found, Inspection, Report, Settings, SettingsError, Simulate, Status};
+
+/// A protocol that the engine can run: a [`Simulate`], or [`Dynamic`].
+pub(crate) trait Simulable: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
+
+impl<P: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulable for P {}
+
+/// The operations of an engine that do not mention the protocol's types.
+pub(crate) trait Control: Send {
+    /// Advances as far as possible without passing `until`. Returns the outcome if the run has ended.
+    fn advance(&mut self, until: Instant, tape: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome>;
+    /// Counts trace events from now on instead of recording them.
+    fn count_only(&mut self);
+    /// Applies a fault now and returns its time.
+    fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError>;
+    /// A peer's runtime state, with at most `limit` items of each kind.
+    fn inspect(&self, peerid: u32, limit: usize) -> Option<Inspection>;
+    fn activations(&self, peerid: u32) -> u32;
+    /// The number of trace events of a peer, or of the run itself for 0.
+    fn recorded(&self, peerid: u32) -> u64;
+    fn now(&self) -> Instant;
+    /// The time at which a fault injected now would apply.
+    fn next_fault_at(&self) -> Instant;
+    /// Advances by about `activations`, but not beyond `until`.
+    fn go_some(&mut self, until: Instant, activations: u64) -> Option<Outcome>;
+    /// The number of activations so far.
+    fn events(&self) -> u64;
+    /// Advances to just after `event`, but not beyond `until`. Requires [`Control::count_only`].
+    fn seek(&mut self, event: EventId, until: Instant) -> Option<Found>;
+    fn is_up(&self, peerid: u32) -> bool;
+    fn report(&self) -> Report;
+    fn status(&self) -> Status;
+    fn fault_counts(&self) -> FaultCounts;
+}
+
+/// The faults of a run so far.
+pub(crate) struct FaultCounts {
+    /// Entries of the timeline that were applied.
+    pub(crate) applied: u64,
+    /// Crashes of peers, whatever their cause.
+    pub(crate) crashes: u64,
+}
+
+/// An engine for `P`, whatever its event layout and recorder.
+pub(crate) trait Machine<P: Protocol>: Control {
+    fn request(&mut self, peerid: u32, request: P::Request);
+    fn state(&self, peerid: u32) -> Option<&P>;
+    /// From now on, keeps this peer's state from before its last activation.
+    fn watch(&mut self, peerid: u32, clone: fn(&P) -> P);
+    /// The watched peer's state before its last activation.
+    fn before(&self, peerid: u32) -> Option<&P>;
+    /// The watched peer's state just after the event that was sought, if it has been activated since.
+    fn sealed(&self, peerid: u32) -> Option<&P>;
+    /// Installs properties to check. Call it before the run starts.
+    fn check_properties(&mut self, checks: &Checks<P>);
+    fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>>;
+    /// The parts of a saved run.
+    fn save(&self) -> (Head, BodyOf<'_, P>);
+}
+
+/// The event layout of the erased engine. Erased messages and timers are already boxed, so they are stored inline.
+pub(crate) type ErasedForm<R> = Shape<Inline<dynamic::Message>, Inline<dynamic::Timer>, R>;
+
+const _: () = assert!(fits::<Inline<dynamic::Message>, Inline<dynamic::Timer>>());
+
+/// An erased engine without a recorder. The settings must be valid.
+#[inline(never)]
+pub(crate) fn unrecorded(config: dynamic::Config, settings: Settings) -> Box<dyn Machine<Dynamic>> {
+    Box::new(Engine::<Dynamic, ErasedForm<Silent>>::new(config, settings))
+}
+
+/// An erased engine that records. The settings must be valid.
+#[inline(never)]
+pub(crate) fn recorded(config: dynamic::Config, settings: Settings) -> Box<dyn Machine<Dynamic>> {
+    Box::new(Engine::<Dynamic, ErasedForm<Taping>>::new(config, settings))
+}
+
+/// An erased engine that checks properties. It builds trace events only if `record` is set or a property reads them.
+/// The settings must be valid.
+#[inline(never)]
+pub(crate) fn checked(
+    config: dynamic::Config,
+    settings: Settings,
+    checks: &Checks<Dynamic>,
+    record: bool,
+) -> Box<dyn Machine<Dynamic>> {
+    let threads = if checks.need_one_thread() { 1 } else { settings.threads };
+    let mut machine = recorded(config, Settings { threads, ..settings });
+    if !record && !checks.need_trace() {
+        machine.count_only();
+    }
+    machine.check_properties(checks);
+    machine
+}
+
+/// An engine that is compiled for `P`, with messages and timers inline where they fit. The
+/// settings must be valid.
+pub(crate) fn monomorphized<P: Simulate, R: Recording>(config: P::Config, settings: Settings) -> Box<dyn Machine<P>> {
+    fn build<P: Simulate, F: Form<P>>(config: P::Config, settings: Settings) -> Box<dyn Machine<P>> {
+        Box::new(Engine::<P, F>::new(config, settings))
+    }
+    // Only one of these arms is compiled for each protocol.
+    if const { fits::<Inline<P::Message>, Inline<P::Timer>>() } {
+        build::<P, Shape<Inline<P::Message>, Inline<P::Timer>, R>>(config, settings)
+    } else if const { fits::<Inline<P::Message>, Boxed<P::Timer>>() } {
+        build::<P, Shape<Inline<P::Message>, Boxed<P::Timer>, R>>(config, settings)
+    } else if const { fits::<Boxed<P::Message>, Inline<P::Timer>>() } {
+        build::<P, Shape<Boxed<P::Message>, Inline<P::Timer>, R>>(config, settings)
+    } else {
+        build::<P, Shape<Boxed<P::Message>, Boxed<P::Timer>, R>>(config, settings)
+    }
+}
+
+/// The engine of a run of `P`.
+pub(crate) enum Backend<P: Protocol> {
+    Erased(Box<dyn Machine<Dynamic>>),
+    Monomorphized(Box<dyn Machine<P>>),
+}
+
+impl<P: Simulate> Backend<P> {
+    pub(crate) fn control(&self) -> &dyn Control {
+        match self {
+            Self::Erased(machine) => &**machine,
+            Self::Monomorphized(machine) => &**machine,
+        }
+    }
+
+    pub(crate) fn control_mut(&mut self) -> &mut dyn Control {
+        match self {
+            Self::Erased(machine) => &mut **machine,
+            Self::Monomorphized(machine) => &mut **machine,
+        }
+    }
+
+    pub(crate) fn request(&mut self, peerid: u32, request: P::Request) {
+        match self {
+            Self::Erased(machine) => machine.request(peerid, dynamic::Request::new(request)),
+            Self::Monomorphized(machine) => machine.request(peerid, request),
+        }
+    }
+
+    pub(crate) fn state(&self, peerid: u32) -> Option<&P> {
+        match self {
+            Self::Erased(machine) => machine.state(peerid).map(Dynamic::downcast_ref),
+            Self::Monomorphized(machine) => machine.state(peerid),
+        }
+    }
+
+    pub(crate) fn duplicate(&self) -> Self
+    where
+        P: Clone,
+    {
+        match self {
+            Self::Erased(machine) => Self::Erased(machine.duplicate(Dynamic::clone_as::<P>)),
+            Self::Monomorphized(machine) => Self::Monomorphized(machine.duplicate(P::clone)),
+        }
+    }
+
+    pub(crate) fn save(&self) -> (Head, BodyOf<'_, P>) {
+        match self {
+            Self::Erased(machine) => {
+                let (head, body) = machine.save();
+                let (message, timer) = (dynamic::Message::downcast_ref::<P>, dynamic::Timer::downcast_ref::<P>);
+                (head, body.map(Dynamic::downcast_ref, message, timer))
+            }
+            Self::Monomorphized(machine) => machine.save(),
+        }
+    }
+}

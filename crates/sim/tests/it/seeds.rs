@@ -1,0 +1,139 @@
+//! `check_seeds` passes a correct protocol and explains every way of not passing.
+
+use std::time::Duration;
+
+use rumormill_core::plan::{Fault, Peers, Plan};
+use rumormill_core::property::{Peer, Property};
+use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Value, Wire};
+use rumormill_sim::Settings;
+use rumormill_sim::testing::{Failure, check_seeds};
+use serde::{Deserialize, Serialize};
+
+use crate::beacon::Beacon;
+
+/// Peer 1 starts a rumor, and every peer that has heard it repeats it. The parameter `bug` injects a bug.
+struct Rumor {
+    heard: u32,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+struct Tell;
+
+impl Wire for Tell {}
+
+impl Protocol for Rumor {
+    type Config = String;
+    type Message = Tell;
+    type Timer = ();
+    type Request = Never;
+    type Indication = Never;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        if cx.me == PeerId(1) {
+            self.on_message(cx, cx.me, Tell);
+        }
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, Tell: Tell) {
+        assert!(cx.config != "panic", "injected panic");
+        if self.heard == 0 || cx.config == "no deduplication" {
+            self.heard += 1;
+            self.on_timer(cx, ());
+            if cx.config != "never done" {
+                cx.done();
+            }
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
+        cx.send_all(cx.neighbors.iter().copied(), &Tell);
+        if cx.config != "no retry" {
+            cx.set_timer(ms(200), ());
+        }
+    }
+
+    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
+        match request {}
+    }
+}
+
+impl Launch for Rumor {
+    fn config(parameters: &Parameters) -> Result<String, ParameterError> {
+        parameters.peers()?;
+        parameters.text("bug").map(str::to_string)
+    }
+
+    fn peer(_: &String, _: Seat) -> Self {
+        Self { heard: 0 }
+    }
+
+    fn properties() -> Vec<Property<Self>> {
+        vec![
+            Property::always_each("once", "a peer delivers at most once", |peer: &Peer<'_, Self>| {
+                peer.state.heard <= 1
+            }),
+            Property::eventually_each("heard", "every peer delivers", |peer: &Peer<'_, Self>| peer.state.heard > 0),
+        ]
+    }
+}
+
+const fn ms(millis: u64) -> Duration {
+    Duration::from_millis(millis)
+}
+
+fn settings(seed: u64, bug: &str) -> Settings {
+    let plan = Plan::default()
+        .with_loss(0.1)
+        .with_partition(ms(0)..ms(500), Peers::Share { from: 0.0, to: 0.5 })
+        .with_crash(ms(100)..ms(700), Peers::Random { count: 3, draw: 0 })
+        .with_fault(ms(50_000), Fault::Heal);
+    let parameters = Parameters([("bug".to_string(), Value::Text(bug.into()))].into());
+    Settings { plan, parameters, time_limit: ms(3_000), ..Settings::new(seed, 20) }
+}
+
+fn failure(settings: impl Fn(u64) -> Settings + Sync) -> String {
+    format!("{:?}", check_seeds::<Rumor>(5..=9, settings).unwrap_err())
+}
+
+#[test]
+fn a_correct_protocol_passes_and_the_summary_counts_its_faults() {
+    let summary = check_seeds::<Rumor>(1..=20, |seed| settings(seed, "none")).unwrap();
+    assert_eq!((summary.seeds, summary.crashes, summary.faults_applied, summary.faults_planned), (20, 60, 80, 100));
+    assert!(0 < summary.dropped && summary.dropped < summary.sent, "{summary}");
+    let text = summary.to_string();
+    assert!(text.starts_with("20 seeds passed: ") && text.ends_with("properties checked: once, heard"), "{text}");
+    assert_eq!(check_seeds::<Rumor>(1..=20, |_| settings(0, "none")), Ok(summary), "the range decides the seed");
+}
+
+#[test]
+fn a_safety_violation_names_the_seed_and_the_property() {
+    let text = failure(|seed| settings(seed, "no deduplication"));
+    assert!(text.starts_with("seed 5 failed: property once was violated at "), "{text}");
+    assert!(text.ends_with("pass 5..=5 to check_seeds."), "{text}");
+}
+
+#[test]
+fn a_liveness_violation_is_found_and_its_seed_reproduces_it() {
+    let settings = |seed| settings(seed, if seed < 7 { "none" } else { "no retry" });
+    let text = failure(settings);
+    assert!(text.starts_with("seed 7 failed: property heard was violated at 3s: "), "{text}");
+    assert_eq!(check_seeds::<Rumor>(7..=7, settings).unwrap_err().to_string(), text);
+}
+
+#[test]
+fn a_run_that_does_not_complete_fails() {
+    let fails_with = |text: String, expected: &str| assert!(text.contains(expected), "{text}");
+    fails_with(failure(|seed| settings(seed, "never done")), "time limit of 3s was reached with 0 of 20 peers done");
+    fails_with(failure(|seed| settings(seed, "panic")), "seed 5 failed: the run panicked: injected panic");
+    fails_with(failure(|seed| Settings::new(seed, 20)), "invalid Settings::parameters: bug: ");
+    let with_plan = |plan: Plan| failure(|seed| Settings { plan: plan.clone(), ..settings(seed, "none") });
+    fails_with(with_plan(Plan::default().with_loss(2.0)), "invalid settings: plan.network.conditions.loss");
+    fails_with(with_plan(Plan::default().with_fault(ms(1), Fault::Crash { peers: Peers::All })), "no peer is left");
+}
+
+#[test]
+fn checking_nothing_is_not_a_pass() {
+    let empty = std::ops::RangeInclusive::new(1, 0);
+    assert_eq!(check_seeds::<Rumor>(empty, |seed| settings(seed, "none")), Err(Failure::NoSeeds));
+    assert_eq!(check_seeds::<Beacon>(1..=3, |seed| Settings::new(seed, 4)), Err(Failure::NoProperties));
+}
