@@ -11,8 +11,8 @@ use std::time::Duration;
 use divan::counter::ItemsCount;
 use rumormill_core::plan::{Conditions, Latency, Matrix, Network, Plan};
 use rumormill_core::{Launch as _, Parameters, Rng, Topology, Value};
-use rumormill_protocols::Overlay as Node;
-use rumormill_protocols::overlay::wiring::{BestResponse, Graph, Metric, Policy as _, View};
+use rumormill_overlay_protocol::Overlay as Node;
+use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Graph, Metric, Policy as _, View};
 use rumormill_sim::{Settings, Simulation, StopRule};
 
 fn main() {

@@ -13,7 +13,8 @@ export default defineConfig({
   base: "./",
   build: {
     target: "es2022",
-    outDir: "dist",
+    outDir: "../crates/lab/dist",
+    emptyOutDir: true,
     emptyOutDir: true,
     sourcemap: false,
     // A data: address would need a hole in the lab's content security policy.

@@ -11,7 +11,7 @@
 mod miros;
 mod nats;
 mod ours;
-#[path = "../../crates/mesh/tests/it/rabbit.rs"]
+#[path = "../../systems/charts/mesh/tests/it/rabbit.rs"]
 mod rabbit;
 mod rabbitmq;
 

@@ -4,7 +4,7 @@ use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use rumormill_serve::ring::{Contact, Content, Id, Node, Settings, Value};
+use rumormill_dht_service::ring::{Contact, Content, Id, Node, Settings, Value};
 
 use super::{Figures, NODES, Nodes, beside};
 

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 
 use rumormill_core::plan::{Conditions, Network, Plan};
 use rumormill_core::{Parameters, Value};
-use rumormill_protocols::Flood;
+use rumormill_flood_protocol::Flood;
 use rumormill_sim::{Settings, Simulate, Simulation, StopRule};
 
 use crate::ping::Pinger;

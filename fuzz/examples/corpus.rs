@@ -152,7 +152,7 @@ fn clusters() -> Vec<Vec<u8>> {
             "ack": {"Replicas": 1}, "gossip_ms": 100, "delta_ms": 30_000, "lease_ms": 5_000, "retry_ms": 250,
             "overload": 0.25,
         },
-        "founded": true, "disk_format": rumormill_serve::DISK_FORMAT,
+        "founded": true, "disk_format": rumormill_store_service::DISK_FORMAT,
     });
     let mut clusters = texts(&CLUSTERS);
     clusters.push(right.to_string().into_bytes());
@@ -186,10 +186,12 @@ fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
 fn experiments() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut files = Vec::new();
-    for entry in fs::read_dir(root.join("experiments"))? {
-        let path = entry?.path();
-        if path.is_file() {
-            files.push(fs::read(path)?);
+    for system in fs::read_dir(root.join("systems"))? {
+        for entry in fs::read_dir(system?.path().join("service/experiments")).into_iter().flatten() {
+            let path = entry?.path();
+            if path.is_file() {
+                files.push(fs::read(path)?);
+            }
         }
     }
     files.sort();

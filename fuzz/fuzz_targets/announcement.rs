@@ -2,4 +2,4 @@
 #![no_main]
 #![allow(unsafe_code, reason = "libFuzzer calls the target by an unmangled name")]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| rumormill_lab::server::fuzz_announcement(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| rumormill_lab_server::server::fuzz_announcement(bytes));

@@ -2,4 +2,4 @@
 #![no_main]
 #![allow(unsafe_code, reason = "libFuzzer calls the target by an unmangled name")]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| rumormill_serve::drizzle::fuzz(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| rumormill_dht_service::drizzle::fuzz(bytes));

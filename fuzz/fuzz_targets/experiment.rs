@@ -2,4 +2,4 @@
 #![no_main]
 #![allow(unsafe_code, reason = "libFuzzer calls the target by an unmangled name")]
 
-libfuzzer_sys::fuzz_target!(|bytes: &[u8]| rumormill_lab::experiment::fuzz_experiment(bytes));
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| rumormill_experiment::fuzz_experiment(bytes));

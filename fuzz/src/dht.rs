@@ -2,7 +2,7 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Seat, Value, Wire};
-use rumormill_protocols::dht::{Dht, Message, Timer};
+use rumormill_dht_protocol::dht::{Dht, Message, Timer};
 
 const PEERS: u32 = 3;
 
@@ -38,7 +38,7 @@ pub fn dht(bytes: &[u8]) {
     }
     boot(&mut node);
     let effects = node.activate(|dht, cx| {
-        let request = Dht::request(&format!("get {}", rumormill_protocols::ring::Id::from_bytes(*key)));
+        let request = Dht::request(&format!("get {}", rumormill_dht_protocol::ring::Id::from_bytes(*key)));
         request.into_iter().for_each(|request| rumormill_core::Protocol::on_request(dht, cx, request));
     });
     go_on(&mut node, effects);

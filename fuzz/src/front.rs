@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Launch, Parameters, PeerId, Seat, Value, Wire};
-use rumormill_protocols::store::apps::KeyValue;
-use rumormill_protocols::store::apps::kv::Answer;
-use rumormill_protocols::store::{
+use rumormill_store_protocol::apps::KeyValue;
+use rumormill_store_protocol::apps::kv::Answer;
+use rumormill_store_protocol::{
     Ended, Message, Op, Refusal, Replicas, Replies, Reply, Roam, Slot, Store, Timestamp, Token,
 };
 

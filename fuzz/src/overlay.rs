@@ -3,10 +3,10 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Instant, Launch as _, Parameters, PeerId, Seat, Value, Wire};
-use rumormill_protocols::Router;
-use rumormill_protocols::overlay::{Message, Timer};
-use rumormill_protocols::router::{Request, StreamId};
-use rumormill_protocols::tracker::{Config, LINE_BYTES, Tracker, fuzz_packet};
+use rumormill_overlay_protocol::Router;
+use rumormill_overlay_protocol::overlay::{Message, Timer};
+use rumormill_overlay_protocol::router::{Request, StreamId};
+use rumormill_overlay_protocol::tracker::{Config, LINE_BYTES, Tracker, fuzz_packet};
 
 const PEERS: u32 = 4;
 

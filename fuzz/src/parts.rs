@@ -1,8 +1,8 @@
 //! Parts of a store's state, from a disk or a snapshot.
 
 use rumormill_core::Rng;
-use rumormill_protocols::store::apps::Bundle;
-use rumormill_protocols::store::{Application, CallId, Changed, Exercise, Op, SessionId, Stamp};
+use rumormill_store_protocol::apps::Bundle;
+use rumormill_store_protocol::{Application, CallId, Changed, Exercise, Op, SessionId, Stamp};
 
 /// Whose the updates are that are made here: nobody else's stamps are theirs, as no call is executed twice.
 const SESSION: SessionId = SessionId(0x70_6172_7473 << 80);

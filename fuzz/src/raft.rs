@@ -2,8 +2,8 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Protocol, Seat, Value, Wire};
-use rumormill_protocols::raft::journal::{Message, Request, Timer};
-use rumormill_protocols::raft::{self, Journal};
+use rumormill_raft_protocol::journal::{Message, Request, Timer};
+use rumormill_raft_protocol::{self as raft, Journal};
 
 const PEERS: u32 = 3;
 

@@ -4,8 +4,8 @@ use std::time::Duration;
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Instant, PeerId, Rng, Seat, Wire};
-use rumormill_protocols::store::apps::KeyValue;
-use rumormill_protocols::store::{
+use rumormill_store_protocol::apps::KeyValue;
+use rumormill_store_protocol::{
     Ack, Call, CallId, Calls, Config, Exercise, Message, Op, Order, Request, SessionId, Store, Timestamp,
 };
 
@@ -152,7 +152,7 @@ fn booted_at(number: u32, ack: Ack, now: Instant) -> Replica {
         checkpoint_after: 1,
         delta: Duration::from_secs(60),
         ack,
-        council: rumormill_protocols::raft::Config::default(),
+        council: rumormill_raft_protocol::Config::default(),
         lease: None,
         retry_after: Duration::from_millis(400),
         overload: 0.0,

@@ -2,7 +2,7 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Seat, Value, Wire};
-use rumormill_protocols::ring::{Id, Message, Request, Ring, Timer};
+use rumormill_dht_protocol::ring::{Id, Message, Request, Ring, Timer};
 
 type Node = TestPeer<Ring>;
 

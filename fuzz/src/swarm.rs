@@ -3,9 +3,9 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, PeerId, Wire};
-use rumormill_protocols::content::swarm::{Bytes, Config, Message, Request};
-use rumormill_protocols::content::{Builder, Built, Entry, EntryKind, Expected, Kind, Listing, Reader, Swarm, list};
-use rumormill_protocols::ring::Id;
+use rumormill_dht_protocol::content::swarm::{Bytes, Config, Message, Request};
+use rumormill_dht_protocol::content::{Builder, Built, Entry, EntryKind, Expected, Kind, Listing, Reader, Swarm, list};
+use rumormill_dht_protocol::ring::Id;
 
 type Peer = TestPeer<Swarm>;
 

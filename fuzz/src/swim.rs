@@ -2,8 +2,8 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Instant, PeerId, Wire};
-use rumormill_protocols::Membership;
-use rumormill_protocols::membership::{Config, Detector, Indication, Message, PhiConfig, Request, Timer};
+use rumormill_membership_protocol::Membership;
+use rumormill_membership_protocol::{Config, Detector, Indication, Message, PhiConfig, Request, Timer};
 
 type Member = TestPeer<Membership>;
 
@@ -90,7 +90,7 @@ fn member(peer: u64, detector: Detector, others: &[u64]) -> Member {
         member.request(Request::Join { contacts: Vec::new() });
     }
     for &other in others {
-        let hello = rumormill_protocols::membership::Body::Join;
+        let hello = rumormill_membership_protocol::Body::Join;
         member.message(PeerId(other), Message { incarnation: Some(0), body: hello, rumors: Vec::new() });
     }
     member

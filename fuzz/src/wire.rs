@@ -2,7 +2,8 @@
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Launch, Parameters, PeerId, Protocol, Seat, Value, Wire};
-use rumormill_protocols::{Election, Flood};
+use rumormill_flood_protocol::Flood;
+use rumormill_raft_protocol::election::Election;
 
 type Message = <Flood as Protocol>::Message;
 
@@ -37,7 +38,7 @@ fn to_voter(bytes: &[u8]) {
     let mut voter = TestPeer::new(state, config, PeerId(1), &[PeerId(2), PeerId(3)]);
     voter.start();
     voter.message(PeerId(2), message);
-    voter.timer(rumormill_protocols::election::Timer::Patience(1));
+    voter.timer(rumormill_raft_protocol::election::Timer::Patience(1));
 }
 
 /// Messages that two members send each other in the normal course of things: a corpus to begin with.

@@ -156,7 +156,7 @@ impl Drop for SmallDisk<'_> {
 fn a_full_disk_ends_the_recording_and_says_so() {
     let folder = folder();
     let Some(disk) = SmallDisk::mount(folder.path()) else {
-        println!("skipped: mounting a small file system needs root with the right to mount");
+        rumormill_test_kit::skip("mounting a small file system needs root with the right to mount");
         return;
     };
     fs::write(disk.0.join("ballast"), vec![7; 960_000]).unwrap();

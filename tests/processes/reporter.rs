@@ -10,7 +10,7 @@ use crate::support::{eventually, folder, root};
 #[test]
 fn the_python_example_becomes_a_run() {
     if Command::new("python3").arg("--version").output().is_err() {
-        println!("skipped: there is no python3");
+        rumormill_test_kit::skip("there is no python3");
         return;
     }
     // A free port; nobody else takes it in the moment between.

@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use rumormill_core::plan::Plan;
 use rumormill_core::{Instant, Launch, Outcome, Parameters, PeerId, Topology, Value};
-use rumormill_lab::experiment::{Gallery, Setup, Values};
-use rumormill_protocols::Flood;
-use rumormill_protocols::flood::{Held, ItemId};
+use rumormill_experiment::{Gallery, Setup, Values};
+use rumormill_flood_protocol::Flood;
+use rumormill_flood_protocol::{Held, ItemId};
 use rumormill_sim::{Explored, Report, Settings, Simulation, Verdict, explore};
 
 /// A run of flood before it starts.

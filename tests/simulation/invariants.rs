@@ -3,7 +3,7 @@
 use std::collections::BTreeSet;
 
 use rumormill_core::plan::{Fault, Plan};
-use rumormill_protocols::Flood;
+use rumormill_flood_protocol::Flood;
 use rumormill_sim::{Simulation, Verdict};
 
 use crate::case::{Case, at, held, holds_for_all_seeds};

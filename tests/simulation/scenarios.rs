@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Peers, Timed};
 use rumormill_core::{Outcome, PeerId, Value};
-use rumormill_protocols::flood::ItemId;
+use rumormill_flood_protocol::ItemId;
 
 use crate::case::{Case, at, held};
 

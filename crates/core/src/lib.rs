@@ -10,6 +10,7 @@
 //! lines.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod bytes;
 pub mod chart;
 mod context;
 pub mod dynamic;
@@ -19,6 +20,7 @@ mod id;
 mod launch;
 mod measure;
 mod outcome;
+pub mod parameters;
 pub mod plan;
 pub mod property;
 mod protocol;
@@ -31,6 +33,7 @@ mod topology;
 pub mod trace;
 mod wire;
 
+pub use bytes::Bytes;
 pub use context::{Activation, Context};
 pub use effects::{Effects, Host, Observation, Signature};
 pub use id::PeerId;

@@ -4,11 +4,11 @@ use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::plan::Plan;
-use rumormill_registry::rewind::Rewind;
-use rumormill_registry::{Registry, SimulateError};
+use rumormill_run::rewind::Rewind;
+use rumormill_run::{Registry, SimulateError};
 use rumormill_trace::RunFile;
 
-use crate::run::settings_of;
+use rumormill_run::settings_of;
 
 /// The most runs that are kept to go back in; the one not looked at for longest goes.
 const OPEN_MAX: usize = 2;

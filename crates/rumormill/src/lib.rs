@@ -1,30 +1,45 @@
-//! A workbench for distributed and peer-to-peer systems: write a protocol once, simulate it, run it as real
-//! processes, and watch it. A program with a protocol of its own gets the whole command line and the lab with
-//! one line; this page, which is also the guide's, shows how.
+//! A workbench for distributed systems: write a protocol once, simulate it, run it as real processes, and watch it.
+//!
+//! | Feature | Adds |
+//! |-|-|
+//! | none | the SDK: [`prelude`], [`core`], [`sim`] and [`check`] |
+//! | `charts` | `charts`: hierarchical statecharts |
+//! | `net` | `net`: real peers over QUIC |
+//! | `mesh` | `mesh`: statecharts that communicate across processes |
+//! | `lab` | `lab()`, the command line and the lab without any built-in system; `experiment`, `run`, `trace` |
+//! | `systems` | all of the above, and the built-in systems: `protocols`, their experiments and commands |
+//! | `binary` (default) | `systems`, and the `rumormill` program |
 #![doc = ""]
-#![doc = include_str!("../../../docs/first-protocol.md")]
-#![cfg_attr(test, allow(clippy::unwrap_used))]
+#![doc = include_str!("../docs/first-protocol.md")]
 
-mod cli;
-mod facade;
-pub mod movies;
-pub mod new;
 pub mod prelude;
-#[doc = include_str!("../../../docs/properties.md")]
+#[doc = include_str!("../docs/properties.md")]
 pub mod properties {}
 
-pub use facade::{Lab, lab};
+pub use {rumormill_check as check, rumormill_core as core, rumormill_sim as sim};
 
-/// For fuzzing: reads bytes as what a store's front end answers to `movies` and `store`.
-#[doc(hidden)]
-pub fn fuzz_answer(bytes: &[u8]) {
-    movies::fuzz(bytes);
-    cli::fuzz_answer(bytes);
-}
+#[cfg(feature = "charts")]
+pub use rumormill_charts as charts;
+#[cfg(feature = "mesh")]
+pub use rumormill_mesh as mesh;
+#[cfg(feature = "net")]
+pub use rumormill_net as net;
 
-pub use rumormill_check as check;
-pub use rumormill_core as core;
-pub use rumormill_lab::{experiment, run};
-pub use rumormill_protocols as protocols;
-pub use rumormill_sim as sim;
-pub use rumormill_trace as trace;
+#[cfg(feature = "lab")]
+pub use {
+    rumormill_cli::{self as cli, Lab, lab, new},
+    rumormill_experiment as experiment, rumormill_run as run, rumormill_trace as trace,
+};
+
+#[cfg(feature = "systems")]
+pub use {
+    rumormill_protocols as protocols,
+    rumormill_store_service::{fuzz_answer, movies},
+};
+
+// Links the other built-in systems, which register themselves.
+#[cfg(feature = "systems")]
+use {
+    rumormill_charts_service as _, rumormill_dht_service as _, rumormill_flood_service as _,
+    rumormill_membership_service as _, rumormill_overlay_service as _, rumormill_raft_service as _,
+};

@@ -7,7 +7,7 @@ use std::path::PathBuf;
 use std::process::Command;
 use std::time::Duration;
 
-use rumormill_serve::drizzle::{DrizzleError, LocalPort};
+use rumormill_dht_service::drizzle::{DrizzleError, LocalPort};
 
 use crate::support::{eventually, folder, run};
 use nodes::{Ours, Theirs, tell};
@@ -73,12 +73,12 @@ fn what_cannot_be_is_refused() {
 /// A checkout of BitDrizzle, when there is one, and Python to run it.
 fn bitdrizzle() -> Option<PathBuf> {
     let Some(source) = std::env::var_os("RUMORMILL_BITDRIZZLE").map(PathBuf::from) else {
-        println!("skipped: RUMORMILL_BITDRIZZLE does not name a folder with BitDrizzle's source");
+        rumormill_test_kit::skip("RUMORMILL_BITDRIZZLE does not name a folder with BitDrizzle's source");
         return None;
     };
     assert!(source.join("bit_drizzle_cmd_line.py").is_file(), "BitDrizzle is not in {}", source.display());
     if Command::new("python3").arg("--version").output().is_err() {
-        println!("skipped: there is no python3 to run BitDrizzle");
+        rumormill_test_kit::skip("there is no python3 to run BitDrizzle");
         return None;
     }
     Some(source)

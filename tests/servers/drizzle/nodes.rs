@@ -33,7 +33,7 @@ pub fn tell(port: u16, command: &str) -> String {
 
 /// The hash of a value as text.
 pub fn md5(value: &str) -> String {
-    rumormill_serve::drizzle::Key::of(value).to_string()
+    rumormill_dht_service::drizzle::Key::of(value).to_string()
 }
 
 /// A node of ours.

@@ -86,7 +86,7 @@ impl Drop for Node {
 #[test]
 fn nodes_of_two_networks_find_each_other_and_share() {
     let Some(lands) = Lands::new() else {
-        eprintln!("LEFT OUT: network namespaces are not permitted here; run this test as root, with iproute2");
+        rumormill_test_kit::skip("network namespaces are not permitted here; run this test as root, with iproute2");
         return;
     };
     let folder = folder();

@@ -11,10 +11,10 @@ use std::process::{Child, Stdio};
 use std::time::Duration;
 
 use rumormill_core::Rng;
+use rumormill_dht_protocol::content::Kind;
+use rumormill_dht_protocol::ring::Id;
+use rumormill_dht_service::ring::{self, Access, Contact, Content, RingError, Settings, key_of};
 use rumormill_net::Identity;
-use rumormill_protocols::content::Kind;
-use rumormill_protocols::ring::Id;
-use rumormill_serve::ring::{self, Access, Contact, Content, RingError, Settings, key_of};
 use serde_json::Value;
 
 use crate::support::http::request;

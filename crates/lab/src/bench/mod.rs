@@ -14,10 +14,10 @@ use rumormill_trace::{Meter, OpenError, RunFile};
 use serde_json::Value;
 
 use crate::past::{Past, asked};
-use crate::run::{Hand, InjectError};
 use crate::view::{RunLine, SharedView, State, View};
 use meters::Meters;
 use recorded::Recordings;
+use rumormill_run::{Hand, InjectError};
 
 /// The most runs at once.
 pub const RUNS_MAX: usize = 8;

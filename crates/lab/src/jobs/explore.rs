@@ -9,8 +9,8 @@ use rumormill_core::Outcome;
 use serde_json::{Value, json};
 
 use super::Job;
-use crate::experiment::Values;
-use crate::run::{Failure, Order, Search, Size, Step, Workbench};
+use rumormill_experiment::Values;
+use rumormill_run::{Failure, Order, Search, Size, Step, Workbench};
 
 /// The most seeds of one job.
 pub(crate) const SEEDS_MAX: u64 = 10_000;
@@ -92,6 +92,7 @@ impl Exploring {
             Step::Shrinking { tries, was, now, .. } => {
                 told.shrink = Some(Shrink { tries, was, now, is_over: false });
             }
+            _ => {}
         }
     }
 
@@ -156,7 +157,7 @@ impl Shrink {
         let Self { tries, was, now, is_over } = self;
         json!({
             "tries": tries,
-            "tries_max": crate::run::TRIES_MAX,
+            "tries_max": rumormill_run::TRIES_MAX,
             "state": if *is_over { "ended" } else { "running" },
             "faults": [was.faults, now.faults],
             "peers": [was.peers, now.peers],

@@ -5,7 +5,7 @@ use std::sync::{Mutex, MutexGuard, PoisonError};
 use serde_json::{Value, json};
 
 use super::Job;
-use crate::run::{RunOfSweep, Sweep, Workbench};
+use rumormill_run::{RunOfSweep, Sweep, Workbench};
 
 /// The most points of one job.
 pub(crate) const POINTS_MAX: usize = 200;
@@ -13,7 +13,7 @@ pub(crate) const POINTS_MAX: usize = 200;
 /// What is known of a sweep.
 pub(crate) struct Sweeping {
     sweep: Sweep,
-    /// Runs done, in any order; at most [`RUNS_MAX`](crate::run::RUNS_MAX).
+    /// Runs done, in any order; at most [`RUNS_MAX`](rumormill_run::RUNS_MAX).
     runs: Mutex<Vec<RunOfSweep>>,
 }
 

@@ -14,8 +14,8 @@ use tokio::time::MissedTickBehavior;
 
 use super::{About, Network};
 use crate::bench::Bench;
-use crate::run::{InTime, WAIT};
 use crate::told::Told;
+use rumormill_run::{InTime, WAIT};
 
 /// How often a run's clock is shown, and events that have waited for earlier ones go on.
 const TICK: Duration = Duration::from_millis(50);

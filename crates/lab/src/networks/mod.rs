@@ -11,7 +11,7 @@ use std::pin::Pin;
 
 use serde::{Deserialize, Deserializer};
 
-use crate::experiment::Problems;
+use rumormill_experiment::Problems;
 
 pub(crate) use follow::join;
 pub use follow::{Ear, JoinError};

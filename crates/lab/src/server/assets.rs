@@ -8,7 +8,7 @@ use rust_embed::Embed;
 use super::error::ApiError;
 
 #[derive(Embed)]
-#[folder = "../../ui/dist"]
+#[folder = "dist"]
 struct Page;
 
 /// Files of names with a hash of their content never change.

@@ -9,7 +9,7 @@ use axum::extract::{Path, State};
 use axum::http::StatusCode;
 use rumormill_core::Instant;
 use rumormill_core::plan::Fault;
-use rumormill_registry::rewind::At;
+use rumormill_run::rewind::At;
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -17,8 +17,8 @@ use super::Lab;
 use super::error::ApiError;
 use super::start;
 use super::state::{Known, event_id};
-use crate::experiment::{Problem, Values};
-use crate::run::{Change, Order};
+use rumormill_experiment::{Problem, Values};
+use rumormill_run::{Change, Order};
 
 /// The most faults that one branch begins with.
 const FAULTS_MAX: usize = 100;
@@ -98,5 +98,5 @@ fn begin(lab: &Lab, id: &str, new: New) -> Result<String, ApiError> {
         record: record.then(|| lab.bench.runs_dir().to_path_buf()),
         ..resolved.order
     };
-    Ok(start::start_resolved(lab, crate::run::Resolved { order, ..resolved })?)
+    Ok(start::start_resolved(lab, rumormill_run::Resolved { order, ..resolved })?)
 }

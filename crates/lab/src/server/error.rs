@@ -8,11 +8,11 @@ use rumormill_trace::{DeleteError, OpenError};
 use serde::Serialize;
 
 use super::LabStartError;
-use crate::experiment::{Problem, Problems};
+use rumormill_experiment::{Problem, Problems};
 
 /// An answer that says what is wrong, where, and what to do next.
 #[derive(Clone, Debug)]
-pub(crate) struct ApiError {
+pub struct ApiError {
     status: StatusCode,
     problems: Vec<Told>,
 }

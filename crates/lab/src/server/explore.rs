@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 
 use super::error::ApiError;
 use super::{Lab, gallery};
-use crate::experiment::{Problem, Problems, Values};
 use crate::jobs::explore::{Exploring, Places, SEEDS_MAX};
 use crate::jobs::{Full, Job, Work};
-use crate::run::Order;
+use rumormill_experiment::{Problem, Problems, Values};
+use rumormill_run::Order;
 
 /// What a page wants explored.
 #[derive(Deserialize)]

@@ -13,8 +13,8 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::ApiError;
 use crate::bench::Found;
-use crate::experiment::Problem;
-use crate::run::InjectError;
+use rumormill_experiment::Problem;
+use rumormill_run::InjectError;
 
 /// What to do to the run, in the words of its plan.
 #[derive(Deserialize)]

@@ -11,11 +11,11 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::{ApiError, Told};
-use crate::Registry;
-use crate::checks;
-use crate::experiment::{Entry, Problem, Values};
-use crate::run::{Mode, Order, Resolved};
 use crate::view::groups::PEERS_SHOWN_MAX;
+use rumormill_experiment::{Entry, Problem, Values};
+use rumormill_run::Registry;
+use rumormill_run::checks;
+use rumormill_run::{Mode, Order, Resolved};
 
 /// `GET /api/experiments`: all of them, broken ones with what is wrong.
 pub(super) async fn experiments(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {

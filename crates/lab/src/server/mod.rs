@@ -47,11 +47,11 @@ use crate::bench::Bench;
 use crate::jobs::Jobs;
 use crate::networks::{JoinError, Network, Networks};
 use crate::reporter::Reporter;
-use crate::run::{Order, Workbench};
+use rumormill_run::{Order, Workbench};
 
 pub use services::{
     AnnounceError, Announcement, NamedService, RunningService, ServiceAddress, ServiceAddressError, ServiceKind,
-    ServiceOptions, announcements, fuzz_announcement, running as running_services,
+    ServiceOptions, announcements, fuzz_announcement, running as running_services, status,
 };
 pub use start::{LabStartError, RunsFull};
 

@@ -8,8 +8,8 @@ use rumormill_core::trace::{Event, Sink};
 use rumormill_trace::RunFile;
 
 use crate::bench::LiveRun;
-use crate::run::{Observer, Progress};
 use crate::view::State;
+use rumormill_run::{Observer, Progress};
 
 /// Shows a run that goes on.
 pub(super) struct Show {

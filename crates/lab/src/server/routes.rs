@@ -9,12 +9,12 @@ use axum::extract::{DefaultBodyLimit, Request};
 use axum::http::StatusCode;
 use axum::middleware::{self, Next};
 use axum::response::{IntoResponse, Response};
-use axum::routing::{delete, get, post, put};
+use axum::routing::{delete, get, post};
 use serde_json::{Value, json};
 use tower_http::compression::CompressionLayer;
 
 use super::error::ApiError;
-use super::services::{stores, trackers};
+use super::services::status;
 use super::{
     Lab, access, assets, branch, chart, compare, explore, faults, gallery, headers, link, log, metrics, networks,
     prometheus, runs, save, search, services, spacetime, state, sweep, timeline, tree,
@@ -57,11 +57,7 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .route("/runs/{id}/tree", get(tree::tree))
         .route("/services", get(services::list).post(services::watch))
         .route("/services/{address}", delete(services::forget))
-        .route("/stores/{address}", get(stores::one))
-        .route("/stores/{address}/replicas/{replica}/service", put(stores::switch))
-        .route("/stores/{address}/replicas/{replica}/gossip", post(stores::gossip))
         .route("/networks", post(networks::join))
-        .route("/trackers/{address}", get(trackers::one))
         .route("/jobs", get(explore::jobs))
         .route("/explore", post(explore::start))
         .route("/explore/{job}", get(explore::one))
@@ -70,6 +66,7 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .route("/sweeps/{job}", get(sweep::one))
         .route("/sweeps/{job}/csv", get(sweep::csv))
         .route("/sweeps/{job}/stop", post(explore::stop))
+        .merge(status::routes())
         .fallback(nothing)
         .method_not_allowed_fallback(not_so)
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))

@@ -18,8 +18,8 @@ use super::error::ApiError;
 use super::live::{MESSAGE_BYTES_MAX, PAGES_MAX, Page};
 use super::{Lab, gallery, start};
 use crate::bench::Found;
-use crate::experiment::{Problem, Values};
-use crate::run::{Mode, Order};
+use rumormill_experiment::{Problem, Values};
+use rumormill_run::{Mode, Order};
 
 /// `GET /api/runs`: all, live ones first.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {

@@ -16,7 +16,7 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::ApiError;
 use crate::bench::Found;
-use crate::experiment::{Experiment, Problem, Setup, Stop, Values, Written};
+use rumormill_experiment::{Experiment, Problem, Setup, Stop, Values, Written};
 
 /// The longest name of an experiment.
 const NAME_MAX: usize = 60;

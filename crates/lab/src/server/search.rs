@@ -14,8 +14,8 @@ use super::Lab;
 use super::error::ApiError;
 use super::history::{given, moment, number};
 use super::spacetime::{event_id, kind_of};
-use crate::experiment::Problem;
 use crate::view::log::LogLine;
+use rumormill_experiment::Problem;
 
 /// Bytes of a name or text that is looked for, at most.
 const TEXT_BYTES_MAX: usize = 1_000;

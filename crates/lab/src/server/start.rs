@@ -8,9 +8,9 @@ use rumormill_trace::RunFile;
 use super::Lab;
 use super::observer::Show;
 use crate::bench::{Full, LiveRun};
-use crate::experiment::Problems;
-use crate::run::{Order, Resolved, StartError};
 use crate::view::{RunLine, State};
+use rumormill_experiment::Problems;
+use rumormill_run::{Order, Resolved, StartError};
 
 /// Why a lab does not start a run.
 #[derive(Debug, thiserror::Error)]

@@ -7,7 +7,7 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query, State};
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, MAX_PEERS, Outcome};
-use rumormill_registry::rewind::{At, Rewind, RewindError, Seen};
+use rumormill_run::rewind::{At, Rewind, RewindError, Seen};
 use rumormill_trace::RunFile;
 use serde::Deserialize;
 use serde_json::{Value, json};

@@ -12,10 +12,10 @@ use serde_json::{Value, json};
 use super::error::ApiError;
 use super::explore::{find, seeds, time_limit};
 use super::{Lab, gallery};
-use crate::experiment::{Problem, Values};
 use crate::jobs::sweep::{POINTS_MAX, Sweeping};
 use crate::jobs::{Job, Work};
-use crate::run::{Mode, Order, RUNS_MAX, Sweep};
+use rumormill_experiment::{Problem, Values};
+use rumormill_run::{Mode, Order, RUNS_MAX, Sweep};
 
 /// What a page wants swept.
 #[derive(Deserialize)]

@@ -14,8 +14,8 @@ mod usage;
 
 use std::time::Duration;
 
+use rumormill_flood_protocol::Flood;
 use rumormill_net::{Assignment, Supervisor, peer_main};
-use rumormill_protocols::Flood;
 
 use harness::{flood, peer_args};
 use probe::Probe;

@@ -3,9 +3,7 @@
 
 mod address;
 mod announced;
-mod asking;
-pub(super) mod stores;
-pub(super) mod trackers;
+pub mod status;
 
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError};
@@ -14,14 +12,12 @@ use axum::Json;
 use axum::extract::rejection::JsonRejection;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use crate::experiment::Problem;
-use asking::{Ask, AskError, Asking};
+use status::parse_address;
 
 pub use address::{ServiceAddress, ServiceAddressError};
 pub use announced::{
@@ -58,7 +54,6 @@ pub struct NamedService {
 
 /// The services that a lab knows, and its way to them.
 pub(super) struct Services {
-    asking: Asking,
     announced: Vec<PathBuf>,
     named: Mutex<Vec<NamedService>>,
 }
@@ -78,7 +73,7 @@ struct Known {
 
 impl Services {
     pub fn new(options: ServiceOptions) -> Self {
-        Self { asking: Asking::new(), announced: options.announced, named: Mutex::new(options.named) }
+        Self { announced: options.announced, named: Mutex::new(options.named) }
     }
 
     /// Those that announce themselves, then those that were named.
@@ -152,46 +147,13 @@ pub(super) async fn watch(
     new: Result<Json<New>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let Json(New { kind, address }) = new?;
-    let address = place(&address)?;
+    let address = parse_address(&address)?;
     lab.services.name(NamedService { kind, address })?;
     Ok((StatusCode::CREATED, Json(json!({ "address": address }))))
 }
 
 /// `DELETE /api/services/{address}`: watches it no longer; the service goes on.
 pub(super) async fn forget(State(lab): State<Arc<Lab>>, Path(address): Path<String>) -> Result<Json<Value>, ApiError> {
-    lab.services.forget(place(&address)?)?;
+    lab.services.forget(parse_address(&address)?)?;
     Ok(Json(json!({ "ok": true })))
-}
-
-/// What a service tells of itself; why nobody knows, when it does not answer: a service that is away is a thing to
-/// look at, not a failure of the lab.
-async fn told<T, Shown>(lab: &Lab, address: &str, ask: Ask, show: fn(T) -> Shown) -> Result<Json<Value>, ApiError>
-where
-    T: DeserializeOwned + Send + 'static,
-    Shown: Serialize,
-{
-    let at = place(address)?;
-    match lab.services.asking.ask::<T>(at, ask).await {
-        Ok(told) => Ok(Json(json!({ "address": at, "answers": true, "why": null, "told": show(told) }))),
-        Err(AskError::Crowded) => Err(AskError::Crowded.into()),
-        Err(error) => {
-            let why = error.to_string();
-            Ok(Json(json!({ "address": at, "answers": false, "why": why, "told": null })))
-        }
-    }
-}
-
-fn place(address: &str) -> Result<ServiceAddress, ApiError> {
-    address.parse().map_err(|error: ServiceAddressError| Problem::field("address", error.to_string()).into())
-}
-
-impl From<AskError> for ApiError {
-    fn from(error: AskError) -> Self {
-        let said = error.to_string();
-        match error {
-            AskError::Refused { status, .. } if (400..500).contains(&status) => Self::bad(said),
-            AskError::Crowded => Self::new(StatusCode::SERVICE_UNAVAILABLE, said).next("try again in a moment"),
-            _ => Self::new(StatusCode::GATEWAY_TIMEOUT, said),
-        }
-    }
 }

@@ -1,0 +1,50 @@
+//! `rumormill check`: a recorded run's trace, and what must hold of it.
+
+use rumormill_run::{Rechecked, Workbench};
+use rumormill_trace::{Run, Violation};
+
+use super::args::{CheckArgs, Folders};
+use super::{CommandResult, Exit, Failure, output};
+
+/// Checks a recorded run.
+pub(crate) fn check(args: &CheckArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
+    let run = Run::open(&args.run, &folders.runs).map_err(Failure::input)?;
+    let checked = workbench.check_recorded(&run, &args.property)?;
+    if args.json.json {
+        output::json(&checked);
+    } else {
+        show(&checked);
+    }
+    Ok(if checked.violations.is_empty() { Exit::Success } else { Exit::Failed })
+}
+
+fn show(checked: &Rechecked) {
+    let mut table = output::plain_table();
+    for property in &checked.checked {
+        let holds = checked.violations.iter().all(|violation| violation.property != property.name);
+        let verdict = if holds { console::style("holds").green() } else { console::style("violated").red() };
+        table.add_row([
+            output::strong_cell(property.name),
+            verdict.to_string().into(),
+            output::quiet_cell(property.about),
+        ]);
+    }
+    output::print(&table);
+    checked.violations.iter().for_each(violation);
+    output::line(&output::quiet(&format!("{} read", output::plural(checked.events, "event"))));
+    for property in &checked.not_checked {
+        output::note(&format!("{} is about {}: run the experiment again to check it", property.name, property.of));
+    }
+}
+
+/// Says what did not hold, when, and which event shows it.
+pub(crate) fn violation(violation: &Violation) {
+    let Violation { property, at_s, event, peer, text } = violation;
+    let place = match (event, peer) {
+        (Some(event), 0) => format!("event {}", event.0),
+        (Some(event), peer) => format!("peer {peer}, event {}", event.0),
+        (None, _) => "the end".into(),
+    };
+    let property = console::style(property).red().bold();
+    output::line(&format!("{property} at {}: {text}  {}", output::seconds(*at_s), output::quiet(&place)));
+}

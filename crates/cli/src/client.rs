@@ -1,0 +1,164 @@
+//! A program of ours that is running, spoken to over HTTP.
+
+use std::ops::Range;
+use std::time::Duration;
+
+use anyhow::anyhow;
+use percent_encoding::{AsciiSet, NON_ALPHANUMERIC, utf8_percent_encode};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use ureq::http::{Response, StatusCode};
+use ureq::{Agent, Body};
+
+use super::Failure;
+
+/// How long a connection may take.
+const CONNECT_WITHIN: Duration = Duration::from_secs(3);
+
+/// How long anybody may take to show that it is a node, when one is looked for.
+const GLANCE: Duration = Duration::from_secs(2);
+
+/// How long nothing may come or go while a value is on its way.
+const SILENCE_MAX: Duration = Duration::from_secs(40);
+
+/// The most bytes of an answer in JSON.
+const JSON_BYTES_MAX: u64 = 16 << 20;
+
+/// Why a node did not do what it was asked.
+#[derive(Debug, thiserror::Error)]
+pub enum Trouble {
+    /// Nobody answers, or what answers is no node.
+    #[error("{url}: {why}; is a node there?")]
+    Silent {
+        /// The address that was tried.
+        url: String,
+        /// The cause.
+        why: String,
+    },
+    /// It says why not.
+    #[error("{0}")]
+    Refused(String),
+    /// Nothing is under the key.
+    #[error("{0}")]
+    Missing(String),
+    /// What came is not what was asked for.
+    #[error("{0}")]
+    Wrong(String),
+    /// A file or folder of this machine.
+    #[error(transparent)]
+    Here(#[from] anyhow::Error),
+}
+
+impl From<Trouble> for Failure {
+    fn from(trouble: Trouble) -> Self {
+        match trouble {
+            Trouble::Here(error) => Self::Input(error),
+            other => Self::run(other),
+        }
+    }
+}
+
+/// A running program.
+#[derive(Clone)]
+pub struct Server {
+    /// Its base URL.
+    pub url: String,
+    /// The HTTP client.
+    pub agent: Agent,
+}
+
+impl Server {
+    /// The one at this address, such as `http://127.0.0.1:7300` or only `127.0.0.1:7300`, which answers within this time.
+    /// Nothing is asked yet.
+    pub fn at(address: &str, within: Duration) -> Result<Self, Failure> {
+        let url = if address.contains("://") { address.to_string() } else { format!("http://{address}") };
+        let url = url.trim_end_matches('/').to_string();
+        let parsed = url.parse::<ureq::http::Uri>().ok();
+        let is_address = |uri: &ureq::http::Uri| uri.scheme_str() == Some("http") && matches!(uri.path(), "" | "/");
+        if !parsed.is_some_and(|uri| is_address(&uri)) {
+            return Err(Failure::Input(anyhow!("{address}: write a node's address, such as http://127.0.0.1:7300")));
+        }
+        let config = Agent::config_builder().http_status_as_error(false).proxy(None);
+        let config = config.timeout_connect(Some(CONNECT_WITHIN)).timeout_recv_response(Some(within));
+        let config = config.timeout_per_read(Some(SILENCE_MAX)).timeout_per_write(Some(SILENCE_MAX));
+        Ok(Self { url, agent: config.build().into() })
+    }
+
+    /// The one that is named; without a name, the first one on this machine that listens in these ports and shows that it is what
+    /// is looked for. `start` begins one.
+    pub fn find(
+        named: Option<&str>,
+        ports: Range<u16>,
+        within: Duration,
+        start: &str,
+        is_it: impl Fn(Self) -> bool,
+    ) -> Result<Self, Failure> {
+        if let Some(named) = named {
+            return Self::at(named, within);
+        }
+        let (first, last) = (ports.start, ports.end - 1);
+        // Where nobody listens, that is known at once.
+        let found =
+            ports.map(|port| format!("127.0.0.1:{port}")).find(|address| Self::at(address, GLANCE).is_ok_and(&is_it));
+        let nobody = || {
+            anyhow!(
+                "no node listens on this machine, ports {first} to {last}; start one with `{start}`, or name one with \
+                 --server URL"
+            )
+        };
+        Self::at(&found.ok_or_else(|| Failure::Input(nobody()))?, within)
+    }
+
+    /// Sends JSON.
+    pub fn tell(&self, path: &str, what: &impl Serialize) -> Result<Response<Body>, Trouble> {
+        let body = serde_json::to_string(what).map_err(anyhow::Error::new)?;
+        self.answered(self.agent.post(format!("{}{path}", self.url)).content_type("application/json").send(body))
+    }
+
+    /// Reads JSON.
+    pub fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, Trouble> {
+        self.parsed(self.answered(self.agent.get(format!("{}{path}", self.url)).call())?)
+    }
+
+    /// Deletes what is there.
+    pub fn delete(&self, path: &str) -> Result<(), Trouble> {
+        self.answered(self.agent.delete(format!("{}{path}", self.url)).call()).map(drop)
+    }
+
+    /// The JSON in an answer.
+    pub fn parsed<T: DeserializeOwned>(&self, mut answer: Response<Body>) -> Result<T, Trouble> {
+        let text = answer.body_mut().with_config().limit(JSON_BYTES_MAX).read_to_string();
+        let text = text.map_err(|error| self.silent(error))?;
+        serde_json::from_str(&text).map_err(|error| self.silent(format!("it answers something else: {error}")))
+    }
+
+    /// An answer that is what was asked for; otherwise why not.
+    pub fn answered(&self, answer: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, Trouble> {
+        let mut answer = answer.map_err(|error| self.silent(error))?;
+        let status = answer.status();
+        if status.is_success() {
+            return Ok(answer);
+        }
+        let body = answer.body_mut().with_config().limit(JSON_BYTES_MAX).read_to_string().unwrap_or_default();
+        let body: serde_json::Value = serde_json::from_str(&body).unwrap_or_default();
+        match body["error"]["message"].as_str() {
+            Some(why) if matches!(status, StatusCode::NOT_FOUND | StatusCode::GONE) => {
+                Err(Trouble::Missing(why.into()))
+            }
+            Some(why) => Err(Trouble::Refused(why.into())),
+            None => Err(self.silent(format!("it answers {status}"))),
+        }
+    }
+
+    /// Nobody answers, or something else than was asked for.
+    pub fn silent(&self, why: impl ToString) -> Trouble {
+        Trouble::Silent { url: self.url.clone(), why: why.to_string() }
+    }
+}
+
+/// Percent-encodes a path segment or a query value: all but the unreserved characters of RFC 3986.
+#[must_use]
+pub fn escaped(text: &str) -> String {
+    const RESERVED: &AsciiSet = &NON_ALPHANUMERIC.remove(b'-').remove(b'_').remove(b'.').remove(b'~');
+    utf8_percent_encode(text, RESERVED).to_string()
+}

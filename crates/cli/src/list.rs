@@ -1,0 +1,47 @@
+//! `rumormill list`.
+
+use comfy_table::Cell;
+use rumormill_experiment::Entry;
+use rumormill_run::Workbench;
+use serde_json::{Value as Json, json};
+
+use super::args::JsonArgs;
+use super::{CommandResult, Exit, output};
+
+/// Lists the experiments, broken ones too.
+pub(crate) fn list(args: JsonArgs, workbench: &Workbench) -> CommandResult {
+    let entries = workbench.gallery.entries();
+    if args.json {
+        let experiments: Vec<Json> = entries.iter().map(document).collect();
+        output::json(&json!({ "experiments": experiments }));
+        return Ok(Exit::Success);
+    }
+    let mut table = output::table(&["experiment", "what it is", "runs as", "options"], &[]);
+    for entry in &entries {
+        if let Ok(experiment) = &entry.experiment {
+            let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
+            let options: Vec<_> =
+                experiment.parameters.iter().map(|one| format!("--{}", one.name.replace('_', "-"))).collect();
+            let words = [experiment.title.clone(), modes.join(", "), options.join(" ")].map(Cell::new);
+            table.add_row([output::strong_cell(&entry.name)].into_iter().chain(words));
+        }
+    }
+    output::print(&table);
+    for entry in &entries {
+        if let Err(problem) = &entry.experiment {
+            output::line(&format!("\n{} cannot be read\n  {problem}", output::strong(&entry.name)));
+        }
+    }
+    Ok(Exit::Success)
+}
+
+fn document(entry: &Entry) -> Json {
+    match &entry.experiment {
+        Ok(experiment) => {
+            let mut document = json!(experiment);
+            document["broken"] = Json::Null;
+            document
+        }
+        Err(problem) => json!({ "name": entry.name, "broken": problem }),
+    }
+}

@@ -1,0 +1,171 @@
+//! `rumormill new NAME`: a crate with a protocol, an experiment and a test, ready to be changed.
+
+mod name;
+mod source;
+
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+
+use crate::args::NewArgs;
+use crate::{CommandResult, Exit, Failure, output};
+pub use source::Source;
+
+/// What the new crate is to be.
+#[derive(Clone, Debug)]
+pub struct Options {
+    /// Its name, which is also the protocol's and the experiment's.
+    pub name: String,
+    /// The folder in which its own folder is made.
+    pub parent: PathBuf,
+    /// A checkout of Rumormill to depend on; `None` is [`Source::of_this_program`].
+    pub checkout: Option<PathBuf>,
+}
+
+/// Why there is no new crate. Nothing was written.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum NewError {
+    /// A crate cannot have this name.
+    #[error("no crate can be called {name:?}: {why}; choose another, for example my-protocol")]
+    Name {
+        /// The name asked for.
+        name: String,
+        /// What is wrong with it.
+        why: String,
+    },
+    /// Something is already there.
+    #[error("{} already exists; choose another name, or remove it first", path.display())]
+    Exists {
+        /// What is there.
+        path: PathBuf,
+    },
+    /// The folder given as a checkout of Rumormill is none.
+    #[error("{} is no checkout of Rumormill: it has no crates/rumormill/Cargo.toml", path.display())]
+    Checkout {
+        /// The folder given.
+        path: PathBuf,
+    },
+    /// Neither cargo nor the file system knows where this program came from.
+    #[error("cannot tell where this program was installed from; pass --git URL or --path CHECKOUT")]
+    UnknownSource,
+    /// A file or folder could not be written.
+    #[error("cannot write {}", path.display())]
+    Write {
+        /// Which.
+        path: PathBuf,
+        /// Why.
+        source: io::Error,
+    },
+}
+
+/// The files of a new crate: their path, and their text with `{{name}}`, `{{library}}` and `{{dependency}}` in it.
+const TEMPLATE: [(&str, &str); 6] = [
+    ("Cargo.toml", include_str!("template/Cargo.toml.in")),
+    ("README.md", include_str!("template/README.md")),
+    (".gitignore", include_str!("template/gitignore")),
+    ("src/lib.rs", include_str!("template/lib.rs")),
+    ("src/main.rs", include_str!("template/main.rs")),
+    ("experiments/{{name}}.star", include_str!("template/experiment.star")),
+];
+
+/// Writes a new crate, all of it or nothing, and returns its folder.
+///
+/// # Errors
+/// When the name will not do, when the folder exists, or when it cannot be written.
+pub fn create(options: &Options) -> Result<PathBuf, NewError> {
+    let source = options.checkout.as_deref().map_or_else(Source::of_this_program, Source::checkout)?;
+    create_from(&source, &options.name, &options.parent)
+}
+
+/// As [`create`], for a crate `name` in the folder `parent` that gets Rumormill from `source`.
+///
+/// # Errors
+/// As [`create`].
+pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
+    if let Some(why) = name::objection(name) {
+        return Err(NewError::Name { name: name.into(), why });
+    }
+    let folder = parent.join(name);
+    if folder.symlink_metadata().is_ok() {
+        return Err(NewError::Exists { path: folder });
+    }
+    let (dependency, library) = (source.to_string(), name.replace('-', "_"));
+    // Beside the folder, so that a rename makes it all there at once.
+    let draft = Draft(parent.join(format!(".{name}-{}", std::process::id())));
+    for (path, text) in TEMPLATE {
+        let fill = |text: &str| {
+            text.replace("{{name}}", name).replace("{{library}}", &library).replace("{{dependency}}", &dependency)
+        };
+        write(&draft.0.join(fill(path)), &fill(text))?;
+    }
+    fs::rename(&draft.0, &folder).map_err(|source| NewError::Write { path: folder.clone(), source })?;
+    Ok(folder)
+}
+
+/// `rumormill new`.
+pub(crate) fn command(args: NewArgs) -> CommandResult {
+    let source = match (args.git, &args.path) {
+        (Some(url), _) => Source::Git { url, rev: args.rev },
+        (None, Some(checkout)) => Source::checkout(checkout).map_err(Failure::input)?,
+        (None, None) => Source::of_this_program().map_err(Failure::input)?,
+    };
+    let folder = create_from(&source, &args.name, &args.parent).map_err(Failure::input)?;
+    output::line(&format!("wrote {0}; next: cd {0} && cargo test", folder.display()));
+    if args.path.is_none() && matches!(source, Source::Path(_)) {
+        output::note("it depends on the checkout that this program was built in; to share it, use --git URL");
+    }
+    Ok(Exit::Success)
+}
+
+fn write(path: &Path, text: &str) -> Result<(), NewError> {
+    let folder = path.parent().map_or(Ok(()), fs::create_dir_all);
+    folder.and_then(|()| fs::write(path, text)).map_err(|source| NewError::Write { path: path.into(), source })
+}
+
+/// A folder being filled. What is still there when this value goes is removed.
+struct Draft(PathBuf);
+
+impl Drop for Draft {
+    fn drop(&mut self) {
+        let _ = fs::remove_dir_all(&self.0); // it is gone when it was renamed
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn options(parent: &Path, name: &str) -> Options {
+        Options { name: name.into(), parent: parent.into(), checkout: None }
+    }
+
+    #[test]
+    fn a_crate_is_written_whole_and_once() {
+        let parent = tempfile::tempdir().unwrap();
+        let folder = create(&options(parent.path(), "mine")).unwrap();
+        assert!(fs::read_to_string(folder.join("experiments/mine.star")).unwrap().contains("protocol = \"mine\""));
+        let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
+        assert!(manifest.contains("crates/rumormill\", default-features = false }"), "{manifest}");
+        for (path, _) in TEMPLATE {
+            let text = fs::read_to_string(folder.join(path.replace("{{name}}", "mine"))).unwrap();
+            assert!(!text.contains("{{"), "{path} has an open place");
+        }
+        assert!(matches!(create(&options(parent.path(), "mine")), Err(NewError::Exists { .. })));
+        assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 1, "a draft stayed");
+    }
+
+    #[test]
+    fn nothing_is_written_when_it_cannot_be_whole() {
+        let parent = tempfile::tempdir().unwrap();
+        assert!(matches!(create(&options(parent.path(), "no good")), Err(NewError::Name { .. })));
+        let checkout = Some(parent.path().to_path_buf());
+        let wrong = Options { checkout, ..options(parent.path(), "mine") };
+        assert!(matches!(create(&wrong), Err(NewError::Checkout { .. })));
+        assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 0);
+        // A file where the parent folder should be: not writable for anybody, root included.
+        let file = parent.path().join("file");
+        fs::write(&file, "").unwrap();
+        assert!(matches!(create(&options(&file, "mine")), Err(NewError::Write { .. })));
+    }
+}

@@ -1,0 +1,144 @@
+//! Where a new crate gets Rumormill from.
+
+use std::fmt;
+use std::path::{Path, PathBuf};
+use std::process::Command;
+
+use super::NewError;
+
+/// The source of a new crate's dependency on Rumormill.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Source {
+    /// The folder of the `rumormill` package in a checkout.
+    Path(PathBuf),
+    /// A git repository.
+    Git {
+        /// Its URL.
+        url: String,
+        /// The commit; `None` follows the default branch.
+        rev: Option<String>,
+    },
+    /// A package registry.
+    Registry {
+        /// The version.
+        version: String,
+        /// The registry's name in cargo's configuration; `None` is the default registry.
+        name: Option<String>,
+    },
+}
+
+impl Source {
+    /// The checkout in this folder.
+    ///
+    /// # Errors
+    /// When the folder is no checkout of Rumormill.
+    pub fn checkout(folder: &Path) -> Result<Self, NewError> {
+        let package = folder.join("crates/rumormill").canonicalize().ok();
+        let package = package.filter(|package| package.join("Cargo.toml").is_file());
+        package.map(Self::Path).ok_or_else(|| NewError::Checkout { path: folder.into() })
+    }
+
+    /// The source that this program was installed from, or else the checkout that it was built in.
+    ///
+    /// # Errors
+    /// When neither is known.
+    pub fn of_this_program() -> Result<Self, NewError> {
+        let built_in = || {
+            let checkout = Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2)?;
+            Self::checkout(checkout).ok().filter(|_| !is_in_cargo_cache(checkout))
+        };
+        installed().or_else(built_in).ok_or(NewError::UnknownSource)
+    }
+}
+
+/// The keys of the dependency's table in `Cargo.toml`.
+impl fmt::Display for Source {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let (first, second) = match self {
+            Self::Path(path) => (("path", &*path.to_string_lossy()), None),
+            Self::Git { url, rev } => (("git", &**url), rev.as_ref().map(|rev| ("rev", rev))),
+            Self::Registry { version, name } => (("version", &**version), name.as_ref().map(|name| ("registry", name))),
+        };
+        write!(f, "{} = {}", first.0, toml_string(first.1))?;
+        second.map_or(Ok(()), |(key, value)| write!(f, ", {key} = {}", toml_string(value)))
+    }
+}
+
+/// Asks cargo where it installed this program from.
+fn installed() -> Option<Source> {
+    let program = std::env::current_exe().ok()?;
+    // `cargo install --list` would create its records in a folder that has none.
+    let root = program.ancestors().nth(2).filter(|root| root.join(".crates.toml").is_file())?;
+    let cargo = std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into());
+    let list = Command::new(cargo).args(["install", "--list", "--color=never", "--root"]).arg(root).output().ok()?;
+    from_install_list(&String::from_utf8_lossy(&list.stdout))
+}
+
+/// The source in the output of `cargo install --list`, unless it is a local folder.
+fn from_install_list(list: &str) -> Option<Source> {
+    let entry = list.lines().find_map(|line| line.strip_prefix("rumormill v")?.strip_suffix(':'))?;
+    let Some((version, source)) = entry.split_once(" (") else {
+        return Some(Source::Registry { version: entry.into(), name: None });
+    };
+    let source = source.strip_suffix(')')?;
+    if let Some(name) = source.strip_prefix("registry `") {
+        return Some(Source::Registry { version: version.into(), name: Some(name.trim_end_matches('`').into()) });
+    }
+    let (url, rev) = source.rsplit_once('#')?;
+    // The query names a branch or tag, which the revision replaces.
+    let (scheme, rest) = url.split('?').next()?.split_once("://")?;
+    // A password or access token must not end up in a manifest. An SSH user name is part of the address.
+    let login = rest.split('/').next()?.rfind('@').filter(|_| scheme.starts_with("http"));
+    let rest = login.map_or(rest, |at| &rest[at + 1..]);
+    Some(Source::Git { url: format!("{scheme}://{rest}"), rev: Some(rev.into()) })
+}
+
+/// Is this one of cargo's own copies of a git repository? Cargo deletes those at will.
+fn is_in_cargo_cache(checkout: &Path) -> bool {
+    checkout.ancestors().nth(2).is_some_and(|folder| folder.ends_with("git/checkouts"))
+}
+
+/// The text as a basic string of TOML.
+fn toml_string(text: &str) -> String {
+    let escaped = text.chars().map(|c| match c {
+        '"' | '\\' => format!("\\{c}"),
+        c if c.is_control() => format!("\\u{:04x}", u32::from(c)),
+        c => c.to_string(),
+    });
+    format!("\"{}\"", escaped.collect::<String>())
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_dependency_is_what_cargo_installed() {
+        for (entry, expected) in [
+            ("", Some(r#"version = "0.1.0""#)),
+            (" (registry `corp`)", Some(r#"version = "0.1.0", registry = "corp""#)),
+            (" (file:///srv/r.git#0123abcd)", Some(r#"git = "file:///srv/r.git", rev = "0123abcd""#)),
+            (" (https://a.example/r?branch=x#0123abcd)", Some(r#"git = "https://a.example/r", rev = "0123abcd""#)),
+            (" (https://me:token@a.example/@r#0123abcd)", Some(r#"git = "https://a.example/@r", rev = "0123abcd""#)),
+            (" (ssh://git@a.example/r#0123abcd)", Some(r#"git = "ssh://git@a.example/r", rev = "0123abcd""#)),
+            (" (/srv/c#/crates/rumormill)", None),
+        ] {
+            let list = format!("rumormill-x v2.0.0:\n    x\nrumormill v0.1.0{entry}:\n    rumormill\n");
+            assert_eq!(from_install_list(&list).map(|source| source.to_string()).as_deref(), expected, "{entry}");
+        }
+        assert_eq!(from_install_list("ripgrep v14.1.0:\n    rg\n"), None);
+    }
+
+    #[test]
+    fn cargos_copy_of_a_repository_is_no_checkout() {
+        assert!(is_in_cargo_cache(Path::new("/opt/cargo/git/checkouts/rumormill-1a2b/0123abc")));
+        assert!(!is_in_cargo_cache(Path::new("/srv/git/rumormill")));
+    }
+
+    #[test]
+    fn any_path_can_stand_in_a_manifest() {
+        assert_eq!(toml_string("/a b/é"), "\"/a b/é\"");
+        assert_eq!(toml_string("C:\\x\"\n"), r#""C:\\x\"\u000a""#);
+    }
+}

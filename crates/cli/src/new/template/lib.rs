@@ -1,0 +1,112 @@
+//! Gossip: a rumor starts at peer 1 and reaches every peer.
+
+use rumormill::core::property::Peer;
+use rumormill::prelude::*;
+
+/// The state of one peer.
+#[derive(Clone, Serialize)]
+pub struct Gossip {
+    is_source: bool,
+    /// How many hops the rumor took to reach this peer; `None` until it has.
+    hops: Option<u32>,
+}
+
+/// The only message.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub struct Rumor {
+    hops: u32,
+}
+
+impl Wire for Rumor {
+    fn kind(&self) -> &'static str {
+        "rumor"
+    }
+}
+
+impl Protocol for Gossip {
+    type Config = (); //         shared by all peers
+    type Message = Rumor; //     sent between peers
+    type Timer = (); //          one kind of timer: the next round
+    type Request = Never; //     no client requests
+    type Indication = Never; //  no client responses
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        cx.progress("heard", 0, 1);
+        if self.is_source {
+            self.hear(cx, 0);
+        }
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, _from: PeerId, rumor: Rumor) {
+        if self.hops.is_none() {
+            self.hear(cx, rumor.hops);
+        }
+    }
+
+    /// Messages get lost and peers restart, so every round sends the rumor again.
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
+        let rumor = Rumor { hops: self.hops.unwrap_or(0) + 1 };
+        cx.send_all(cx.neighbors.iter().copied(), &rumor);
+        cx.set_timer(Duration::from_millis(200), ());
+    }
+
+    fn on_request(&mut self, _cx: &mut Context<'_, Self>, request: Never) {
+        match request {}
+    }
+}
+
+impl Gossip {
+    fn hear(&mut self, cx: &mut Context<'_, Self>, hops: u32) {
+        self.hops = Some(hops);
+        cx.progress("heard", 1, 1);
+        cx.done();
+        cx.set_timer(Duration::ZERO, ());
+    }
+}
+
+impl Launch for Gossip {
+    fn config(_parameters: &Parameters) -> Result<(), ParameterError> {
+        Ok(())
+    }
+
+    fn peer(_config: &(), seat: Seat) -> Self {
+        Self { is_source: seat.peerid == 1, hops: None }
+    }
+
+    fn properties() -> Vec<Property<Self>> {
+        let heard = |peer: &Peer<'_, Self>| peer.state.hops.is_some();
+        vec![Property::eventually_each("everyone_hears", "every peer hears the rumor", heard)]
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill::core::plan::{Peers, Plan};
+    use rumormill::core::testing::{Effect, TestPeer};
+    use rumormill::sim::Settings;
+    use rumormill::sim::testing::{Failure, check_seeds};
+
+    use super::*;
+
+    #[test]
+    fn properties_hold_for_100_seeds_with_loss_a_partition_and_crashes() -> Result<(), Failure> {
+        let ms = Duration::from_millis;
+        let plan = Plan::default()
+            .with_loss(0.2)
+            .with_partition(ms(0)..ms(500), Peers::Share { from: 0.0, to: 0.5 })
+            .with_crash(ms(100)..ms(700), Peers::Random { count: 3, draw: 0 });
+        let settings = |seed| Settings { plan: plan.clone(), ..Settings::new(seed, 20) };
+        // `cargo test -- --nocapture` shows this summary.
+        println!("{}", check_seeds::<Gossip>(1..=100, settings)?);
+        Ok(())
+    }
+
+    #[test]
+    fn a_peer_forwards_the_first_rumor_that_it_hears() {
+        let state = Gossip { is_source: false, hops: None };
+        let mut peer = TestPeer::new(state, (), PeerId(1), &[PeerId(2)]);
+        peer.message(PeerId(3), Rumor { hops: 3 });
+        assert!(peer.message(PeerId(4), Rumor { hops: 9 }).is_empty());
+        assert!(matches!(peer.timer(())[0], Effect::Send { to: PeerId(2), message: Rumor { hops: 4 } }));
+    }
+}

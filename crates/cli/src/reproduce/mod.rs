@@ -1,0 +1,145 @@
+//! `rumormill reproduce`: a published table or figure, ours beside the paper's.
+//!
+//! A system [registers](crate::register) each [`Reproduction`]. It runs experiments with [`Session::measure`] and returns
+//! [`Findings`]: tables, the claims that they test, and notes.
+
+mod findings;
+mod plot;
+mod session;
+mod show;
+
+use std::path::PathBuf;
+
+use clap::Args;
+use rumormill_experiment::{Problem, did_you_mean};
+use rumormill_run::Workbench;
+use serde::Serialize;
+use serde_json::json;
+
+use super::args::JsonArgs;
+use super::recorded::write_text;
+use super::{CommandResult, Exit, Failure, output};
+pub use findings::{Cell, Findings, Table, Unit, deviation};
+pub use session::{Halt, Session};
+
+/// Something published that can be reproduced.
+#[derive(Serialize)]
+pub struct Reproduction {
+    /// What it is called on the command line.
+    pub name: &'static str,
+    /// A few words.
+    pub title: &'static str,
+    /// Where it was published.
+    pub source: &'static str,
+    /// What it shows, in a sentence.
+    pub about: &'static str,
+    /// How long it takes, about, when it is not to be quick.
+    pub seconds: u32,
+    /// Parts that can be reproduced alone; none when there is one.
+    pub parts: &'static [&'static str],
+    /// Measures.
+    #[serde(skip)]
+    pub run: fn(&Session<'_>) -> Result<Findings, Halt>,
+}
+
+inventory::collect!(Reproduction);
+
+/// The registered reproductions, by name.
+fn all() -> Vec<&'static Reproduction> {
+    let mut all: Vec<_> = inventory::iter::<Reproduction>().collect();
+    all.sort_by_key(|reproduction| reproduction.name);
+    all
+}
+
+/// `rumormill reproduce`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ReproduceArgs {
+    /// What to reproduce; without it, all that can be reproduced is listed
+    name: Option<String>,
+    /// Only this part of it, where it has several
+    part: Option<String>,
+    /// Decides every random draw: the same seed gives the same tables
+    #[arg(long, value_name = "N", default_value_t = 1)]
+    seed: u64,
+    /// Fewer and shorter runs: in seconds, and less exact
+    #[arg(long)]
+    quick: bool,
+    /// Also write the tables to this file: a line for each cell
+    #[arg(long, value_name = "FILE")]
+    csv: Option<PathBuf>,
+    /// Also draw the tables into this file, as curves (SVG); dashed lines are the paper's
+    #[arg(long, value_name = "FILE")]
+    plot: Option<PathBuf>,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// What `--json` prints.
+#[derive(Serialize)]
+struct Report<'a> {
+    #[serde(flatten)]
+    what: &'a Reproduction,
+    seed: u64,
+    quick: bool,
+    /// Does everything hold that the tables are to show?
+    holds: bool,
+    #[serde(flatten)]
+    findings: &'a Findings,
+}
+
+/// Reproduces something published, or lists what can be.
+pub(crate) fn reproduce(args: &ReproduceArgs, workbench: &Workbench) -> CommandResult {
+    let Some(name) = &args.name else {
+        if args.json.json {
+            output::json(&json!({ "reproductions": all() }));
+        } else {
+            show::list(&all());
+        }
+        return Ok(Exit::Success);
+    };
+    let what = find(name)?;
+    if let Some(part) = &args.part {
+        check_part(what, part)?;
+    }
+    let session = Session::new(workbench, args.seed, args.quick, args.part.clone());
+    let findings = match (what.run)(&session) {
+        Ok(findings) => findings,
+        Err(Halt::Interrupted) => return Ok(Exit::Interrupted),
+        Err(Halt::Broken(error)) => return Err(Failure::Run(error)),
+    };
+    if let Some(path) = &args.csv {
+        write_text(path, &findings.csv())?;
+    }
+    if let Some(path) = &args.plot {
+        write_text(path, &plot::svg(&findings).map_err(Failure::run)?)?;
+    }
+    let holds = findings.holds();
+    if args.json.json {
+        output::json(&Report { what, seed: args.seed, quick: args.quick, holds, findings: &findings });
+    } else {
+        show::findings(what, &findings, args.seed);
+    }
+    Ok(if holds { Exit::Success } else { Exit::Failed })
+}
+
+fn find(name: &str) -> Result<&'static Reproduction, Problem> {
+    let names = || all().into_iter().map(|one| one.name);
+    all().into_iter().find(|one| one.name == name).ok_or_else(|| {
+        let next = match did_you_mean(name, names()) {
+            Some(meant) => format!("did you mean {meant}?"),
+            None => format!("there are: {}", names().collect::<Vec<_>>().join(", ")),
+        };
+        Problem::field("name", format!("there is no reproduction \"{name}\"")).next(next)
+    })
+}
+
+fn check_part(what: &Reproduction, part: &str) -> Result<(), Problem> {
+    if what.parts.contains(&part) {
+        return Ok(());
+    }
+    let next = match what.parts {
+        [] => "leave that out: it has only one".into(),
+        parts => format!("there are: {}", parts.join(", ")),
+    };
+    Err(Problem::field("part", format!("{} has no part \"{part}\"", what.name)).next(next))
+}

@@ -1,0 +1,159 @@
+//! `rumormill lab`, and `rumormill run --watch`.
+
+use std::fs::OpenOptions;
+use std::io::{self, Write};
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+use std::sync::Arc;
+
+use rumormill_experiment::{Problem, Problems};
+use rumormill_lab_server::networks::{Network, Networks, Wanted};
+use rumormill_lab_server::server::{
+    LabOptions, LabStartError, NamedService, ServiceKind, ServiceOptions, Serving, serve,
+};
+use rumormill_run::{Order, Workbench};
+use tokio::sync::Notify;
+
+use super::args::{Folders, LabArgs};
+use super::interrupt::Interrupt;
+use super::{CommandResult, Exit, Failure, output};
+
+/// Serves the lab until a person stops it.
+pub(crate) fn lab(args: &LabArgs, workbench: Workbench, folders: &Folders) -> CommandResult {
+    let reporter = args.reporter.map(|port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
+    let stores = args.store.iter().map(|&address| NamedService { kind: ServiceKind::Store, address });
+    let trackers = args.tracker.iter().map(|&address| NamedService { kind: ServiceKind::Tracker, address });
+    let named: Vec<NamedService> = stores.chain(trackers).collect();
+    let first = named.first().copied();
+    let services = ServiceOptions { named, ..ServiceOptions::default() };
+    let options = LabOptions {
+        listen: args.listen,
+        reporter,
+        runs_dir: folders.runs.clone(),
+        workbench,
+        services,
+        networks: networks(),
+    };
+    until_stopped(options, async |serving| {
+        let address = serving.address();
+        if let Some(path) = &args.token_file {
+            let failed =
+                |error| Failure::input(anyhow::Error::new(error).context(format!("cannot write {}", path.display())));
+            write_token(path, serving.token()).map_err(failed)?;
+        }
+        output::line(&format!("the lab is at {}", output::strong(&address)));
+        if let Some(reporter) = serving.reporter() {
+            output::line(&format!("programs report to {reporter}"));
+        }
+        output::line(&output::quiet("Ctrl-C ends it, with all its runs"));
+        if !args.no_open {
+            open(&first.map_or(address, |service| serving.address_of_service(service)));
+        }
+        Ok(())
+    })
+}
+
+/// Serves a lab with this network joined, on any free port.
+pub(crate) fn join(network: Box<dyn Network>, workbench: Workbench, folders: &Folders) -> CommandResult {
+    until_stopped(for_one_run(folders.runs.clone(), workbench), async |serving| {
+        let run = serving.join(network).await.map_err(Failure::run)?;
+        let address = serving.address_of_states(&run);
+        output::line(&format!("the network is at {}", output::strong(&address)));
+        output::line(&output::quiet("Ctrl-C ends it"));
+        open(&address);
+        Ok(())
+    })
+}
+
+/// A lab for one run, on any free port.
+fn for_one_run(runs_dir: PathBuf, workbench: Workbench) -> LabOptions {
+    let listen = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
+    let services = ServiceOptions::default();
+    LabOptions { listen, reporter: None, runs_dir, workbench, services, networks: networks() }
+}
+
+/// Lets the lab join external networks. At most one system [registers](crate::register) a value of this type.
+pub struct NetworkSource(pub fn() -> Arc<dyn Networks>);
+
+inventory::collect!(NetworkSource);
+
+/// The networks that a lab can join.
+fn networks() -> Arc<dyn Networks> {
+    inventory::iter::<NetworkSource>().next().map_or_else(|| Arc::new(NoNetworks) as _, |source| (source.0)())
+}
+
+/// The networks of a program that links no [`NetworkSource`].
+struct NoNetworks;
+
+impl Networks for NoNetworks {
+    fn find(&self, _: &Wanted) -> Result<Box<dyn Network>, Problems> {
+        let problem = Problem::field("place", "this program was built without statechart networks");
+        Err(problem.next("use the rumormill binary, or enable the feature \"systems\" of rumormill").into())
+    }
+}
+
+/// Serves a lab with this run opened, on any free port.
+pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> CommandResult {
+    let runs_dir = order.record.clone().unwrap_or_else(|| folders.runs.clone());
+    until_stopped(for_one_run(runs_dir, workbench), async |serving| {
+        let run = serving.start(order).await.map_err(|error| match error {
+            LabStartError::Order(problems) => problems.into(),
+            other => Failure::run(other),
+        })?;
+        let address = serving.address_of(&run);
+        output::line(&format!("the run is at {}", output::strong(&address)));
+        output::line(&output::quiet("Ctrl-C ends it"));
+        open(&address);
+        Ok(())
+    })
+}
+
+fn until_stopped(options: LabOptions, begin: impl AsyncFnOnce(&Serving) -> Result<(), Failure>) -> CommandResult {
+    let runtime = tokio::runtime::Builder::new_multi_thread().enable_all().build().map_err(Failure::run)?;
+    runtime.block_on(async {
+        let serving = serve(options).await.map_err(Failure::input)?;
+        let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
+        interrupt.tell({
+            let asked = Arc::clone(&asked);
+            move || asked.notify_one()
+        });
+        begin(&serving).await?;
+        asked.notified().await;
+        output::note("ending the runs");
+        if !serving.stop().await {
+            output::note("a run did not end in time; its processes end with this one");
+        }
+        Ok(Exit::Interrupted)
+    })
+}
+
+/// Writes the token where only this user can read it.
+fn write_token(path: &Path, token: &str) -> io::Result<()> {
+    let mut options = OpenOptions::new();
+    options.write(true).create(true).truncate(true);
+    #[cfg(unix)]
+    std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
+    let mut file = options.open(path)?;
+    // A file that was there before may be open to others.
+    #[cfg(unix)]
+    file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
+    file.write_all(token.as_bytes())
+}
+
+/// Opens a page with whatever the system has for that; without, the printed address is enough.
+fn open(address: &str) {
+    let (program, arguments): (&str, &[&str]) = match std::env::consts::OS {
+        "macos" => ("open", &[]),
+        "windows" => ("cmd", &["/C", "start", ""]),
+        _ if std::env::var_os("DISPLAY").or(std::env::var_os("WAYLAND_DISPLAY")).is_none() => return,
+        _ => ("xdg-open", &[]),
+    };
+    let quiet = || Stdio::null();
+    let opened =
+        Command::new(program).args(arguments).arg(address).stdin(quiet()).stdout(quiet()).stderr(quiet()).spawn();
+    if let Ok(mut browser) = opened {
+        // Reaped when it ends, so that no zombie stays.
+        std::thread::spawn(move || browser.wait());
+    }
+}

@@ -1,0 +1,77 @@
+//! Folders for what need not stay. Whoever is killed leaves its own behind: the next one removes it.
+
+use std::path::{Path, PathBuf};
+use std::{fs, io, process};
+
+use rustix::io::Errno;
+use rustix::process::{Pid, test_kill_process};
+use tempfile::TempDir;
+
+/// A new folder for this process, which goes when the value does; `of` says what is in it.
+pub fn folder(of: &str) -> io::Result<TempDir> {
+    in_place(&std::env::temp_dir(), of)
+}
+
+/// The folder that a person named, or one that goes with this value.
+pub enum Folder {
+    /// Named by the user, and kept.
+    Named(PathBuf),
+    /// Removed on drop.
+    Temporary(TempDir),
+}
+
+impl Folder {
+    /// The named one, or a new one; `of` says what is in it.
+    pub fn of(named: Option<&Path>, of: &str) -> io::Result<Self> {
+        named.map_or_else(|| folder(of).map(Self::Temporary), |named| Ok(Self::Named(named.into())))
+    }
+
+    /// Its path.
+    pub fn path(&self) -> &Path {
+        match self {
+            Self::Named(path) => path,
+            Self::Temporary(folder) => folder.path(),
+        }
+    }
+}
+
+fn in_place(place: &Path, of: &str) -> io::Result<TempDir> {
+    let prefix = format!("rumormill-{of}-");
+    for entry in fs::read_dir(place).into_iter().flatten().flatten() {
+        let name = entry.file_name();
+        let owner = name.to_str().and_then(|name| name.strip_prefix(&prefix)?.split_once('-')?.0.parse().ok());
+        if owner.is_some_and(|pid| !lives(pid)) {
+            // Of another user, it is not this one's to remove.
+            let _ = fs::remove_dir_all(entry.path());
+        }
+    }
+    tempfile::Builder::new().prefix(&format!("{prefix}{}-", process::id())).tempdir_in(place)
+}
+
+fn lives(pid: i32) -> bool {
+    Pid::from_raw(pid).is_some_and(|pid| test_kill_process(pid) != Err(Errno::SRCH))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn what_the_dead_left_is_removed() {
+        let place = tempfile::tempdir().unwrap();
+        let mut gone = process::Command::new("true").spawn().unwrap();
+        gone.wait().unwrap();
+        let here = in_place(place.path(), "ring").unwrap();
+        let left = |of: &str, pid: u32| {
+            let path = place.path().join(format!("rumormill-{of}-{pid}-Ab12"));
+            fs::create_dir_all(path.join("node")).unwrap();
+            path
+        };
+        let kept = [left("store", gone.id()), left("ring", 1), place.path().join("rumormill-ring-x")];
+        fs::create_dir(&kept[2]).unwrap();
+        let dead = left("ring", gone.id());
+        let next = in_place(place.path(), "ring").unwrap();
+        assert!(!dead.exists() && kept.iter().all(|path| path.exists()));
+        assert!(here.path().exists() && next.path().exists());
+    }
+}

@@ -1,0 +1,183 @@
+//! Status views: routes by which the page reads and controls a system's running servers, and the HTTP client behind them.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use axum::http::StatusCode;
+use axum::{Json, Router};
+use rumormill_experiment::Problem;
+use serde::de::DeserializeOwned;
+use serde::{Deserialize, Serialize};
+use serde_json::{Value, json};
+use tokio::sync::Semaphore;
+use tokio::time::timeout;
+use ureq::http::{Method, Request};
+
+use super::address::{ServiceAddress, ServiceAddressError};
+pub use crate::server::error::ApiError;
+
+/// A system's routes below `/api`. A system submits one value of this type with [`inventory::submit!`].
+pub struct StatusView(pub fn() -> Router<Arc<Client>>);
+
+inventory::collect!(StatusView);
+
+/// The routes of all registered views.
+pub(crate) fn routes<S>() -> Router<S> {
+    let routes = inventory::iter::<StatusView>().fold(Router::new(), |routes, view| routes.merge((view.0)()));
+    routes.with_state(Arc::new(Client::new()))
+}
+
+/// The longest that an answer may take. A front end waits two seconds for a replica that does not answer.
+const TIMEOUT: Duration = Duration::from_secs(6);
+
+/// The most services that are asked at once; more wait, and give up after [`TIMEOUT`].
+const CALLS_MAX: usize = 16;
+
+/// An HTTP request to a server.
+#[derive(Clone, Debug)]
+pub struct Call {
+    /// The expected kind of server, for errors: "tracker".
+    pub server: &'static str,
+    /// The size limit of the response.
+    pub bytes_max: u64,
+    /// The request's method.
+    pub method: Method,
+    /// The request's path.
+    pub path: String,
+    /// The request's JSON body, or nothing.
+    pub body: String,
+}
+
+impl Call {
+    fn request(self, at: ServiceAddress) -> Result<Request<String>, ureq::http::Error> {
+        let request = Request::builder().method(self.method).uri(format!("http://{at}{}", self.path));
+        request.header("content-type", "application/json").body(self.body)
+    }
+}
+
+/// Why a service gave no answer that can be used.
+#[derive(Debug, thiserror::Error)]
+enum CallError {
+    #[error("nothing answers at {at}: {why}")]
+    Unreachable { at: ServiceAddress, why: String },
+    #[error("what answers at {at} is no {wanted}: {why}")]
+    WrongServer { at: ServiceAddress, wanted: &'static str, why: String },
+    #[error("{message}")]
+    Refused { status: u16, message: String },
+    #[error("the lab is asking too many services at once")]
+    Busy,
+}
+
+/// What a service says when it does not do what it was asked.
+#[derive(Deserialize)]
+struct Refusal {
+    error: Reason,
+}
+
+#[derive(Deserialize)]
+struct Reason {
+    message: String,
+}
+
+/// The HTTP client of status views. It contacts only addresses of this machine.
+pub struct Client {
+    agent: ureq::Agent,
+    permits: Semaphore,
+}
+
+impl Client {
+    fn new() -> Self {
+        let config = ureq::Agent::config_builder()
+            .http_status_as_error(false)
+            .timeout_global(Some(TIMEOUT))
+            // Nobody between the two: neither a proxy of the environment nor a place that an answer names.
+            .proxy(None)
+            .max_redirects(0)
+            // A connection that is kept may be to a process that has died since.
+            .max_idle_connections(0)
+            .build();
+        Self { agent: config.into(), permits: Semaphore::new(CALLS_MAX) }
+    }
+
+    /// Calls the server at `address` and parses its response.
+    pub async fn call<T: DeserializeOwned + Send + 'static>(&self, address: &str, call: Call) -> Result<T, ApiError> {
+        Ok(self.ask(parse_address(address)?, call).await?)
+    }
+
+    /// The server's status as `show` presents it. A server that does not respond is a status too, not an error.
+    pub async fn status<T, Shown>(
+        &self,
+        address: &str,
+        call: Call,
+        show: fn(T) -> Shown,
+    ) -> Result<Json<Value>, ApiError>
+    where
+        T: DeserializeOwned + Send + 'static,
+        Shown: Serialize,
+    {
+        let at = parse_address(address)?;
+        match self.ask::<T>(at, call).await {
+            Ok(status) => Ok(Json(json!({ "address": at, "answers": true, "why": null, "told": show(status) }))),
+            Err(CallError::Busy) => Err(CallError::Busy.into()),
+            Err(error) => Ok(Json(json!({ "address": at, "answers": false, "why": error.to_string(), "told": null }))),
+        }
+    }
+
+    async fn ask<T: DeserializeOwned + Send + 'static>(&self, at: ServiceAddress, call: Call) -> Result<T, CallError> {
+        let permit = timeout(TIMEOUT, self.permits.acquire()).await;
+        let Ok(Ok(_permit)) = permit else { return Err(CallError::Busy) };
+        let agent = self.agent.clone();
+        let asked = tokio::task::spawn_blocking(move || answer(&agent, at, call)).await;
+        asked.unwrap_or_else(|panic| Err(CallError::Unreachable { at, why: panic.to_string() }))
+    }
+}
+
+fn answer<T: DeserializeOwned>(agent: &ureq::Agent, at: ServiceAddress, call: Call) -> Result<T, CallError> {
+    let (wanted, bytes_max) = (call.server, call.bytes_max);
+    let stranger = |why: String| CallError::WrongServer { at, wanted, why };
+    let request = call.request(at).map_err(|error| stranger(error.to_string()))?;
+    let mut response = agent.run(request).map_err(|error| unanswered(at, wanted, &error))?;
+    let status = response.status().as_u16();
+    let body = response.body_mut().with_config().limit(bytes_max).read_to_vec();
+    let body = body.map_err(|error| unanswered(at, wanted, &error))?;
+    if status == 200 {
+        return serde_json::from_slice(&body).map_err(|error| stranger(format!("its answer has {error}")));
+    }
+    match serde_json::from_slice::<Refusal>(&body) {
+        Ok(Refusal { error: Reason { message } }) => Err(CallError::Refused { status, message }),
+        Err(_) => Err(stranger(format!("it says status {status}"))),
+    }
+}
+
+fn unanswered(at: ServiceAddress, wanted: &'static str, error: &ureq::Error) -> CallError {
+    match error {
+        ureq::Error::Io(source) => {
+            // The library wraps what the system said.
+            let why = match source.kind() {
+                std::io::ErrorKind::ConnectionRefused => "nobody listens there".into(),
+                _ => source.to_string(),
+            };
+            CallError::Unreachable { at, why }
+        }
+        ureq::Error::ConnectionFailed => CallError::Unreachable { at, why: "nobody listens there".into() },
+        ureq::Error::Timeout(_) => {
+            CallError::Unreachable { at, why: format!("no answer within {} s", TIMEOUT.as_secs()) }
+        }
+        other => CallError::WrongServer { at, wanted, why: other.to_string() },
+    }
+}
+
+pub(super) fn parse_address(address: &str) -> Result<ServiceAddress, ApiError> {
+    address.parse().map_err(|error: ServiceAddressError| Problem::field("address", error.to_string()).into())
+}
+
+impl From<CallError> for ApiError {
+    fn from(error: CallError) -> Self {
+        let said = error.to_string();
+        match error {
+            CallError::Refused { status, .. } if (400..500).contains(&status) => Self::bad(said),
+            CallError::Busy => Self::new(StatusCode::SERVICE_UNAVAILABLE, said).next("try again in a moment"),
+            _ => Self::new(StatusCode::GATEWAY_TIMEOUT, said),
+        }
+    }
+}

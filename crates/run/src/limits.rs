@@ -1,0 +1,76 @@
+//! Resource limits of a run, checked before it starts.
+
+use super::memory::{self, Memory};
+use super::{Mode, Resolved};
+use rumormill_experiment::{Problem, Problems};
+
+/// The most peers of a run with real processes: each has sockets, keys and a disk of its own.
+pub const REAL_PEERS_MAX: u32 = 1_000;
+
+/// The most processes of one run.
+pub const PROCESSES_MAX: u32 = 200;
+
+/// Up to this many peers each gets a process of its own, unless asked otherwise.
+const OWN_PROCESS_UP_TO: u32 = 50;
+
+/// Processes when peers share them, unless asked otherwise.
+const SHARED_PROCESSES: u32 = 20;
+
+/// Bytes of bookkeeping that the simulator keeps for a peer, and bytes of one neighbor with a message on its
+/// way there.
+const PEER_BYTES: u64 = 128;
+const NEIGHBOR_BYTES: u64 = 40;
+
+/// Finds what the machine cannot bear.
+pub(super) fn check(resolved: &Resolved, state_bytes: usize) -> Result<(), Problems> {
+    let peers = resolved.setup.peers;
+    let problem = match resolved.order.mode {
+        Mode::Sim => check_memory(resolved, state_bytes),
+        _ if peers > REAL_PEERS_MAX => {
+            let message = format!("{peers} real peers are more than {REAL_PEERS_MAX}");
+            Some(Problem::field("peers", message).next("run it as sim for more"))
+        }
+        _ => {
+            let processes = peers.div_ceil(peers_per_process(resolved));
+            let message = format!("{processes} processes are more than {PROCESSES_MAX}");
+            let next = format!("put {} peers or more in each process", peers.div_ceil(PROCESSES_MAX));
+            (processes > PROCESSES_MAX).then(|| Problem::field("peers-per-process", message).next(next))
+        }
+    };
+    problem.map_or(Ok(()), |problem| Err(problem.into()))
+}
+
+/// Peers in one process.
+pub(super) fn peers_per_process(resolved: &Resolved) -> u32 {
+    let peers = resolved.setup.peers;
+    match resolved.order.peers_per_process {
+        0 if peers <= OWN_PROCESS_UP_TO => 1,
+        0 => peers.div_ceil(SHARED_PROCESSES),
+        asked => asked.min(peers),
+    }
+}
+
+fn check_memory(resolved: &Resolved, state_bytes: usize) -> Option<Problem> {
+    let peers = resolved.setup.peers;
+    let mut neighbors = Vec::new();
+    if resolved.setup.topology != rumormill_core::Topology::Full {
+        resolved.setup.topology.neighbors(resolved.order.seed, peers, 1, &mut neighbors);
+    }
+    let each = state_bytes as u64 + PEER_BYTES + neighbors.len() as u64 * NEIGHBOR_BYTES;
+    let (needed, free) = (u64::from(peers) * each, memory::pools().iter().map(|pool| pool.available).min()?);
+    let gigabytes = |bytes: u64| format!("{:.1} GB", bytes as f64 / 1e9);
+    (needed > free).then(|| {
+        let (needed, free) = (gigabytes(needed), gigabytes(free));
+        Problem::field("peers", format!("{peers} peers need at least {needed} of memory, and {free} are free"))
+            .next("use fewer peers")
+    })
+}
+
+/// The reason to stop a simulation before the kernel kills the process without a message.
+pub(super) fn out_of_memory() -> Option<String> {
+    let Memory { available, total } = memory::pools().into_iter().find(Memory::is_nearly_full)?;
+    let (available, total) = (available / 1_000_000, total / 1_000_000);
+    Some(format!(
+        "stopped before running out of memory ({available} of {total} MB are left); use fewer peers or fewer messages"
+    ))
+}

@@ -1,0 +1,162 @@
+//! The memory that this process may use: the machine's, and the limit of each control group that it is in (Linux only).
+
+use std::fs;
+use std::path::Path;
+
+/// A simulation leaves this fraction (1/n) of a pool unused.
+const RESERVE_PART: u64 = 16;
+
+/// A pool of memory, in bytes: the machine, or a control group.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) struct Memory {
+    /// Free memory plus the page cache, which the kernel reclaims on demand.
+    pub(crate) available: u64,
+    pub(crate) total: u64,
+}
+
+impl Memory {
+    pub(crate) fn is_nearly_full(&self) -> bool {
+        self.available < self.total / RESERVE_PART
+    }
+}
+
+/// The file names of one version of the kernel's memory controller.
+struct Controller {
+    /// Its entry in the second column of `/proc/self/cgroup`, and its folder below `/sys/fs/cgroup`.
+    name: &'static str,
+    limit: &'static str,
+    usage: &'static str,
+    /// The lines of `memory.stat` that count the page cache.
+    cache: [&'static str; 2],
+}
+
+const CONTROLLERS: [Controller; 2] = [
+    Controller { name: "", limit: "memory.max", usage: "memory.current", cache: ["active_file", "inactive_file"] },
+    Controller {
+        name: "memory",
+        limit: "memory.limit_in_bytes",
+        usage: "memory.usage_in_bytes",
+        cache: ["total_active_file", "total_inactive_file"],
+    },
+];
+
+/// Every pool that limits this process; none where the system does not report them.
+pub(crate) fn pools() -> Vec<Memory> {
+    pools_below(Path::new("/"))
+}
+
+/// The peak resident memory of this process in bytes, where the system reports it.
+#[must_use]
+pub fn peak_memory_bytes() -> Option<u64> {
+    Some(field(&fs::read_to_string("/proc/self/status").ok()?, "VmHWM:")? * 1024)
+}
+
+fn pools_below(root: &Path) -> Vec<Memory> {
+    let read = |file| fs::read_to_string(root.join(file)).unwrap_or_default();
+    let meminfo = read("proc/meminfo");
+    let machine = field(&meminfo, "MemAvailable:").zip(field(&meminfo, "MemTotal:"));
+    let mut pools = Vec::from_iter(machine.map(|(free, all)| Memory { available: free * 1024, total: all * 1024 }));
+    for line in read("proc/self/cgroup").lines() {
+        let &[_, names, path] = &line.splitn(3, ':').collect::<Vec<_>>()[..] else { continue };
+        for controller in CONTROLLERS.iter().filter(|controller| names.split(',').any(|name| name == controller.name)) {
+            // Every ancestor's limit applies too. A container sees its own group at the top, whatever the path says.
+            let top = root.join("sys/fs/cgroup").join(controller.name);
+            let groups = Path::new(path.trim_start_matches('/')).ancestors();
+            pools.extend(groups.filter_map(|group| controller.read(&top.join(group))));
+        }
+    }
+    pools
+}
+
+impl Controller {
+    /// The pool of the group in this folder; none when it has no limit.
+    fn read(&self, group: &Path) -> Option<Memory> {
+        let number = |file| fs::read_to_string(group.join(file)).ok()?.trim().parse::<u64>().ok();
+        // Without a limit, version 2 writes "max" and version 1 a number just below 2^63.
+        let total = number(self.limit).filter(|&limit| limit < 1 << 62)?;
+        let stat = fs::read_to_string(group.join("memory.stat")).unwrap_or_default();
+        let cache: u64 = self.cache.iter().filter_map(|name| field(&stat, name)).sum();
+        Some(Memory { available: total.saturating_sub(number(self.usage)?.saturating_sub(cache)), total })
+    }
+}
+
+/// The number after `name` in a text of lines such as `MemTotal: 4096 kB`.
+fn field(text: &str, name: &str) -> Option<u64> {
+    text.lines().find_map(|line| {
+        let mut words = line.split_whitespace();
+        (words.next()? == name).then(|| words.next()?.parse().ok())?
+    })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    const MIB: u64 = 1 << 20;
+    const HOST: Memory = Memory { available: 60 << 30, total: 64 << 30 };
+
+    /// The pools of a process on [`HOST`] with this `/proc/self/cgroup` and these files below `/sys/fs/cgroup`.
+    fn pools_with(cgroup: &str, files: &[(&str, String)]) -> Vec<Memory> {
+        let root = tempfile::tempdir().unwrap();
+        let write = |path: &str, text: &str| {
+            fs::create_dir_all(root.path().join(path).parent().unwrap()).unwrap();
+            fs::write(root.path().join(path), text).unwrap();
+        };
+        write("proc/meminfo", "MemTotal:  67108864 kB\nMemFree: 1 kB\nMemAvailable:  62914560 kB\n");
+        write("proc/self/cgroup", cgroup);
+        files.iter().for_each(|(path, text)| write(&format!("sys/fs/cgroup/{path}"), text));
+        pools_below(root.path())
+    }
+
+    fn mib(count: u64) -> String {
+        format!("{}\n", count * MIB)
+    }
+
+    #[test]
+    fn a_small_container_on_a_large_host_has_room() {
+        let pools = pools_with("0::/\n", &[("memory.max", mib(1024)), ("memory.current", mib(24))]);
+        assert_eq!(pools, [HOST, Memory { available: 1000 * MIB, total: 1024 * MIB }]);
+        assert!(!pools.iter().any(Memory::is_nearly_full));
+    }
+
+    #[test]
+    fn page_cache_is_available_and_anonymous_memory_is_not() {
+        let container = |stat: String| {
+            pools_with("0::/\n", &[("memory.max", mib(1024)), ("memory.current", mib(1020)), ("memory.stat", stat)])[1]
+        };
+        let cached = container(format!("anon {}inactive_file {}active_file {}", mib(120), mib(600), mib(300)));
+        assert_eq!((cached.available, cached.is_nearly_full()), (904 * MIB, false));
+        let full = container(format!("anon {}inactive_file {}active_file 0", mib(1010), mib(10)));
+        assert_eq!((full.available, full.is_nearly_full()), (14 * MIB, true));
+    }
+
+    #[test]
+    fn the_limit_of_a_parent_group_applies() {
+        let files = [
+            ("job/step/memory.max", "max\n".into()),
+            ("job/step/memory.current", mib(1)),
+            ("job/memory.max", mib(512)),
+            ("job/memory.current", mib(12)),
+        ];
+        assert_eq!(pools_with("0::/job/step\n", &files), [HOST, Memory { available: 500 * MIB, total: 512 * MIB }]);
+    }
+
+    #[test]
+    fn version_1_is_read_too() {
+        let files = |limit| {
+            [
+                ("memory/memory.limit_in_bytes", limit),
+                ("memory/memory.usage_in_bytes", mib(1000)),
+                ("memory/memory.stat", format!("inactive_file 0\ntotal_inactive_file {}", mib(900))),
+            ]
+        };
+        let cgroup = "5:cpu,cpuacct:/docker/a\n4:memory:/docker/a\n";
+        assert_eq!(pools_with(cgroup, &files(mib(1024))), [HOST, Memory { available: 924 * MIB, total: 1024 * MIB }]);
+        assert_eq!(pools_with(cgroup, &files("9223372036854771712\n".into())), [HOST]);
+    }
+
+    #[test]
+    fn a_system_without_these_files_has_no_limits() {
+        assert_eq!(pools_below(tempfile::tempdir().unwrap().path()), []);
+    }
+}

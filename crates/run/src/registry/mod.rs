@@ -1,0 +1,347 @@
+//! Where types end and names begin.
+
+mod checks;
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use rumormill_check::Judge;
+use rumormill_core::chart::Chart;
+use rumormill_core::dynamic::Dynamic;
+use rumormill_core::plan::Fault;
+use rumormill_core::trace::Sink;
+use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Protocol, Wire};
+use rumormill_net::{Assignment, PeerError};
+use rumormill_sim::{Report, Settings, SettingsError, Simulate, Simulation, Status};
+use serde::Serialize;
+
+use crate::rewind::{Rewind, Rewinder};
+pub use checks::{Checked, PropertyLine};
+
+/// The protocols that a lab knows.
+#[derive(Clone, Default)]
+pub struct Registry {
+    protocols: BTreeMap<&'static str, Arc<dyn Runnable>>,
+}
+
+/// Adds a system's protocols to [`Registry::new`]. A system submits one value of this type with [`inventory::submit!`].
+pub struct Protocols(pub fn(Registry) -> Registry);
+
+inventory::collect!(Protocols);
+
+impl Registry {
+    /// A registry of nothing.
+    #[must_use]
+    pub fn empty() -> Self {
+        Self::default()
+    }
+
+    /// The protocols of every system that is linked into this program; see [`Protocols`].
+    #[must_use]
+    pub fn new() -> Self {
+        inventory::iter::<Protocols>().fold(Self::empty(), |registry, protocols| (protocols.0)(registry))
+    }
+
+    /// Registers a protocol under the name that experiments use for it, replacing any protocol of that name. It runs
+    /// on the runtimes that are compiled once for all protocols.
+    #[must_use]
+    pub fn protocol<P: Simulate + Clone + Serialize>(mut self, name: &'static str) -> Self {
+        let entry = Entry::<P> { name, unrecorded: Simulation::new, state_bytes: boxed_bytes(size_of::<P>()) };
+        self.protocols.insert(name, Arc::new(entry));
+        self
+    }
+
+    /// Like [`Registry::protocol`], but simulations that are neither recorded nor checked use
+    /// [`Simulation::monomorphized`]. That makes very large runs faster and smaller, and the build slower.
+    #[must_use]
+    pub fn protocol_monomorphized<P: Simulate + Clone + Serialize>(mut self, name: &'static str) -> Self {
+        let entry = Entry::<P> { name, unrecorded: Simulation::monomorphized, state_bytes: size_of::<P>() };
+        self.protocols.insert(name, Arc::new(entry));
+        self
+    }
+
+    /// All names.
+    pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
+        self.protocols.keys().copied()
+    }
+
+    /// Runs as a peer process: reads what to be from standard input, and is that to its end.
+    ///
+    /// # Errors
+    /// When nothing sensible stands there, or the peers cannot run.
+    pub fn peer(&self) -> Result<(), PeerProcessError> {
+        let assignment = Assignment::read(std::io::stdin().lock())?;
+        let protocol = self.get(&assignment.protocol);
+        let protocol = protocol.ok_or_else(|| PeerProcessError::Protocol { name: assignment.protocol.clone() })?;
+        Ok(protocol.peer(assignment)?)
+    }
+
+    /// The properties of the protocol of this name; none when there is no such protocol.
+    #[must_use]
+    pub fn properties(&self, name: &str) -> Vec<PropertyLine> {
+        self.get(name).map(|protocol| protocol.properties()).unwrap_or_default()
+    }
+
+    /// The protocol of this name.
+    #[must_use]
+    pub fn get(&self, name: &str) -> Option<&Arc<dyn Runnable>> {
+        self.protocols.get(name)
+    }
+}
+
+/// A protocol whose type has been forgotten.
+pub trait Runnable: Send + Sync {
+    /// Makes a configuration, to see whether these parameters do.
+    ///
+    /// # Errors
+    /// When they do not.
+    fn check(&self, parameters: &Parameters) -> Result<(), ParameterError>;
+
+    /// The statechart that the protocol publishes.
+    fn chart(&self) -> Option<Chart>;
+
+    /// The bytes that an unrecorded simulation needs for one peer's state, without the state's own allocations.
+    fn state_bytes(&self) -> usize;
+
+    /// Checks what only the protocol understands of the settings: requests and changed parameters.
+    ///
+    /// # Errors
+    /// Which of the settings is wrong.
+    fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError>;
+
+    /// A simulation to go back in.
+    ///
+    /// # Errors
+    /// When the parameters or settings are wrong.
+    fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError>;
+
+    /// The message in these bytes, in words.
+    fn decode(&self, bytes: &[u8]) -> Option<String>;
+
+    /// A simulation that has not begun; it tells the sink everything, when there is one.
+    ///
+    /// # Errors
+    /// When the parameters or settings are wrong.
+    fn simulate(
+        &self,
+        parameters: &Parameters,
+        settings: Settings,
+        sink: Option<Box<dyn Sink + Send>>,
+    ) -> Result<Box<dyn Simulated>, SimulateError>;
+
+    /// The same, with these of the protocol's properties checked.
+    ///
+    /// # Errors
+    /// When the parameters or settings are wrong.
+    fn simulate_checked(
+        &self,
+        parameters: &Parameters,
+        settings: Settings,
+        sink: Option<Box<dyn Sink + Send>>,
+        checked: Checked<'_>,
+    ) -> Result<Box<dyn Simulated>, SimulateError>;
+
+    /// The properties that it can be checked for.
+    fn properties(&self) -> Vec<PropertyLine>;
+
+    /// Someone who reads a trace for those of these properties that are about one.
+    fn judge(&self, names: &[String]) -> Judge;
+
+    /// Runs as a peer process to its end.
+    ///
+    /// # Errors
+    /// When the peers cannot run.
+    fn peer(&self, assignment: Assignment) -> Result<(), PeerError>;
+}
+
+/// A simulation whose protocol has been forgotten.
+pub trait Simulated {
+    /// Goes on until this moment of the run; how it ended, if it did.
+    fn run_until(&mut self, until: Instant) -> Option<Outcome>;
+
+    /// How far it is.
+    fn status(&self) -> Status;
+
+    /// What it has done.
+    fn report(&self) -> Report;
+
+    /// Lets something go wrong now; when that is.
+    ///
+    /// # Errors
+    /// When the fault is wrong, or the run has ended.
+    fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError>;
+}
+
+/// Why there is no simulation.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum SimulateError {
+    /// The protocol does not take the parameters.
+    #[error(transparent)]
+    Parameters(#[from] ParameterError),
+    /// The simulator does not take the settings.
+    #[error(transparent)]
+    Settings(#[from] SettingsError),
+}
+
+struct Entry<P: Simulate> {
+    name: &'static str,
+    /// Creates a simulation that is neither recorded nor checked: this selects the engine.
+    unrecorded: Constructor<P>,
+    state_bytes: usize,
+}
+
+type Constructor<P> = fn(<P as Protocol>::Config, Settings) -> Result<Simulation<P>, SettingsError>;
+
+/// The memory that the erased engine needs for a state of `bytes`: a wide pointer and a heap block, which allocators
+/// round up to 16 bytes.
+pub(crate) const fn boxed_bytes(bytes: usize) -> usize {
+    size_of::<Dynamic>() + bytes.next_multiple_of(16)
+}
+
+/// Why a peer process does not run.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum PeerProcessError {
+    /// It was not told what to be.
+    #[error(transparent)]
+    Assignment(#[from] rumormill_net::AssignmentError),
+    /// The program that started it knows a protocol that this one does not.
+    #[error("there is no protocol \"{name}\" in this program")]
+    Protocol {
+        /// Its name.
+        name: String,
+    },
+    /// It could not go on.
+    #[error(transparent)]
+    Peer(#[from] PeerError),
+}
+
+impl<P: Simulate + Clone + Serialize> Runnable for Entry<P> {
+    fn check(&self, parameters: &Parameters) -> Result<(), ParameterError> {
+        P::config(parameters).map(drop)
+    }
+
+    fn chart(&self) -> Option<Chart> {
+        P::chart()
+    }
+
+    fn state_bytes(&self) -> usize {
+        self.state_bytes
+    }
+
+    fn simulate(
+        &self,
+        parameters: &Parameters,
+        settings: Settings,
+        sink: Option<Box<dyn Sink + Send>>,
+    ) -> Result<Box<dyn Simulated>, SimulateError> {
+        let config = P::config(parameters)?;
+        let settings = Settings { community: self.name, parameters: parameters.clone(), ..settings };
+        Ok(match sink {
+            None => Box::new((self.unrecorded)(config, settings)?),
+            Some(sink) => Box::new(Simulation::<P, _>::recorded(config, settings, Tap(sink))?),
+        })
+    }
+
+    fn simulate_checked(
+        &self,
+        parameters: &Parameters,
+        settings: Settings,
+        sink: Option<Box<dyn Sink + Send>>,
+        checked: Checked<'_>,
+    ) -> Result<Box<dyn Simulated>, SimulateError> {
+        if checked.names.is_empty() {
+            return self.simulate(parameters, settings, sink);
+        }
+        let config = P::config(parameters)?;
+        let settings = Settings { community: self.name, parameters: parameters.clone(), ..settings };
+        let checks = checks::checks::<P>(checked);
+        Ok(match sink {
+            None => Box::new(Simulation::<P>::checked_only(config, settings, &checks)?),
+            Some(sink) => Box::new(Simulation::<P, _>::checked(config, settings, &checks, Tap(sink))?),
+        })
+    }
+
+    fn properties(&self) -> Vec<PropertyLine> {
+        checks::lines::<P>()
+    }
+
+    fn judge(&self, names: &[String]) -> Judge {
+        checks::judge::<P>(names)
+    }
+
+    fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {
+        settings.validate_for::<P>()
+    }
+
+    fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
+        let config = P::config(parameters)?;
+        let settings = Settings { community: self.name, parameters: parameters.clone(), ..settings };
+        Ok(Box::new(Rewinder::<P>::new(config, settings)?))
+    }
+
+    fn decode(&self, bytes: &[u8]) -> Option<String> {
+        P::Message::decode(bytes).ok().map(|message| format!("{message:#?}"))
+    }
+
+    fn peer(&self, assignment: Assignment) -> Result<(), PeerError> {
+        rumormill_net::peer_main::<P>(assignment)
+    }
+}
+
+/// A sink whose type has been forgotten.
+struct Tap(Box<dyn Sink + Send>);
+
+impl Sink for Tap {
+    fn event(&mut self, event: &rumormill_core::trace::Event) {
+        self.0.event(event);
+    }
+}
+
+impl<P: Simulate, S: Sink> Simulated for Simulation<P, S> {
+    fn run_until(&mut self, until: Instant) -> Option<Outcome> {
+        self.run_until(until)
+    }
+
+    fn status(&self) -> Status {
+        self.status()
+    }
+
+    fn report(&self) -> Report {
+        self.report()
+    }
+
+    fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError> {
+        self.inject(fault)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::Value;
+    use rumormill_protocols::Flood;
+
+    use super::*;
+
+    #[test]
+    fn both_registrations_give_the_same_run_and_report_their_own_memory() {
+        let registry = Registry::empty().protocol::<Flood>("erased").protocol_monomorphized::<Flood>("inline");
+        let values = [
+            ("peers", Value::Count(30)),
+            ("messages", Value::PerPeer([2; 30].into())),
+            ("signed", Value::Text("no".into())),
+            ("anti_entropy", Value::Flag(true)),
+        ];
+        let parameters = Parameters(values.into_iter().map(|(name, value)| (name.into(), value)).collect());
+        let [erased, inline] = ["erased", "inline"].map(|name| {
+            let protocol = registry.get(name).unwrap();
+            let mut simulation = protocol.simulate(&parameters, Settings::new(3, 30), None).unwrap();
+            assert_eq!(simulation.run_until(Instant::MAX), Some(Outcome::Completed));
+            (simulation.report(), protocol.state_bytes())
+        });
+        assert_eq!(erased.0, inline.0);
+        assert_eq!(inline.1, size_of::<Flood>());
+        assert!(erased.1 >= inline.1 + size_of::<Dynamic>());
+    }
+}

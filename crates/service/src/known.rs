@@ -1,0 +1,43 @@
+//! Whom a node knew when it last lived: a file in its folder, so that it finds its ring again by itself.
+
+use std::fs;
+use std::io;
+use std::path::Path;
+
+use rumormill_net::Contact;
+
+/// Contacts that are remembered, at most.
+pub const KNOWN_MAX: usize = 16;
+
+/// Whom a node knew; nobody when it is new. The file of this name has a contact on each line; what is none is left out.
+pub fn load(folder: &Path, file: &str) -> Vec<Contact> {
+    let text = fs::read_to_string(folder.join(file)).unwrap_or_default();
+    text.lines().filter_map(|line| line.parse().ok()).take(KNOWN_MAX).collect()
+}
+
+/// Remembers these instead of those before.
+pub fn save(folder: &Path, file: &str, contacts: &[Contact]) -> io::Result<()> {
+    let (path, fresh) = (folder.join(file), folder.join(format!("{file}.new")));
+    let lines: String = contacts.iter().take(KNOWN_MAX).map(|contact| format!("{contact}\n")).collect();
+    fs::write(&fresh, lines)?;
+    fs::rename(fresh, path)
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_net::PeerKey;
+
+    use super::*;
+
+    #[test]
+    fn whom_it_knew_it_knows_again() {
+        let folder = tempfile::tempdir().unwrap();
+        assert_eq!(load(folder.path(), "ring"), []);
+        let contact = |port| Contact { key: PeerKey([port as u8; 32]), address: ([127, 0, 0, 1], port).into() };
+        let all: Vec<Contact> = (1..20).map(contact).collect();
+        save(folder.path(), "ring", &all).unwrap();
+        assert_eq!(load(folder.path(), "ring"), all[..KNOWN_MAX]);
+        save(folder.path(), "ring", &[]).unwrap();
+        assert_eq!(load(folder.path(), "ring"), []);
+    }
+}

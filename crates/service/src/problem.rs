@@ -1,0 +1,81 @@
+//! HTTP errors: a status, and a JSON body that says what is wrong and what to do.
+
+use std::borrow::Cow;
+use std::time::Duration;
+
+use axum::Json;
+use axum::extract::rejection::QueryRejection;
+use axum::http::StatusCode;
+use axum::response::{IntoResponse, Response};
+use serde_json::json;
+
+/// An HTTP error response.
+#[derive(Debug)]
+pub struct Problem {
+    status: StatusCode,
+    message: String,
+    /// The part of the request that is wrong.
+    field: Option<Cow<'static, str>>,
+}
+
+impl Problem {
+    /// An error with any status.
+    pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
+        Self { status, message: message.into(), field: None }
+    }
+
+    /// 400: this field of the request is invalid.
+    pub fn bad(field: impl Into<Cow<'static, str>>, message: impl Into<String>) -> Self {
+        Self { status: StatusCode::BAD_REQUEST, message: message.into(), field: Some(field.into()) }
+    }
+
+    /// 400: the query string is invalid.
+    pub fn address(rejection: &QueryRejection) -> Self {
+        let text = rejection.body_text();
+        // As the library writes it: what it does, then the name, then what is wrong with that.
+        let why = text.split_once("string: ").map_or(text.as_str(), |(_, why)| why);
+        let name = why.split_once(": ").map_or("address", |(name, _)| name);
+        Self::bad(name.to_string(), why)
+    }
+
+    /// 413: the body has more than `most` bytes.
+    pub fn too_large(most: usize) -> Self {
+        let message = format!("the body has more than {most} bytes; send less at once");
+        Self { status: StatusCode::PAYLOAD_TOO_LARGE, message, field: Some("body".into()) }
+    }
+
+    /// 404.
+    pub fn not_found(message: impl Into<String>) -> Self {
+        Self { status: StatusCode::NOT_FOUND, message: message.into(), field: None }
+    }
+
+    /// 409.
+    pub fn conflict(message: impl Into<String>) -> Self {
+        Self { status: StatusCode::CONFLICT, message: message.into(), field: None }
+    }
+
+    /// 405.
+    pub fn method() -> Self {
+        let message = "this address has no such method; GET /openapi.json lists what there is".into();
+        Self { status: StatusCode::METHOD_NOT_ALLOWED, message, field: None }
+    }
+
+    /// 403: a cross-site request.
+    pub fn forbidden() -> Self {
+        let message = "pages of other sites may not talk to this server; call it by its number, such as 127.0.0.1";
+        Self { status: StatusCode::FORBIDDEN, message: message.into(), field: None }
+    }
+
+    /// 408: the body did not arrive within the timeout.
+    pub fn slow(timeout: Duration) -> Self {
+        let message = format!("the body did not come within {} s", timeout.as_secs());
+        Self { status: StatusCode::REQUEST_TIMEOUT, message, field: Some("body".into()) }
+    }
+}
+
+impl IntoResponse for Problem {
+    fn into_response(self) -> Response {
+        let body = json!({ "error": { "message": self.message, "field": self.field } });
+        (self.status, Json(body)).into_response()
+    }
+}

@@ -1,0 +1,253 @@
+//! Charts of ours and of Python's miros-rabbitmq 0.2.0 around one RabbitMQ: they talk, and each sees what the other does.
+//!
+//! `cargo xtask test` installs both; without them, this is skipped and says so.
+
+use std::io::{BufRead as _, BufReader};
+use std::path::{Path, PathBuf};
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use rumormill_charts::{Chart, Event, State};
+use rumormill_mesh::{Colors, Heard, Keys, Line, Listener, Network, NetworkedChart, Said, Settings};
+use serde_json::{Value, json};
+use tempfile::TempDir;
+use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
+use tokio::time::{Instant, timeout};
+
+use crate::common::{Rabbit, hear, is_here};
+
+const PATIENCE: Duration = Duration::from_secs(30);
+const ROUNDS: usize = 20;
+
+/// Keys of the mesh, the trace and the spy.
+type Three = [String; 3];
+
+/// A chart in Python, and what it prints.
+struct Snake {
+    child: Child,
+    printed: UnboundedReceiver<String>,
+    _folder: TempDir,
+}
+
+impl Snake {
+    /// Python with miros-rabbitmq, if there is one.
+    fn python() -> Option<PathBuf> {
+        let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../target/miros/bin/python");
+        let python = std::env::var_os("RUMORMILL_MIROS").map_or(usual, PathBuf::from);
+        let found = Command::new(&python).args(["-c", "import miros_rabbitmq"]).stderr(Stdio::null()).status();
+        let found = found.is_ok_and(|status| status.success()).then_some(python);
+        if found.is_none() {
+            rumormill_test_kit::skip("there is no Python with miros-rabbitmq; `cargo xtask test` installs it");
+        }
+        found
+    }
+
+    /// Starts it. About one time in seven it does not get anywhere, and is started again.
+    async fn start(python: &Path, port: u16, keys: &Three) -> Self {
+        for _ in 0..8 {
+            let mut snake = Self::spawn(python, port, keys);
+            if timeout(Duration::from_secs(10), snake.prints(&["STARTED"])).await.is_ok() {
+                return snake;
+            }
+            eprintln!("Python hangs: it is started again");
+        }
+        panic!("Python does not start");
+    }
+
+    fn spawn(python: &Path, port: u16, [mesh, trace, spy]: &Three) -> Self {
+        let folder = tempfile::tempdir().unwrap();
+        // The brokers that it knows, so that it looks for no others; and one to which it sends a scout.
+        let known = json!({"addresses": ["127.0.0.1"], "amqp_urls": [], "time_out_in_minutes": 30});
+        let files = [("lan_cache", known), ("hosts", json!({"hosts": ["127.0.0.1"]}))];
+        for (name, json) in files {
+            std::fs::write(folder.path().join(format!(".miros_rabbitmq_{name}.json")), json.to_string()).unwrap();
+        }
+        let script = Path::new(env!("CARGO_MANIFEST_DIR")).join("tests/it/node.py");
+        let mut command = Command::new(python);
+        command.arg("-u").arg(script).current_dir(folder.path()).envs([
+            ("MESH_ENCRYPTION_KEY", mesh.as_str()),
+            ("SNOOP_TRACE_ENCRYPTION_KEY", trace),
+            ("SNOOP_SPY_ENCRYPTION_KEY", spy),
+            ("RABBIT_PORT", &port.to_string()),
+            ("RABBIT_USER", "guest"),
+            ("RABBIT_PASSWORD", "guest"),
+            ("RABBIT_HEARTBEAT_INTERVAL", "3600"),
+            ("CONNECTION_ATTEMPTS", "3"),
+        ]);
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
+        let (tell, printed) = unbounded_channel();
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        std::thread::spawn(move || lines.map_while(Result::ok).try_for_each(|line| tell.send(line)));
+        Self { child, printed, _folder: folder }
+    }
+
+    /// Waits until it has printed lines with all these in them.
+    async fn prints(&mut self, wanted: &[&str]) {
+        let mut missing = wanted.to_vec();
+        while !missing.is_empty() {
+            let line = timeout(PATIENCE, self.printed.recv()).await;
+            let line = line.unwrap_or_else(|_| panic!("Python does not print {missing:?}")).expect("Python has ended");
+            assert!(!line.contains("Alien"), "it takes us for somebody else: {line}");
+            missing.retain(|part| !line.contains(part));
+        }
+    }
+}
+
+impl Drop for Snake {
+    fn drop(&mut self) {
+        let _ = self.child.kill();
+        let _ = self.child.wait();
+    }
+}
+
+/// Has Python say again what it is told, and passes on what it says.
+fn asker() -> Chart<UnboundedSender<Value>, Value> {
+    let asking = State::<UnboundedSender<Value>, Value>::new("asking")
+        .on("ASK")
+        .hook(|cx, event: &Event<Value>| cx.transmit("python.ask", Event::new("SAY", event.payload.clone())).unwrap())
+        .on("SAID")
+        .hook(|cx, event: &Event<Value>| _ = cx.data.send(event.payload.clone()))
+        .on("SEND")
+        .run(|cx, event: &Event<Value>| {
+            let signal = event.payload.as_str().unwrap().to_string();
+            cx.transmit("python.work", Event::new(signal, Value::Null)).unwrap();
+        })
+        .go("asking");
+    Chart::build("asker").state(asking).begin("asking").unwrap()
+}
+
+/// Until the chart is on the mesh, nobody keeps what Python answers.
+async fn until_there(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>) {
+    let begun = Instant::now();
+    while timeout(Duration::from_millis(500), answers.recv()).await.is_err() {
+        assert!(begun.elapsed() < PATIENCE, "Python does not answer");
+        node.post("ASK", json!("?")).await;
+    }
+    while timeout(Duration::from_millis(500), answers.recv()).await.is_ok() {}
+}
+
+/// One question, and its answer.
+async fn ask(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>, payload: Value) {
+    node.post("ASK", payload.clone()).await;
+    let answer = timeout(PATIENCE, answers.recv()).await.expect("Python does not answer").unwrap();
+    assert!(answer == payload, "{answer} is not {payload}");
+}
+
+/// The next line of a chart with this in it.
+async fn line(listener: &mut Listener, network: Network, name: &str, part: &str) -> Line {
+    let wanted = |heard| match heard {
+        Heard::Said(Said::Text(text), _) => {
+            Some(Line::read(network, &text)).filter(|line| line.name == name && line.text.contains(part))
+        }
+        _ => None,
+    };
+    hear(listener, wanted).await
+}
+
+/// What the broker has of a kind, as rows of JSON.
+fn list(rabbit: &Rabbit, what: &str, columns: &[&str]) -> Vec<Value> {
+    let listed = rabbit.program("rabbitmqctl").args(["--formatter", "json", what]).args(columns).output().unwrap();
+    serde_json::from_slice(&listed.stdout).unwrap_or_else(|_| panic!("{listed:?}"))
+}
+
+/// Exchanges, queues and bindings are the same, whoever made them.
+fn compare_objects(rabbit: &Rabbit) {
+    let exchanges = list(rabbit, "list_exchanges", &["name", "type", "durable", "auto_delete", "arguments"]);
+    for name in ["miros.mesh.exchange", "miros.snoop.trace.exchange", "miros.snoop.spy.exchange"] {
+        let right = json!({"name": name, "type": "topic", "durable": false, "auto_delete": false, "arguments": []});
+        assert!(exchanges.contains(&right), "{exchanges:?}");
+    }
+    // Three of Python, one of our chart, and four that this test hears: nobody can tell them apart.
+    let queues = list(rabbit, "list_queues", &["durable", "exclusive", "arguments", "messages"]);
+    let arguments = &queues[0]["arguments"];
+    assert!(arguments.to_string().contains("x-message-ttl") && arguments.to_string().contains("50000"), "{arguments}");
+    let right = json!({"durable": false, "exclusive": true, "arguments": arguments, "messages": 0});
+    assert_eq!(queues, vec![right.clone(); 8]);
+    let bindings = list(rabbit, "list_bindings", &["source_name", "routing_key"]);
+    for (exchange, key, count) in [
+        ("miros.mesh.exchange", "python.#", 1),
+        ("miros.mesh.exchange", "rust.#", 1),
+        ("miros.snoop.trace.exchange", "snoop.trace", 2),
+        ("miros.snoop.spy.exchange", "snoop.spy", 2),
+    ] {
+        let right = json!({"source_name": exchange, "routing_key": key});
+        assert_eq!(bindings.iter().filter(|binding| **binding == right).count(), count, "{right} of {bindings:?}");
+    }
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
+    let Some(python) = Snake::python() else { return };
+    let Some(mut rabbit) = Rabbit::start().await else { return };
+    let texts: Three = [(); 3].map(|()| Keys::generate());
+    let [mesh, trace, spy]: [Keys; 3] = texts.each_ref().map(|key| key.parse().unwrap());
+    let broker = rabbit.broker();
+    let listen = |network: Network, keys: &Keys| Listener::start(broker.clone(), network, network.key(), keys.clone());
+    let (mut traced, mut spied) = (listen(Network::Trace, &trace), listen(Network::Spy, &spy));
+    let mut all = listen(Network::Mesh, &mesh);
+    for listener in [&mut traced, &mut spied, &mut all] {
+        hear(listener, is_here).await;
+    }
+
+    // Before it talks, Python looks whether a broker is there: that is a text, and no event.
+    let mut snake = Snake::start(&python, rabbit.port, &texts).await;
+    let is_scout = |heard| matches!(heard, Heard::Said(Said::Text(text), _) if text.len() == 12).then_some(());
+    hear(&mut all, is_scout).await;
+
+    // Ours comes late, and Python goes on.
+    let mut settings = Settings::new("crab_ao", broker.clone(), "rust.#", mesh.clone());
+    (settings.trace, settings.spy) = (Some(trace.clone()), Some(spy.clone()));
+    // Python's node would know its broker by another address, had it not been kept on loopback.
+    settings.address = Some([127, 0, 0, 1].into());
+    let (tell, mut answers) = unbounded_channel();
+    let node = NetworkedChart::start(&asker(), tell, settings);
+    line(&mut spied, Network::Spy, "crab_ao", "START").await;
+    until_there(&node, &mut answers).await;
+    for _ in 0..ROUNDS {
+        for payload in
+            [Value::Null, json!("text"), json!([1, [2, ["three", null]], {"é": 4.5}]), json!("x".repeat(10_000))]
+        {
+            ask(&node, &mut answers, payload).await;
+        }
+    }
+
+    // Names of others are purple, and one's own is blue.
+    node.post("SEND", json!("WORK")).await;
+    let step = line(&mut traced, Network::Trace, "snake_ao", "WORK()").await;
+    let shown = step.show(Some("crab_ao"), Colors::On).to_string();
+    assert!(shown.ends_with("[\x1b[35msnake_ao\x1b[0m] e->WORK() idle->busy"), "{shown}");
+    let asked = line(&mut spied, Network::Spy, "snake_ao", "WORK:").await;
+    assert_eq!(asked.show(None, Colors::Off).to_string(), " [+s] snake_ao WORK:idle");
+    let theirs = ["[\x1b[35mcrab_ao\x1b[0m] e->SEND() asking->asking", " [+s] \x1b[35mcrab_ao \x1b[0mSEND:asking"];
+    let own = ["[\x1b[34msnake_ao\x1b[0m] e->WORK() idle->busy", " [+s] \x1b[34msnake_ao\x1b[0m WORK:idle"];
+    snake.prints(&[theirs, own].concat()).await;
+
+    // Who has another key refuses a message once, and it does not come again.
+    let mut stranger = Listener::start(broker, Network::Mesh, "rust.said", trace);
+    hear(&mut stranger, is_here).await;
+    ask(&node, &mut answers, json!("secret")).await;
+    hear(&mut stranger, |heard| matches!(heard, Heard::Refused(_)).then_some(())).await;
+    assert!(timeout(Duration::from_secs(1), stranger.next()).await.is_err());
+    compare_objects(&rabbit);
+
+    // Python does not come back after its broker was away: ours does, with all that was said.
+    drop(snake);
+    rabbit.end();
+    hear(&mut all, |heard| matches!(heard, Heard::Away(_)).then_some(())).await;
+    for number in 0..ROUNDS {
+        node.post("ASK", json!(number)).await;
+    }
+    tokio::time::sleep(Duration::from_secs(3)).await;
+    rabbit.begin().await;
+    hear(&mut all, is_here).await;
+    for number in 0..ROUNDS {
+        let said = |heard| match heard {
+            Heard::Said(Said::Event { payload, .. }, Some(stamp)) => Some((stamp.by, payload)),
+            _ => None,
+        };
+        assert_eq!(hear(&mut all, said).await, ("crab_ao".into(), json!(number)));
+    }
+    let _snake = Snake::start(&python, rabbit.port, &texts).await;
+    until_there(&node, &mut answers).await;
+    ask(&node, &mut answers, json!("again")).await;
+}

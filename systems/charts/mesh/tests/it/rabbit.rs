@@ -1,0 +1,104 @@
+//! A real RabbitMQ on loopback, which goes and comes back. Benches start it, too.
+
+use std::net::{TcpListener, TcpStream};
+use std::os::unix::process::CommandExt as _;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::Duration;
+
+use rumormill_mesh::Broker;
+use tempfile::TempDir;
+use tokio::time::{Instant, sleep};
+
+const PROGRAMS: &str = "/usr/lib/rabbitmq/bin";
+
+/// A broker of the test's own, on ports that nobody else has.
+pub struct Rabbit {
+    folder: TempDir,
+    /// Where it listens, on 127.0.0.1.
+    pub port: u16,
+    /// For what its programs say to each other, and for the server of their names.
+    inner: [u16; 2],
+    child: Child,
+}
+
+fn free_port() -> u16 {
+    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
+}
+
+impl Rabbit {
+    /// Starts one; none when it is not installed, which is said.
+    pub async fn start() -> Option<Self> {
+        if !Path::new(PROGRAMS).exists() {
+            rumormill_test_kit::skip("there is no RabbitMQ; `cargo xtask test` installs it");
+            return None;
+        }
+        let folder = tempfile::tempdir().unwrap();
+        let (port, inner) = (free_port(), [free_port(), free_port()]);
+        let mut rabbit = Self { folder, port, inner, child: Command::new("true").spawn().unwrap() };
+        rabbit.begin().await;
+        Some(rabbit)
+    }
+
+    /// One of its programs, such as `rabbitmqctl`.
+    pub fn program(&self, name: &str) -> Command {
+        let (at, [inner, names]) = (self.folder.path(), self.inner.map(|port| port.to_string()));
+        let paths = [
+            ("HOME", ""),
+            ("RABBITMQ_MNESIA_BASE", "data"),
+            ("RABBITMQ_LOG_BASE", "log"),
+            ("RABBITMQ_ENABLED_PLUGINS_FILE", "plugins"),
+            ("RABBITMQ_GENERATED_CONFIG_DIR", "config"),
+            ("RABBITMQ_CONFIG_FILE", "none"),
+        ];
+        let mut command = Command::new(Path::new(PROGRAMS).join(name));
+        command.envs(paths.map(|(name, path)| (name, at.join(path))));
+        command.envs([
+            ("RABBITMQ_NODENAME", format!("test{}@localhost", self.port)),
+            ("RABBITMQ_NODE_IP_ADDRESS", "127.0.0.1".into()),
+            ("RABBITMQ_NODE_PORT", self.port.to_string()),
+            ("RABBITMQ_DIST_PORT", inner),
+            ("RABBITMQ_CONF_ENV_FILE", "/dev/null".into()),
+            ("ERL_EPMD_ADDRESS", "127.0.0.1".into()),
+            ("ERL_EPMD_PORT", names),
+        ]);
+        command
+    }
+
+    /// Starts it again after its end.
+    pub async fn begin(&mut self) {
+        let mut command = self.program("rabbitmq-server");
+        // The server is a script, and what it starts.
+        command.process_group(0);
+        self.child = command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null()).spawn().unwrap();
+        let begun = Instant::now();
+        while TcpStream::connect(("127.0.0.1", self.port)).is_err() {
+            assert!(begun.elapsed() < Duration::from_secs(120), "RabbitMQ does not start");
+            sleep(Duration::from_millis(100)).await;
+        }
+    }
+
+    /// Ends it, without a word to anybody.
+    pub fn end(&mut self) {
+        let _ = Command::new("kill").args(["-9", "--", &format!("-{}", self.child.id())]).status();
+        let _ = self.child.wait();
+        // It has a server for names beside it, which ends once it has noticed that the broker is gone.
+        let ended = |_: &u32| {
+            std::thread::sleep(Duration::from_millis(100));
+            let end = Command::new("epmd").args(["-port", &self.inner[1].to_string(), "-kill"]).output();
+            end.is_ok_and(|output| output.stdout.starts_with(b"Killed"))
+        };
+        let _ = (0..50).find(ended);
+    }
+
+    /// How to go there.
+    pub fn broker(&self) -> Broker {
+        format!("amqp://guest:guest@127.0.0.1:{}/%2F", self.port).parse().unwrap()
+    }
+}
+
+impl Drop for Rabbit {
+    fn drop(&mut self) {
+        self.end();
+    }
+}

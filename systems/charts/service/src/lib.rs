@@ -1,0 +1,85 @@
+//! The commands for statecharts: `rumormill chart`, `snoop` and `keygen`. Linking this crate registers them, and lets the lab
+//! join networks of statecharts.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod chart;
+mod snoop;
+
+use clap::Parser;
+use rumormill_cli::{Command, CommandResult, Context, Run, register};
+use rumormill_cli::{JsonArgs, NetworkSource};
+
+register!(NetworkSource(|| std::sync::Arc::new(snoop::Statecharts)));
+
+/// Draw the statechart of a protocol, or of a recorded run
+#[derive(Parser)]
+#[command(
+    name = "chart",
+    after_help = "\
+Examples:
+  rumormill chart                               the protocols that have one
+  rumormill chart election
+  rumormill chart election --format svg --output election.svg
+  rumormill chart 2026-11-20T03-31-07Z-election-42 --format dot | dot -Tpng > seen.png"
+)]
+struct Chart {
+    #[command(flatten)]
+    args: chart::ChartArgs,
+}
+
+register!(Command::new::<Chart>());
+
+impl Run for Chart {
+    fn run(self, lab: &Context) -> CommandResult {
+        chart::chart(&self.args, &lab.workbench()?, &lab.folders)
+    }
+}
+
+/// Hear what statecharts elsewhere do, ours and those of Python's miros-rabbitmq
+#[derive(Parser)]
+#[command(
+    name = "snoop",
+    after_help = "\
+Keys need not stand in the command: SNOOP_TRACE_ENCRYPTION_KEY=... rumormill snoop trace
+
+Examples:
+  rumormill snoop trace --key u3Uc-qAi9iiCv3fkBfRUAKrM1gH8w51-nVU8M8A73Jg=
+  rumormill snoop spy --name till --signal STOP
+  rumormill snoop trace --broker amqp://bob:secret@192.168.1.7:5672 --no-color > trace.txt
+  rumormill snoop trace --for 1m --json
+  rumormill snoop both --watch                  charts in the lab, with their states lit"
+)]
+struct Snoop {
+    #[command(flatten)]
+    args: snoop::SnoopArgs,
+}
+
+register!(Command::new::<Snoop>());
+
+impl Run for Snoop {
+    fn run(self, lab: &Context) -> CommandResult {
+        if self.args.watch { lab.join(snoop::network(&self.args)?) } else { snoop::snoop(&self.args) }
+    }
+}
+
+/// Make a key for a network of statecharts
+#[derive(Parser)]
+#[command(
+    name = "keygen",
+    after_help = "\
+Examples:
+  rumormill keygen
+  export MESH_ENCRYPTION_KEY=$(rumormill keygen)"
+)]
+struct Keygen {
+    #[command(flatten)]
+    args: JsonArgs,
+}
+
+register!(Command::new::<Keygen>());
+
+impl Run for Keygen {
+    fn run(self, _: &Context) -> CommandResult {
+        snoop::keygen(&self.args)
+    }
+}

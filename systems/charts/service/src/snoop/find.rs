@@ -1,0 +1,45 @@
+//! Statecharts on the local network, for whoever does not know where they are.
+
+use std::net::Ipv4Addr;
+
+use anyhow::anyhow;
+use clap::ValueEnum;
+use rumormill_mesh::{Broker, Links, Search, this_address};
+
+use super::place::Place;
+use rumormill_cli::{Failure, output};
+
+/// How charts are looked for.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+pub(super) enum Find {
+    /// Ask every machine of the subnet whether it has a broker
+    Subnet,
+    /// Ask by multicast DNS for programs that can be joined, and for brokers
+    Mdns,
+}
+
+/// Finds charts on the network in which this machine has an address; brokers are asked for with the port and the user of one.
+pub(super) async fn find(how: Find, at: Option<Ipv4Addr>, like: &Broker) -> Result<Place, Failure> {
+    let at = at.unwrap_or_else(this_address);
+    let (programs, brokers) = match how {
+        Find::Subnet => (Ok(Vec::new()), Search::Subnet.brokers(at, like).await),
+        Find::Mdns => tokio::join!(Links::find(at.into()), Search::Mdns.brokers(at, like)),
+    };
+    let (programs, brokers) = (programs.map_err(Failure::run)?, brokers.map_err(Failure::run)?);
+    let places = brokers.into_iter().map(|broker| Place::Broker(Box::new(broker)));
+    let programs = (!programs.is_empty()).then_some(Place::Programs(programs));
+    let mut places = programs.into_iter().chain(places);
+    let Some(place) = places.next() else {
+        let port = like.port();
+        let who =
+            if how == Find::Mdns { "program announces itself, and no broker does for" } else { "broker answers on" };
+        let why =
+            format!("no {who} port {port}, on the network of {at}; say where the charts are with --join or --broker");
+        return Err(Failure::Run(anyhow!(why)));
+    };
+    let others: Vec<String> = places.map(|place| place.to_string()).collect();
+    if !others.is_empty() {
+        output::note(&format!("found {place}, and also {}: see --broker", others.join(", ")));
+    }
+    Ok(place)
+}

@@ -1,0 +1,290 @@
+//! `rumormill snoop`: looks at what statecharts elsewhere do, and `rumormill keygen`: makes keys for their networks.
+
+mod find;
+mod joined;
+mod place;
+
+use std::env;
+use std::net::Ipv4Addr;
+use std::path::PathBuf;
+use std::sync::Arc;
+use std::time::{Duration, Instant, SystemTime};
+
+use anyhow::anyhow;
+use clap::{Args, ValueEnum};
+use rumormill_core::Outcome;
+use rumormill_core::trace::{Event, Kind, Sink};
+use rumormill_lab_server::networks::Network as Joined;
+use rumormill_mesh::{Broker, Chronicle, Colors, Contact, Diagram, Keys, Line, Network, Told as Heard};
+use rumormill_trace::{Messages, Mode, Recorder, RunFile};
+use serde_json::json;
+use tokio::runtime::Runtime;
+use tokio::sync::Notify;
+
+use find::Find;
+use place::Place;
+use rumormill_cli::JsonArgs;
+use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::{CommandResult, Exit, Failure, output, size};
+
+use joined::Charts;
+pub(super) use joined::Statecharts;
+
+/// What runs are called that are made of what charts tell.
+const NAME: &str = "snoop";
+const TITLE: &str = "Statecharts that tell what they do";
+
+/// `rumormill snoop`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct SnoopArgs {
+    /// What to hear
+    #[arg(value_name = "NETWORK", value_enum)]
+    network: Told,
+    /// The broker that the charts use
+    #[arg(long, value_name = "URL", default_value = "amqp://guest:guest@127.0.0.1:5672")]
+    broker: Broker,
+    /// A program by which to join when the charts have links to each other and no broker: the KEY@HOST:PORT that it says
+    #[arg(long, value_name = "PROGRAM", conflicts_with = "broker")]
+    join: Vec<Contact>,
+    /// Look for the charts on the local network. A broker is asked for with the port and the user of --broker
+    #[arg(long, value_name = "HOW", value_enum, conflicts_with = "join")]
+    find: Option<Find>,
+    /// On which network to look: this machine's address there [default: the one by which others know it]
+    #[arg(long, value_name = "ADDRESS", requires = "find")]
+    at: Option<Ipv4Addr>,
+    /// The network's key; several with commas between them are all accepted [default: what the environment has as
+    /// SNOOP_TRACE_ENCRYPTION_KEY or SNOOP_SPY_ENCRYPTION_KEY, or else as MESH_ENCRYPTION_KEY]
+    #[arg(long, value_name = "KEY")]
+    key: Option<Keys>,
+    /// Only what this chart tells
+    #[arg(long, value_name = "NAME")]
+    name: Option<String>,
+    /// Only what has to do with this signal
+    #[arg(long, value_name = "SIGNAL")]
+    signal: Option<String>,
+    /// The name that is blue; all others are purple
+    #[arg(long, value_name = "NAME")]
+    own: Option<String>,
+    /// No colours, as in files
+    #[arg(long)]
+    no_color: bool,
+    /// For how long [default: until Ctrl-C]
+    #[arg(long = "for", value_name = "SPAN", value_parser = humantime::parse_duration)]
+    span: Option<Duration>,
+    /// Instead of lines, print at the end who sent what to whom, as a sequence diagram in Mermaid's language
+    #[arg(long, conflicts_with = "json")]
+    mermaid: bool,
+    /// Record what the charts tell as a run in this folder of runs
+    #[arg(long, value_name = "DIR")]
+    record: Option<PathBuf>,
+    /// Of a recording that gets larger, also one in the lab, the oldest part goes
+    #[arg(long, value_name = "SIZE", value_parser = size::recording, default_value = "1GB")]
+    record_max: u64,
+    /// Watch them in the lab, in place of printing lines: charts with their states lit, and who sent what to whom
+    #[arg(long, conflicts_with_all = ["name", "signal", "own", "span", "mermaid", "record", "json"])]
+    pub(super) watch: bool,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// What charts tell.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
+enum Told {
+    /// Which event led from which state to which
+    Trace,
+    /// Everything that a state was asked
+    Spy,
+    /// Both, mixed
+    Both,
+}
+
+impl Told {
+    const fn networks(self) -> &'static [Network] {
+        match self {
+            Self::Trace => &[Network::Trace],
+            Self::Spy => &[Network::Spy],
+            Self::Both => &[Network::Trace, Network::Spy],
+        }
+    }
+}
+
+impl SnoopArgs {
+    fn keys(&self) -> Result<Keys, Failure> {
+        self.key.clone().map_or_else(|| from_environment(self.network.networks()), Ok)
+    }
+
+    async fn place(&self) -> Result<Place, Failure> {
+        match (self.find, &*self.join) {
+            (Some(how), _) => find::find(how, self.at, &self.broker).await,
+            (None, []) => Ok(Place::Broker(Box::new(self.broker.clone()))),
+            (None, programs) => Ok(Place::Programs(programs.to_vec())),
+        }
+    }
+}
+
+/// Prints a new key.
+pub(super) fn keygen(args: &JsonArgs) -> CommandResult {
+    let key = Keys::generate();
+    if args.json {
+        output::json(&json!({ "key": key }));
+    } else {
+        output::line(&key);
+    }
+    Ok(Exit::Success)
+}
+
+/// Hears a network until it is told to stop.
+pub(super) fn snoop(args: &SnoopArgs) -> CommandResult {
+    let keys = args.keys()?;
+    runtime()?.block_on(hear(args, keys))
+}
+
+fn runtime() -> Result<Runtime, Failure> {
+    tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)
+}
+
+/// The network, for the lab to join.
+pub(super) fn network(args: &SnoopArgs) -> Result<Box<dyn Joined>, Failure> {
+    let keys = args.keys()?;
+    let place = runtime()?.block_on(args.place())?;
+    Ok(Box::new(Charts { place, networks: args.network.networks(), keys, recorded_max: args.record_max }))
+}
+
+/// The keys as miros-rabbitmq is given them: each network has its own, or that of the mesh.
+fn from_environment(networks: &[Network]) -> Result<Keys, Failure> {
+    let find = |network: &Network| {
+        let own = if *network == Network::Spy { "SNOOP_SPY_ENCRYPTION_KEY" } else { "SNOOP_TRACE_ENCRYPTION_KEY" };
+        let found = [own, "MESH_ENCRYPTION_KEY"].into_iter().find_map(|name| Some((name, env::var(name).ok()?)));
+        let missing = || Failure::Input(anyhow!("which key does the network have? Say it with --key, or in {own}"));
+        let (name, text) = found.ok_or_else(missing)?;
+        text.parse::<Keys>().map_err(|error| Failure::Input(anyhow!("{name}: {error}")))?;
+        Ok(text)
+    };
+    let all = networks.iter().map(find).collect::<Result<Vec<String>, Failure>>()?;
+    all.join(",").parse().map_err(Failure::input)
+}
+
+/// What is made of all lines together.
+struct Kept {
+    diagram: Diagram,
+    recorder: Option<Recorder>,
+    events: u64,
+    messages: Messages,
+}
+
+impl Kept {
+    fn begin(args: &SnoopArgs) -> Result<Self, Failure> {
+        let file = RunFile { experiment: NAME.into(), title: TITLE.into(), mode: Mode::Reporter, ..RunFile::default() };
+        let file = RunFile { trace_bytes_max: Some(args.record_max), ..file };
+        let recorder =
+            args.record.as_ref().map(|runs| Recorder::create(runs, file)).transpose().map_err(Failure::run)?;
+        Ok(Self { diagram: Diagram::default(), recorder, events: 0, messages: Messages::default() })
+    }
+
+    /// Keeps what was heard.
+    fn take(&mut self, chronicle: &mut Chronicle, told: &Heard) {
+        let now = SystemTime::now();
+        if let (Heard::Portrait(portrait, _), Some(recorder)) = (told, &mut self.recorder) {
+            recorder.publish(&portrait.chart);
+        }
+        chronicle.pass(now, self);
+        chronicle.take(now, told, self);
+    }
+
+    /// Prints the diagram if that is wanted, and closes the recording.
+    fn end(self, args: &SnoopArgs, charts: u32, span: Duration, outcome: Outcome) -> Result<(), Failure> {
+        if args.mermaid {
+            output::raw(self.diagram.to_string().as_bytes());
+        }
+        let Some(recorder) = self.recorder else { return Ok(()) };
+        let (folder, seconds) = (recorder.folder().display().to_string(), span.as_secs_f64());
+        let file = RunFile {
+            peers: charts,
+            outcome: Some(outcome),
+            virtual_seconds: seconds,
+            wall_seconds: seconds,
+            events: self.events,
+            messages: self.messages,
+            ..recorder.file().clone()
+        };
+        let file = recorder.finish(file).map_err(Failure::run)?;
+        output::note(&format!("recorded {}: {folder}", output::plural(charts.into(), "chart")));
+        if file.trace_forgotten > 0 {
+            let events = output::count(file.trace_forgotten);
+            output::note(&format!("the oldest {events} events made room for later ones; --record-max keeps more"));
+        }
+        Ok(())
+    }
+}
+
+impl Sink for Kept {
+    fn event(&mut self, event: &Event) {
+        self.events += 1;
+        match event.kind {
+            Kind::Sent => self.messages.sent += 1,
+            Kind::Delivered => self.messages.delivered += 1,
+            _ => {}
+        }
+        self.diagram.event(event);
+        if let Some(recorder) = &mut self.recorder {
+            recorder.event(event);
+        }
+    }
+}
+
+async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
+    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
+    interrupt.tell({
+        let asked = Arc::clone(&asked);
+        move || asked.notify_one()
+    });
+    let place = tokio::select! {
+        place = args.place() => place?,
+        () = asked.notified() => return Ok(Exit::Interrupted),
+    };
+    let (mut snoop, _folder) = place.look(args.network.networks(), &keys).await.map_err(Failure::run)?;
+    let (begun, mut chronicle, mut kept) = (Instant::now(), Chronicle::new(SystemTime::now()), Kept::begin(args)?);
+    let over = tokio::time::sleep(args.span.unwrap_or(Duration::MAX));
+    tokio::pin!(over);
+    let (ended, outcome) = loop {
+        let told = tokio::select! {
+            told = snoop.next() => told,
+            () = asked.notified() => break (Exit::Interrupted, Outcome::Stopped),
+            () = &mut over => break (Exit::Success, Outcome::Completed),
+        };
+        let Some(told) = told else { break (Exit::Success, Outcome::Completed) };
+        match &told {
+            Heard::Line(line, _) if !is_wanted(args, line) => continue,
+            // Whoever filters wants to know of nobody else.
+            Heard::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
+            Heard::Line(line, _) => show(args, line),
+            Heard::Refused(why) => output::note(&format!("warning: refused a message: {why}")),
+            Heard::Away(why) => output::note(&format!("{why}; trying again")),
+            Heard::Alone => output::note("no other program answers; trying again"),
+            Heard::Here => output::note(&output::quiet(&format!("hearing {place}"))),
+            _ => {}
+        }
+        kept.take(&mut chronicle, &told);
+    };
+    kept.end(args, chronicle.charts(), begun.elapsed(), outcome)?;
+    Ok(ended)
+}
+
+fn is_wanted(args: &SnoopArgs, line: &Line) -> bool {
+    let is = |wanted: &Option<String>, found: Option<&str>| wanted.as_deref().is_none_or(|it| found == Some(it));
+    is(&args.name, Some(&line.name)) && is(&args.signal, line.signal())
+}
+
+fn show(args: &SnoopArgs, line: &Line) {
+    if args.mermaid {
+        return;
+    }
+    if args.json.json {
+        let network = if line.network == Network::Spy { "spy" } else { "trace" };
+        let line = json!({ "network": network, "name": line.name, "signal": line.signal(), "line": line.text });
+        output::line(&line.to_string());
+        return;
+    }
+    let colors = if args.no_color || !console::colors_enabled() { Colors::Off } else { Colors::On };
+    output::line(&line.show(args.own.as_deref(), colors).to_string());
+}

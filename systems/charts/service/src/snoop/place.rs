@@ -1,0 +1,83 @@
+//! Where statecharts are: at a broker, or in programs that have links to each other.
+
+use std::fmt;
+use std::io;
+use std::net::SocketAddr;
+use std::str::FromStr;
+
+use rumormill_mesh::{Broker, BrokerError, Carrier, Contact, Keys, Links, Network, Snoop, own_address};
+use tempfile::TempDir;
+
+use rumormill_cli::temp_dir;
+
+/// Where statecharts are.
+#[derive(Clone, Debug)]
+pub(super) enum Place {
+    /// At a broker.
+    Broker(Box<Broker>),
+    /// In programs that have links to each other: some of them.
+    Programs(Vec<Contact>),
+}
+
+/// This is no place.
+#[derive(Debug, thiserror::Error)]
+pub(super) enum PlaceError {
+    #[error(transparent)]
+    Broker(#[from] BrokerError),
+    // What was typed is not repeated: there may be a password in it.
+    #[error(
+        "this is neither a broker's address, such as amqp://guest:guest@127.0.0.1:5672, nor the KEY@HOST:PORT that a \
+         program says to join by"
+    )]
+    Neither,
+}
+
+impl Place {
+    /// Begins to look at networks there. What comes beside it is kept as long.
+    pub(super) async fn look(&self, networks: &[Network], keys: &Keys) -> Result<(Snoop, Option<TempDir>), io::Error> {
+        let (carrier, folder) = match self {
+            Self::Broker(broker) => (Carrier::from(Broker::clone(broker)), None),
+            Self::Programs(programs) => {
+                let folder = temp_dir::folder("snoop")?;
+                let first = programs.first().map_or(([127, 0, 0, 1], 0).into(), |first| first.address);
+                let here = SocketAddr::new(own_address(first), 0);
+                let links = Links::open(folder.path(), here, programs).await.map_err(io::Error::other)?;
+                (links.into(), Some(folder))
+            }
+        };
+        Ok((Snoop::start(carrier, networks, keys), folder))
+    }
+
+    /// The page from which a broker is managed, where RabbitMQ has it.
+    pub(super) fn management(&self) -> Option<String> {
+        match self {
+            Self::Broker(broker) => Some(broker.management()),
+            Self::Programs(_) => None,
+        }
+    }
+}
+
+impl FromStr for Place {
+    type Err = PlaceError;
+
+    fn from_str(text: &str) -> Result<Self, PlaceError> {
+        let text = text.trim();
+        if text.contains("://") {
+            return Ok(Self::Broker(Box::new(text.parse()?)));
+        }
+        text.parse().map(|program| Self::Programs(vec![program])).map_err(|_| PlaceError::Neither)
+    }
+}
+
+/// Without passwords.
+impl fmt::Display for Place {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Broker(broker) => write!(f, "{broker}"),
+            Self::Programs(programs) => {
+                let all: Vec<String> = programs.iter().map(ToString::to_string).collect();
+                f.write_str(&all.join(" "))
+            }
+        }
+    }
+}

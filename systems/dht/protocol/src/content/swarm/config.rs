@@ -1,0 +1,93 @@
+//! What all peers of a swarm share.
+
+use std::num::NonZeroU64;
+use std::time::Duration;
+
+use rumormill_core::{ParameterError, Parameters, Seat};
+use serde::Serialize;
+
+use super::example::Example;
+use rumormill_core::parameters::{count, span};
+
+/// What all peers of a swarm share. The defaults are those of Cohen 2003.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// How many others a peer serves at a time, of each content; at least 1.
+    pub slots: u32,
+    /// How often it chooses anew whom.
+    pub round: Duration,
+    /// How often one of them gets the chance to show what it gives.
+    pub chance: Duration,
+    /// The most bytes that a peer sends in a second, over all contents.
+    pub upload_limit: Option<NonZeroU64>,
+    /// A known mistake, planted to show that it is found.
+    pub flaw: Option<Flaw>,
+    /// Only in experiments: a made-up file that some peers have and the others want.
+    pub(super) example: Option<Example>,
+}
+
+/// A mistake that swarms have made.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Flaw {
+    /// Blocks are taken as they come: nobody looks whether they have the hash that they should. One liar is enough.
+    TrustsBlocks,
+}
+
+impl Default for Config {
+    fn default() -> Self {
+        let (round, chance) = (Duration::from_secs(10), Duration::from_secs(30));
+        Self { slots: 4, round, chance, upload_limit: None, flaw: None, example: None }
+    }
+}
+
+/// How a peer behaves in an experiment.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub(super) enum Conduct {
+    /// As it should.
+    #[default]
+    Fair,
+    /// It takes and does not give.
+    Selfish,
+    /// What it sends is wrong.
+    Lying,
+}
+
+impl Config {
+    /// The configuration from `peers`, and where declared `mib`, `holders`, `selfish`, `liars`, `slots`, `round`,
+    /// `chance`, `upload_limit` (0: none) and `flaw`.
+    pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
+        let (peers, usual) = (u64::from(parameters.peers()?), Self::default());
+        let holders = count(parameters, "holders", 1, 1..=peers)?;
+        let selfish = count(parameters, "selfish", 0, 0..=peers - holders)?;
+        let liars = count(parameters, "liars", 0, 0..=peers - holders - selfish)?;
+        let kib = count(parameters, "kib", 16 << 10, 0..=16 << 20)?;
+        Ok(Self {
+            slots: count(parameters, "slots", usual.slots.into(), 1..=1_000)? as u32,
+            round: span(parameters, "round", usual.round)?,
+            chance: span(parameters, "chance", usual.chance)?,
+            upload_limit: NonZeroU64::new(count(parameters, "upload_limit", 0, 0..=u64::MAX)?),
+            flaw: flaw(parameters)?,
+            example: Some(Example::new(kib << 10, [holders, selfish, liars].map(|count| count as u32))),
+        })
+    }
+
+    /// How the peer with this seat behaves: the last ones lie, and those before them are selfish.
+    pub(super) fn conduct(&self, seat: Option<Seat>) -> Conduct {
+        match (&self.example, seat) {
+            (Some(example), Some(seat)) => example.conduct(seat),
+            _ => Conduct::Fair,
+        }
+    }
+}
+
+/// A mistake by its name, or `none`.
+fn flaw(parameters: &Parameters) -> Result<Option<Flaw>, ParameterError> {
+    match if parameters.0.contains_key("flaw") { parameters.text("flaw")? } else { "none" } {
+        "none" => Ok(None),
+        "trusts-blocks" => Ok(Some(Flaw::TrustsBlocks)),
+        other => {
+            Err(ParameterError::Range { name: "flaw".into(), why: format!("\"{other}\" is not none, trusts-blocks") })
+        }
+    }
+}

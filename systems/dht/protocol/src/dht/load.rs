@@ -1,0 +1,186 @@
+//! What nodes write and read by themselves, so that there is something to see and to judge.
+//!
+//! Each node has keys of its own, which only it writes, so it knows what must be there; and it reads everybody's, or its
+//! own to compare.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rumormill_core::{Context, ParameterError, Parameters};
+use serde::{Deserialize, Serialize};
+
+use super::calls::{Asker, Deed, Outcome};
+use super::config::{count, span};
+use super::{Content, Dht, Options, TARGET, Timer, Value, signed_key};
+use crate::ring::Id;
+use rumormill_core::parameters::flag;
+
+/// Where a node keeps on its disk what it wrote.
+const KEY: &[u8] = b"load";
+
+/// What each node does by itself.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// Calls of each node.
+    pub operations: usize,
+    /// Keys that each node writes.
+    pub keys: usize,
+    /// The time between two calls, about.
+    pub pause: Duration,
+    /// Does each node read only what it wrote, and say whether it was right?
+    pub own: bool,
+    /// Does it sign what it writes? Others do not know where that is, so each reads its own.
+    pub signed: bool,
+    /// How many nodes there are.
+    peers: u32,
+}
+
+/// What a node did by itself.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Load {
+    begun: usize,
+    over: usize,
+    failed: usize,
+    mine: BTreeMap<Id, Mine>,
+}
+
+/// What a node wrote under one of its keys.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Mine {
+    /// The last write that was acknowledged: a value, or a delete.
+    pub acknowledged: Option<Option<Value>>,
+    /// Those after it, of which nobody knows whether they were done.
+    pub tried: Vec<Option<Value>>,
+    /// Those before it, of which nobody knew: they may still come to light.
+    pub unknown: Vec<Option<Value>>,
+}
+
+impl Config {
+    /// From `operations`, `keys`, `pause`, `own` and `signed`.
+    pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
+        let signed = flag(parameters, "signed")?;
+        Ok(Self {
+            own: signed || flag(parameters, "own")?,
+            signed,
+            operations: count(parameters, "operations", 0, 0, 1 << 20)?,
+            keys: count(parameters, "keys", 4, 1, 1 << 20)?,
+            pause: span(parameters, "pause", Duration::from_millis(200))?,
+            peers: parameters.peers()?,
+        })
+    }
+}
+
+impl Load {
+    /// What it did before it crashed. A call that was under way is over.
+    pub(super) fn restored(cx: &Context<'_, Dht>) -> Self {
+        let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Self>(&bytes).ok());
+        stored.map(|load| Self { over: load.begun, ..load }).unwrap_or_default()
+    }
+
+    fn store(&self, cx: &mut Context<'_, Dht>) {
+        cx.write(KEY.to_vec(), postcard::to_stdvec(self).ok());
+    }
+
+    /// What it wrote, by key.
+    #[must_use]
+    pub const fn mine(&self) -> &BTreeMap<Id, Mine> {
+        &self.mine
+    }
+
+    /// Is this one of the answers that are right for a key of its own? None when it has never written there: nobody had
+    /// anything to spoil.
+    fn is_right(&self, key: Id, content: &Content) -> Option<bool> {
+        let Mine { acknowledged, tried, unknown } = self.mine.get(&key)?;
+        let found = match content {
+            Content::Values { values, .. } if values.len() > 1 => return Some(false),
+            Content::Values { values, .. } => values.first(),
+            Content::Missing | Content::Deleted { .. } => None,
+        };
+        let is = |write: &Option<Value>| write.as_ref() == found;
+        Some(acknowledged.as_ref().map_or(found.is_none(), is) || tried.iter().chain(unknown).any(is))
+    }
+
+    /// Calls that failed.
+    #[must_use]
+    pub const fn failed(&self) -> usize {
+        self.failed
+    }
+}
+
+/// A key of a peer.
+fn key(peerid: u32, number: u64) -> Id {
+    Id::of(format!("{peerid}/{number}").as_bytes())
+}
+
+impl Dht {
+    /// A member begins with its calls, or goes on with them.
+    pub(super) fn start_load(&mut self, cx: &mut Context<'_, Self>) {
+        // The last one counts only when its copies have had time to arrive.
+        let operations = cx.config.load.operations;
+        cx.progress(TARGET, self.load.over.min(operations.saturating_sub(1)) as u64, operations as u64);
+        if self.load.over >= operations {
+            return cx.set_timer(cx.config.sync_every * 4, Timer::Load);
+        }
+        let pause = cx.config.load.pause;
+        let pause = cx.rng.between(pause / 2, pause * 3 / 2);
+        cx.set_timer(pause, Timer::Load);
+    }
+
+    /// It is time for the next call.
+    pub(super) fn next_call(&mut self, cx: &mut Context<'_, Self>) {
+        if self.load.over >= cx.config.load.operations {
+            cx.progress(TARGET, self.load.over as u64, cx.config.load.operations as u64);
+            return cx.done();
+        }
+        if self.attack(cx) == Some(super::Attack::Flood) {
+            return self.flood(cx);
+        }
+        let config = &cx.config.load;
+        if !self.is_member() || self.load.begun > self.load.over {
+            return;
+        }
+        self.load.begun += 1;
+        let asker = Asker::Load(self.load.begun as u64);
+        let number = cx.rng.below(config.keys as u64);
+        let name = key(self.seat.peerid, number);
+        let own = if config.signed { signed_key(&cx.public_key(), name) } else { name };
+        if cx.rng.chance(0.5) {
+            let of = |cx: &mut Context<'_, Self>| cx.rng.below(config.peers.into()) as u32 + 1;
+            let key = if config.own { own } else { key(of(cx), number) };
+            return self.call(cx, asker, key, Deed::Get, &Options::default());
+        }
+        let value = format!("{}.{}", self.seat.peerid, self.load.begun);
+        let value = (!cx.rng.chance(0.1)).then(|| Value::from(value.as_str()));
+        self.load.mine.entry(own).or_default().tried.push(value.clone());
+        // Before anybody hears of it.
+        self.load.store(cx);
+        let deed = match config.signed {
+            true => Deed::Sign { name, value, keep_for: None },
+            false => Deed::Write(value.map(|value| (value, None)), None),
+        };
+        self.call(cx, asker, own, deed, &Options::default());
+    }
+
+    /// A call is over.
+    pub(super) fn hear_load(&mut self, cx: &mut Context<'_, Self>, key: Id, outcome: &Outcome) {
+        self.load.over += 1;
+        match outcome {
+            Outcome::Done(Ok(_)) => {
+                if let Some(mine) = self.load.mine.get_mut(&key) {
+                    mine.acknowledged = mine.tried.pop();
+                    mine.unknown.append(&mut mine.tried);
+                }
+                self.load.store(cx);
+            }
+            Outcome::Got(Ok(content)) if cx.config.load.own => {
+                if let Some(is_right) = self.load.is_right(key, content) {
+                    cx.measure("right", u64::from(is_right));
+                }
+            }
+            Outcome::Got(Ok(Content::Values { values, .. })) => cx.measure("values", values.len() as u64),
+            Outcome::Got(Err(_)) | Outcome::Done(Err(_)) => self.load.failed += 1,
+            _ => {}
+        }
+        self.start_load(cx);
+    }
+}

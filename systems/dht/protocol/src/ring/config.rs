@@ -1,0 +1,288 @@
+//! What all nodes of a ring share.
+
+use std::ops::RangeInclusive;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_core::{Instant, ParameterError, Parameters, PeerId, Value};
+
+use super::chord::SUCCESSORS_MAX;
+use super::kademlia::{self, BUCKET_MAX};
+use super::{BITS, Id, Node};
+use rumormill_core::parameters::{count, flag, span};
+
+/// The most made-up lookups of a node.
+const LOOKUPS_MAX: u64 = 1 << 20;
+
+/// The most places of a peer on the circle.
+pub const PLACES_MAX: u64 = 1024;
+
+/// What all nodes of a ring share.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// How nodes know each other.
+    pub overlay: Overlay,
+    /// How lookups go from node to node; Kademlia's are always iterative.
+    pub routing: Routing,
+    /// Entries of a successor list, 1 to [`SUCCESSORS_MAX`]. So many nodes next to each other may fail at once, less
+    /// one; and a ring of more than so many that stay never falls apart. A peer that fails takes all its places along.
+    pub successors: usize,
+    /// Nodes that are measured, each time that a finger is looked after, for one that answers sooner; 0: the first in
+    /// its range stays.
+    pub proximity: usize,
+    /// Paths of a lookup that have no node in common, 1 to 16: a node that lies spoils only its own. Recursive lookups have
+    /// one.
+    pub paths: usize,
+    /// How Kademlia's lookups go on, and how much a node knows.
+    pub kademlia: kademlia::Settings,
+    /// The first so many peers begin as an ideal ring; the others join.
+    pub founders: u32,
+    /// Who boots for the first time after this does not found a ring: then there is one.
+    pub founding: Instant,
+    /// A newcomer waits so long for each newcomer with a lower number.
+    pub join_every: Duration,
+    /// Time between two rounds in which a node looks after its successors and some fingers or buckets, about.
+    pub stabilize_every: Duration,
+    /// Fingers or buckets that it looks after in each round.
+    pub refresh: usize,
+    /// A question without an answer for so long is asked again.
+    pub timeout: Duration,
+    /// Who does not answer a question that was asked so often is taken for dead.
+    pub tries: u32,
+    /// Is a successor whom its neighbor does not name any more asked whether it is there, before it is forgotten? Then who
+    /// names only accomplices cuts nobody off from honest nodes; and the dead are known a little longer.
+    pub doubt: bool,
+    /// They begin so long after the node has become a member.
+    pub load_after: Duration,
+    /// Time between two of those, about.
+    pub think: Duration,
+    /// Places on the circle of each peer, the first one's first.
+    places: Arc<[u64]>,
+    /// Made-up lookups of each peer, of random keys.
+    lookups: Arc<[u64]>,
+    /// The founders in the order of the circle, by the ids that peers have in a simulation.
+    table: Arc<[Node]>,
+    /// Peers with these numbers and higher ones lie to those who look keys up.
+    liars: u32,
+    /// Peers with these numbers and higher ones lie to their neighbors.
+    eclipsers: u32,
+    /// They know each other, in the order of the circle.
+    accomplices: Arc<[Node]>,
+}
+
+/// How nodes know each other.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Overlay {
+    /// Each knows those that follow it on the circle, and fingers.
+    Chord,
+    /// Each knows some at every distance.
+    Kademlia,
+}
+
+/// How lookups go from node to node.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Routing {
+    /// Who wants to know asks each node itself.
+    Iterative,
+    /// Each node hands the lookup on to the next.
+    Recursive,
+}
+
+impl Config {
+    /// The configuration from `peers`, and where declared from the parameters that are called as the fields are; and
+    /// `overlay` ("chord" or "kademlia"), `routing` ("iterative" or "recursive"), `bucket`, `alpha`, `paths`, `places` (a
+    /// count, or an expression for each peer), `liars` (the share of peers that lead lookups astray) and `eclipsers` (the
+    /// share of peers that tell their neighbors of nobody but each other).
+    pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
+        let peers = parameters.peers()?;
+        let founders = match count(parameters, "founders", 0, 0..=u64::from(peers))? as u32 {
+            0 => peers,
+            founders => founders,
+        };
+        let founding = span(parameters, "founding", Duration::from_secs(1))?;
+        let overlay = choice(parameters, "overlay", [("chord", Overlay::Chord), ("kademlia", Overlay::Kademlia)])?;
+        let ways = [("iterative", Routing::Iterative), ("recursive", Routing::Recursive)];
+        let usual = kademlia::Settings::default();
+        let kademlia = kademlia::Settings {
+            bucket: count(parameters, "bucket", usual.bucket as u64, 1..=BUCKET_MAX as u64)? as usize,
+            alpha: count(parameters, "alpha", usual.alpha as u64, 1..=16)? as usize,
+            paths: count(parameters, "paths", usual.paths as u64, 1..=16)? as usize,
+        };
+        let places = each(parameters, "places", 1, 1..=PLACES_MAX)?;
+        let (liars, eclipsers) = (share_from(parameters, "liars")?, share_from(parameters, "eclipsers")?);
+        let nodes = |peers: std::ops::RangeInclusive<u32>| -> Arc<[Node]> {
+            let mut nodes: Vec<Node> =
+                peers.flat_map(|number| of_peer(PeerId(number.into()), of_number(&places, number) as usize)).collect();
+            nodes.sort_unstable();
+            nodes.into()
+        };
+        let (table, accomplices) = (nodes(1..=founders), nodes(liars.min(eclipsers)..=peers));
+        Ok(Self {
+            overlay,
+            routing: choice(parameters, "routing", ways)?,
+            successors: count(parameters, "successors", 8, 1..=SUCCESSORS_MAX as u64)? as usize,
+            proximity: count(parameters, "proximity", 0, 0..=SUCCESSORS_MAX as u64)? as usize,
+            paths: kademlia.paths,
+            kademlia,
+            founders,
+            founding: Instant::ZERO + founding,
+            join_every: span(parameters, "join_every", Duration::from_millis(100))?,
+            stabilize_every: span(parameters, "stabilize_every", Duration::from_millis(500))?,
+            refresh: count(parameters, "refresh", 1, 1..=BITS.into())? as usize,
+            timeout: span(parameters, "timeout", Duration::from_millis(500))?,
+            tries: count(parameters, "tries", 2, 1..=100)? as u32,
+            doubt: flag(parameters, "doubt")?,
+            load_after: span(parameters, "load_after", Duration::from_millis(1))?,
+            think: span(parameters, "think", Duration::from_millis(500))?,
+            places,
+            lookups: each(parameters, "lookups", 0, 0..=LOOKUPS_MAX)?,
+            table,
+            liars,
+            eclipsers,
+            accomplices,
+        })
+    }
+
+    /// How many places on the circle a peer with this number wants, 1 to [`PLACES_MAX`]. Kademlia gives it one.
+    #[must_use]
+    pub fn places(&self, peerid: u32) -> usize {
+        if self.overlay == Overlay::Kademlia { 1 } else { of_number(&self.places, peerid) as usize }
+    }
+
+    /// How many random keys a peer with this number looks up.
+    #[must_use]
+    pub fn lookups(&self, peerid: u32) -> u32 {
+        of_number(&self.lookups, peerid) as u32
+    }
+
+    /// The founders in the order of the circle; `ids` are those of the peers in the order of their numbers.
+    pub(super) fn table(&self, me: PeerId, peerid: u32, ids: impl Iterator<Item = PeerId>) -> Arc<[Node]> {
+        if me == PeerId(peerid.into()) {
+            // In a simulation, peers are called by their numbers.
+            return Arc::clone(&self.table);
+        }
+        let founders = (1..=self.founders).zip(ids);
+        let mut table: Vec<Node> =
+            founders.flat_map(|(number, peer)| of_peer(peer, of_number(&self.places, number) as usize)).collect();
+        table.sort_unstable();
+        table.into()
+    }
+
+    /// Does the peer with this number lie to those who look keys up?
+    pub(super) const fn lies(&self, peerid: u32) -> bool {
+        peerid >= self.liars
+    }
+
+    /// Does it lie to its neighbors, to have them know nobody but its accomplices (an eclipse attack)?
+    pub(super) const fn eclipses(&self, peerid: u32) -> bool {
+        peerid >= self.eclipsers
+    }
+
+    /// Some liars near a key, clockwise.
+    pub(super) fn accomplices(&self, key: Id, count: usize) -> impl Iterator<Item = Node> + '_ {
+        let (all, first) = (&self.accomplices, self.accomplices.partition_point(|node| node.id() < key));
+        let first = first + all.len() - (count / 2).min(all.len());
+        (first..).map(|place| all[place % all.len()]).take(count.min(all.len()))
+    }
+}
+
+fn of_peer(peer: PeerId, places: usize) -> impl Iterator<Item = Node> {
+    (0..places).map(move |place| Node::new(peer, place as u16))
+}
+
+/// What holds for the peer with this number. One number is everybody's.
+fn of_number(numbers: &[u64], peerid: u32) -> u64 {
+    numbers.get(peerid as usize - 1).or(numbers.first()).copied().unwrap_or_default()
+}
+
+/// A number for each peer, or one for all.
+fn each(
+    parameters: &Parameters,
+    name: &str,
+    usual: u64,
+    range: RangeInclusive<u64>,
+) -> Result<Arc<[u64]>, ParameterError> {
+    let numbers: Arc<[u64]> = match parameters.0.get(name) {
+        None => [usual].into(),
+        Some(Value::Count(count)) => [*count].into(),
+        Some(_) => parameters.per_peer(name)?,
+    };
+    match numbers.iter().find(|number| !range.contains(number)) {
+        None => Ok(numbers),
+        Some(wrong) => {
+            let why = format!("a peer cannot have {wrong} {name}: {} to {}", range.start(), range.end());
+            Err(ParameterError::Range { name: name.into(), why })
+        }
+    }
+}
+
+/// One of several words; the first is the usual one.
+fn choice<T: Copy>(parameters: &Parameters, name: &str, choices: [(&str, T); 2]) -> Result<T, ParameterError> {
+    let word = if parameters.0.contains_key(name) { parameters.text(name)? } else { choices[0].0 };
+    choices.iter().find(|(known, _)| *known == word).map(|(_, meant)| *meant).ok_or_else(|| {
+        let why = format!("\"{word}\" is neither \"{}\" nor \"{}\"", choices[0].0, choices[1].0);
+        ParameterError::Range { name: name.into(), why }
+    })
+}
+
+/// The number of the first peer of a share of all, 0 to 0.9, that are the last ones; above all numbers when there is none.
+pub(crate) fn share_from(parameters: &Parameters, name: &str) -> Result<u32, ParameterError> {
+    let peers = parameters.peers()?;
+    Ok(peers - (f64::from(peers) * share(parameters, name)?) as u32 + 1)
+}
+
+fn share(parameters: &Parameters, name: &str) -> Result<f64, ParameterError> {
+    let share = if parameters.0.contains_key(name) { parameters.number(name)? } else { 0.0 };
+    if (0.0..=0.9).contains(&share) {
+        return Ok(share);
+    }
+    Err(ParameterError::Range { name: name.into(), why: format!("{share} is not between 0 and 0.9") })
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn config(name: &str, value: Value) -> Result<Config, ParameterError> {
+        let parameters = [("peers".into(), Value::Count(5)), (name.into(), value)];
+        Config::from_parameters(&Parameters(parameters.into()))
+    }
+
+    #[test]
+    fn what_cannot_be_names_its_parameter() {
+        let wrong = [
+            ("successors", Value::Count(0), "successors: 0 is not between 1 and 64"),
+            ("founders", Value::Count(6), "founders: 6 is not between 0 and 5"),
+            ("timeout", Value::Span(Duration::ZERO), "timeout: must be at least 1ms"),
+            ("tries", Value::Count(0), "tries: 0 is not between 1 and 100"),
+            ("places", Value::PerPeer([1, 2, 0, 1, 1].into()), "places: a peer cannot have 0 places: 1 to 1024"),
+            ("liars", Value::Number(1.0), "liars: 1 is not between 0 and 0.9"),
+            ("overlay", Value::Text("can".into()), "overlay: \"can\" is neither \"chord\" nor \"kademlia\""),
+        ];
+        for (name, value, why) in wrong {
+            assert_eq!(config(name, value).unwrap_err().to_string(), why);
+        }
+    }
+
+    #[test]
+    fn peers_have_as_many_places_as_they_shall() {
+        let config = config("places", Value::PerPeer([3, 1, 1, 1, 2].into())).unwrap();
+        assert_eq!((1..=5).map(|peer| config.places(peer)).collect::<Vec<_>>(), [3, 1, 1, 1, 2]);
+        assert_eq!(config.table.len(), 8);
+        assert!(config.table.is_sorted());
+        // On a real node, peers have other ids, and the same places.
+        let ids = [50, 40, 30, 20, 10].map(PeerId);
+        let table = config.table(ids[0], 1, ids.into_iter());
+        let of = |peer| table.iter().filter(|node| node.peer() == peer).count();
+        assert_eq!(ids.map(of), [3, 1, 1, 1, 2]);
+    }
+
+    #[test]
+    fn the_last_peers_lie_and_know_each_other() {
+        let config = config("liars", Value::Number(0.4)).unwrap();
+        assert_eq!((1..=5).map(|peer| config.lies(peer)).collect::<Vec<_>>(), [false, false, false, true, true]);
+        let mut known: Vec<u64> = config.accomplices(Id::of(b"key"), 20).map(|node| node.peer().0).collect();
+        known.sort_unstable();
+        assert_eq!(known, [4, 5]);
+    }
+}

@@ -1,0 +1,130 @@
+//! Hash tables in simulations: nothing that was acknowledged is lost.
+
+use std::time::Duration;
+
+use rumormill_core::plan::{Conditions, DiskFate, Fault};
+use rumormill_core::{Instant, Outcome, Rng, Value};
+use rumormill_dht_protocol::Dht;
+use rumormill_dht_protocol::dht::{Request, Shelf};
+use rumormill_sim::StopRule;
+
+use rumormill_test_kit::world::{World, one};
+
+#[test]
+fn in_a_quiet_ring_every_call_succeeds() {
+    for (seed, peers) in [(1, 1), (2, 2), (3, 3), (4, 24), (8, 60)] {
+        let mut simulation =
+            World::new(seed, peers).with("operations", 40).simulation::<Dht>(120, StopRule::TargetsMet);
+        let report = simulation.run();
+        assert_eq!((report.outcome, report.violations.len()), (Outcome::Completed, 0), "{:?}", report.violations);
+        for peer in 1..=peers {
+            let load = simulation.state(peer).unwrap().load();
+            assert_eq!((load.failed(), load.mine().is_empty()), (0, false));
+        }
+    }
+}
+
+/// One node after the other crashes and comes back, with its disk or without: never so many at once that a key is at none.
+#[test]
+fn nothing_is_lost_when_nodes_crash_one_after_the_other() {
+    for seed in 1..=24 {
+        let mut rng = Rng::new(seed ^ 0xd47);
+        let mut world = World::new(seed, 16).with("operations", 80);
+        world.plan.network.conditions.loss = if seed.is_multiple_of(2) { 0.02 } else { 0.0 };
+        for turn in 0..5 {
+            let (at, peers) = (3_000 + turn * 15_000, one(1 + rng.below(16) as u32));
+            let disk = if rng.chance(0.5) { DiskFate::Kept } else { DiskFate::Lost };
+            let length = 200 + rng.below(8_000);
+            world = world.at(at, Fault::Crash { peers: peers.clone() }).at(at + length, Fault::Restart { peers, disk });
+        }
+        world = world.at(80_000, Fault::Conditions(Conditions::default()));
+        assert_eq!(world.judge::<Dht>(130), Vec::<String>::new());
+    }
+}
+
+#[test]
+fn keys_move_to_newcomers_and_away_from_who_leaves() {
+    for seed in 1..=12 {
+        let mut rng = Rng::new(seed ^ 0x1ea7e);
+        let world = World::new(seed, 18).with("founders", 9).with("operations", 60);
+        let world = world.set("join_every", Value::Span(Duration::from_secs(1)));
+        let mut simulation = world.simulation::<Dht>(130, StopRule::TimeLimit);
+        simulation.run_for(Duration::from_secs(15));
+        for _ in 0..4 {
+            simulation.request(1 + rng.below(9) as u32, Request::Leave);
+            simulation.run_for(Duration::from_secs(rng.below(8)));
+        }
+        let report = simulation.run();
+        assert!(report.violations.is_empty(), "seed {seed}: {:?}", report.violations);
+    }
+}
+
+/// Who has just joined a node that was alone writes nothing to one of the two only.
+#[test]
+fn what_a_newcomer_writes_at_once_is_at_both() {
+    for seed in 1..=20 {
+        let world = World::new(seed, 2).with("founders", 1).with("operations", 40).with("keys", 40);
+        let world = world.set("pause", Value::Span(Duration::from_millis(1)));
+        let world = world.set("sync_every", Value::Span(Duration::from_secs(100)));
+        let mut simulation = world.simulation::<Dht>(30, StopRule::TimeLimit);
+        let mut acknowledged = 0;
+        for _ in 0..3_000 {
+            simulation.run_for(Duration::from_millis(1));
+            let [first, second] = [1, 2].map(|peer| simulation.state(peer).unwrap());
+            let written = second.load().mine().iter().filter(|(_, mine)| matches!(mine.acknowledged, Some(Some(_))));
+            let written: Vec<_> = written.map(|(key, _)| *key).collect();
+            for &key in &written {
+                let holders = [first, second].map(|it| it.shelf().get(key).is_some());
+                assert_eq!(holders, [true; 2], "seed {seed}, at {:?}: {key}", simulation.now());
+            }
+            acknowledged = written.len();
+        }
+        assert!(acknowledged > 0, "seed {seed}");
+    }
+}
+
+/// A planted mistake: writes are acknowledged when one node has them. A lost disk brings it to light.
+#[test]
+fn a_write_that_only_one_node_had_is_missed() {
+    let judged = |seed: u64, flaw: &str| {
+        let peers = one(1 + (seed % 16) as u32);
+        let mut world = World::new(seed, 16).with("operations", 40).with("keys", 1_000);
+        world = world.text("flaw", flaw).at(5_000, Fault::Crash { peers: peers.clone() });
+        world.at(10_000, Fault::Restart { peers, disk: DiskFate::Lost }).judge::<Dht>(60)
+    };
+    (1..=8).for_each(|seed| assert_eq!(judged(seed, "none"), Vec::<String>::new()));
+    // The node need not have written anything just then.
+    assert!((1..=8).any(|seed| judged(seed, "answers-alone").iter().any(|why| why.contains("nothing_is_lost"))));
+}
+
+/// What is signed is right or missing, whoever keeps it; what is not is replaced by whoever likes to.
+#[test]
+fn forgers_change_only_what_nobody_has_signed() {
+    let wrong = |signed: bool| {
+        let world = World::new(3, 30).with("operations", 30).set("signed", Value::Flag(signed));
+        let world = world.set("own", Value::Flag(true)).text("attack", "forge").set("attackers", Value::Number(0.2));
+        let mut simulation = world.simulation::<Dht>(30, StopRule::TimeLimit);
+        simulation.run();
+        let shelves = (1..=24).map(|peer| simulation.state(peer).unwrap().shelf().clone()).collect::<Vec<_>>();
+        let values = |shelf: &Shelf| {
+            let all = shelf.iter().flat_map(|(_, versions)| versions.values(Instant::ZERO)).collect::<Vec<_>>();
+            all.iter().filter(|value| **value == "forged".into()).count()
+        };
+        shelves.iter().map(values).sum::<usize>()
+    };
+    assert!(wrong(false) > 20, "forgers were not at work");
+    assert_eq!(wrong(true), 0);
+}
+
+#[test]
+fn floods_fill_no_disk_where_each_peer_has_a_limit() {
+    let kept = |intake: u64| {
+        let world = World::new(5, 20).with("operations", 5).with("intake", intake);
+        let world = world.text("attack", "flood").set("attackers", Value::Number(0.05));
+        let mut simulation = world.simulation::<Dht>(10, StopRule::TimeLimit);
+        simulation.run();
+        (1..=19).map(|peer| simulation.state(peer).unwrap().shelf().bytes()).sum::<u64>()
+    };
+    let (free, limited) = (kept(0), kept(5_000));
+    assert!(free > 10 << 20 && limited < free / 3, "{free} and {limited} bytes");
+}

@@ -1,0 +1,88 @@
+//! Swarms in simulations: everybody gets the file, as fast as lines allow, and no byte of it is wrong.
+
+use std::time::Duration;
+
+use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Peers};
+use rumormill_core::{Outcome, Rng};
+use rumormill_dht_protocol::content::Swarm;
+use rumormill_sim::{Report, Simulation, StopRule};
+
+use rumormill_test_kit::world::World;
+
+const MBIT: u64 = 1_000_000;
+
+/// One peer has a file of so many KiB; each uploads so many bits a second.
+fn swarm(seed: u64, peers: u32, kib: u64, upload: u64) -> World {
+    let mut world = World::new(seed, peers).with("kib", kib);
+    world.plan.network.latency = Latency::Uniform { min: Duration::from_millis(10), max: Duration::from_millis(30) };
+    world.plan.network.conditions.upload = Some(upload);
+    world
+}
+
+/// Runs it until all have everything, or for so long.
+fn run(world: World, seconds: u64) -> (Simulation<Swarm>, Report) {
+    let mut simulation = world.simulation(seconds, StopRule::TargetsMet);
+    let report = simulation.run();
+    (simulation, report)
+}
+
+/// When the last peer had everything, in seconds.
+fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
+    let times = (1..=peers).map(|peer| simulation.state(peer).unwrap().complete_at().unwrap().as_secs_f64());
+    times.fold(0.0, f64::max)
+}
+
+#[test]
+fn eight_get_a_file_almost_as_fast_as_lines_allow() {
+    // The same lines for all, and a slow source: then it sends everything once, and the others do the rest.
+    for (seed, source) in [(1, 20 * MBIT), (2, 20 * MBIT), (3, 5 * MBIT), (4, 100 * MBIT)] {
+        let mib = 64;
+        let mut world = swarm(seed, 9, mib << 10, 20 * MBIT);
+        let conditions = Some(Conditions { upload: Some(source), ..Conditions::default() });
+        world = world.at(0, Fault::Link { from: Peers::Numbers(vec![1]), to: Peers::All, conditions });
+        let (simulation, report) = run(world, 1_000);
+        assert_eq!((report.outcome, report.violations.len()), (Outcome::Completed, 0), "{:?}", report.violations);
+        let bits = (mib << 23) as f64;
+        let bound = (bits / source as f64).max(8.0 * bits / (source + 8 * 20 * MBIT) as f64);
+        let ratio = finished(&simulation, 9) / bound;
+        assert!(ratio < 1.3, "seed {seed}: {ratio} times the lower bound");
+    }
+}
+
+#[test]
+fn crashes_losses_latecomers_and_liars_spoil_no_byte() {
+    for seed in 1..=24 {
+        let mut rng = Rng::new(seed ^ 0x5a17);
+        let peers = 4 + rng.below(9) as u32;
+        let (liars, selfish) = (rng.below(3), rng.below(2));
+        let mut world = swarm(seed, peers, rng.below(3_000), 20 * MBIT);
+        world = world.with("liars", liars).with("selfish", selfish).with("slots", 1 + rng.below(4)).with("holders", 2);
+        world.plan.network.conditions.loss = rng.unit() * 0.1;
+        world.plan.network.conditions.duplication = rng.unit() * 0.1;
+        world = world.at(1_500, Fault::Join { peers: Peers::Numbers(vec![peers]) });
+        for _ in 0..4 {
+            let (at, length) = (500 + rng.below(4_000), 200 + rng.below(4_000));
+            let crashed = Peers::Numbers(vec![1 + rng.below(u64::from(peers) - 1) as u32]);
+            let disk = if rng.chance(0.3) { DiskFate::Lost } else { DiskFate::Kept };
+            // One who has it keeps it.
+            let disk = if crashed == Peers::Numbers(vec![1]) { DiskFate::Kept } else { disk };
+            world = world.at(at, Fault::Crash { peers: crashed.clone() });
+            world = world.at(at + length, Fault::Restart { peers: crashed, disk });
+        }
+        let (_, report) = run(world, 600);
+        let wrong = &report.violations;
+        assert_eq!((report.outcome, wrong.len()), (Outcome::Completed, 0), "seed {seed}: {wrong:?}");
+    }
+}
+
+/// A planted mistake: nobody looks whether blocks are right. One liar brings it to light.
+#[test]
+fn a_wrong_block_that_is_believed_is_noticed() {
+    let judged = |flaw: &str| {
+        let world = swarm(1, 6, 1_000, 20 * MBIT).with("liars", 1).text("flaw", flaw);
+        let (_, report) = run(world, 60);
+        report.violations.iter().map(|violation| violation.property.to_string()).collect::<Vec<_>>()
+    };
+    assert_eq!(judged("none"), Vec::<String>::new());
+    assert!(judged("trusts-blocks").iter().any(|property| property == "no_byte_is_wrong"));
+}

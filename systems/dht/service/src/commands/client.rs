@@ -1,0 +1,147 @@
+//! A node of the hash table, spoken to over HTTP.
+
+use std::io::Read;
+use std::time::Duration;
+
+use crate::ring::{
+    About, AllShared, HASH, Held, Id, Invited, KIND, Member, Owners, Peers, Sharing, Unwanted, Wanted, Written,
+};
+use rumormill_dht_protocol::content::Kind;
+use ureq::http::HeaderMap;
+use ureq::{Body, SendBody};
+
+use rumormill_cli::Failure;
+use rumormill_cli::client::Server;
+pub(super) use rumormill_cli::client::Trouble;
+use rumormill_cli::client::escaped;
+
+/// Where nodes listen that are told nothing else: the first port that is free.
+pub(super) const PORTS: std::ops::Range<u16> = 7300..7332;
+
+/// The longest that a node may take to answer: it gives up before, and says why.
+const ANSWER_WITHIN: Duration = Duration::from_secs(70);
+
+/// A node.
+#[derive(Clone)]
+pub(super) struct Client(Server);
+
+/// Under which key a value is put.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Under<'a> {
+    /// Its own hash.
+    Hash,
+    /// This one.
+    Key(&'a str),
+    /// The node's own of this name, where nobody else can write.
+    Name(&'a str),
+    /// Nowhere on the ring: its own hash, on the node that is asked.
+    Here,
+}
+
+/// A value on its way.
+pub(super) struct Incoming {
+    pub(super) kind: Kind,
+    /// The hash that verifies it.
+    pub(super) hash: Id,
+    /// The bytes still to come.
+    pub(super) length: u64,
+    body: Body,
+}
+
+impl Incoming {
+    pub(super) fn reader(self) -> impl Read {
+        self.body.into_reader()
+    }
+}
+
+impl Client {
+    /// The node at this address, such as `http://127.0.0.1:7300` or only `127.0.0.1:7300`. Nothing is asked yet.
+    pub(super) fn at(address: &str) -> Result<Self, Failure> {
+        Server::at(address, ANSWER_WITHIN).map(Self)
+    }
+
+    /// The node that is named; without a name, the first one on this machine that listens where nodes usually do.
+    pub(super) fn find(server: Option<&str>) -> Result<Self, Failure> {
+        Server::find(server, PORTS, ANSWER_WITHIN, "rumormill ring node", |server| Self(server).about().is_ok())
+            .map(Self)
+    }
+
+    /// The node, and those next to it.
+    pub(super) fn about(&self) -> Result<About, Trouble> {
+        self.0.json("/v1/ring")
+    }
+
+    /// All nodes of its ring.
+    pub(super) fn peers(&self) -> Result<Vec<Member>, Trouble> {
+        self.0.json::<Peers>("/v1/peers").map(|answer| answer.peers)
+    }
+
+    /// Who has a key.
+    pub(super) fn lookup(&self, key: &str) -> Result<Owners, Trouble> {
+        self.0.json(&format!("/v1/lookup/{}", escaped(key)))
+    }
+
+    /// What the node itself holds.
+    pub(super) fn held(&self, after: Option<&str>) -> Result<Held, Trouble> {
+        self.0.json(&after.map_or_else(|| "/v1/held".to_string(), |after| format!("/v1/held?after={after}")))
+    }
+
+    /// Writes a value.
+    pub(super) fn write(&self, under: Under<'_>, kind: Kind, value: &mut dyn Read) -> Result<Written, Trouble> {
+        let kind = if kind == Kind::Directory { "?kind=directory" } else { "" };
+        let body = SendBody::from_reader(value);
+        let answer = match under {
+            Under::Hash => self.0.agent.post(format!("{}/v1/keys{kind}", self.0.url)).send(body),
+            Under::Key(key) => self.0.agent.put(format!("{}/v1/keys/{}{kind}", self.0.url, escaped(key))).send(body),
+            Under::Here => self.0.agent.post(format!("{}/v1/shared{kind}", self.0.url)).send(body),
+            Under::Name(name) => self.0.agent.put(format!("{}/v1/own/{}{kind}", self.0.url, escaped(name))).send(body),
+        };
+        self.0.parsed(self.0.answered(answer)?)
+    }
+
+    /// Begins to read a value, from this byte on.
+    pub(super) fn read(&self, key: &str, from: u64) -> Result<Incoming, Trouble> {
+        let url = format!("{}/v1/keys/{}?from={from}", self.0.url, escaped(key));
+        let answer = self.0.answered(self.0.agent.get(url).call())?;
+        let headers = answer.headers();
+        let hash = text(headers, HASH).and_then(|hash| hash.parse().ok());
+        let length = text(headers, "content-length").and_then(|length| length.parse().ok());
+        let kind = if text(headers, KIND) == Some("directory") { Kind::Directory } else { Kind::File };
+        let (Some(hash), Some(length)) = (hash, length) else { return Err(self.0.silent("it answers something else")) };
+        Ok(Incoming { kind, hash, length, body: answer.into_body() })
+    }
+
+    /// Deletes a value.
+    pub(super) fn delete(&self, key: &str) -> Result<(), Trouble> {
+        self.0.delete(&format!("/v1/keys/{}", escaped(key)))
+    }
+
+    /// Has the node share a content, and get what is missing of it.
+    pub(super) fn share(&self, hash: Id) -> Result<Sharing, Trouble> {
+        self.0.parsed(self.0.answered(self.0.agent.put(format!("{}/v1/shared/{hash}", self.0.url)).send_empty())?)
+    }
+
+    /// What the node shares.
+    pub(super) fn shared(&self) -> Result<Vec<Sharing>, Trouble> {
+        self.0.json::<AllShared>("/v1/shared").map(|answer| answer.shared)
+    }
+
+    /// Has the node share a content no longer.
+    pub(super) fn unshare(&self, hash: Id) -> Result<(), Trouble> {
+        self.0.delete(&format!("/v1/shared/{hash}"))
+    }
+
+    /// Has the node invite somebody.
+    pub(super) fn invite(&self, wanted: &Wanted) -> Result<Invited, Trouble> {
+        self.0.parsed(self.0.tell("/v1/invitations", wanted)?)
+    }
+
+    /// Has the node let somebody in no more.
+    pub(super) fn revoke(&self, unwanted: &Unwanted) -> Result<(), Trouble> {
+        self.0.tell("/v1/revocations", unwanted).map(drop)
+    }
+}
+
+fn text<'a>(headers: &'a HeaderMap, name: &str) -> Option<&'a str> {
+    headers.get(name)?.to_str().ok()
+}

@@ -1,0 +1,112 @@
+//! `rumormill ring node --wire bitdrizzle`: a node among those of BitDrizzle.
+
+use std::net::SocketAddr;
+use std::sync::Arc;
+
+use crate::drizzle::{DrizzleError, Node, Settings};
+use anyhow::anyhow;
+use serde::Serialize;
+use tokio::sync::Notify;
+use tokio::task::LocalSet;
+
+use super::args::{Joint, NodeArgs};
+use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::{CommandResult, Exit, Failure, output};
+
+/// Where nodes listen that are told nothing else: BitDrizzle's own ports lie among those that systems give to
+/// connections, and are sometimes taken.
+const PORTS: std::ops::Range<u16> = 20_000..20_024;
+
+/// What `--json` says, on one line, when the node is ready.
+#[derive(Serialize)]
+struct Ready {
+    wire: &'static str,
+    pid: u32,
+    address: SocketAddr,
+    id: String,
+    local: SocketAddr,
+    nodes: usize,
+}
+
+/// Is one node until a person stops it.
+pub(super) fn node(args: &NodeArgs) -> CommandResult {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
+    LocalSet::new().block_on(&runtime, run(args))
+}
+
+async fn run(args: &NodeArgs) -> CommandResult {
+    if args.closed || args.mdns || args.allow.is_some() || args.seeds.is_some() || args.advertise.is_some() {
+        let why = "BitDrizzle's wire knows no --closed, --allow, --mdns, --seeds and --advertise: whoever reaches a node is in";
+        return Err(Failure::Input(anyhow!(why)));
+    }
+    let join = match &args.join[..] {
+        [] => None,
+        [Joint::At { host, port }] => Some((host, *port)),
+        _ => return Err(Failure::Input(anyhow!("on BitDrizzle's wire, --join one node by its HOST:PORT"))),
+    };
+    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
+    interrupt.tell({
+        let asked = Arc::clone(&asked);
+        move || asked.notify_one()
+    });
+    let node = start(args).await.map_err(Failure::input)?;
+    if !node.address().ip().is_loopback() {
+        output::note(&format!(
+            "warning: this wire has no authentication: whoever reaches {} can read and write everything, and take \
+             the ring apart",
+            node.address()
+        ));
+    }
+    let ready = async {
+        if let Some((host, port)) = join {
+            node.join(host, port).await?;
+        }
+        node.size().await
+    };
+    let nodes = tokio::select! {
+        nodes = ready => nodes.map_err(Failure::run)?,
+        () = asked.notified() => return Ok(Exit::Interrupted),
+    };
+    tell(args, &node, nodes);
+    asked.notified().await;
+    if let Err(error) = node.leave().await {
+        output::note(&error.to_string());
+    }
+    Ok(Exit::Interrupted)
+}
+
+/// Starts the node where it was told to listen, or at the first place that is free.
+async fn start(args: &NodeArgs) -> Result<Node, DrizzleError> {
+    let settings = |listen| {
+        let usual = Settings::new(listen);
+        Settings { local: args.local.unwrap_or(usual.local), ..usual }
+    };
+    if let Some(listen) = args.listen {
+        return Node::start(settings(listen)).await;
+    }
+    let mut ports = PORTS;
+    loop {
+        let port = ports.next().unwrap_or(PORTS.start);
+        match Node::start(settings(([127, 0, 0, 1], port).into())).await {
+            Err(DrizzleError::Listen { .. }) if !ports.is_empty() => {}
+            started => return started,
+        }
+    }
+}
+
+fn tell(args: &NodeArgs, node: &Node, nodes: usize) {
+    let (address, local, id) = (node.address(), node.local(), node.me().id.to_string());
+    if args.json.json {
+        let ready = Ready { wire: "bitdrizzle", pid: std::process::id(), address, id, local, nodes };
+        output::json_line(&ready);
+        return;
+    }
+    output::line(&format!("node {} is up, one of {}", output::strong(&address.to_string()), nodes));
+    output::line(&format!("its place: {id}"));
+    output::line(&format!("BitDrizzle's command line reaches it at {}", output::strong(&local.to_string())));
+    if args.join.is_empty() {
+        let join = format!("rumormill ring node --wire bitdrizzle --join {address}");
+        output::line(&format!("another one: {}", output::strong(&join)));
+    }
+    output::line(&output::quiet("Ctrl-C leaves the ring"));
+}

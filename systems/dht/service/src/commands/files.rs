@@ -1,0 +1,333 @@
+//! Files and folders to the ring and back. Whatever passes is hashed here too, so the node need not be trusted.
+
+use std::fs::{self, File, OpenOptions, Permissions};
+use std::io::{self, Read, Write};
+use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Path, PathBuf};
+use std::time::Instant;
+
+use crate::ring::{Id, Written};
+use anyhow::{Context as _, anyhow};
+use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, Listing, Refused, list};
+use serde::Serialize;
+
+use super::client::{Client, Incoming, Trouble, Under};
+use rumormill_cli::bar::Bar;
+use rumormill_cli::output;
+
+/// Folders in folders, at most.
+const DEPTH_MAX: usize = 64;
+
+/// How often a value that breaks off is gone on with.
+const TRIES: usize = 5;
+
+/// Bytes that are read at once.
+const CHUNK: usize = 1 << 16;
+
+/// What went to the ring or came from it.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Moved {
+    /// The key under which it is.
+    pub(super) key: String,
+    /// The hash that verifies all of it.
+    pub(super) hash: String,
+    pub(super) files: u64,
+    pub(super) bytes: u64,
+    /// Pieces in which it is kept.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) pieces: Option<u64>,
+    /// How many of them were there already.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) found: Option<u64>,
+    pub(super) seconds: f64,
+}
+
+/// The hash that a key is, if it is one. What lies under an author's key its author has signed, and the node has checked that.
+pub(super) fn hash_in(key: &str) -> Option<Id> {
+    key.parse().ok().filter(|id: &Id| !id.is_an_authors())
+}
+
+/// Moves things, and shows how far that is.
+pub(super) struct Mover<'a> {
+    client: &'a Client,
+    bar: Bar,
+    total: u64,
+    began: Instant,
+    moved: Moved,
+}
+
+/// Hashes what is read.
+struct Hashed<'a, R> {
+    inner: R,
+    builder: Builder,
+    count: &'a mut dyn FnMut(u64),
+}
+
+impl<R: Read> Read for Hashed<'_, R> {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let read = self.inner.read(buffer)?;
+        drop(self.builder.push(&buffer[..read]));
+        (self.count)(read as u64);
+        Ok(read)
+    }
+}
+
+impl<'a> Mover<'a> {
+    pub(super) fn new(client: &'a Client) -> Self {
+        Self { client, bar: Bar::new(), total: 0, began: Instant::now(), moved: Moved::default() }
+    }
+
+    /// Puts a file, a folder or standard input (`-`).
+    pub(super) fn put(mut self, source: &Path, under: Under<'_>) -> Result<Moved, Trouble> {
+        let written = if source == Path::new("-") {
+            self.moved.files = 1;
+            self.send(under, Kind::File, io::stdin().lock())?
+        } else {
+            self.total = size(source, 0)?;
+            self.put_path(source, under)?
+        };
+        self.moved.key = if let Under::Key(key) = under { key.into() } else { written.key.to_string() };
+        Ok(self.end(written.hash))
+    }
+
+    /// Puts bytes of this program under a key.
+    pub(super) fn put_bytes(mut self, bytes: &[u8], key: &str) -> Result<Moved, Trouble> {
+        let written = self.send(Under::Key(key), Kind::File, bytes)?;
+        self.moved.key = key.into();
+        Ok(self.end(written.hash))
+    }
+
+    /// Gets what is under a key to this place.
+    pub(super) fn get(mut self, key: &str, target: &Path) -> Result<Moved, Trouble> {
+        self.moved.key = key.to_string();
+        let hash = self.get_path(key, hash_in(key), target, 0)?;
+        Ok(self.end(hash))
+    }
+
+    /// Gets the value under a key into a writer.
+    pub(super) fn get_into(mut self, key: &str, out: &mut dyn Write) -> Result<Moved, Trouble> {
+        self.moved.key = key.to_string();
+        let incoming = self.client.read(key, 0)?;
+        if incoming.kind == Kind::Directory {
+            return Err(Trouble::Here(anyhow!("{key} is a folder; say where it shall go, with --output FOLDER")));
+        }
+        (self.total, self.moved.files) = (incoming.length, 1);
+        let (hash, length) = (incoming.hash, incoming.length);
+        let mut builder = Builder::new(Kind::File);
+        self.pour(incoming, out, &mut builder)?;
+        if builder.length() < length {
+            return Err(Trouble::Wrong(format!("{key} broke off after {} of {length} bytes", builder.length())));
+        }
+        let expected = hash_in(key).unwrap_or(hash);
+        verify(key, expected, builder)?;
+        Ok(self.end(hash))
+    }
+
+    fn end(mut self, hash: Id) -> Moved {
+        self.bar.clear();
+        self.moved.hash = hash.to_string();
+        self.moved.seconds = self.began.elapsed().as_secs_f64();
+        self.moved
+    }
+
+    fn put_path(&mut self, source: &Path, under: Under<'_>) -> Result<Written, Trouble> {
+        if !source.is_dir() {
+            self.moved.files += 1;
+            let file = File::open(source).with_context(|| format!("cannot read {}", source.display()))?;
+            return self.send(under, Kind::File, file);
+        }
+        let mut entries = Vec::new();
+        for (name, path) in names(source)? {
+            let within = if matches!(under, Under::Here) { Under::Here } else { Under::Hash };
+            let written = self.put_path(&path, within)?;
+            let mode = fs::metadata(&path).map_or(0, |about| about.permissions().mode());
+            let kind = match (path.is_dir(), mode & 0o111) {
+                (true, _) => EntryKind::Directory,
+                (false, 0) => EntryKind::File,
+                (false, _) => EntryKind::Program,
+            };
+            entries.push(Entry { name, kind, length: written.bytes, root: written.hash });
+        }
+        let bytes = list(entries).map_err(|error| anyhow!("{}: {error}", source.display()))?;
+        self.total += bytes.len() as u64;
+        self.send(under, Kind::Directory, bytes.as_slice())
+    }
+
+    /// Sends a value, and sees that the node has understood it.
+    fn send(&mut self, under: Under<'_>, kind: Kind, value: impl Read) -> Result<Written, Trouble> {
+        let Self { client, bar, total, moved, .. } = self;
+        let mut count = |more| {
+            moved.bytes += more;
+            bar.set(moved.bytes, (*total).max(moved.bytes), || output::bytes(moved.bytes));
+        };
+        let mut value = Hashed { inner: value, builder: Builder::new(kind), count: &mut count };
+        let written = client.write(under, kind, &mut value)?;
+        verify("what the node kept", written.hash, value.builder)?;
+        self.moved.pieces = Some(self.moved.pieces.unwrap_or(0) + written.pieces);
+        self.moved.found = Some(self.moved.found.unwrap_or(0) + written.found);
+        Ok(written)
+    }
+
+    fn get_path(&mut self, key: &str, hash: Option<Id>, target: &Path, depth: usize) -> Result<Id, Trouble> {
+        let part = part_of(target);
+        let from = fs::metadata(&part).map_or(0, |about| about.len());
+        let incoming = self.client.read(key, from)?;
+        let hash = hash.unwrap_or(incoming.hash);
+        match incoming.kind {
+            Kind::Directory if depth >= DEPTH_MAX => {
+                return Err(Trouble::Wrong(format!("{key} has folders in folders, deeper than {DEPTH_MAX}")));
+            }
+            Kind::Directory => self.get_folder(key, hash, target, depth)?,
+            Kind::File => self.get_file(key, hash, incoming, (target, &part))?,
+        }
+        Ok(hash)
+    }
+
+    /// Goes on with what an earlier attempt left, and replaces what was there when all is verified.
+    fn get_file(
+        &mut self,
+        key: &str,
+        hash: Id,
+        mut incoming: Incoming,
+        (target, part): (&Path, &Path),
+    ) -> Result<(), Trouble> {
+        let failed =
+            |error| Trouble::Here(anyhow::Error::new(error).context(format!("cannot write {}", part.display())));
+        let mut file = OpenOptions::new().read(true).append(true).create(true).open(part).map_err(failed)?;
+        let mut builder = Builder::new(Kind::File);
+        io::copy(&mut file, &mut Sink(&mut builder)).map_err(failed)?;
+        let mut began_with = builder.length();
+        self.moved.files += 1;
+        for nth in 1.. {
+            self.total = self.total.max(self.moved.bytes + incoming.length);
+            let whole = builder.length() + incoming.length;
+            self.pour(incoming, &mut file, &mut builder)?;
+            if builder.length() >= whole {
+                if verify(key, hash, builder.clone()).is_ok() {
+                    break;
+                }
+                // Something else may have been begun under this name.
+                file.set_len(0).map_err(failed)?;
+                if began_with == 0 {
+                    let _ = fs::remove_file(part);
+                    return verify(key, hash, builder);
+                }
+                (builder, began_with) = (Builder::new(Kind::File), 0);
+            } else if nth >= TRIES {
+                let why = format!("{key} broke off after {} of {whole} bytes; get it again to go on", builder.length());
+                return Err(Trouble::Wrong(why));
+            }
+            incoming = self.client.read(key, builder.length())?;
+        }
+        fs::rename(part, target).map_err(failed)
+    }
+
+    fn get_folder(&mut self, key: &str, hash: Id, target: &Path, depth: usize) -> Result<(), Trouble> {
+        let entries = entries(self.client, key, hash)?;
+        fs::create_dir_all(target).with_context(|| format!("cannot make the folder {}", target.display()))?;
+        for Entry { name, kind, length, root } in entries {
+            let path = target.join(std::ffi::OsString::from_vec(name));
+            // An attempt before may have come so far.
+            if kind != EntryKind::Directory && is_there(&path, length, root) {
+                continue;
+            }
+            self.get_path(&root.to_string(), Some(root), &path, depth + 1)?;
+            if kind == EntryKind::Program {
+                let made = fs::set_permissions(&path, Permissions::from_mode(0o755));
+                made.with_context(|| format!("cannot make {} a program", path.display()))?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Writes what comes until it ends or breaks off.
+    fn pour(&mut self, incoming: Incoming, out: &mut dyn Write, builder: &mut Builder) -> Result<(), Trouble> {
+        let (mut reader, mut buffer) = (incoming.reader(), vec![0; CHUNK]);
+        while let Ok(read @ 1..) = reader.read(&mut buffer) {
+            out.write_all(&buffer[..read]).context("cannot write")?;
+            drop(builder.push(&buffer[..read]));
+            self.moved.bytes += read as u64;
+            self.bar.set(self.moved.bytes, self.total, || output::bytes(self.moved.bytes));
+        }
+        Ok(())
+    }
+}
+
+/// The entries of a folder on the ring, verified.
+pub(super) fn entries(client: &Client, key: &str, hash: Id) -> Result<Vec<Entry>, Trouble> {
+    let wrong = |error: Refused| Trouble::Wrong(format!("{key}: {error}"));
+    let (mut listing, mut builder, mut entries) = (Listing::default(), Builder::new(Kind::Directory), Vec::new());
+    let (mut reader, mut buffer) = (client.read(key, 0)?.reader(), vec![0; CHUNK]);
+    while let Ok(read @ 1..) = reader.read(&mut buffer) {
+        drop(builder.push(&buffer[..read]));
+        entries.extend(listing.push(&buffer[..read]).map_err(wrong)?);
+    }
+    verify(key, hash, builder)?;
+    listing.finish().map_err(wrong)?;
+    Ok(entries)
+}
+
+/// Is what was hashed what this hash stands for?
+fn verify(what: &str, expected: Id, builder: Builder) -> Result<(), Trouble> {
+    let hash = builder.finish().0;
+    if hash == expected {
+        return Ok(());
+    }
+    Err(Trouble::Wrong(format!("{what} is not what was asked for: its hash is {hash}, and should be {expected}")))
+}
+
+/// Hashes what is written.
+struct Sink<'a>(&'a mut Builder);
+
+impl Write for Sink<'_> {
+    fn write(&mut self, bytes: &[u8]) -> io::Result<usize> {
+        drop(self.0.push(bytes));
+        Ok(bytes.len())
+    }
+
+    fn flush(&mut self) -> io::Result<()> {
+        Ok(())
+    }
+}
+
+/// Where a file is until all of it is there.
+fn part_of(target: &Path) -> PathBuf {
+    let mut name = target.as_os_str().to_os_string();
+    name.push(".part");
+    name.into()
+}
+
+/// Is this file there as it should be?
+fn is_there(path: &Path, length: u64, root: Id) -> bool {
+    let Ok(mut file) = File::open(path) else { return false };
+    let mut builder = Builder::new(Kind::File);
+    let is_as_long = file.metadata().is_ok_and(|about| about.is_file() && about.len() == length);
+    is_as_long && io::copy(&mut file, &mut Sink(&mut builder)).is_ok() && builder.finish().0 == root
+}
+
+/// The names in a folder with their paths.
+fn names(folder: &Path) -> anyhow::Result<Vec<(Vec<u8>, PathBuf)>> {
+    let failed = || format!("cannot read the folder {}", folder.display());
+    let mut names = Vec::new();
+    for entry in fs::read_dir(folder).with_context(failed)? {
+        let entry = entry.with_context(failed)?;
+        names.push((entry.file_name().as_bytes().to_vec(), entry.path()));
+    }
+    names.sort_unstable();
+    Ok(names)
+}
+
+/// How many bytes there are to send. What is neither file nor folder is refused before anything is sent.
+fn size(source: &Path, depth: usize) -> anyhow::Result<u64> {
+    // A link that a person names is followed; one in a folder may lead anywhere.
+    let about = if depth == 0 { fs::metadata(source) } else { fs::symlink_metadata(source) };
+    let about = about.with_context(|| format!("cannot read {}", source.display()))?;
+    if about.is_file() {
+        return Ok(about.len());
+    }
+    if !about.is_dir() || depth >= DEPTH_MAX {
+        return Err(anyhow!("{} is neither a file nor a folder, or too deep; leave it out", source.display()));
+    }
+    names(source)?.into_iter().map(|(_, path)| size(&path, depth + 1)).sum()
+}

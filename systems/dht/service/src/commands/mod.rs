@@ -1,0 +1,65 @@
+//! `rumormill ring`: a hash table on a ring of nodes.
+
+mod args;
+mod client;
+mod drizzle;
+mod files;
+mod node;
+mod one;
+mod prompt;
+mod share;
+mod watch;
+
+use args::RingCommand;
+use args::Wire;
+
+use clap::Parser;
+use rumormill_cli::{Command, CommandResult, Context, Run, register};
+
+/// A hash table on a ring of nodes: files and values; without a command, a prompt
+#[derive(Parser)]
+#[command(
+    name = "ring",
+    after_help = "\
+Examples:
+  rumormill ring                                and then: MM, which starts 24 nodes
+  rumormill ring node                           and in another terminal:
+  rumormill ring node --join 127.0.0.1:7300
+  rumormill ring put holiday.jpg
+  echo MM 3 | rumormill ring"
+)]
+struct Ring {
+    #[command(subcommand)]
+    command: Option<RingCommand>,
+}
+
+register!(Command::new::<Ring>());
+
+impl Run for Ring {
+    fn run(self, _: &Context) -> CommandResult {
+        ring(self.command.as_ref())
+    }
+}
+
+/// Does what a `ring` command says; without one, asks what to do until told to leave.
+fn ring(command: Option<&RingCommand>) -> CommandResult {
+    match command {
+        None => prompt::prompt(),
+        Some(RingCommand::Node(args)) => match args.wire {
+            Wire::Native => node::node(args),
+            Wire::Bitdrizzle => drizzle::node(args),
+        },
+        Some(RingCommand::Put(args)) => one::put(args),
+        Some(RingCommand::Get(args)) => one::get(args),
+        Some(RingCommand::Share(args)) => share::share(args),
+        Some(RingCommand::Shared(args)) => share::shared(args),
+        Some(RingCommand::Unshare(args)) => share::unshare(args),
+        Some(RingCommand::Delete(args)) => one::delete(args),
+        Some(RingCommand::Lookup(args)) => one::lookup(args),
+        Some(RingCommand::Peers(args)) => one::peers(args),
+        Some(RingCommand::Size(args)) => one::size(args),
+        Some(RingCommand::Invite(args)) => one::invite(args),
+        Some(RingCommand::Revoke(args)) => one::revoke(args),
+        Some(RingCommand::Watch(args)) => watch::command(args),
+    }
+}

@@ -1,0 +1,154 @@
+//! One thing asked of a ring, and its answer in words or as JSON.
+
+use crate::ring::{Member, Unwanted, Wanted};
+use anyhow::anyhow;
+use rumormill_net::Right;
+use serde_json::json;
+
+use super::args::{Allowed, AskArgs, GetArgs, InviteArgs, KeyArgs, PutArgs, RevokeArgs};
+use super::client::{Client, Trouble, Under};
+use super::files::{Moved, Mover, hash_in};
+use super::share;
+use rumormill_cli::{CommandResult, Exit, Failure, output};
+
+/// `rumormill ring put`.
+pub(super) fn put(args: &PutArgs) -> CommandResult {
+    let client = Client::find(args.ask.server.as_deref())?;
+    let under = match (&args.key, &args.sign) {
+        (Some(key), _) => Under::Key(key),
+        (None, Some(name)) => Under::Name(name),
+        (None, None) => Under::Hash,
+    };
+    let moved = Mover::new(&client).put(&args.file, under)?;
+    if args.ask.json.json {
+        output::json(&moved);
+    } else {
+        output::line(&moved.key);
+        output::note(&output::quiet(&summary(&moved)));
+    }
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring get`.
+pub(super) fn get(args: &GetArgs) -> CommandResult {
+    if args.ask.json.json && args.output.is_none() {
+        return Err(Failure::Input(anyhow!("--json needs standard output for itself: say where with --output FILE")));
+    }
+    let client = Client::find(args.ask.server.as_deref())?;
+    let get = || match &args.output {
+        Some(output) => Mover::new(&client).get(&args.key, output),
+        None => Mover::new(&client).get_into(&args.key, &mut std::io::stdout().lock()),
+    };
+    let hash = hash_in(&args.key);
+    // What the node is just getting from others is not whole yet.
+    if let Some(hash) = hash.filter(|hash| client.shared().is_ok_and(|all| share::is_coming(&all, *hash))) {
+        share::fetch(&client, hash)?;
+    }
+    let moved = match (get(), hash) {
+        (Err(Trouble::Missing(_)), Some(hash)) => {
+            share::fetch(&client, hash)?;
+            get()?
+        }
+        (got, _) => got?,
+    };
+    if args.ask.json.json {
+        output::json(&moved);
+    } else if args.output.is_some() {
+        output::note(&output::quiet(&summary(&moved)));
+    }
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring delete`.
+pub(super) fn delete(args: &KeyArgs) -> CommandResult {
+    Client::find(args.ask.server.as_deref())?.delete(&args.key)?;
+    if args.ask.json.json {
+        output::json(&json!({ "key": args.key, "deleted": true }));
+    }
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring lookup`.
+pub(super) fn lookup(args: &KeyArgs) -> CommandResult {
+    let owners = Client::find(args.ask.server.as_deref())?.lookup(&args.key)?;
+    if args.ask.json.json {
+        output::json(&owners);
+        return Ok(Exit::Success);
+    }
+    output::line(&format!("{} is at", owners.key));
+    owners.owners.iter().for_each(|member| output::line(&format!("  {}", place(member))));
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring peers`.
+pub(super) fn peers(args: &AskArgs) -> CommandResult {
+    let peers = Client::find(args.server.as_deref())?.peers()?;
+    if args.json.json {
+        output::json(&json!({ "peers": peers }));
+    } else {
+        peers.iter().for_each(|member| output::line(&place(member)));
+    }
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring size`.
+pub(super) fn size(args: &AskArgs) -> CommandResult {
+    let nodes = Client::find(args.server.as_deref())?.peers()?.len();
+    if args.json.json {
+        output::json(&json!({ "nodes": nodes }));
+    } else {
+        output::line(&nodes.to_string());
+    }
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring invite`.
+pub(super) fn invite(args: &InviteArgs) -> CommandResult {
+    let right = match args.right {
+        Allowed::Read => Right::Read,
+        Allowed::Write => Right::Write,
+        Allowed::Admin => Right::Admin,
+    };
+    let wanted = Wanted { right, seconds: args.span.as_secs() };
+    let invited = Client::find(args.ask.server.as_deref())?.invite(&wanted)?;
+    if args.ask.json.json {
+        output::json(&invited);
+    } else {
+        output::line(&invited.invitation);
+        output::note(&output::quiet(&format!("to take it back: rumormill ring revoke {}", invited.key)));
+    }
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring revoke`.
+pub(super) fn revoke(args: &RevokeArgs) -> CommandResult {
+    let key = args.key.to_string();
+    Client::find(args.ask.server.as_deref())?.revoke(&Unwanted { key: key.clone() })?;
+    if args.ask.json.json {
+        output::json(&json!({ "revoked": key }));
+    } else {
+        output::note(&output::quiet("other nodes know within ten seconds or so"));
+    }
+    Ok(Exit::Success)
+}
+
+/// Where a node is, and on the circle.
+pub(super) fn place(member: &Member) -> String {
+    let address = member.contact.map_or_else(|| "(address unknown)".into(), |contact| contact.address.to_string());
+    format!("{address:<21} {}", member.id)
+}
+
+/// `1,500,000 bytes in 46 pieces, 0.3 s`.
+pub(super) fn summary(moved: &Moved) -> String {
+    format!("{}, {}", amount(moved), output::seconds(moved.seconds))
+}
+
+/// How much went or came.
+pub(super) fn amount(moved: &Moved) -> String {
+    let files = if moved.files > 1 { format!("{}, ", output::plural(moved.files, "file")) } else { String::new() };
+    let pieces = moved.pieces.map(|pieces| format!(" in {}", output::plural(pieces, "piece"))).unwrap_or_default();
+    let found =
+        moved.found.filter(|&found| found > 0).map(|found| format!(" ({} there already)", output::count(found)));
+    let bytes = output::plural(moved.bytes, "byte");
+    format!("{files}{bytes}{pieces}{}", found.unwrap_or_default())
+}

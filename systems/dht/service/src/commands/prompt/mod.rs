@@ -1,0 +1,123 @@
+//! `rumormill ring`: a prompt with nodes of its own, on which all that BitDrizzle's command line has can be typed.
+
+mod nodes;
+mod session;
+mod shelf;
+mod wish;
+
+use std::io::IsTerminal as _;
+use std::time::Instant;
+
+use anyhow::Context as _;
+use rustyline::completion::{Completer, FilenameCompleter, Pair};
+use rustyline::error::ReadlineError;
+use rustyline::highlight::Highlighter;
+use rustyline::hint::Hinter;
+use rustyline::history::MemHistory;
+use rustyline::validate::Validator;
+use rustyline::{CompletionType, Config, Editor, Helper};
+
+use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::{CommandResult, Exit, Failure, output};
+use session::Session;
+use wish::{WORDS, Wish};
+
+/// Does what is typed, or what comes from standard input, until there is no more.
+pub(super) fn prompt() -> CommandResult {
+    let mut session = Session::new().map_err(Failure::Run)?;
+    let interrupt = Interrupt::listen();
+    let emergency = session.nodes.emergency();
+    interrupt.tell(move || {
+        emergency();
+        std::process::exit(130);
+    });
+    let is_person = std::io::stdin().is_terminal();
+    if is_person {
+        output::line("a hash table on a ring of nodes: MM starts 24 of them, H lists what can be typed");
+    }
+    let failed = converse(&mut session).map_err(Failure::Run)?;
+    session.nodes.close().map_err(Failure::from)?;
+    // A script wants to know whether all went well; a person has seen it.
+    Ok(if failed && !is_person { Exit::Failed } else { Exit::Success })
+}
+
+/// Says whether something went wrong.
+fn converse(session: &mut Session) -> anyhow::Result<bool> {
+    let config = Config::builder().completion_type(CompletionType::List).completion_show_all_if_ambiguous(true);
+    let mut editor = Editor::with_history(config.build(), MemHistory::new()).context("no prompt")?;
+    editor.set_helper(Some(Completion(FilenameCompleter::new())));
+    let (mut failed, mut was_dropped) = (false, false);
+    loop {
+        let line = match editor.readline("ring> ") {
+            Ok(line) => line,
+            // One Ctrl-C drops what was typed; nodes do not end by mistake.
+            Err(ReadlineError::Interrupted) if !std::mem::replace(&mut was_dropped, true) => {
+                output::line(&output::quiet("X leaves, and so does Ctrl-C once more"));
+                continue;
+            }
+            Err(ReadlineError::Eof | ReadlineError::Interrupted) => return Ok(failed),
+            Err(error) => return Err(error).context("cannot read what is typed"),
+        };
+        was_dropped = false;
+        // What begins with # is for whoever reads a script.
+        if line.trim().is_empty() || line.trim_start().starts_with('#') {
+            continue;
+        }
+        let _ = editor.add_history_entry(&line);
+        let began = Instant::now();
+        let granted = match Wish::of(&line) {
+            Ok(Wish::Exit) => return Ok(failed),
+            Ok(wish) => session.grant(&wish),
+            Err(error) => Err(error),
+        };
+        let took = output::seconds(began.elapsed().as_secs_f64());
+        match granted {
+            Ok(None) => output::line(&output::quiet(&took)),
+            Ok(Some(words)) => output::line(&output::quiet(&format!("{words}, {took}"))),
+            Err(error) => {
+                failed = true;
+                output::error(&error);
+            }
+        }
+    }
+}
+
+/// Why something failed, wherever the mistake lies.
+fn why(failure: Failure) -> anyhow::Error {
+    match failure {
+        Failure::Input(error) | Failure::Run(error) => error,
+    }
+}
+
+/// Completes commands, and after them the names of files.
+struct Completion(FilenameCompleter);
+
+impl Completer for Completion {
+    type Candidate = Pair;
+
+    fn complete(
+        &self,
+        line: &str,
+        at: usize,
+        context: &rustyline::Context<'_>,
+    ) -> rustyline::Result<(usize, Vec<Pair>)> {
+        let typed = &line[..at];
+        if typed.contains(' ') {
+            return self.0.complete(line, at, context);
+        }
+        let typed = typed.to_ascii_lowercase();
+        let words = WORDS.iter().filter(|word| word.to_ascii_lowercase().starts_with(&typed));
+        let pair = |word: &&str| Pair { display: (*word).into(), replacement: format!("{word} ") };
+        Ok((0, words.map(pair).collect()))
+    }
+}
+
+impl Hinter for Completion {
+    type Hint = String;
+}
+
+impl Highlighter for Completion {}
+
+impl Validator for Completion {}
+
+impl Helper for Completion {}

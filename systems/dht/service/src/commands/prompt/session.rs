@@ -1,0 +1,277 @@
+//! What the prompt does for each command.
+
+use std::fs;
+use std::path::Path;
+use std::thread;
+use std::time::Duration;
+
+use crate::ring::{About, Contact, Member};
+use anyhow::{Context as _, bail};
+use rumormill_dht_protocol::content::Kind;
+
+use super::nodes::Nodes;
+use super::shelf::{self, Here, Shelf};
+use super::why;
+use super::wish::{Form, HELP, Where, Wish};
+use crate::commands::args::Joint;
+use crate::commands::client::{Client, Trouble, Under};
+use crate::commands::files::Mover;
+use crate::commands::{node, one, watch};
+use rumormill_cli::output;
+
+/// How long a process that was killed may seem to live.
+const MOURNING: Duration = Duration::from_millis(200);
+
+/// The longest text that is printed.
+const PRINTED_MAX: usize = 64 << 10;
+
+/// What there is to say when a command is done, beside how long it took.
+type CommandResult = anyhow::Result<Option<String>>;
+
+/// A prompt's nodes, and what it remembers.
+pub(super) struct Session {
+    pub(super) nodes: Nodes,
+    /// A node of a ring that was found.
+    entry: Option<Client>,
+    here: Here,
+    /// The key that was last written, read or looked up.
+    last: Option<String>,
+}
+
+impl Session {
+    pub(super) fn new() -> anyhow::Result<Self> {
+        Ok(Self { nodes: Nodes::new()?, entry: None, here: Here::default(), last: None })
+    }
+
+    /// Does what a person wants; once more, when the node that was asked dies over it, for then another one is.
+    pub(super) fn grant(&mut self, wish: &Wish) -> CommandResult {
+        let done = self.act(wish.clone());
+        let is_silent = |error: &anyhow::Error| matches!(error.downcast_ref(), Some(Trouble::Silent { .. }));
+        let is_question = !matches!(wish, Wish::Many(_) | Wish::Find(_) | Wish::Join(_) | Wish::Leave);
+        if !is_question || !done.as_ref().is_err_and(is_silent) {
+            return done;
+        }
+        // Until the system tells that a process has ended.
+        thread::sleep(MOURNING);
+        self.act(wish.clone())
+    }
+
+    fn act(&mut self, wish: Wish) -> CommandResult {
+        match wish {
+            Wish::Help => output::line(HELP),
+            Wish::Many(count) => return self.many(count),
+            Wish::Find(address) => self.find(address.as_deref())?,
+            Wish::Join(joint) => self.join(joint)?,
+            Wish::Leave => {
+                let contact = self.nodes.leave()?;
+                output::line(&format!("{} has left the ring", contact.address));
+            }
+            Wish::Listening => self.listening(),
+            Wish::Size => output::line(&output::plural(self.client()?.peers()?.len() as u64, "node")),
+            Wish::Info(form) => info(&self.client()?.about()?, form),
+            Wish::Lookup(key) => self.lookup(key)?,
+            Wish::Write(place, file, piece) => return self.write(place, &file, piece),
+            Wish::Read(place, key, file) => return self.read(place, key, file.as_deref()),
+            Wish::Delete(place, key) => {
+                let key = self.key(key)?;
+                match place {
+                    Where::Here => self.here.delete(&key)?,
+                    Where::Ring => self.client()?.delete(&key)?,
+                }
+                output::line(&format!("deleted {key}"));
+            }
+            Wish::Dump(Where::Here) => dump(self.here.list().iter().map(|(key, bytes)| (key.as_str(), bytes))),
+            Wish::Dump(Where::Ring) => self.held()?,
+            Wish::Put(key, text) => {
+                let moved = Mover::new(&self.client()?).put_bytes(text.as_bytes(), &key)?;
+                self.last = Some(key);
+                return Ok(Some(one::amount(&moved)));
+            }
+            Wish::Peers => self.client()?.peers()?.iter().for_each(|member| output::line(&one::place(member))),
+            Wish::Watch(span) => watch::watch(span, false, || self.client())?,
+            Wish::Exit => {}
+        }
+        Ok(None)
+    }
+
+    /// The node that is asked: the first one of this prompt that lives, or one that was found.
+    fn client(&mut self) -> anyhow::Result<Client> {
+        let client = self.nodes.first().or(self.entry.as_ref()).cloned();
+        client.context("no ring is known here: MM starts 24 nodes, JN one, and FN finds a ring on this machine")
+    }
+
+    fn key(&mut self, key: Option<String>) -> anyhow::Result<String> {
+        let key = key.or_else(|| self.last.clone()).context("which key? None was used before")?;
+        if key.is_empty() {
+            bail!("a key has at least one character");
+        }
+        self.last = Some(key.clone());
+        Ok(key)
+    }
+
+    fn many(&mut self, count: usize) -> CommandResult {
+        let entry = self.entry_contact()?;
+        self.nodes.grow(count, entry)?;
+        let (ours, all) = (self.nodes.count(), self.client()?.peers()?.len());
+        output::line(&format!("{ours} of {count} nodes are up, {all} on the ring"));
+        Ok(None)
+    }
+
+    /// By whom the first node of this prompt joins, if a ring was found.
+    fn entry_contact(&mut self) -> anyhow::Result<Option<Contact>> {
+        let entry = self.entry.as_ref().filter(|_| self.nodes.count() == 0);
+        Ok(entry.map(Client::about).transpose()?.map(|about| about.contact))
+    }
+
+    fn find(&mut self, address: Option<&str>) -> anyhow::Result<()> {
+        let found = Client::find(address).map_err(why)?;
+        let about = found.about()?;
+        output::line(&format!("found a ring at {}: {}", about.http, about.id));
+        self.entry = Some(found);
+        Ok(())
+    }
+
+    fn join(&mut self, joint: Option<Joint>) -> anyhow::Result<()> {
+        let entry = match &joint {
+            Some(joint) if self.nodes.count() == 0 => Some(node::contact(joint).map_err(why)?),
+            Some(_) => bail!("the nodes of this prompt are on a ring already; LN takes them off it"),
+            None => self.entry_contact()?,
+        };
+        let count = self.nodes.count() + 1;
+        self.nodes.grow(count, entry)?;
+        let newest = self.nodes.newest().context("the node has died")?.about()?;
+        output::line(&format!("joined at {}: {}", newest.contact.address, newest.id));
+        Ok(())
+    }
+
+    fn listening(&mut self) {
+        let nodes = self.nodes.answers();
+        if nodes.is_empty() {
+            output::line("no node of this prompt is up; JN starts one");
+        }
+        for (contact, pid, answers) in nodes {
+            let does = if answers { "is listening" } else { "does not answer" };
+            output::line(&format!("{:<21} {does}, process {pid}", contact.address.to_string()));
+        }
+    }
+
+    fn lookup(&mut self, key: Option<String>) -> anyhow::Result<()> {
+        let key = self.key(key)?;
+        let owners = self.client()?.lookup(&key)?;
+        output::line(&format!("{} is at", owners.key));
+        owners.owners.iter().for_each(|member| output::line(&format!("  {}", one::place(member))));
+        Ok(())
+    }
+
+    fn shelf<'a>(&'a self, ring: &'a Option<Client>) -> &'a dyn Shelf {
+        match ring {
+            Some(client) => client,
+            None => &self.here,
+        }
+    }
+
+    fn write(&mut self, place: Where, file: &Path, piece: Option<usize>) -> CommandResult {
+        let ring = if place == Where::Ring { Some(self.client()?) } else { None };
+        if let (Some(client), None) = (&ring, piece) {
+            let moved = Mover::new(client).put(file, Under::Hash)?;
+            output::line(&moved.key);
+            let summary = one::amount(&moved);
+            self.last = Some(moved.key);
+            return Ok(Some(summary));
+        }
+        let bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
+        let place = self.shelf(&ring);
+        let (root, pieces) = match piece {
+            Some(size) => shelf::cut(place, &bytes, size)?,
+            None => (place.keep(Kind::File, &bytes)?, 1),
+        };
+        output::line(&root.to_string());
+        self.last = Some(root.to_string());
+        let (bytes, pieces) = (output::plural(bytes.len() as u64, "byte"), output::plural(pieces as u64, "piece"));
+        Ok(Some(format!("{bytes} in {pieces}")))
+    }
+
+    fn read(&mut self, place: Where, key: Option<String>, file: Option<&Path>) -> CommandResult {
+        let key = self.key(key)?;
+        let ring = if place == Where::Ring { Some(self.client()?) } else { None };
+        if let (Some(client), Some(file)) = (&ring, file)
+            && !shelf::is_cut(client, &key)?
+        {
+            return Ok(Some(one::amount(&Mover::new(client).get(&key, file)?)));
+        }
+        let bytes = shelf::whole(self.shelf(&ring), &key)?;
+        let summary = output::plural(bytes.len() as u64, "byte");
+        match (file, std::str::from_utf8(&bytes)) {
+            (Some(file), _) => fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?,
+            (None, Ok(text)) if bytes.len() <= PRINTED_MAX && is_plain(text) => output::line(text),
+            _ => output::line(&format!("{summary}, long or no text; save them with: R {key} FILE")),
+        }
+        Ok(Some(summary))
+    }
+
+    fn held(&mut self) -> anyhow::Result<()> {
+        let (client, mut after, mut nothing) = (self.client()?, None, true);
+        loop {
+            let part = client.held(after.as_deref())?;
+            for held in part.held {
+                nothing = false;
+                let piece = held.block.map(|bytes| format!("a piece of {}", output::plural(bytes as u64, "byte")));
+                let values = held.values.iter().map(|value| format!("{value:?}")).chain(piece);
+                let values = values.collect::<Vec<_>>().join(", ");
+                output::line(&format!("{} {}", held.key, if values.is_empty() { "deleted" } else { &values }));
+            }
+            after = part.next;
+            if after.is_none() {
+                break;
+            }
+        }
+        if nothing {
+            output::line("nothing is held there");
+        }
+        Ok(())
+    }
+}
+
+/// Can a terminal show this as it is?
+fn is_plain(text: &str) -> bool {
+    !text.chars().any(|letter| letter.is_control() && !matches!(letter, '\n' | '\t' | '\r'))
+}
+
+fn dump<'a>(values: impl ExactSizeIterator<Item = (&'a str, &'a usize)>) {
+    if values.len() == 0 {
+        output::line("nothing is kept here; WL keeps a file");
+    }
+    values.for_each(|(key, &bytes)| output::line(&format!("{key} {}", output::plural(bytes as u64, "byte"))));
+}
+
+fn info(about: &About, form: Form) {
+    let own = Member { id: about.id, contact: Some(about.contact) };
+    // Who is alone comes before and after itself.
+    let before = about.predecessor.as_ref().unwrap_or(&own);
+    let after = about.successors.first().unwrap_or(&own);
+    if form == Form::Csv {
+        let fields = |member: &Member| {
+            let address = member.contact.map(|contact| contact.address);
+            let (host, port) = address.map(|at| (at.ip().to_string(), at.port().to_string())).unwrap_or_default();
+            format!("{},{host},{port}", member.id)
+        };
+        let port = about.contact.address.port();
+        return output::line(&format!("{port},{},{},{}", fields(&own), fields(before), fields(after)));
+    }
+    for (name, member) in [("node", &own), ("before it", before), ("after it", after)] {
+        output::line(&format!("{name:<10} {}", one::place(member)));
+    }
+    if form == Form::Full {
+        about.successors.iter().skip(1).for_each(|member| output::line(&format!("{:<10} {}", "", one::place(member))));
+        output::line(&format!(
+            "{:<10} {}, {}",
+            "holds",
+            output::plural(about.keys as u64, "key"),
+            output::bytes(about.bytes)
+        ));
+        output::line(&format!("{:<10} {} of each key", "copies", about.copies));
+        output::line(&format!("{:<10} {}", "programs", about.http));
+        output::line(&format!("{:<10} {}", "process", about.pid));
+        output::line(&format!("{:<10} {}", "to join it", about.contact));
+    }
+}

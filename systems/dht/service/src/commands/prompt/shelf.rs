@@ -1,0 +1,170 @@
+//! Values that are in one piece or in many: on the ring, or in this prompt.
+
+use std::collections::BTreeMap;
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Mutex, MutexGuard, PoisonError};
+use std::thread;
+
+use crate::ring::Id;
+use anyhow::{Context as _, anyhow, bail};
+use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, Listing, list};
+
+use crate::commands::client::{Client, Under};
+use crate::commands::files;
+use rumormill_cli::output;
+
+/// Pieces of a file, at most.
+const PIECES_MAX: usize = 4_096;
+
+/// Pieces on their way at once.
+const AT_ONCE: usize = 8;
+
+/// The most bytes that a prompt keeps, or reads without a file to put them into.
+const BYTES_MAX: u64 = 256 << 20;
+
+/// What the names of pieces begin with, in the list that holds them together.
+const PIECE: &str = "piece-";
+
+/// Where values are under their hashes.
+pub(super) trait Shelf: Sync {
+    /// Keeps a value.
+    fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id>;
+
+    /// Gives a value back, and says what it is.
+    fn fetch(&self, key: &str) -> anyhow::Result<(Kind, Vec<u8>)>;
+}
+
+impl Shelf for Client {
+    fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
+        let written = self.write(Under::Hash, kind, &mut &*bytes)?;
+        if written.hash != hash(kind, bytes) {
+            bail!("the node kept something else");
+        }
+        Ok(written.hash)
+    }
+
+    fn fetch(&self, key: &str) -> anyhow::Result<(Kind, Vec<u8>)> {
+        let incoming = self.read(key, 0)?;
+        let (kind, length, expected) = (incoming.kind, incoming.length, key.parse().unwrap_or(incoming.hash));
+        if length > BYTES_MAX {
+            bail!("{key} has {}; name a file for it: R {key} FILE", output::bytes(length));
+        }
+        let mut bytes = Vec::new();
+        std::io::Read::read_to_end(&mut incoming.reader(), &mut bytes).with_context(|| format!("{key} broke off"))?;
+        if hash(kind, &bytes) != expected {
+            bail!("what came for {key} is something else");
+        }
+        Ok((kind, bytes))
+    }
+}
+
+/// Values that stay in this prompt, and go with it.
+#[derive(Default)]
+pub(super) struct Here(Mutex<BTreeMap<String, (Kind, Vec<u8>)>>);
+
+impl Here {
+    fn all(&self) -> MutexGuard<'_, BTreeMap<String, (Kind, Vec<u8>)>> {
+        self.0.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Deletes a value. Of one in pieces, the pieces stay: others may have them in common.
+    pub(super) fn delete(&self, key: &str) -> anyhow::Result<()> {
+        self.all().remove(&key.to_ascii_lowercase()).map(drop).with_context(|| missing(key))
+    }
+
+    /// The hashes of all values, and how long they are.
+    pub(super) fn list(&self) -> Vec<(String, usize)> {
+        self.all().iter().map(|(key, (_, bytes))| (key.clone(), bytes.len())).collect()
+    }
+}
+
+impl Shelf for Here {
+    fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
+        let (mut all, hash) = (self.all(), hash(kind, bytes));
+        let held: usize = all.values().map(|(_, bytes)| bytes.len()).sum();
+        if (held + bytes.len()) as u64 > BYTES_MAX {
+            bail!("a prompt keeps up to {}; W writes to the ring", output::bytes(BYTES_MAX));
+        }
+        all.insert(hash.to_string(), (kind, bytes.to_vec()));
+        Ok(hash)
+    }
+
+    fn fetch(&self, key: &str) -> anyhow::Result<(Kind, Vec<u8>)> {
+        self.all().get(&key.to_ascii_lowercase()).cloned().with_context(|| missing(key))
+    }
+}
+
+fn missing(key: &str) -> String {
+    format!("nothing is under {key} in this prompt; LD lists what there is")
+}
+
+fn hash(kind: Kind, bytes: &[u8]) -> Id {
+    let mut builder = Builder::new(kind);
+    drop(builder.push(bytes));
+    builder.finish().0
+}
+
+/// Writes a value in pieces of so many bytes, each of which can be read by itself, and a list of them. Says under which
+/// hash they are together, and how many they are.
+pub(super) fn cut(shelf: &dyn Shelf, bytes: &[u8], size: usize) -> anyhow::Result<(Id, usize)> {
+    let pieces: Vec<&[u8]> = bytes.chunks(size).collect();
+    if pieces.len() > PIECES_MAX {
+        let least = bytes.len().div_ceil(PIECES_MAX);
+        bail!("that makes {} pieces; write at least {least} bytes a piece", output::count(pieces.len() as u64));
+    }
+    let roots = each(&pieces, |piece| shelf.keep(Kind::File, piece))?;
+    let entry = |(nth, (piece, root)): (usize, (&&[u8], Id))| Entry {
+        name: format!("{PIECE}{nth:04}").into_bytes(),
+        kind: EntryKind::File,
+        length: piece.len() as u64,
+        root,
+    };
+    let entries = pieces.iter().zip(roots).enumerate().map(entry).collect();
+    let entries = list(entries).map_err(|error| anyhow!("{error}"))?;
+    Ok((shelf.keep(Kind::Directory, &entries)?, pieces.len()))
+}
+
+/// Reads a value, and puts it together when it was written in pieces.
+pub(super) fn whole(shelf: &dyn Shelf, key: &str) -> anyhow::Result<Vec<u8>> {
+    let (kind, bytes) = shelf.fetch(key)?;
+    if kind == Kind::File {
+        return Ok(bytes);
+    }
+    let entries = Listing::default().push(&bytes)?;
+    if !entries.iter().all(|entry| entry.name.starts_with(PIECE.as_bytes())) {
+        bail!("{key} is a folder with {}; say where it shall go: R {key} FOLDER", entries.len());
+    }
+    let pieces = each(&entries, |piece| Ok(shelf.fetch(&piece.root.to_string())?.1))?;
+    Ok(pieces.concat())
+}
+
+/// Is this what [`cut`] has written?
+pub(super) fn is_cut(client: &Client, key: &str) -> anyhow::Result<bool> {
+    let incoming = client.read(key, 0)?;
+    if incoming.kind == Kind::File {
+        return Ok(false);
+    }
+    let hash = key.parse().unwrap_or(incoming.hash);
+    let entries = files::entries(client, key, hash)?;
+    Ok(!entries.is_empty() && entries.iter().all(|entry| entry.name.starts_with(PIECE.as_bytes())))
+}
+
+/// Does something with all of these, several at a time; the results are in their order.
+fn each<T: Sync, R: Send>(all: &[T], act: impl Fn(&T) -> anyhow::Result<R> + Sync) -> anyhow::Result<Vec<R>> {
+    let next = AtomicUsize::new(0);
+    let work = || {
+        let mut done = Vec::new();
+        loop {
+            let nth = next.fetch_add(1, Ordering::Relaxed);
+            let Some(one) = all.get(nth) else { return anyhow::Ok(done) };
+            done.push((nth, act(one)?));
+        }
+    };
+    let done: anyhow::Result<Vec<Vec<(usize, R)>>> = thread::scope(|scope| {
+        let workers: Vec<_> = (0..AT_ONCE.min(all.len())).map(|_| scope.spawn(work)).collect();
+        workers.into_iter().map(|worker| worker.join().map_err(|_| anyhow!("a thread broke"))?).collect()
+    });
+    let mut done: Vec<(usize, R)> = done?.into_iter().flatten().collect();
+    done.sort_unstable_by_key(|(nth, _)| *nth);
+    Ok(done.into_iter().map(|(_, result)| result).collect())
+}

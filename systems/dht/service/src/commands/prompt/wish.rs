@@ -1,0 +1,219 @@
+//! What a person types at the prompt, and what it means.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow, bail};
+
+use crate::commands::args::{Joint, joint};
+
+/// What can be typed.
+pub(super) const HELP: &str = "\
+MM [n]                  start nodes until this prompt has n (24), each in a process of its own
+FN [HOST:PORT]          find a ring on this machine, or at an address
+JN [HOST:PORT]          start one more node, in the ring that is known here, or else in a new one
+LN                      the last node leaves the ring, and hands over its keys
+LL                      do the nodes of this prompt answer?
+SZ                      how many nodes the ring has
+RI [FULL|CSV]           the node that is asked, and those next to it
+LH [key]                who has a key
+W  [file] [piece size]  write a file to the ring; what is printed reads it
+R  [key] [file]         read a value, or save it to a file
+D  [key]                delete a value
+PD                      what the node that is asked holds
+WL, RL, DL, LD          the same with values that stay in this prompt; WN, RN and DN are W, R and D
+X                       leave; the nodes of this prompt end
+
+put KEY TEXT, get KEY   a value under a name
+lookup KEY              as LH
+peers                   all nodes of the ring
+watch [seconds]         who comes and goes, for 10 seconds or as many
+H, help                 this
+
+Without a key, the last one is meant. Names with spaces stand in quotes.";
+
+/// The words that can be typed, for completion.
+pub(super) const WORDS: [&str; 32] = [
+    "H", "MM", "FN", "JN", "LN", "LL", "SZ", "RI", "LH", "W", "WN", "WL", "R", "RN", "RL", "D", "DN", "DL", "LD", "PD",
+    "X", "put", "get", "lookup", "peers", "watch", "help", "exit", "quit", "FULL", "CSV", "find",
+];
+
+/// The file that is written when none is named, as with BitDrizzle.
+const USUAL_FILE: &str = "test_file.txt";
+
+/// Nodes that one prompt starts, at most.
+const NODES_MAX: usize = 1_000;
+
+/// How long a ring is watched, at most.
+const WATCH_MAX: u64 = 86_400;
+
+/// Where values are.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Where {
+    /// On the ring.
+    Ring,
+    /// In this prompt.
+    Here,
+}
+
+/// How a node is told of.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Form {
+    /// It and those next to it.
+    Short,
+    /// All that it says.
+    Full,
+    /// Itself, the one before and the one after, each as port, hash, host and port.
+    Csv,
+}
+
+/// What a person wants.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum Wish {
+    Help,
+    Many(usize),
+    Find(Option<String>),
+    Join(Option<Joint>),
+    Leave,
+    Listening,
+    Size,
+    Info(Form),
+    Lookup(Option<String>),
+    Write(Where, PathBuf, Option<usize>),
+    Read(Where, Option<String>, Option<PathBuf>),
+    Delete(Where, Option<String>),
+    Dump(Where),
+    Put(String, String),
+    Peers,
+    Watch(Duration),
+    Exit,
+}
+
+impl Wish {
+    /// What a line means, in upper or lower case.
+    pub(super) fn of(line: &str) -> anyhow::Result<Self> {
+        let words = words(line)?;
+        let mut words = words.into_iter();
+        let verb = words.next().unwrap_or_default().to_ascii_uppercase();
+        let place = if verb.len() == 2 && verb.ends_with('L') { Where::Here } else { Where::Ring };
+        let wish = match verb.as_str() {
+            "H" | "HELP" | "?" => Self::Help,
+            "MM" => Self::Many(number(words.next(), 24, 1..=NODES_MAX as u64, "nodes")? as usize),
+            "FN" | "FIND" => Self::Find(words.next()),
+            "JN" => Self::Join(words.next().map(|text| joint(&text).map_err(|why| anyhow!("{why}"))).transpose()?),
+            "LN" => Self::Leave,
+            "LL" => Self::Listening,
+            "SZ" => Self::Size,
+            "RI" => Self::Info(match words.next().map(|form| form.to_ascii_uppercase()).as_deref() {
+                None => Form::Short,
+                Some("FULL") => Form::Full,
+                Some("CSV") => Form::Csv,
+                Some(other) => bail!("RI takes FULL or CSV, not {other}"),
+            }),
+            "LH" | "LOOKUP" => Self::Lookup(words.next()),
+            "W" | "WN" | "WL" => {
+                let file = words.next().unwrap_or_else(|| USUAL_FILE.into());
+                let piece = words.next().map(|text| number(Some(text), 0, 1..=1 << 30, "bytes a piece"));
+                Self::Write(place, file.into(), piece.transpose()?.map(|piece| piece as usize))
+            }
+            "R" | "RN" | "RL" | "GET" => Self::Read(place, words.next(), words.next().map(PathBuf::from)),
+            "D" | "DN" | "DL" => Self::Delete(place, words.next()),
+            "LD" => Self::Dump(Where::Here),
+            "PD" => Self::Dump(Where::Ring),
+            "PUT" => {
+                let key = words.next().context("put what? Write for example: put colour blue")?;
+                Self::Put(key, words.by_ref().collect::<Vec<_>>().join(" "))
+            }
+            "PEERS" => Self::Peers,
+            "WATCH" => Self::Watch(Duration::from_secs(number(words.next(), 10, 1..=WATCH_MAX, "seconds")?)),
+            "X" | "EXIT" | "QUIT" => Self::Exit,
+            _ => bail!("there is no command {verb:?}; H lists what there is"),
+        };
+        match words.next() {
+            None => Ok(wish),
+            Some(more) => bail!("{verb} does not take {more:?}; H lists what each command takes"),
+        }
+    }
+}
+
+fn number(text: Option<String>, usual: u64, range: std::ops::RangeInclusive<u64>, what: &str) -> anyhow::Result<u64> {
+    let Some(text) = text else { return Ok(usual) };
+    match text.parse() {
+        Ok(number) if range.contains(&number) => Ok(number),
+        _ => bail!("{text} {what}? Write a number from {} to {}", range.start(), range.end()),
+    }
+}
+
+/// The words of a line; what stands in quotes is one.
+fn words(line: &str) -> anyhow::Result<Vec<String>> {
+    let (mut words, mut word, mut quote) = (Vec::new(), None::<String>, None);
+    for letter in line.chars() {
+        match (letter, quote) {
+            ('"' | '\'', None) => {
+                quote = Some(letter);
+                word.get_or_insert_default();
+            }
+            (letter, Some(open)) if letter == open => quote = None,
+            (letter, None) if letter.is_whitespace() => words.extend(word.take()),
+            (letter, _) => word.get_or_insert_default().push(letter),
+        }
+    }
+    if quote.is_some() {
+        bail!("a quote is not closed");
+    }
+    words.extend(word);
+    Ok(words)
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn letters_and_words_mean_the_same_in_either_case() {
+        let cases = [
+            ("mm", Wish::Many(24)),
+            ("MM 200", Wish::Many(200)),
+            ("lh", Wish::Lookup(None)),
+            ("LOOKUP Key", Wish::Lookup(Some("Key".into()))),
+            ("ri csv", Wish::Info(Form::Csv)),
+            ("W", Wish::Write(Where::Ring, "test_file.txt".into(), None)),
+            ("wl 'my file.txt' 512", Wish::Write(Where::Here, "my file.txt".into(), Some(512))),
+            ("RN key out", Wish::Read(Where::Ring, Some("key".into()), Some("out".into()))),
+            ("rl", Wish::Read(Where::Here, None, None)),
+            ("d", Wish::Delete(Where::Ring, None)),
+            ("put colour light  blue", Wish::Put("colour".into(), "light blue".into())),
+            ("put empty \"\"", Wish::Put("empty".into(), String::new())),
+            ("x", Wish::Exit),
+        ];
+        for (line, wish) in cases {
+            assert_eq!(Wish::of(line).unwrap(), wish, "{line}");
+        }
+    }
+
+    #[test]
+    fn what_makes_no_sense_is_said_with_what_does() {
+        let cases = [
+            ("QQ", "H lists"),
+            ("MM 0", "from 1 to 1000"),
+            ("MM many", "from 1 to 1000"),
+            ("W file 0", "from 1 to"),
+            ("W file -5", "from 1 to"),
+            ("SZ 3", "does not take"),
+            ("RI fast", "FULL or CSV"),
+            ("JN nowhere", "127.0.0.1:7300"),
+            ("W \"open", "not closed"),
+        ];
+        for (line, why) in cases {
+            let error = Wish::of(line).unwrap_err().to_string();
+            assert!(error.contains(why), "{line}: {error}");
+        }
+    }
+
+    #[test]
+    fn help_tells_all_words() {
+        for word in WORDS.iter().filter(|word| !["exit", "quit", "find"].contains(word)) {
+            assert!(HELP.contains(word), "{word}");
+        }
+    }
+}

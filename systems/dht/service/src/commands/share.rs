@@ -1,0 +1,113 @@
+//! What a node shares with whoever wants it, and gets from others who do.
+
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::ring::{Id, Sharing};
+use serde_json::json;
+
+use super::args::{AskArgs, ShareArgs, UnshareArgs};
+use super::client::{Client, Trouble, Under};
+use super::files::Mover;
+use super::one::summary;
+use rumormill_cli::bar::Bar;
+use rumormill_cli::{CommandResult, Exit, output};
+
+/// So long nobody may answer who shares it: then nobody does.
+const NOBODY_WITHIN: Duration = Duration::from_secs(5);
+
+/// So long nothing may come from those who share it.
+const NOTHING_WITHIN: Duration = Duration::from_secs(60);
+
+/// How often to look how far it is.
+const LOOK_EVERY: Duration = Duration::from_millis(100);
+
+/// `rumormill ring share`.
+pub(super) fn share(args: &ShareArgs) -> CommandResult {
+    let client = Client::find(args.ask.server.as_deref())?;
+    let moved = Mover::new(&client).put(&args.file, Under::Here)?;
+    client.share(moved.hash.parse().map_err(|_| Trouble::Wrong("the node answers no hash".into()))?)?;
+    if args.ask.json.json {
+        output::json(&moved);
+    } else {
+        output::line(&moved.hash);
+        output::note(&output::quiet(&format!("{}; it can be had while a node shares it", summary(&moved))));
+    }
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring shared`.
+pub(super) fn shared(args: &AskArgs) -> CommandResult {
+    let shared = Client::find(args.server.as_deref())?.shared()?;
+    if args.json.json {
+        output::json(&json!({ "shared": shared }));
+        return Ok(Exit::Success);
+    }
+    if shared.is_empty() {
+        output::note(&output::quiet("it shares nothing; `rumormill ring share FILE` does"));
+    }
+    shared.iter().for_each(|one| output::line(&format!("{}  {}", one.hash, state(one))));
+    Ok(Exit::Success)
+}
+
+/// `rumormill ring unshare`.
+pub(super) fn unshare(args: &UnshareArgs) -> CommandResult {
+    Client::find(args.ask.server.as_deref())?.unshare(args.hash)?;
+    if args.ask.json.json {
+        output::json(&json!({ "hash": args.hash.to_string(), "shared": false }));
+    }
+    Ok(Exit::Success)
+}
+
+/// Is a node getting this from others at the moment?
+pub(super) fn is_coming(shared: &[Sharing], hash: Id) -> bool {
+    shared.iter().any(|one| one.hash == hash && !one.is_complete && one.trouble.is_none())
+}
+
+/// Has the node get a content from those who share it, and waits until all of it is there.
+pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), Trouble> {
+    let (bar, mut last) = (Bar::new(), (Instant::now(), 0));
+    client.share(hash)?;
+    loop {
+        thread::sleep(LOOK_EVERY);
+        let shared = client.shared()?.into_iter().find(|shared| shared.hash == hash);
+        let Some(now) = shared else { return Err(Trouble::Missing(format!("the node shares {hash} no longer"))) };
+        if now.is_complete {
+            bar.clear();
+            return Ok(());
+        }
+        if let Some(why) = now.trouble {
+            return Err(Trouble::Wrong(format!("{hash}: {why}")));
+        }
+        bar.set(now.here, now.bytes.max(now.here), || state(&now));
+        if now.here > last.1 {
+            last = (Instant::now(), now.here);
+        }
+        let is_known = now.bytes > 0 || now.from > 0;
+        if last.0.elapsed() > if is_known { NOTHING_WITHIN } else { NOBODY_WITHIN } {
+            if is_known {
+                let why = format!("{hash}: nothing more comes from those who share it; get it again to go on");
+                return Err(Trouble::Wrong(why));
+            }
+            client.unshare(hash)?;
+            return Err(Trouble::Missing(format!("nothing is under {hash}, and nobody who answers shares it")));
+        }
+    }
+}
+
+/// How far it is, in words.
+fn state(shared: &Sharing) -> String {
+    if let Some(why) = &shared.trouble {
+        return why.clone();
+    }
+    let here = output::bytes(shared.here);
+    let files =
+        if shared.of > 1 { format!(", {} of {} files and folders", shared.contents, shared.of) } else { String::new() };
+    match (shared.is_complete, shared.from) {
+        (true, _) => format!("{here}{files}"),
+        (false, 0) => format!("{here} of {}{files}, waiting for who shares it", output::bytes(shared.bytes)),
+        (false, from) => {
+            format!("{here} of {}{files}, from {}", output::bytes(shared.bytes), output::plural(from.into(), "node"))
+        }
+    }
+}

@@ -1,0 +1,76 @@
+//! Who comes to a ring and goes.
+
+use std::collections::BTreeMap;
+use std::thread;
+use std::time::{Duration, Instant};
+
+use crate::ring::Member;
+use serde::Serialize;
+
+use super::args::WatchArgs;
+use super::client::Client;
+use super::one::place;
+use rumormill_cli::{CommandResult, Exit, Failure, output};
+
+/// How often a watched ring is looked at.
+const LOOK_EVERY: Duration = Duration::from_millis(500);
+
+/// What `--json` says, on one line, whenever something has changed.
+#[derive(Serialize)]
+struct Change<'a> {
+    nodes: usize,
+    came: Vec<&'a Member>,
+    went: Vec<&'a Member>,
+}
+
+/// `rumormill ring watch`.
+pub(super) fn command(args: &WatchArgs) -> CommandResult {
+    let client = Client::find(args.ask.server.as_deref())?;
+    watch(args.span, args.ask.json.json, || Ok(client.clone())).map_err(Failure::Run)?;
+    Ok(Exit::Success)
+}
+
+/// Says for so long who comes and goes, by way of whichever node is there.
+pub(super) fn watch(
+    span: Duration,
+    json: bool,
+    mut client: impl FnMut() -> anyhow::Result<Client>,
+) -> anyhow::Result<()> {
+    let until = Instant::now() + span;
+    let mut known: Option<BTreeMap<String, Member>> = None;
+    loop {
+        match client()?.peers() {
+            Ok(peers) => {
+                let now = peers.into_iter().map(|member| (member.id.to_string(), member)).collect();
+                tell(known.as_ref(), &now, json);
+                known = Some(now);
+            }
+            // While a node is dying, the way around the ring may be cut for a moment.
+            Err(_) if known.is_some() => {}
+            Err(error) => return Err(error.into()),
+        }
+        let left = until.saturating_duration_since(Instant::now());
+        if left.is_zero() {
+            return Ok(());
+        }
+        thread::sleep(left.min(LOOK_EVERY));
+    }
+}
+
+fn tell(before: Option<&BTreeMap<String, Member>>, now: &BTreeMap<String, Member>, json: bool) {
+    let others = |all: &BTreeMap<String, Member>, id: &String| !all.contains_key(id);
+    let came = now.iter().filter(|(id, _)| before.is_some_and(|before| others(before, id)));
+    let went = before.into_iter().flatten().filter(|(id, _)| others(now, id));
+    let came: Vec<&Member> = came.map(|(_, member)| member).collect();
+    let went: Vec<&Member> = went.map(|(_, member)| member).collect();
+    if before.is_some() && came.is_empty() && went.is_empty() {
+        return;
+    }
+    if json {
+        output::json_line(&Change { nodes: now.len(), came, went });
+        return;
+    }
+    went.iter().for_each(|member| output::line(&format!("- {}", place(member))));
+    came.iter().for_each(|member| output::line(&format!("+ {}", place(member))));
+    output::line(&output::plural(now.len() as u64, "node"));
+}

@@ -1,0 +1,175 @@
+//! Taking connections: a message each, an answer, and the end. Whoever is slow or silent harms nobody else.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::io;
+use std::rc::Rc;
+use std::time::Duration;
+
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::sync::Semaphore;
+use tokio::task::{AbortHandle, spawn_local};
+use tokio::time::{Instant, timeout, timeout_at};
+
+use super::message::Parsed;
+use rumormill_service::tcp;
+
+/// Connections whose message has not come yet, at most: for a further one, the oldest is closed.
+const HEARING_MAX: usize = 512;
+
+/// Messages that are answered at once, at most: a further one gets no answer.
+const ANSWERING_MAX: usize = 512;
+
+/// How long a message may take to come.
+const HEAR_WITHIN: Duration = Duration::from_secs(5);
+
+/// When nothing more comes for so long, what may be whole is whole.
+pub(super) const SILENCE: Duration = Duration::from_millis(30);
+
+/// How long an answer may take.
+const ANSWER_WITHIN: Duration = Duration::from_secs(20);
+
+/// How long the other side may take to read the answer and close.
+const CLOSE_WITHIN: Duration = Duration::from_secs(2);
+
+/// What is said to whoever sends something that is no message.
+const UNKNOWN: &str = "CMD NOT FOUND";
+
+/// Connections whose message has not come yet, by the order in which they came.
+type Hearing = Rc<RefCell<BTreeMap<u64, AbortHandle>>>;
+
+/// Answers messages for as long as it is polled; without an answer, the connection is only closed.
+pub(super) async fn serve<T: 'static>(
+    listener: TcpListener,
+    parse: fn(&[u8]) -> Parsed<T>,
+    answer: impl AsyncFn(T) -> Option<String> + 'static,
+) {
+    let (answer, answering) = (Rc::new(answer), Rc::new(Semaphore::new(ANSWERING_MAX)));
+    let hearing = Hearing::default();
+    for number in 0.. {
+        let mut stream = tcp::accept(&listener).await;
+        let (answer, answering, heard) = (Rc::clone(&answer), Rc::clone(&answering), Rc::clone(&hearing));
+        let task = spawn_local(async move {
+            let message = hear(&mut stream, parse).await;
+            heard.borrow_mut().remove(&number);
+            let reply = match message {
+                Ok(Some(message)) => {
+                    let Ok(_permit) = answering.try_acquire() else { return };
+                    timeout(ANSWER_WITHIN, answer(message)).await.ok().flatten()
+                }
+                Ok(None) => Some(UNKNOWN.into()),
+                Err(_) => None,
+            };
+            if let Some(reply) = reply
+                && let Err(error) = say(&mut stream, &reply).await
+            {
+                tracing::debug!(%error, "nobody waited for the answer");
+            }
+        });
+        let mut hearing = hearing.borrow_mut();
+        hearing.insert(number, task.abort_handle());
+        if hearing.len() > HEARING_MAX
+            && let Some((_, oldest)) = hearing.pop_first()
+        {
+            oldest.abort();
+        }
+    }
+}
+
+/// The message of a connection; nothing when it is none.
+async fn hear<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io::Result<Option<T>> {
+    let (deadline, mut bytes) = (Instant::now() + HEAR_WITHIN, Vec::with_capacity(1_024));
+    loop {
+        let parsed = parse(&bytes);
+        let patience = match parsed {
+            Parsed::Whole(message) => return Ok(Some(message)),
+            Parsed::Wrong => return Ok(None),
+            Parsed::Perhaps(_) => deadline.min(Instant::now() + SILENCE),
+            Parsed::Part => deadline,
+        };
+        match timeout_at(patience, stream.read_buf(&mut bytes)).await {
+            Ok(Ok(1..)) => {}
+            Ok(Err(error)) => return Err(error),
+            Ok(Ok(0)) | Err(_) => return parsed.at_end().map(Some).ok_or(io::ErrorKind::UnexpectedEof.into()),
+        }
+    }
+}
+
+/// Answers in one piece, for BitDrizzle reads once, and lets the other side close first: what it still sends would
+/// otherwise make the system throw the answer away.
+async fn say(stream: &mut TcpStream, reply: &str) -> io::Result<()> {
+    let said = async {
+        stream.write_all(reply.as_bytes()).await?;
+        stream.shutdown().await?;
+        let mut rest = [0; 1_024];
+        while stream.read(&mut rest).await? > 0 {}
+        Ok(())
+    };
+    timeout(CLOSE_WITHIN, said).await?
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::SocketAddr;
+
+    use tokio::task::LocalSet;
+
+    use super::*;
+    use crate::drizzle::message::Message;
+
+    /// A listener that answers with what it understood.
+    async fn echo() -> SocketAddr {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        let address = listener.local_addr().unwrap();
+        spawn_local(serve(listener, Message::parse, async |message| Some(format!("{message:?}"))));
+        address
+    }
+
+    async fn answer(stream: &mut TcpStream) -> String {
+        let mut text = String::new();
+        timeout(Duration::from_secs(10), stream.read_to_string(&mut text)).await.unwrap().unwrap();
+        text
+    }
+
+    #[tokio::test]
+    async fn a_message_may_come_in_pieces_and_without_an_end() {
+        let scenario = async {
+            let mut stream = TcpStream::connect(echo().await).await.unwrap();
+            stream.set_nodelay(true).unwrap();
+            for piece in ["WRITE_D", "ATA|KEY|a|b", "|127.0.0.1|400", "00"] {
+                stream.write_all(piece.as_bytes()).await.unwrap();
+                tokio::time::sleep(SILENCE / 10).await;
+            }
+            assert!(answer(&mut stream).await.contains(r#"value: "a|b""#));
+        };
+        LocalSet::new().run_until(scenario).await;
+    }
+
+    #[tokio::test]
+    async fn what_is_no_message_is_told_so() {
+        let scenario = async {
+            let mut stream = TcpStream::connect(echo().await).await.unwrap();
+            stream.write_all(b"GET / HTTP/1.1\r\n\r\n").await.unwrap();
+            assert_eq!(answer(&mut stream).await, UNKNOWN);
+        };
+        LocalSet::new().run_until(scenario).await;
+    }
+
+    #[tokio::test]
+    async fn who_says_nothing_makes_room() {
+        let scenario = async {
+            let address = echo().await;
+            let mut silent = Vec::new();
+            for _ in 0..HEARING_MAX + 10 {
+                silent.push(TcpStream::connect(address).await.unwrap());
+                tokio::task::yield_now().await;
+            }
+            let mut stream = TcpStream::connect(address).await.unwrap();
+            stream.write_all(b"FIND_PEER").await.unwrap();
+            assert_eq!(answer(&mut stream).await, "FindPeer");
+            assert_eq!(answer(&mut silent[0]).await, "", "the oldest is closed");
+        };
+        LocalSet::new().run_until(scenario).await;
+    }
+}

@@ -1,0 +1,110 @@
+//! What honest nodes are answered, and what they keep.
+
+use std::collections::BTreeMap;
+
+use rumormill_core::PeerId;
+use rumormill_core::trace::{Event, Kind, Sink, related_peers};
+use rumormill_dht_protocol::ring::Node;
+
+/// What was counted in a run.
+#[derive(Clone, Debug)]
+pub(super) struct Tally {
+    /// Peers up to this number are honest, of so many.
+    honest: u32,
+    peers: u32,
+    /// Reads that were answered, and how many of them rightly.
+    answered: u64,
+    right: u64,
+    /// Reads without an answer.
+    failed: u64,
+    /// Bytes that each node keeps, as last said.
+    kept: BTreeMap<u64, u64>,
+    /// Whom each node takes for its successors, as last said.
+    successors: BTreeMap<PeerId, Vec<PeerId>>,
+}
+
+impl Tally {
+    /// Counts in a run with so many peers, of which those up to a number are honest.
+    pub(super) const fn new(peers: u32, honest: u32) -> Self {
+        let successors = BTreeMap::new();
+        Self { honest, peers, answered: 0, right: 0, failed: 0, kept: BTreeMap::new(), successors }
+    }
+
+    /// The share of their successors that honest nodes know rightly: those that follow them on the circle, in their order.
+    pub(super) fn right_successors(&self) -> f64 {
+        let mut circle: Vec<Node> = (1..=self.peers).map(|number| Node::new(PeerId(number.into()), 0)).collect();
+        circle.sort_unstable();
+        let (mut known, mut right) = (0, 0);
+        for (me, said) in &self.successors {
+            let place = circle.partition_point(|node| node.id() < Node::new(*me, 0).id());
+            let after = (1..).map(|further| circle[(place + further) % circle.len()].peer());
+            known += said.len();
+            right += said.iter().zip(after).filter(|(said, right)| *said == right).count();
+        }
+        right as f64 / known.max(1) as f64
+    }
+
+    /// The share of reads that were answered rightly.
+    pub(super) fn right(&self) -> f64 {
+        self.right as f64 / (self.answered + self.failed).max(1) as f64
+    }
+
+    /// What an honest node keeps on average.
+    pub(super) fn kept_mib(&self) -> f64 {
+        self.kept.values().sum::<u64>() as f64 / f64::from(self.honest) / f64::from(1 << 20)
+    }
+}
+
+impl Sink for Tally {
+    fn event(&mut self, event: &Event) {
+        if event.peer.0 > self.honest.into() {
+            return;
+        }
+        match (event.kind, &*event.name) {
+            (Kind::Measured, "right") => {
+                self.answered += 1;
+                self.right += event.value;
+            }
+            (Kind::Measured, "kept_bytes") => _ = self.kept.insert(event.peer.0, event.value),
+            (Kind::Related, "successor") => {
+                self.successors.insert(event.peer, related_peers(&event.text).collect());
+            }
+            (Kind::Indicated, "Got") if event.text.contains("result: Err") => self.failed += 1,
+            _ => {}
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::trace::EventId;
+    use rumormill_core::{Instant, PeerId};
+
+    use super::*;
+
+    #[test]
+    fn only_honest_nodes_count() {
+        let mut tally = Tally::new(3, 2);
+        let tell = |tally: &mut Tally, peer: u32, kind, name: &'static str, value, text: &str| {
+            let mut event = Event::new(EventId::new(peer, 1), Instant::ZERO, PeerId(peer.into()), kind);
+            (event.name, event.value, event.text) = (name.into(), value, text.into());
+            tally.event(&event);
+        };
+        for peer in 1..=3 {
+            tell(&mut tally, peer, Kind::Measured, "right", u64::from(peer == 1), "");
+            tell(&mut tally, peer, Kind::Measured, "kept_bytes", 7, "");
+            tell(&mut tally, peer, Kind::Measured, "kept_bytes", 3 << 20, "");
+        }
+        tell(&mut tally, 2, Kind::Indicated, "Got", 0, "Got { call: 3, result: Err(NotLocated) }");
+        tell(&mut tally, 2, Kind::Indicated, "Got", 0, "Got { call: 4, result: Ok(Missing) }");
+        assert_eq!((tally.right(), tally.kept_mib()), (1.0 / 3.0, 3.0));
+        let mut circle = [1, 2, 3].map(|number| Node::new(PeerId(number), 0));
+        circle.sort();
+        let place = circle.iter().position(|node| node.peer() == PeerId(1)).unwrap();
+        let [next, last] = [1, 2].map(|further| circle[(place + further) % 3].peer().0);
+        tell(&mut tally, 1, Kind::Related, "successor", 0, &format!("{next} {last}"));
+        assert_eq!(tally.right_successors(), 1.0);
+        tell(&mut tally, 1, Kind::Related, "successor", 0, &format!("{last} {next}"));
+        assert_eq!(tally.right_successors(), 0.0);
+    }
+}

@@ -1,0 +1,50 @@
+//! How evenly keys are spread over nodes, with one place on the circle each and with several.
+
+use super::{Run, Setting, percentile};
+use rumormill_cli::reproduce::{Cell, Table, Unit};
+
+/// Places of each node, and the 99th percentile of its keys against the mean: the first is figure 8 of SIGCOMM 2001, where
+/// it is 4.6; the last is remembered.
+const PAPER: [(u64, Option<f64>); 5] = [(1, Some(4.6)), (2, None), (5, None), (10, None), (20, Some(1.6))];
+
+/// Further from the paper's is another one.
+const NEAR: f64 = 0.3;
+
+/// The runs.
+pub(super) fn runs(quick: bool) -> Vec<Setting> {
+    let peers = if quick { 2_000 } else { 10_000 };
+    let of = |places| Setting::new(peers, 0).with("places", places).with("lookups", 0).lasting(1);
+    PAPER.iter().map(|&(places, _)| of(places)).collect()
+}
+
+/// The table.
+pub(super) fn table(measured: &[Run]) -> Table {
+    let columns = [
+        ("places of each", Unit::Plain),
+        ("nodes", Unit::Plain),
+        ("1 % have less than", Unit::Number),
+        ("99 % have less than", Unit::Number),
+        ("paper", Unit::Number),
+        ("the most", Unit::Number),
+    ];
+    let mut table = Table::new("Keys of a node, in means", &columns);
+    let (mut near, mut tops) = (true, Vec::new());
+    for ((setting, tally), (places, paper)) in measured.iter().zip(PAPER) {
+        let mean = 1e9 / f64::from(setting.peers);
+        let mut shares: Vec<f64> = tally.shares.values().map(|&share| share as f64 / mean).collect();
+        let top = percentile(&mut shares, 0.99);
+        near &= paper.is_none_or(|paper| (top - paper).abs() <= NEAR);
+        tops.push(top);
+        table.row([
+            Cell::from(places),
+            (shares.len() as u64).into(),
+            percentile(&mut shares, 0.01).into(),
+            top.into(),
+            paper.map_or(Cell::Nothing, Cell::from),
+            percentile(&mut shares, 1.0).into(),
+        ]);
+    }
+    table.claim(&format!("the 99th percentile is within {NEAR} of the paper's"), near);
+    table.claim("the more places, the more even", tops.is_sorted_by(|one, other| one > other));
+    table
+}

@@ -1,0 +1,74 @@
+//! Lookups while nodes fail and others join, all the time.
+
+use super::{Lookup, Run, Setting, lookups, mean, wrong};
+use rumormill_cli::reproduce::{Cell, Table, Unit};
+
+/// Nodes that fail in a second, and as many that join: the ends and some between of figure 12 of SIGCOMM 2001.
+const RATES: [f64; 4] = [0.01, 0.03, 0.05, 0.1];
+
+/// What failed there of a hundred lookups at the highest rate, as it is remembered.
+const PAPER: f64 = 6.0;
+
+/// Nodes, and seconds between two lookups of each, on average: five lookups a second in all, where the paper has one.
+const PEERS: u32 = 500;
+const THINK: &str = "100s";
+
+/// Seconds between two rounds of a node, on average.
+const ROUND: f64 = 30.0;
+
+/// Nodes on a path: by this the paper explains what it sees.
+const PATH: f64 = 5.0;
+
+/// The runs: each rate several times. Lookups begin when there have been some rounds.
+pub(super) fn runs(quick: bool) -> Vec<Setting> {
+    let (seeds, seconds) = if quick { (1, 800) } else { (2, 2_000) };
+    let of = |rate: f64, run| {
+        Setting::new(PEERS, run)
+            .with("rate", rate)
+            .with("stabilize_every", "30s")
+            .with("refresh", 256)
+            .with("load_after", "5m")
+            .with("think", THINK)
+            .with("lookups", 100_000)
+            .lasting(300 + seconds)
+    };
+    RATES.iter().flat_map(|&rate| (0..seeds).map(move |run| of(rate, run))).collect()
+}
+
+/// The table.
+pub(super) fn table(measured: &[Run]) -> Table {
+    let columns = [
+        ("rate /s", Unit::Number),
+        ("lookups", Unit::Plain),
+        ("met a dead node %", Unit::Number),
+        ("found a wrong one %", Unit::Number),
+        ("as the paper counts %", Unit::Number),
+        ("its rule of thumb %", Unit::Number),
+        ("paper (remembered) %", Unit::Number),
+        ("ours found nobody %", Unit::Number),
+    ];
+    let mut table = Table::new("Lookups while nodes fail and join: 500 nodes, a round every 30 s", &columns);
+    let (mut failed, mut lost) = (Vec::new(), 0);
+    for (runs, rate) in measured.chunks(measured.len() / RATES.len()).zip(RATES) {
+        let all = lookups(runs);
+        let missed: u64 = runs.iter().map(|(_, tally)| tally.missed).sum();
+        let share = |is_so: &dyn Fn(&Lookup) -> bool| 100.0 * mean(&all, |lookup| f64::from(is_so(lookup)));
+        let theirs = share(&|lookup| lookup.timeouts > 0 || !lookup.is_right);
+        failed.push(theirs);
+        lost += missed;
+        table.row([
+            Cell::from(rate),
+            (all.len() as u64 + missed).into(),
+            share(&|lookup| lookup.timeouts > 0).into(),
+            (100.0 * wrong(runs)).into(),
+            theirs.into(),
+            (100.0 * rate * ROUND * PATH / f64::from(PEERS)).into(),
+            if rate == RATES[RATES.len() - 1] { PAPER.into() } else { Cell::Nothing },
+            (100.0 * missed as f64 / (all.len() as u64 + missed).max(1) as f64).into(),
+        ]);
+    }
+    table.claim("the more nodes fail and join, the more lookups would fail that do not ask on", failed.is_sorted());
+    table.claim("counted as there, no more fail than in the paper", failed.last().is_some_and(|last| *last <= PAPER));
+    table.claim("a lookup that asks on always finds somebody", lost == 0);
+    table
+}

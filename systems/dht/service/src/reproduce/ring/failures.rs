@@ -1,0 +1,64 @@
+//! Lookups after many nodes have failed at once.
+
+use super::{Run, Setting, lookups, mean, percentile, spread, wrong};
+use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
+
+/// Table II of ToN 2003, as it is remembered: the share that failed, the mean path length, and the mean number of timeouts.
+/// No lookup failed there.
+const PAPER: [(f64, f64, f64); 6] =
+    [(0.0, 3.84, 0.0), (0.1, 4.03, 0.60), (0.2, 4.22, 1.17), (0.3, 4.44, 2.02), (0.4, 4.69, 3.23), (0.5, 5.09, 5.10)];
+
+/// A mean path further from the paper's, in hundredths, is another one.
+const NEAR: f64 = 5.0;
+
+/// The runs: each share several times.
+pub(super) fn runs(quick: bool) -> Vec<Setting> {
+    let seeds = if quick { 2 } else { 10 };
+    let of =
+        |fail: f64, run| Setting::new(1_000, run).with("successors", 20).with("fail", fail).with("load_after", "3s");
+    PAPER.iter().flat_map(|&(fail, ..)| (0..seeds).map(move |run| of(fail, run))).collect()
+}
+
+/// The table.
+pub(super) fn table(measured: &[Run]) -> Table {
+    let columns = [
+        ("failed", Unit::Number),
+        ("lookups", Unit::Plain),
+        ("path", Unit::Number),
+        ("± error", Unit::Number),
+        ("paper's path (remembered)", Unit::Number),
+        ("deviation", Unit::Deviation),
+        ("timeouts", Unit::Number),
+        ("99 % below", Unit::Number),
+        ("paper's timeouts (remembered)", Unit::Number),
+        ("lookups that failed", Unit::Plain),
+    ];
+    let mut table = Table::new("Lookups after simultaneous failures: 1,000 nodes, 20 successors", &columns);
+    let (mut near, mut found, mut waits) = (true, true, Vec::new());
+    for (runs, (fail, path, timeouts)) in measured.chunks(measured.len() / PAPER.len()).zip(PAPER) {
+        let all = lookups(runs);
+        let (ours, wait) = (mean(&all, |lookup| lookup.hops as f64), mean(&all, |lookup| lookup.timeouts as f64));
+        let mut each: Vec<f64> = all.iter().map(|lookup| lookup.timeouts as f64).collect();
+        let over: u64 = runs.iter().map(|(_, tally)| tally.over()).sum();
+        let off = deviation(ours, path);
+        near &= off.abs() <= NEAR;
+        found &= wrong(runs) == 0.0;
+        waits.push(wait);
+        table.row([
+            Cell::from(fail),
+            over.into(),
+            ours.into(),
+            spread(runs, |lookup| lookup.hops as f64).into(),
+            path.into(),
+            off.into(),
+            wait.into(),
+            percentile(&mut each, 0.99).into(),
+            timeouts.into(),
+            (over - all.iter().filter(|lookup| lookup.is_right).count() as u64).into(),
+        ]);
+    }
+    table.claim(&format!("the mean path is within {NEAR} % of the paper's"), near);
+    table.claim("the more nodes fail, the more timeouts", waits.is_sorted());
+    table.claim("no lookup fails, though half of all nodes do", found);
+    table
+}

@@ -1,0 +1,92 @@
+//! `rumormill reproduce kademlia`.
+
+use super::{Run, Setting, liars, lookups, mean, measure};
+use rumormill_cli::reproduce::Reproduction;
+use rumormill_cli::reproduce::{Cell, Findings, Table, Unit};
+use rumormill_cli::reproduce::{Halt, Session};
+
+/// The reproduction.
+pub(crate) const REPRODUCTION: Reproduction = Reproduction {
+    name: "kademlia",
+    title: "Lookups in Kademlia",
+    source: "Maymounkov, Mazières: Kademlia, IPTPS 2002; Baumgart, Mies: S/Kademlia, ICPADS 2007",
+    about: "hops against the number of nodes, Chord on the same load, lookups among liars and failed nodes by disjoint paths",
+    seconds: 60,
+    parts: &[],
+    run,
+};
+
+const NOTES: [&str; 4] = [
+    "Every number of ours is counted in simulated runs, with seeds from --seed on: k = 20, α = 3 on each path, messages take \
+     5 to 50 ms. Hops are the nodes that had to answer, one after the other, until the nearest one was known. A lookup ends \
+     only when the 20 nearest have answered, so it asks many more, and it finds 20 and not one.",
+    "The paper proves that about log2 N steps are enough. A bucket of 20 nodes mostly has one that is some bits nearer, so \
+     there are fewer.",
+    "Liars answer with the nearest of their own kind, whom they all know. Their ids are hashes as everybody's, so they \
+     cannot choose to be near to a key. A lookup is right when the nearest honest node is among those that it finds.",
+    "That eight disjoint paths find the right one in 99 % of lookups with 20 % of liars is remembered of S/Kademlia, not \
+     read. There, a path that meets a liar is lost; here it goes on with what honest nodes said, so one path finds more.",
+];
+
+fn run(session: &Session<'_>) -> Result<Findings, Halt> {
+    let quick = session.quick;
+    let runs = [runs(quick), liars::runs("kademlia", "liars", quick), liars::runs("kademlia", "fail", quick)];
+    let [sizes, lying, failed] = measure(session, runs)?;
+    let tables = vec![table(&sizes), liars::table("liars", 0.99, &lying), liars::table("fail", 0.99, &failed)];
+    Ok(Findings { tables, notes: NOTES.map(String::from).into() })
+}
+
+/// Both overlays, on the same load.
+fn runs(quick: bool) -> Vec<Setting> {
+    let powers = if quick { 6..=10 } else { 6..=13 };
+    let of = |power: u32, overlay: &'static str| {
+        let peers = 1 << power;
+        let each = 2_048_u32.div_ceil(peers);
+        Setting::new(peers, 0).with("overlay", overlay).with("successors", 20).with("lookups", each)
+    };
+    powers.flat_map(|power| ["kademlia", "chord"].map(|overlay| of(power, overlay))).collect()
+}
+
+fn table(measured: &[Run]) -> Table {
+    let columns = [
+        ("nodes", Unit::Plain),
+        ("lookups", Unit::Plain),
+        ("hops", Unit::Number),
+        ("log2 N", Unit::Number),
+        ("messages", Unit::Number),
+        ("milliseconds", Unit::Number),
+        ("Chord: hops", Unit::Number),
+        ("Chord: messages", Unit::Number),
+        ("Chord: milliseconds", Unit::Number),
+    ];
+    let mut table = Table::new("Hops against the number of nodes, and Chord on the same load", &columns);
+    let (mut below, mut right, mut hops) = (true, true, Vec::new());
+    for pair in measured.chunks(2) {
+        let peers = pair[0].0.peers;
+        let bound = f64::from(peers).log2();
+        let mut cells = vec![Cell::from(u64::from(peers)), (pair[0].1.lookups.len() as u64).into()];
+        for (place, run) in pair.iter().enumerate() {
+            let all = lookups(std::slice::from_ref(run));
+            let length = mean(&all, |lookup| lookup.hops as f64);
+            right &= all.iter().all(|lookup| lookup.is_right);
+            cells.push(length.into());
+            if place == 0 {
+                below &= length <= bound;
+                hops.push(length);
+                cells.push(bound.into());
+            }
+            cells.push((run.1.sent as f64 / all.len().max(1) as f64).into());
+            cells.push(mean(&all, |lookup| lookup.took).into());
+        }
+        table.row(cells);
+    }
+    let steps = (hops.len().max(2) - 1) as f64;
+    let growth = hops.last().zip(hops.first()).map_or(0.0, |(last, first)| (last - first) / steps);
+    table.claim("no more than log2 N hops", below);
+    table.claim(
+        "hops grow with the logarithm: each doubling adds something, and less than one",
+        growth > 0.0 && growth < 1.0,
+    );
+    table.claim("in both, every lookup finds the right one", right);
+    table
+}

@@ -1,0 +1,58 @@
+//! What handing lookups on is worth, and fingers that answer soon.
+
+use super::{Run, Setting, lookups, mean, spread};
+use rumormill_cli::reproduce::{Cell, Table, Unit};
+
+/// How a lookup goes on, and how many nodes are measured for a finger.
+const VARIANTS: [(&str, &str, u64); 4] = [
+    ("who looks up asks each node", "iterative", 0),
+    ("the same, with near fingers", "iterative", 16),
+    ("each hands it on to the next", "recursive", 0),
+    ("the same, with near fingers", "recursive", 16),
+];
+
+/// The runs.
+pub(super) fn runs(quick: bool) -> Vec<Setting> {
+    let (peers, seeds) = if quick { (256, 2) } else { (1_024, 3) };
+    let of = |(_, routing, proximity): (&str, &'static str, u64), run| {
+        Setting::new(peers, run)
+            .with("sites", true)
+            .with("routing", routing)
+            .with("proximity", proximity)
+            .with("successors", 16)
+            .with("stabilize_every", "2s")
+            .with("load_after", "45s")
+            .with("lookups", 5)
+            .with("think", "1s")
+    };
+    VARIANTS.iter().flat_map(|&variant| (0..seeds).map(move |run| of(variant, run))).collect()
+}
+
+/// The table.
+pub(super) fn table(measured: &[Run]) -> Table {
+    let columns = [
+        ("", Unit::Plain),
+        ("lookups", Unit::Plain),
+        ("hops", Unit::Number),
+        ("milliseconds", Unit::Number),
+        ("± error", Unit::Number),
+        ("of the first", Unit::Number),
+    ];
+    let mut table = Table::new("Time until the owner is known, in a world of 16 sites", &columns);
+    let rows: Vec<_> = measured.chunks(measured.len() / VARIANTS.len()).collect();
+    let times: Vec<f64> = rows.iter().map(|runs| mean(&lookups(runs), |lookup| lookup.took)).collect();
+    for ((runs, time), (name, ..)) in rows.iter().zip(&times).zip(VARIANTS) {
+        let all = lookups(runs);
+        table.row([
+            Cell::from(name),
+            (all.len() as u64).into(),
+            mean(&all, |lookup| lookup.hops as f64).into(),
+            (*time).into(),
+            spread(runs, |lookup| lookup.took).into(),
+            (time / times[0]).into(),
+        ]);
+    }
+    table.claim("near fingers make handed-on lookups faster by a fifth at least", times[3] <= 0.8 * times[2]);
+    table.claim("handing on is faster than asking each node", times[2] < times[0] && times[3] < times[1]);
+    table
+}

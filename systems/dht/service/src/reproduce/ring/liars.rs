@@ -1,0 +1,66 @@
+//! Lookups among nodes that lie, or are dead, over one path and over several that have no node in common.
+
+use super::{Run, Setting, lookups, mean, wrong};
+use rumormill_cli::reproduce::{Cell, Table, Unit};
+
+/// Paths of a lookup.
+const PATHS: [u64; 4] = [1, 2, 4, 8];
+
+/// Which part of all nodes it is.
+const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
+
+/// The runs; `trouble` is the parameter that says how many nodes are of no use.
+pub(super) fn runs(overlay: &'static str, trouble: &'static str, quick: bool) -> Vec<Setting> {
+    let (peers, lookups) = if quick { (256, 1) } else { (1_024, 1) };
+    let of = |share: f64, paths| {
+        Setting::new(peers, 0)
+            .with("overlay", overlay)
+            .with("paths", paths)
+            .with(trouble, share)
+            .with("load_after", "3s")
+            .with("lookups", lookups)
+    };
+    SHARES.iter().flat_map(|&share| PATHS.map(|paths| of(share, paths))).collect()
+}
+
+/// The table. With eight paths and 20 % in trouble, at least so large a part of the lookups is to find the right one.
+pub(super) fn table(trouble: &str, least: f64, measured: &[Run]) -> Table {
+    let (title, named) = match trouble {
+        "liars" => ("Lookups among liars that name only each other, by disjoint paths: right ones", "liars"),
+        _ => ("Lookups after simultaneous failures, by disjoint paths: right ones", "failed"),
+    };
+    let mut columns = vec![(named, Unit::Number)];
+    let names = PATHS.map(|paths| if paths == 1 { "one path".into() } else { format!("{paths} paths") });
+    columns.extend(names.iter().map(|name| (name.as_str(), Unit::Number)));
+    columns.push(("messages, one path", Unit::Number));
+    columns.push(("messages, 8 paths", Unit::Number));
+    let mut table = Table::new(title, &columns);
+    let (mut eight, mut helps) = (0.0, true);
+    for (runs, share) in measured.chunks(PATHS.len()).zip(SHARES) {
+        let rights: Vec<f64> = runs.iter().map(|run| 1.0 - wrong(std::slice::from_ref(run))).collect();
+        let messages = |run: &Run| run.1.sent as f64 / run.1.over().max(1) as f64;
+        helps &= rights.last() >= rights.first();
+        if share == 0.2 {
+            eight = rights.last().copied().unwrap_or_default();
+        }
+        let cells = std::iter::once(share).chain(rights.iter().copied());
+        let costs = runs.first().into_iter().chain(runs.last()).map(messages);
+        table.row(cells.chain(costs).map(Cell::from));
+    }
+    let timeouts = mean(&lookups(measured), |lookup| lookup.timeouts as f64);
+    let share = least * 100.0;
+    if trouble == "liars" {
+        table.claim(
+            &format!("with 20 % of liars, eight paths find the right one in {share} % of lookups"),
+            eight >= least,
+        );
+        table.claim("eight paths are never worse than one", helps);
+    } else {
+        table.claim(
+            &format!("with 20 % failed, eight paths find the right one in {share} % of lookups"),
+            eight >= least,
+        );
+        table.claim("dead nodes were met", timeouts > 0.0);
+    }
+    table
+}

@@ -1,0 +1,91 @@
+//! Lookups in rings: Chord (Stoica et al., SIGCOMM 2001 and ToN 2003) and Kademlia (Maymounkov and Mazières, IPTPS 2002;
+//! Baumgart and Mies, ICPADS 2007), measured on the same load.
+
+mod balance;
+mod chord;
+mod churn;
+mod failures;
+mod kademlia;
+mod latency;
+mod liars;
+mod paths;
+mod setting;
+mod tally;
+
+use anyhow::anyhow;
+use rumormill_experiment::Experiment;
+
+use rumormill_cli::reproduce::Table;
+use rumormill_cli::reproduce::{Halt, Session};
+use setting::Setting;
+use tally::{Lookup, Tally};
+
+pub(super) use chord::REPRODUCTION as CHORD;
+pub(super) use kademlia::REPRODUCTION as KADEMLIA;
+
+/// The experiment that is run with many values.
+const EXPERIMENT: &str = include_str!("../../../experiments/reproduce/ring.star");
+
+/// A run, and what was counted in it.
+type Run = (Setting, Tally);
+
+/// Runs what several tables need, all at once; what was measured comes back table for table.
+fn measure<const TABLES: usize>(
+    session: &Session<'_>,
+    tables: [Vec<Setting>; TABLES],
+) -> Result<[Vec<Run>; TABLES], Halt> {
+    let experiment = Experiment::read("ring", EXPERIMENT, None).map_err(|problem| Halt::Broken(anyhow!(problem)))?;
+    let orders = tables.iter().flatten().map(Setting::ordered).collect();
+    let mut tallies = session.measure(&experiment, orders)?.into_iter();
+    Ok(tables.map(|runs| runs.into_iter().zip(tallies.by_ref()).collect()))
+}
+
+/// Lookups in Chord among nodes that lead them astray.
+pub(super) fn among_liars(session: &Session<'_>) -> Result<Table, Halt> {
+    let [measured] = measure(session, [liars::runs("chord", "liars", session.quick)])?;
+    Ok(liars::table("liars", 0.9, &measured))
+}
+
+/// All lookups of some runs.
+fn lookups(runs: &[Run]) -> Vec<Lookup> {
+    runs.iter().flat_map(|(_, tally)| tally.lookups.iter().copied()).collect()
+}
+
+/// The mean of something.
+fn mean<T>(of: &[T], what: impl Fn(&T) -> f64) -> f64 {
+    of.iter().map(what).sum::<f64>() / of.len().max(1) as f64
+}
+
+/// The standard error of a mean, from the means of several runs.
+fn spread(runs: &[Run], what: impl Fn(&Lookup) -> f64) -> f64 {
+    let means: Vec<f64> = runs.iter().map(|(_, tally)| mean(&tally.lookups, &what)).collect();
+    let middle = mean(&means, |mean| *mean);
+    let squares = mean(&means, |mean| (mean - middle) * (mean - middle));
+    (squares / (means.len().max(2) - 1) as f64).sqrt()
+}
+
+/// The value below which so large a part of the values lies, 0 to 1.
+fn percentile(values: &mut [f64], part: f64) -> f64 {
+    values.sort_unstable_by(f64::total_cmp);
+    let place = (values.len() as f64 * part) as usize;
+    values.get(place.min(values.len().saturating_sub(1))).copied().unwrap_or_default()
+}
+
+/// The share of lookups that did not find the right one, of all that ended.
+fn wrong(runs: &[Run]) -> f64 {
+    let over: u64 = runs.iter().map(|(_, tally)| tally.over()).sum();
+    let right = lookups(runs).iter().filter(|lookup| lookup.is_right).count();
+    1.0 - right as f64 / over.max(1) as f64
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn percentiles_are_values() {
+        let mut values: Vec<f64> = (0..100).rev().map(f64::from).collect();
+        assert_eq!([0.0, 0.01, 0.99, 1.0].map(|part| percentile(&mut values, part)), [0.0, 1.0, 99.0, 99.0]);
+        assert_eq!(percentile(&mut [], 0.5), 0.0);
+    }
+}

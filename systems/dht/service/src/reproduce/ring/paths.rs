@@ -1,0 +1,67 @@
+//! How long paths are, against the number of nodes.
+
+use super::{Run, Setting, lookups, mean, percentile, spread};
+use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};
+
+/// Further from ½·log2 N, in hundredths, is another length. In a small ring a fifth of a hop is more than that.
+const NEAR: f64 = 5.0;
+const SMALL: u32 = 256;
+
+/// Runs for each number of nodes, and lookups in all of them.
+const RUNS: u64 = 4;
+const LOOKUPS: u32 = 16_384;
+
+/// The runs: 2^6 to 2^14 nodes, each number several times.
+pub(super) fn runs(quick: bool) -> Vec<Setting> {
+    let powers = if quick { 6..=11 } else { 6..=14 };
+    let of = |power: u32, run| {
+        let peers = 1 << power;
+        let each = (LOOKUPS / RUNS as u32).div_ceil(peers);
+        Setting::new(peers, run).with("successors", 1).with("lookups", each).with("think", "100ms")
+    };
+    powers.flat_map(|power| (0..RUNS).map(move |run| of(power, run))).collect()
+}
+
+/// The table.
+pub(super) fn table(measured: &[Run]) -> Table {
+    let columns = [
+        ("nodes", Unit::Plain),
+        ("lookups", Unit::Plain),
+        ("ours", Unit::Number),
+        ("± error", Unit::Number),
+        ("½·log2 N", Unit::Number),
+        ("deviation", Unit::Deviation),
+        ("1 % below", Unit::Number),
+        ("99 % below", Unit::Number),
+    ];
+    let mut table = Table::new("Path length against the number of nodes", &columns);
+    let (mut near, mut right, mut means) = (true, true, Vec::new());
+    for runs in measured.chunk_by(|one, other| one.0.peers == other.0.peers) {
+        let (peers, all) = (runs[0].0.peers, lookups(runs));
+        let (length, expected) = (mean(&all, |lookup| lookup.hops as f64), f64::from(peers).log2() / 2.0);
+        let mut hops: Vec<f64> = all.iter().map(|lookup| lookup.hops as f64).collect();
+        let off = deviation(length, expected);
+        near &= off.abs() <= if peers < SMALL { 2.0 * NEAR } else { NEAR };
+        right &= all.iter().all(|lookup| lookup.is_right);
+        means.push(length);
+        table.row([
+            Cell::from(u64::from(peers)),
+            (all.len() as u64).into(),
+            length.into(),
+            spread(runs, |lookup| lookup.hops as f64).into(),
+            expected.into(),
+            off.into(),
+            percentile(&mut hops, 0.01).into(),
+            percentile(&mut hops, 0.99).into(),
+        ]);
+    }
+    let steps = (means.len().max(2) - 1) as f64;
+    let growth = means.last().zip(means.first()).map_or(0.0, |(last, first)| (last - first) / steps);
+    table.claim(&format!("within {NEAR} % of ½·log2 N from {SMALL} nodes on, and within {} % below", 2.0 * NEAR), near);
+    table.claim(
+        &format!("each doubling adds half a hop, within {} %", 2.0 * NEAR),
+        deviation(growth, 0.5).abs() <= 2.0 * NEAR,
+    );
+    table.claim("every lookup finds the first node after the key", right);
+    table
+}

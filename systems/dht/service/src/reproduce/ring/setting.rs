@@ -1,0 +1,51 @@
+//! What a run of a ring is, and how it is ordered.
+
+use std::time::Duration;
+
+use rumormill_run::Order;
+use serde_json::Value;
+
+use super::tally::Tally;
+
+/// A ring, and what happens to it: the values of the experiment's parameters that are not the usual ones.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Setting {
+    pub(super) peers: u32,
+    values: Vec<(&'static str, Value)>,
+    /// Which of the runs that differ in nothing else.
+    run: u64,
+    seconds: u64,
+}
+
+impl Setting {
+    /// Chord's, as it was published, in which nothing happens for a minute but lookups.
+    pub(super) fn new(peers: u32, run: u64) -> Self {
+        Self { peers, values: Vec::new(), run, seconds: 60 }
+    }
+
+    /// With this value of a parameter.
+    pub(super) fn with(mut self, name: &'static str, value: impl Into<Value>) -> Self {
+        self.values.push((name, value.into()));
+        self
+    }
+
+    /// For so long.
+    pub(super) fn lasting(mut self, seconds: u64) -> Self {
+        self.seconds = seconds;
+        self
+    }
+
+    /// The run, and what counts in it.
+    pub(super) fn ordered(&self) -> (Order, Tally) {
+        let mut order = Order::new("ring");
+        order.values.insert("peers".into(), self.peers.into());
+        order.values.extend(self.values.iter().map(|(name, value)| ((*name).into(), value.clone())));
+        order.seed += self.run;
+        order.time_limit = Some(Duration::from_secs(self.seconds));
+        let value = |wanted| self.values.iter().find(|(name, _)| *name == wanted).map(|(_, value)| value);
+        let liars = value("liars").and_then(Value::as_f64).unwrap_or_default();
+        let is_kademlia = value("overlay").and_then(Value::as_str) == Some("kademlia");
+        let honest = self.peers - (f64::from(self.peers) * liars) as u32;
+        (order, Tally::new(is_kademlia, honest, honest < self.peers))
+    }
+}

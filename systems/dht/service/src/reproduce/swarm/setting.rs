@@ -1,0 +1,63 @@
+//! What a run of a swarm is, and how long it must take at least.
+
+use rumormill_run::Order;
+
+use super::tally::Tally;
+
+/// A file, who wants it, and their lines.
+#[derive(Clone, Debug, PartialEq)]
+pub(super) struct Setting {
+    /// Peers that want the file; one more has it.
+    pub(super) wanting: u32,
+    pub(super) mib: u64,
+    /// What the one who has it uploads, and what each other one does, in Mbit/s.
+    pub(super) source: u64,
+    pub(super) upload: u64,
+}
+
+/// All runs.
+pub(super) fn all(quick: bool) -> Vec<Setting> {
+    // Of a shorter file, the beginning would be too large a part.
+    let of = |(wanting, source, upload)| Setting { wanting, mib: 64, source, upload };
+    let crowds = [2, 4, 8, 16, 32].map(|wanting| (wanting, 20, 20));
+    let lines = [(8, 5, 20), (8, 100, 20), (8, 20, 5)];
+    crowds.into_iter().chain(lines).filter(|&(wanting, ..)| !quick || wanting <= 8).map(of).collect()
+}
+
+impl Setting {
+    /// The run, and what counts in it.
+    pub(super) fn ordered(&self) -> (Order, Tally) {
+        let mut order = Order::new("swarm");
+        let mut set = |name: &str, value: u64| _ = order.values.insert(name.into(), value.into());
+        set("peers", u64::from(self.wanting) + 1);
+        set("kib", self.mib << 10);
+        set("source", self.source);
+        set("upload", self.upload);
+        (order, Tally::default())
+    }
+
+    /// How many bytes all who want the file get together.
+    pub(super) fn wanted_bytes(&self) -> f64 {
+        (self.mib << 20) as f64 * f64::from(self.wanting)
+    }
+
+    /// The least time in seconds: the source sends everything once, and all together send it as often as it is wanted.
+    pub(super) fn bound(&self) -> f64 {
+        let all = self.source + u64::from(self.wanting) * self.upload;
+        let once = (self.mib << 23) as f64 / (self.source * 1_000_000) as f64;
+        once.max(self.wanted_bytes() * 8.0 / (all * 1_000_000) as f64)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn the_slower_of_two_limits_counts() {
+        let bound = |wanting, source, upload| Setting { wanting, mib: 125, source, upload }.bound();
+        let file = f64::from(125 << 23) / 1e6;
+        assert_eq!(bound(8, 10, 1_000), file / 10.0);
+        assert_eq!(bound(8, 100, 25), 8.0 * file / 300.0);
+    }
+}

@@ -1,0 +1,254 @@
+//! Values under keys: bytes in, bytes out, as they come. The node cuts long ones into blocks and puts them together.
+
+use std::io;
+
+use axum::Json;
+use axum::body::{Body, Bytes};
+use axum::extract::rejection::QueryRejection;
+use axum::extract::{Path, Query as Address, State};
+use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
+use axum::http::{HeaderMap, HeaderName, HeaderValue, StatusCode};
+use axum::response::{IntoResponse as _, Response};
+use futures_util::{Stream, StreamExt as _, stream};
+use rumormill_dht_protocol::content::{Kind, root_of};
+use rumormill_dht_protocol::dht::{Content, VALUE_MAX, Value};
+use rumormill_dht_protocol::ring::Id;
+use serde::{Deserialize, Serialize};
+use tokio::time::timeout;
+
+use super::Served;
+use super::about::digits;
+use crate::ring::{Node, Reading, Stored, key_of};
+use rumormill_service::BODY_WITHIN;
+use rumormill_service::problem::Problem;
+
+/// The header with the hash that verifies a value.
+pub const HASH: &str = "rumormill-hash";
+
+/// The header that says whether a value is a `file` or a `directory`.
+pub const KIND: &str = "rumormill-kind";
+
+/// The header with the number of values that stand beside each other, written by some who did not know of each other's.
+const VALUES: &str = "rumormill-values";
+
+/// What was written.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Written {
+    /// The key's place on the circle.
+    #[serde(with = "digits")]
+    pub key: Id,
+    /// The hash that verifies the value.
+    #[serde(with = "digits")]
+    pub hash: Id,
+    /// Its length.
+    pub bytes: u64,
+    /// Pieces in which it is kept.
+    pub pieces: u64,
+    /// How many of them were there already.
+    pub found: u64,
+}
+
+impl Written {
+    /// Content under its own hash.
+    pub(super) fn of(stored: Stored) -> Self {
+        let Stored { root, length: bytes, blocks: pieces, found } = stored;
+        Self { key: root, hash: root, bytes, pieces, found }
+    }
+}
+
+/// Which value is wanted, and from where on.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Part {
+    from: u64,
+    nth: usize,
+}
+
+/// What a value is.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+#[serde(rename_all = "lowercase")]
+enum Sort {
+    #[default]
+    File,
+    Directory,
+}
+
+/// What is said of a value that comes.
+#[derive(Debug, Default, Deserialize)]
+#[serde(default)]
+pub(super) struct Nature {
+    kind: Sort,
+}
+
+impl Nature {
+    /// What the bytes are.
+    pub(super) fn kind(&self) -> Kind {
+        if self.kind == Sort::Directory { Kind::Directory } else { Kind::File }
+    }
+}
+
+/// `GET /v1/keys/{key}`.
+pub(super) async fn read(
+    State(Served { node, .. }): State<Served>,
+    Path(name): Path<String>,
+    part: Result<Address<Part>, QueryRejection>,
+) -> Result<Response, Problem> {
+    let Address(Part { from, nth }) = part.map_err(|error| Problem::address(&error))?;
+    let key = key_of(&name);
+    let (value, count) = match node.get(key).await? {
+        Content::Values { mut values, .. } if nth < values.len() => {
+            let count = values.len();
+            (values.swap_remove(nth), count)
+        }
+        Content::Values { values, .. } => {
+            return Err(Problem::bad("nth", format!("the key has {} values, counted from 0", values.len())));
+        }
+        Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted"))),
+        // Whoever names the hash of some content means that.
+        Content::Missing => (Value::Content { root: key, length: 0 }, 1),
+    };
+    let mut response = match value {
+        Value::Bytes(bytes) => {
+            let rest = bytes.get(usize::try_from(from).unwrap_or(usize::MAX)..).unwrap_or_default();
+            let headers = headers(root_of(&bytes), Kind::File, rest.len() as u64);
+            (headers, Bytes::copy_from_slice(rest)).into_response()
+        }
+        Value::Content { root, .. } => {
+            let missing = || Problem::not_found(format!("nothing is under {name}"));
+            let reading = node.reading(root, from).await?.ok_or_else(missing)?;
+            let headers = headers(root, reading.kind(), reading.length().saturating_sub(from));
+            (headers, Body::from_stream(blocks(reading))).into_response()
+        }
+    };
+    response.headers_mut().insert(VALUES, count.into());
+    Ok(response)
+}
+
+fn headers(hash: Id, kind: Kind, length: u64) -> HeaderMap {
+    let kind = if kind == Kind::Directory { "directory" } else { "file" };
+    let hash = HeaderValue::from_str(&hash.to_string()).unwrap_or(HeaderValue::from_static(""));
+    [
+        // Whatever it is, it is no page of this server.
+        (CONTENT_TYPE, HeaderValue::from_static("application/octet-stream")),
+        (X_CONTENT_TYPE_OPTIONS, HeaderValue::from_static("nosniff")),
+        (CONTENT_LENGTH, length.into()),
+        (HeaderName::from_static(HASH), hash),
+        (HeaderName::from_static(KIND), HeaderValue::from_static(kind)),
+    ]
+    .into_iter()
+    .collect()
+}
+
+/// The bytes of some content. When a block is missing the answer breaks off, which its length tells.
+fn blocks(reading: Reading) -> impl Stream<Item = io::Result<Bytes>> + Send {
+    stream::try_unfold(reading, |mut reading| async move {
+        let data = reading.next().await.map_err(io::Error::other)?;
+        Ok(data.map(|data| (Bytes::from(data), reading)))
+    })
+}
+
+/// `PUT /v1/keys/{key}`.
+pub(super) async fn write(
+    State(Served { node, .. }): State<Served>,
+    Path(name): Path<String>,
+    nature: Result<Address<Nature>, QueryRejection>,
+    body: Body,
+) -> Result<Json<Written>, Problem> {
+    keep(&node, Under::Key(key_of(&name)), nature, body).await
+}
+
+/// `PUT /v1/own/{name}`: as a write, where only this node can.
+pub(super) async fn sign(
+    State(Served { node, .. }): State<Served>,
+    Path(name): Path<String>,
+    nature: Result<Address<Nature>, QueryRejection>,
+    body: Body,
+) -> Result<Json<Written>, Problem> {
+    keep(&node, Under::Name(Id::of(name.as_bytes())), nature, body).await
+}
+
+/// `DELETE /v1/own/{name}`.
+pub(super) async fn unsign(
+    State(Served { node, .. }): State<Served>,
+    Path(name): Path<String>,
+) -> Result<StatusCode, Problem> {
+    node.sign(Id::of(name.as_bytes()), None).await?;
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// `POST /v1/keys`: as a write, under the value's own hash.
+pub(super) async fn add(
+    State(Served { node, .. }): State<Served>,
+    nature: Result<Address<Nature>, QueryRejection>,
+    body: Body,
+) -> Result<Json<Written>, Problem> {
+    keep(&node, Under::Hash, nature, body).await
+}
+
+/// `DELETE /v1/keys/{key}`. Blocks of a long value stay: others may count on them.
+pub(super) async fn delete(
+    State(Served { node, .. }): State<Served>,
+    Path(name): Path<String>,
+) -> Result<StatusCode, Problem> {
+    match node.get(key_of(&name)).await? {
+        Content::Values { .. } => node.delete(key_of(&name)).await?,
+        Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted before"))),
+        Content::Missing => return Err(Problem::not_found(format!("nothing is under {name}"))),
+    }
+    Ok(StatusCode::NO_CONTENT)
+}
+
+/// Under which key a value is written.
+enum Under {
+    /// This one.
+    Key(Id),
+    /// Its own hash.
+    Hash,
+    /// The node's own of a name with this hash, where nobody else can write.
+    Name(Id),
+}
+
+async fn keep(
+    node: &Node,
+    under: Under,
+    nature: Result<Address<Nature>, QueryRejection>,
+    body: Body,
+) -> Result<Json<Written>, Problem> {
+    let Address(nature) = nature.map_err(|error| Problem::address(&error))?;
+    let mut body = body.into_data_stream();
+    let mut first = Vec::new();
+    while first.len() <= VALUE_MAX
+        && let Some(bytes) = next(&mut body).await?
+    {
+        first.extend_from_slice(&bytes);
+    }
+    let (value, stored) = if first.len() <= VALUE_MAX && nature.kind() == Kind::File {
+        let stored = Stored { root: root_of(&first), length: first.len() as u64, blocks: 1, found: 0 };
+        (Value::Bytes(first.into()), stored)
+    } else {
+        let mut writing = node.writing(nature.kind());
+        writing.push(&first).await?;
+        while let Some(bytes) = next(&mut body).await? {
+            writing.push(&bytes).await?;
+        }
+        let stored = writing.finish().await?;
+        (Value::Content { root: stored.root, length: stored.length }, stored)
+    };
+    let hash = stored.root;
+    let key = match under {
+        Under::Name(name) => node.sign(name, Some(value)).await?,
+        Under::Key(key) => node.put(key, value).await.map(|()| key)?,
+        Under::Hash => node.put(hash, value).await.map(|()| hash)?,
+    };
+    Ok(Json(Written { key, ..Written::of(stored) }))
+}
+
+/// The next bytes of a body, which must not be long in coming.
+pub(super) async fn next(
+    body: &mut (impl Stream<Item = Result<Bytes, axum::Error>> + Unpin),
+) -> Result<Option<Bytes>, Problem> {
+    match timeout(BODY_WITHIN, body.next()).await {
+        Ok(bytes) => bytes.transpose().map_err(|_| Problem::bad("body", "the body breaks off")),
+        Err(_) => Err(Problem::slow(BODY_WITHIN)),
+    }
+}

@@ -1,0 +1,184 @@
+//! Files and directories on the ring: cut into blocks as they come, each kept under its hash, and put together again.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+
+use rumormill_core::Bytes;
+use rumormill_dht_protocol::content::{Builder, Built, Kind, Reader};
+use rumormill_dht_protocol::ring::Id;
+use tokio::task::{JoinHandle, JoinSet};
+
+use super::{Node, RingError};
+
+/// Blocks of one content that are on their way at once, in either direction.
+const AT_ONCE: usize = 16;
+
+/// Content that is kept on the ring.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Stored {
+    /// The hash that leads to all of it, and verifies it.
+    pub root: Id,
+    /// How many bytes there are.
+    pub length: u64,
+    /// In how many blocks.
+    pub blocks: u64,
+    /// How many of those were there already.
+    pub found: u64,
+}
+
+/// Content on its way to the ring. What was begun and not finished stays there in part, and is not sent again when the
+/// same content comes again.
+pub struct Writing {
+    node: Node,
+    builder: Builder,
+    under_way: JoinSet<Result<(), RingError>>,
+    blocks: u64,
+    /// Of content for the ring; without this, it stays on the node.
+    resumes: Option<Arc<Resumes>>,
+}
+
+/// Is content sent that was sent before? Until the first block that nobody has.
+struct Resumes {
+    yes: AtomicBool,
+    found: AtomicU64,
+}
+
+impl Node {
+    /// Begins to write content. Its blocks stay for ever: nobody knows who else counts on them.
+    #[must_use]
+    pub fn writing(&self, kind: Kind) -> Writing {
+        let resumes = Arc::new(Resumes { yes: AtomicBool::new(true), found: AtomicU64::new(0) });
+        Writing { resumes: Some(resumes), ..Writing::here(self.clone(), kind) }
+    }
+
+    /// Begins to read the content with this root, from this byte on; none when nobody has its first block.
+    ///
+    /// # Errors
+    /// When the ring does not answer, or there is something else.
+    pub async fn reading(&self, root: Id, from: u64) -> Result<Option<Reading>, RingError> {
+        let Some(first) = self.block(root).await? else { return Ok(None) };
+        let mut reader = Reader::new(root).skip(from);
+        let data = reader.give(&first)?.to_vec();
+        let data = (!data.is_empty()).then_some(data);
+        Ok(Some(Reading { node: self.clone(), reader, data, ahead: BTreeMap::new() }))
+    }
+}
+
+impl Writing {
+    /// Of content that stays on this node.
+    pub(super) fn here(node: Node, kind: Kind) -> Self {
+        Self { node, builder: Builder::new(kind), under_way: JoinSet::new(), blocks: 0, resumes: None }
+    }
+
+    /// Goes on with these bytes; waits while much is on its way.
+    ///
+    /// # Errors
+    /// When a block cannot be kept.
+    pub async fn push(&mut self, bytes: &[u8]) -> Result<(), RingError> {
+        let blocks = self.builder.push(bytes);
+        self.send(blocks).await
+    }
+
+    /// Ends the content, and waits until all of it is kept.
+    ///
+    /// # Errors
+    /// When a block cannot be kept.
+    pub async fn finish(mut self) -> Result<Stored, RingError> {
+        let length = self.builder.length();
+        let (root, blocks) = std::mem::replace(&mut self.builder, Builder::new(Kind::File)).finish();
+        self.send(blocks).await?;
+        while let Some(kept) = self.under_way.join_next().await {
+            kept.map_err(|_| RingError::Stopped)??;
+        }
+        let found = self.resumes.map_or(0, |resumes| resumes.found.load(Ordering::Relaxed));
+        Ok(Stored { root, length, blocks: self.blocks, found })
+    }
+
+    async fn send(&mut self, blocks: Vec<Built>) -> Result<(), RingError> {
+        for block in blocks {
+            while self.under_way.len() >= AT_ONCE
+                && let Some(kept) = self.under_way.join_next().await
+            {
+                kept.map_err(|_| RingError::Stopped)??;
+            }
+            self.blocks += 1;
+            let (node, resumes) = (self.node.clone(), self.resumes.clone());
+            self.under_way.spawn(async move {
+                match resumes {
+                    Some(resumes) => keep(node, block, resumes).await,
+                    None => node.keep_block(block).await,
+                }
+            });
+        }
+        Ok(())
+    }
+}
+
+/// Has the ring keep a block, unless it does.
+async fn keep(node: Node, block: Built, resumes: Arc<Resumes>) -> Result<(), RingError> {
+    if resumes.yes.load(Ordering::Relaxed) {
+        if let Ok(Some(_)) = node.block(block.hash).await {
+            resumes.found.fetch_add(1, Ordering::Relaxed);
+            return Ok(());
+        }
+        resumes.yes.store(false, Ordering::Relaxed);
+    }
+    node.put_block(block.bytes).await
+}
+
+/// Content on its way from the ring. Every block is verified.
+pub struct Reading {
+    node: Node,
+    reader: Reader,
+    /// What the first block brought.
+    data: Option<Vec<u8>>,
+    /// Blocks that were asked for before it was their turn.
+    ahead: BTreeMap<Id, JoinHandle<Result<Option<Bytes>, RingError>>>,
+}
+
+impl Reading {
+    /// Is it a file or a directory?
+    #[must_use]
+    pub fn kind(&self) -> Kind {
+        self.reader.kind().unwrap_or(Kind::File)
+    }
+
+    /// The length of the whole content in bytes.
+    #[must_use]
+    pub fn length(&self) -> u64 {
+        self.reader.length().unwrap_or_default()
+    }
+
+    /// The next bytes; none at the end.
+    ///
+    /// # Errors
+    /// When a block is at no node that answers, or is not what belongs there.
+    pub async fn next(&mut self) -> Result<Option<Vec<u8>>, RingError> {
+        if let Some(data) = self.data.take() {
+            return Ok(Some(data));
+        }
+        while let Some(hash) = self.reader.next_hash() {
+            for wanted in self.reader.wanted().take(AT_ONCE) {
+                let node = &self.node;
+                self.ahead.entry(wanted).or_insert_with(|| {
+                    let node = node.clone();
+                    tokio::spawn(async move { node.block(wanted).await })
+                });
+            }
+            let Some(fetched) = self.ahead.remove(&hash) else { return Err(RingError::Lost(hash)) };
+            let block = fetched.await.map_err(|_| RingError::Stopped)??.ok_or(RingError::Lost(hash))?;
+            let data = self.reader.give(&block)?;
+            if !data.is_empty() {
+                return Ok(Some(data.to_vec()));
+            }
+        }
+        Ok(None)
+    }
+}
+
+impl Drop for Reading {
+    fn drop(&mut self) {
+        self.ahead.values().for_each(JoinHandle::abort);
+    }
+}

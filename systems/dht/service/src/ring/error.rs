@@ -1,0 +1,69 @@
+//! What can go wrong with a node of the hash table.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_core::ParameterError;
+use rumormill_dht_protocol::content::Refused;
+use rumormill_dht_protocol::dht::Failure;
+use rumormill_dht_protocol::ring::Id;
+use rumormill_net::{NodeError, Stopped};
+
+/// Why a node does not do what it was asked.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum RingError {
+    /// The settings make no node.
+    #[error(transparent)]
+    Settings(#[from] ParameterError),
+    /// The node cannot be started.
+    #[error(transparent)]
+    Node(#[from] NodeError),
+    /// None of the nodes by which it was to join took it in.
+    #[error(
+        "none of the {known} nodes that it knows let it join within {} s; is one of them up? A closed ring lets in who has \
+         an invitation. A node with a folder of a ring that is gone can begin a new one with what it holds",
+        within.as_secs()
+    )]
+    NoRing {
+        /// How many it asked.
+        known: usize,
+        /// For how long.
+        within: Duration,
+    },
+    /// The ring could not do it.
+    #[error(transparent)]
+    Failed(#[from] Failure),
+    /// The ring did not answer in time.
+    #[error("no answer within {} s; the node has too much to do, or much of the ring is down", .0.as_secs())]
+    Late(Duration),
+    /// Nobody is let in, or the node itself is not.
+    #[error("{0}")]
+    Pass(String),
+    /// There is nobody to invite or to keep out.
+    #[error(
+        "this ring is open: whoever reaches a node can come; only a ring that was begun with --closed asks for invitations"
+    )]
+    IsOpen,
+    /// Part of some content is at no node that answers.
+    #[error("the block {0} is at no node that answers: the content is not whole")]
+    Lost(Id),
+    /// A block leads to what cannot be.
+    #[error("this is no content: {0}")]
+    Refused(#[from] Refused),
+    /// The ring has more nodes than are counted.
+    #[error("the ring has more than {0} nodes; so many are not listed")]
+    Large(usize),
+    /// The node could not go on.
+    #[error("{0}")]
+    Ended(Arc<NodeError>),
+    /// The node has stopped.
+    #[error("the node has stopped")]
+    Stopped,
+}
+
+impl From<Stopped> for RingError {
+    fn from(_: Stopped) -> Self {
+        Self::Stopped
+    }
+}

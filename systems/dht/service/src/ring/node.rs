@@ -1,0 +1,450 @@
+//! A node of the hash table, and what it can be asked.
+
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, PoisonError, Weak};
+use std::time::{Duration, SystemTime};
+
+use rumormill_core::Bytes;
+use rumormill_core::PeerId;
+use rumormill_dht_protocol::depot::{self, Depot};
+use rumormill_dht_protocol::dht::{Content, Failure, Held, Indication, Options, Request, Status, Value, signed_key};
+use rumormill_dht_protocol::ring::{self, Id};
+use rumormill_net::{
+    Gate, Granted, Identity, Indications, Member, NodeError, NodeHandle, NodeSettings, PeerKey, Right,
+};
+use tokio::time::{Instant, sleep, timeout};
+
+use super::calls::{Calls, Phase};
+use super::sharing::Shares;
+use super::{Access, Contact, Invitation, RingError, Settings, access, revoked};
+use rumormill_service::known;
+
+/// The name by which nodes know each other's protocol. The number is of the wire.
+const PROTOCOL: &str = "ring 2";
+
+/// Where a node writes down who is next to it.
+const KNOWN: &str = "ring";
+
+/// Nodes of a ring that are listed, at most.
+pub const PEERS_MAX: usize = 10_000;
+
+/// Members of a ring that an invitation names, at most, beside who invites.
+const CONTACTS_MAX: usize = 3;
+
+/// How long a node may look for its place on the ring.
+const JOIN_WITHIN: Duration = Duration::from_secs(20);
+
+/// A call's own patience is shorter, so that the ring can say why it failed.
+pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(15);
+
+/// How long it may take to list the ring.
+const LIST_WITHIN: Duration = Duration::from_secs(60);
+
+/// How long a node that leaves may take to hand over its keys: somewhat longer than it tries to.
+const LEAVE_WITHIN: Duration = Duration::from_secs(35);
+
+/// Others who are there are found again within a few rounds of the ring, also on a busy machine.
+const HEIRS_WITHIN: Duration = Duration::from_secs(4);
+
+/// So long after it has left, its neighbors have heard so.
+const FAREWELL: Duration = Duration::from_millis(200);
+
+/// So soon after its neighbors have changed, a node looks after them again.
+const SETTLE_AFTER: Duration = Duration::from_millis(20);
+
+/// A node of a ring, and where it is on it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Place {
+    /// Its place on the ring: it owns the keys from the node before it up to here.
+    pub id: Id,
+    /// Its name, which follows from its key.
+    pub peer: PeerId,
+    /// Where it can be reached, if that is known.
+    pub contact: Option<Contact>,
+}
+
+/// A node of the hash table. It stops when its last clone is dropped, and keeps what it holds on its disk.
+#[derive(Clone)]
+pub struct Node(Arc<Inner>);
+
+struct Inner {
+    net: NodeHandle<Depot>,
+    calls: Arc<Calls>,
+    shares: Arc<Shares>,
+    folder: PathBuf,
+    copies: usize,
+    advertise: Option<SocketAddr>,
+    /// Of a closed ring.
+    gate: Option<Gate>,
+    /// Whom it has written down.
+    known: Mutex<Vec<Contact>>,
+}
+
+impl Node {
+    /// Starts a node on a thread of its own, and returns when it is a member of a ring.
+    ///
+    /// # Errors
+    /// When it cannot be started, or none of those whom it is to join by answers.
+    pub async fn start(settings: Settings) -> Result<Self, RingError> {
+        let config = settings.config()?;
+        let mut contacts = settings.join.clone();
+        if let Access::Invited(invitation) = &settings.access {
+            contacts.extend(&invitation.contacts);
+        }
+        if !settings.found {
+            contacts.extend(known::load(&settings.folder, KNOWN));
+        }
+        contacts.sort_unstable();
+        contacts.dedup_by_key(|contact| contact.key);
+        let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
+        let gate = access::gate(&settings.access, &settings.folder, &identity)?;
+        let mut node = NodeSettings::new(PROTOCOL, &settings.folder, 1, settings.listen);
+        (node.open, node.gate) = (true, gate.clone());
+        node.advertise = settings.advertise.into_iter().collect();
+        if let Access::Listed(keys) = &settings.access {
+            node.allow = Some(keys.iter().copied().collect());
+        }
+        node.members = (2..).zip(&contacts).map(|(number, contact)| member(number, *contact)).collect();
+        let (net, indications) = rumormill_net::Node::<Depot>::start_on_thread(node, config).await?;
+
+        let (copies, advertise, folder, known) =
+            (settings.copies, settings.advertise, settings.folder, Mutex::default());
+        let (calls, shares) = (Arc::new(Calls::new()), Arc::new(Shares::default()));
+        let inner = Inner { net, calls, shares, folder, copies, advertise, gate, known };
+        let node = Self(Arc::new(inner));
+        tokio::spawn(hear(Arc::downgrade(&node.0), (node.0.calls.clone(), node.0.shares.clone()), indications));
+        let mut phase = node.0.calls.phase();
+        let joined = tokio::select! {
+            joined = timeout(JOIN_WITHIN, phase.wait_for(|phase| *phase == Phase::Member)) => joined.is_ok(),
+            ended = node.ended() => return Err(ended.err().unwrap_or(RingError::Stopped)),
+        };
+        if !joined {
+            let _ = node.0.net.stop().await;
+            return Err(RingError::NoRing { known: contacts.len(), within: JOIN_WITHIN });
+        }
+        if node.gate().is_some() {
+            tokio::spawn(revoked::watch(Weakly(Arc::downgrade(&node.0))));
+        }
+        Ok(node)
+    }
+
+    /// Does its ring let in only who was invited?
+    #[must_use]
+    pub fn is_closed(&self) -> bool {
+        self.gate().is_some()
+    }
+
+    /// Who is let in, on a closed ring.
+    pub(super) fn gate(&self) -> Option<&Gate> {
+        self.0.gate.as_ref()
+    }
+
+    /// What is known of what it shares.
+    pub(super) fn shares(&self) -> &Shares {
+        &self.0.shares
+    }
+
+    /// Asks the protocol for something.
+    pub(super) async fn tell(&self, request: depot::Request) -> Result<(), RingError> {
+        Ok(self.0.net.request(request).await?)
+    }
+
+    /// Asks the hash table for something.
+    async fn tell_table(&self, request: Request) -> Result<(), RingError> {
+        self.tell(depot::Request::Table(request)).await
+    }
+
+    /// Ends the connection to a node.
+    pub(super) async fn expel(&self, key: PeerKey) -> Result<(), RingError> {
+        self.0.net.expel(key).await?;
+        Ok(())
+    }
+
+    /// Invites whoever gets this to a closed ring: to do this much, for so long.
+    ///
+    /// # Errors
+    /// When the ring is open, or this node may not invite others.
+    pub fn invite(&self, right: Right, keep_for: Duration) -> Result<Invitation, RingError> {
+        let gate = self.gate().ok_or(RingError::IsOpen)?;
+        let identity = Identity::load_or_create(&self.0.folder).map_err(NodeError::from)?;
+        let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
+        let given = Granted { right, until: now.saturating_add(keep_for.as_secs()) };
+        let mut contacts = vec![self.contact()];
+        contacts.extend(self.0.known.lock().unwrap_or_else(PoisonError::into_inner).iter().take(CONTACTS_MAX));
+        Ok(Invitation { right: rumormill_net::Invitation::new(gate.own(), &identity, given, now)?, contacts })
+    }
+
+    /// What others need to join by this node.
+    #[must_use]
+    pub fn contact(&self) -> Contact {
+        Contact { key: self.0.net.key(), address: self.address() }
+    }
+
+    /// Where other nodes reach it.
+    #[must_use]
+    pub fn address(&self) -> SocketAddr {
+        self.0.advertise.unwrap_or_else(|| self.0.net.address())
+    }
+
+    /// So many nodes hold each key.
+    #[must_use]
+    pub fn copies(&self) -> usize {
+        self.0.copies
+    }
+
+    /// What is there under a key.
+    ///
+    /// # Errors
+    /// When too few of its holders answer.
+    pub async fn get(&self, key: Id) -> Result<Content, RingError> {
+        let request = |call| Request::Get { call, key, options: Options::default() };
+        self.ask(request, |answer| if let Indication::Got { result, .. } = answer { Some(result) } else { None }).await
+    }
+
+    /// Writes a value in place of whatever is there. What is longer than 4,096 bytes is written as
+    /// [content](Node::writing), and put here as [`Value::Content`].
+    ///
+    /// # Errors
+    /// When too few nodes have it on disk in time; some may.
+    pub async fn put(&self, key: Id, value: Value) -> Result<(), RingError> {
+        self.ask(|call| Request::Put { call, key, value, options: Options::default() }, done).await
+    }
+
+    /// Deletes what is there.
+    ///
+    /// # Errors
+    /// As [`Node::put`].
+    pub async fn delete(&self, key: Id) -> Result<(), RingError> {
+        self.ask(|call| Request::Delete { call, key, options: Options::default() }, done).await
+    }
+
+    /// Writes a value where nobody else can, or deletes it; returns the key, which follows from this node's own and the name
+    /// of which this is the hash. Whoever reads there knows that this node has written it.
+    ///
+    /// # Errors
+    /// As [`Node::put`].
+    pub async fn sign(&self, name: Id, value: Option<Value>) -> Result<Id, RingError> {
+        self.ask(|call| Request::Sign { call, name, value, options: Options::default() }, done).await?;
+        Ok(signed_key(&self.contact().key.0, name))
+    }
+
+    /// Keeps a block under its hash.
+    pub(super) async fn put_block(&self, block: Vec<u8>) -> Result<(), RingError> {
+        let request = |call| Request::PutBlock { call, block: block.into(), options: Options::default() };
+        self.ask(request, done).await
+    }
+
+    /// The block with this hash, if this node shares it or the ring keeps it.
+    pub(super) async fn block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
+        if let Some(block) = self.own_block(hash).await? {
+            return Ok(Some(block));
+        }
+        let request = |call| Request::GetBlock { call, hash, options: Options::default() };
+        self.ask(request, |answer| if let Indication::Block { result, .. } = answer { Some(result) } else { None })
+            .await
+    }
+
+    /// Who has a key: its owner first, and then those after it, of which the first ones keep copies.
+    ///
+    /// # Errors
+    /// When nobody can tell.
+    pub async fn lookup(&self, key: Id) -> Result<Vec<Place>, RingError> {
+        let owners = self.locate(key).await?;
+        self.places(&owners).await
+    }
+
+    /// All nodes of the ring, in the order of the circle, from this one on.
+    ///
+    /// # Errors
+    /// When somebody on the way does not answer, or there are more than [`PEERS_MAX`].
+    pub async fn peers(&self) -> Result<Vec<Place>, RingError> {
+        let me = self.status().await?.node;
+        let walk = async {
+            let mut nodes = vec![me];
+            let mut last = me;
+            while nodes.len() <= PEERS_MAX {
+                // Who owns the place right after a node comes next: that node itself says so.
+                let next = self.locate(last.id().plus_power(0)).await?.first().copied();
+                match next.filter(|next| next.id().is_between(last.id(), me.id())) {
+                    Some(next) => nodes.push(next),
+                    None => return Ok(nodes),
+                }
+                last = nodes[nodes.len() - 1];
+            }
+            Err(RingError::Large(PEERS_MAX))
+        };
+        let nodes = timeout(LIST_WITHIN, walk).await.map_err(|_| RingError::Late(LIST_WITHIN))??;
+        self.places(&nodes).await
+    }
+
+    /// How it is, and who is next to it.
+    ///
+    /// # Errors
+    /// When the node has stopped, or has too much to do.
+    pub async fn status(&self) -> Result<Status, RingError> {
+        let answered = self.0.calls.ask_status();
+        self.tell_table(Request::Status).await?;
+        let status = timeout(ANSWER_WITHIN, answered).await.map_err(|_| RingError::Late(ANSWER_WITHIN))?;
+        status.map(|status| *status).map_err(|_| RingError::Stopped)
+    }
+
+    /// Where these nodes are.
+    pub(super) async fn places(&self, nodes: &[ring::Node]) -> Result<Vec<Place>, RingError> {
+        let contacts = self.0.net.contacts(nodes.iter().map(|node| node.peer()).collect()).await?;
+        let place = |(node, contact): (&ring::Node, Option<rumormill_net::book::Contact>)| {
+            let contact = contact.and_then(|contact| Some((contact.key, *contact.addresses.first()?)));
+            let contact = contact.map(|(key, address)| Contact { key, address });
+            Place { id: node.id(), peer: node.peer(), contact }
+        };
+        Ok(nodes.iter().zip(contacts).map(place).collect())
+    }
+
+    /// Hands over all that it holds, leaves the ring and stops. Returns how many keys nobody took: they are still on its
+    /// disk.
+    ///
+    /// # Errors
+    /// When it has stopped already, or does not come to an end.
+    pub async fn leave(self) -> Result<usize, RingError> {
+        self.await_heirs().await?;
+        let mut phase = self.0.calls.phase();
+        self.tell_table(Request::Leave).await?;
+        let left = timeout(LEAVE_WITHIN, phase.wait_for(|phase| matches!(phase, Phase::Left(_)))).await;
+        let left = left.map(|phase| phase.map(|phase| *phase));
+        if let Err(error) = known::save(&self.0.folder, KNOWN, &[]) {
+            tracing::warn!(%error, "the node will look for the ring that it has left");
+        }
+        // Its last words are on their way: a socket that is closed says nothing more.
+        sleep(FAREWELL).await;
+        self.stop().await?;
+        match left {
+            Ok(Ok(Phase::Left(behind))) => Ok(behind),
+            Ok(_) => Err(RingError::Stopped),
+            Err(_) => Err(RingError::Late(LEAVE_WITHIN)),
+        }
+    }
+
+    /// Waits a little while there seems to be nobody who could take its keys, though there was: on a busy machine, others
+    /// may have been silent for so long that they were taken for dead.
+    async fn await_heirs(&self) -> Result<(), RingError> {
+        let knew_some = !self.0.known.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
+        let until = Instant::now() + HEIRS_WITHIN;
+        while knew_some && Instant::now() < until && self.status().await?.successors.is_empty() {
+            sleep(HEIRS_WITHIN / 20).await;
+        }
+        Ok(())
+    }
+
+    /// Stops without leaving: it can come back with what it has. Others take it for dead.
+    ///
+    /// # Errors
+    /// When it had failed before.
+    pub async fn stop(self) -> Result<(), RingError> {
+        self.0.net.stop().await.map_err(RingError::Ended)
+    }
+
+    /// Waits until the node has stopped, whyever.
+    ///
+    /// # Errors
+    /// What made it stop, when nobody asked it to.
+    pub async fn ended(&self) -> Result<(), RingError> {
+        self.0.net.ended().await.map_err(RingError::Ended)
+    }
+
+    /// Writes down who is next to it, for its next life.
+    async fn remember(&self) {
+        let Ok(status) = self.status().await else { return };
+        let Ok(places) = self.places(&status.successors).await else { return };
+        let contacts: Vec<Contact> = places.into_iter().filter_map(|place| place.contact).collect();
+        let is_member = *self.0.calls.phase().borrow() == Phase::Member;
+        let mut known = self.0.known.lock().unwrap_or_else(PoisonError::into_inner);
+        // When all others are gone, they may come back.
+        if !is_member || contacts.is_empty() || *known == contacts {
+            return;
+        }
+        match known::save(&self.0.folder, KNOWN, &contacts) {
+            Ok(()) => *known = contacts,
+            Err(error) => tracing::warn!(%error, "cannot write down who is in the ring"),
+        }
+    }
+
+    async fn locate(&self, key: Id) -> Result<Vec<ring::Node>, RingError> {
+        let read = |answer| if let Indication::Located { result, .. } = answer { Some(result) } else { None };
+        self.ask(|call| Request::Locate { call, key }, read).await
+    }
+
+    /// What this node itself holds after a key, at most [`HELD_MAX`](rumormill_dht_protocol::dht::HELD_MAX) keys; none:
+    /// from the first one on.
+    ///
+    /// # Errors
+    /// When the node has stopped, or has too much to do.
+    pub async fn held(&self, after: Option<Id>) -> Result<Vec<Held>, RingError> {
+        let read = |answer| if let Indication::Held { held, .. } = answer { Some(Ok(held)) } else { None };
+        self.ask(|call| Request::Held { call, after }, read).await
+    }
+
+    /// Makes a call, and waits for its answer.
+    async fn ask<T>(
+        &self,
+        request: impl FnOnce(u64) -> Request,
+        read: impl FnOnce(Indication) -> Option<Result<T, Failure>>,
+    ) -> Result<T, RingError> {
+        let (call, answered) = self.0.calls.begin();
+        self.tell_table(request(call)).await?;
+        match timeout(ANSWER_WITHIN, answered).await {
+            Ok(answer) => Ok(answer.ok().and_then(read).ok_or(RingError::Stopped)??),
+            Err(_) => {
+                self.0.calls.give_up(call);
+                Err(RingError::Late(ANSWER_WITHIN))
+            }
+        }
+    }
+}
+
+/// A node that does not live because of this.
+pub(super) struct Weakly(Weak<Inner>);
+
+impl Weakly {
+    /// The node, while it lives.
+    pub(super) fn get(&self) -> Option<Node> {
+        self.0.upgrade().map(Node)
+    }
+}
+
+fn member(number: u32, contact: Contact) -> Member {
+    Member { number, key: contact.key, addresses: vec![contact.address] }
+}
+
+fn done(answer: Indication) -> Option<Result<(), Failure>> {
+    if let Indication::Done { result, .. } = answer { Some(result.map(drop)) } else { None }
+}
+
+/// Hears what a node reports, for as long as it lives.
+async fn hear(node: Weak<Inner>, (calls, shares): (Arc<Calls>, Arc<Shares>), mut indications: Indications<Depot>) {
+    while let Some(indication) = indications.recv().await {
+        let indication = match indication {
+            depot::Indication::Table(indication) => indication,
+            depot::Indication::Swarm(indication) => {
+                shares.hear(indication);
+                continue;
+            }
+        };
+        match calls.hear(indication) {
+            // Where one has joined there may be more, and whoever is before this node wants to know: in a ring that many
+            // join at once, all know their places within a second or two, and not after a round for each.
+            Some(Indication::Moved) => {
+                let node = Weak::clone(&node);
+                tokio::spawn(async move {
+                    sleep(SETTLE_AFTER).await;
+                    if let Some(node) = node.upgrade().map(Node) {
+                        // A node with too much to do does so in the next round.
+                        let _ = node.0.net.try_request(depot::Request::Table(Request::Stabilize));
+                        node.remember().await;
+                    }
+                });
+            }
+            Some(Indication::Misbehaved { peer, why }) => tracing::warn!(%peer, why, "a peer misbehaved"),
+            _ => {}
+        }
+    }
+}

@@ -1,0 +1,82 @@
+//! Who is not wanted any more, on a closed ring.
+//!
+//! Whoever invites keeps a list of those whose invitations they take back. It lies on the ring itself, signed, so that
+//! nobody else can change it; and each node reads the lists of those who let it and the nodes that it has met in. Who was on
+//! a list stays out, also when the list cannot be read any more.
+
+use std::time::Duration;
+
+use rumormill_dht_protocol::dht::{Content, VALUE_MAX, Value, signed_key};
+use rumormill_dht_protocol::ring::Id;
+use rumormill_net::{PeerKey, Right};
+use tokio::time::sleep;
+
+use super::{Node, RingError};
+
+/// The name under which each who invites signs the list.
+const NAME: &[u8] = b"revoked";
+
+/// How often the lists are read.
+const EVERY: Duration = Duration::from_secs(10);
+
+/// Keys on one list, at most.
+const KEYS_MAX: usize = VALUE_MAX / 32;
+
+impl Node {
+    /// Takes back an invitation, or what came of it: the owner of this key is let in nowhere any more, nor is anybody whom it
+    /// has invited. Other nodes know within ten seconds or so.
+    ///
+    /// # Errors
+    /// When this node invites nobody, or as [`Node::put`].
+    pub async fn revoke(&self, key: PeerKey) -> Result<(), RingError> {
+        let gate = self.gate().ok_or(RingError::IsOpen)?;
+        let me = self.contact().key;
+        gate.check(gate.own(), &me, Right::Admin)?;
+        // The list may have been lost, or be hidden by who is on it: what this node remembers stays.
+        let mut unwanted = gate.revoke(me, self.revoked_by(me).await?);
+        let mut keys = gate.revoked_by(me);
+        if !keys.contains(&key) {
+            keys.push(key);
+        }
+        if keys.len() > KEYS_MAX {
+            return Err(RingError::Pass(format!("only {KEYS_MAX} keys can be revoked by one node; found a new ring")));
+        }
+        let bytes: Vec<u8> = keys.iter().flat_map(|key| key.0).collect();
+        self.sign(Id::of(NAME), Some(Value::Bytes(bytes.into()))).await?;
+        unwanted.extend(gate.revoke(me, [key]));
+        self.turn_out(unwanted).await
+    }
+
+    /// Whom somebody has revoked.
+    async fn revoked_by(&self, who: PeerKey) -> Result<Vec<PeerKey>, RingError> {
+        let Content::Values { values, .. } = self.get(signed_key(&who.0, Id::of(NAME))).await? else {
+            return Ok(Vec::new());
+        };
+        let Some(Value::Bytes(bytes)) = values.first() else { return Ok(Vec::new()) };
+        Ok(bytes.as_chunks().0.iter().map(|key| PeerKey(*key)).collect())
+    }
+
+    /// Ends the connections to these.
+    async fn turn_out(&self, keys: Vec<PeerKey>) -> Result<(), RingError> {
+        for key in keys {
+            tracing::info!(%key, "revoked");
+            self.expel(key).await?;
+        }
+        Ok(())
+    }
+}
+
+/// Reads the lists again and again, for as long as the node lives.
+pub(super) async fn watch(node: super::node::Weakly) {
+    while let Some(node) = node.get() {
+        let Some(gate) = node.gate() else { return };
+        for who in gate.inviters() {
+            match node.revoked_by(who).await {
+                Ok(keys) => drop(node.turn_out(gate.revoke(who, keys)).await),
+                Err(error) => tracing::debug!(%who, %error, "cannot read who is revoked"),
+            }
+        }
+        drop(node);
+        sleep(EVERY).await;
+    }
+}

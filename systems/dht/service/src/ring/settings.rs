@@ -1,0 +1,89 @@
+//! What a node of the hash table is started with.
+
+use std::net::SocketAddr;
+use std::num::NonZeroU64;
+use std::path::PathBuf;
+
+use rumormill_core::{Launch, ParameterError, Parameters, Value};
+use rumormill_dht_protocol::depot::{Config, Depot};
+use rumormill_dht_protocol::dht::COPIES_MAX;
+
+use super::{Access, Contact};
+
+/// Copies of each key, when nothing else is said.
+const COPIES: usize = 3;
+
+/// Bytes a second that a node keeps for each other one, when nothing else is said: more than a disk takes in the long run.
+const INTAKE: usize = 64 << 20;
+
+/// What a node is started with.
+#[derive(Clone, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Settings {
+    /// Its folder: its key, and what it holds. Made if need be, and used by one node at a time.
+    pub folder: PathBuf,
+    /// Where other nodes reach it; port 0 for any.
+    pub listen: SocketAddr,
+    /// Where others are told to reach it; none: where it listens. For whoever stands behind a router that passes things on.
+    pub advertise: Option<SocketAddr>,
+    /// Members of the ring to join; one that answers is enough. Without any, and in a folder that knows none from before,
+    /// the node begins a ring.
+    pub join: Vec<Contact>,
+    /// Begins a ring with what lies in the folder, whomever it knew before.
+    pub found: bool,
+    /// Who may be on the ring.
+    pub access: Access,
+    /// So many nodes hold each key, 1 to 16: the same for all nodes of a ring. A write is answered when all of them have
+    /// it on disk, so one less may be lost at once.
+    pub copies: usize,
+    /// The most bytes a second that it sends of what it shares; none: as fast as it can.
+    pub upload_limit: Option<NonZeroU64>,
+}
+
+impl Settings {
+    /// A node with three copies of each key, and a ring of its own.
+    #[must_use]
+    pub fn new(folder: impl Into<PathBuf>, listen: SocketAddr) -> Self {
+        Self {
+            folder: folder.into(),
+            listen,
+            advertise: None,
+            join: Vec::new(),
+            found: false,
+            access: Access::Open,
+            copies: COPIES,
+            upload_limit: None,
+        }
+    }
+
+    /// The protocol's configuration.
+    pub(super) fn config(&self) -> Result<Config, ParameterError> {
+        if !(1..=COPIES_MAX).contains(&self.copies) {
+            let why = format!("{} is not between 1 and {COPIES_MAX}", self.copies);
+            return Err(ParameterError::Range { name: "copies".into(), why });
+        }
+        // Each node stands for itself: it knows no others by number.
+        let count = |name: &str, count: usize| (name.to_string(), Value::Count(count as u64));
+        let copies = self.copies;
+        let intake = count("intake", INTAKE);
+        let parameters = [count("peers", 1), count("copies", copies), count("write", copies), intake];
+        let mut config = <Depot as Launch>::config(&Parameters(parameters.into()))?;
+        config.swarm.upload_limit = self.upload_limit;
+        config.table.ring.doubt = true;
+        Ok(config)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_write_is_on_as_many_disks_as_there_are_copies() {
+        let mut settings = Settings::new("folder", ([127, 0, 0, 1], 0).into());
+        let config = settings.config().unwrap().table;
+        assert_eq!((config.copies, config.write, config.read), (3, 3, 2));
+        settings.copies = 17;
+        assert_eq!(settings.config().unwrap_err().to_string(), "copies: 17 is not between 1 and 16");
+    }
+}

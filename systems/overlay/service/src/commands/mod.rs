@@ -1,0 +1,55 @@
+//! `rumormill overlay` and `rumormill tracker`.
+
+mod overlay;
+mod tracker;
+
+use clap::Parser;
+use rumormill_cli::{Command, CommandResult, Context, Run, register};
+
+/// An overlay of nodes that carry connections for each other, each over the links that it has chosen
+#[derive(Parser)]
+#[command(
+    name = "overlay",
+    after_help = "\
+Examples:
+  rumormill overlay node --expose 8000          and in another terminal:
+  rumormill overlay node --join 127.0.0.1:7400
+  rumormill overlay nodes
+  rumormill overlay forward 8080 to 127.0.0.1:7400:8000 --server 127.0.0.1:7402"
+)]
+struct Overlay {
+    #[command(subcommand)]
+    command: overlay::OverlayCommand,
+}
+
+register!(Command::new::<Overlay>());
+
+impl Run for Overlay {
+    fn run(self, _: &Context) -> CommandResult {
+        overlay::overlay(&self.command)
+    }
+}
+
+/// The tracker by which nodes of an overlay meet: egoTracker's line protocol, and a page to watch it
+#[derive(Parser)]
+#[command(
+    name = "tracker",
+    after_help = "\
+Examples:
+  rumormill tracker
+  rumormill tracker --dir overlay --json
+  printf 'REG@127.0.0.1:7000\\r\\n' | nc -q 1 127.0.0.1 61223
+  rumormill tracker --replay overlay            what it was told, and what became of it"
+)]
+struct Tracker {
+    #[command(flatten)]
+    args: tracker::TrackerArgs,
+}
+
+register!(Command::new::<Tracker>());
+
+impl Run for Tracker {
+    fn run(self, _: &Context) -> CommandResult {
+        tracker::tracker(&self.args)
+    }
+}

@@ -1,0 +1,136 @@
+//! `rumormill overlay node`: one node of the overlay, and its door for programs.
+
+use std::net::{Ipv4Addr, SocketAddr};
+use std::sync::Arc;
+
+use crate::overlay::{Api, Contact, Node, OverlayError, Settings};
+use anyhow::anyhow;
+use rumormill_net::NodeError;
+use serde::Serialize;
+use tokio::net::TcpListener;
+use tokio::sync::Notify;
+
+use super::args::NodeArgs;
+use super::client::{Client, PORTS};
+use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::temp_dir::Folder;
+use rumormill_cli::{CommandResult, Exit, Failure, output, parent};
+
+/// How often another port is taken when one turns out to be in use.
+const TRIES: usize = 32;
+
+/// What `--json` says, on one line, when the node is up.
+#[derive(Serialize)]
+struct Ready {
+    pid: u32,
+    name: String,
+    contact: Contact,
+    http: String,
+}
+
+/// Is one node until a person stops it.
+pub(super) fn node(args: &NodeArgs) -> CommandResult {
+    if let Some(pid) = args.parent {
+        parent::tie_to(pid).map_err(Failure::run)?;
+    }
+    let folder = Folder::of(args.dir.as_deref(), "overlay").map_err(Failure::run)?;
+    let mut settings = Settings::new(folder.path(), here(PORTS.start));
+    settings.join = args.join.iter().map(|text| contact(text)).collect::<Result<_, _>>()?;
+    settings.advertise = args.advertise;
+    settings.tracker.clone_from(&args.tracker);
+    settings.expose.clone_from(&args.expose);
+    settings.degree = args.degree.unwrap_or(settings.degree);
+    settings.epoch = args.epoch.unwrap_or(settings.epoch);
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
+    runtime.block_on(run(args, settings))
+}
+
+/// Whom to join by: a contact as it is, or the address of a node on this machine, which is asked for its own.
+fn contact(text: &str) -> Result<Contact, Failure> {
+    match text.parse() {
+        Ok(contact) => Ok(contact),
+        Err(error) if text.contains('@') => Err(Failure::Input(anyhow!("--join {text}: {error}"))),
+        Err(_) => Ok(Client::at(text)?.about()?.contact),
+    }
+}
+
+async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
+    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
+    interrupt.tell({
+        let asked = Arc::clone(&asked);
+        move || asked.notify_one()
+    });
+    let (node, api) = start(args, settings).await?;
+    tell(args, &node, &api);
+    tokio::select! {
+        ended = node.ended() => return ended.map(|()| Exit::Success).map_err(Failure::run),
+        () = asked.notified() => {}
+    }
+    drop(api);
+    node.stop().await.map_err(Failure::run)?;
+    Ok(Exit::Interrupted)
+}
+
+/// Starts the node where it was told to listen, or at the first place that is free. Nodes and programs reach it by the same
+/// number: one by UDP, the others by TCP and from this machine only.
+async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), Failure> {
+    let places: Vec<SocketAddr> = match args.listen {
+        Some(listen) if listen.ip().is_unspecified() && args.advertise.is_none() => {
+            let why =
+                "is no address that others can call; give the one by which they reach this machine, or --advertise it";
+            return Err(Failure::Input(anyhow!("{listen} {why}")));
+        }
+        // Which port that is, the system says anew each time.
+        Some(listen) if listen.port() == 0 => vec![listen; TRIES],
+        Some(listen) => vec![listen],
+        None => PORTS.step_by(2).map(here).collect(),
+    };
+    let mut last = None;
+    for listen in places {
+        let door = match TcpListener::bind(here(listen.port())).await {
+            Ok(door) => door,
+            Err(error) => {
+                last = Some(format!("port {}: {error}", listen.port()));
+                continue;
+            }
+        };
+        settings.listen = SocketAddr::new(listen.ip(), door.local_addr().map_err(Failure::run)?.port());
+        match Node::start(settings.clone()).await {
+            Ok(node) => {
+                let api = Api::open(node.clone(), door).map_err(Failure::run)?;
+                return Ok((node, api));
+            }
+            Err(OverlayError::Node(error @ (NodeError::Socket(_) | NodeError::Thread(_)))) => {
+                last = Some(error.to_string());
+            }
+            Err(error @ (OverlayError::Node(_) | OverlayError::Settings(_))) => return Err(Failure::input(error)),
+            Err(error) => return Err(Failure::run(error)),
+        }
+    }
+    Err(Failure::Input(anyhow!("cannot listen: {}", last.unwrap_or_else(|| "no port is free".into()))))
+}
+
+/// Says how to reach the node.
+fn tell(args: &NodeArgs, node: &Node, api: &Api) {
+    let (contact, http) = (node.contact(), format!("http://{}", api.address()));
+    if args.json.json {
+        return output::json_line(&Ready { pid: std::process::id(), name: node.me().to_string(), contact, http });
+    }
+    output::line(&format!("node {} is up at {}", output::strong(&node.me().to_string()), contact.address));
+    let join = format!("rumormill overlay node --join {}", api.address());
+    output::line(&format!("another one on this machine: {}", output::strong(&join)));
+    if !contact.address.ip().is_loopback() {
+        output::line(&format!("and elsewhere: rumormill overlay node --join {contact}"));
+        output::note("warning: whoever reaches this node can join, and connect to the ports that it exposes");
+    }
+    for exposed in &args.expose {
+        let forward = format!("rumormill overlay forward 8080 to {}:{}", node.me(), exposed.port());
+        output::line(&format!("port {} is reached from other nodes: {}", exposed.port(), output::strong(&forward)));
+    }
+    output::line(&output::quiet("Ctrl-C ends it"));
+}
+
+/// A port of this machine.
+fn here(port: u16) -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, port).into()
+}

@@ -1,0 +1,73 @@
+//! What a way over the overlay is worth: how long it takes, and how long the straight one does.
+
+use crate::overlay::About;
+use rumormill_overlay_protocol::overlay::wiring::{Graph, Metric};
+use serde::Serialize;
+
+/// The way from a node to another one, in milliseconds one way.
+#[derive(Clone, Debug, Default, PartialEq, Serialize)]
+pub(super) struct Way {
+    /// Over the best path; none when there is none.
+    pub overlay_ms: Option<f64>,
+    /// Whom that leads by.
+    pub by: Vec<String>,
+    /// Without the overlay; none when the other one does not answer.
+    pub straight_ms: Option<f64>,
+}
+
+impl Way {
+    /// The way from the node that told this to the one of this name.
+    pub fn of(about: &About, to: &str) -> Self {
+        let place = |name: &str| about.nodes.iter().position(|node| node.name == name);
+        let is_own = |key| key == about.contact.key;
+        let own = about.nodes.iter().position(|node| node.contact.is_some_and(|contact| is_own(contact.key)));
+        let (Some(from), Some(to)) = (own, place(to)) else { return Self::default() };
+        let mut graph = Graph::new(about.nodes.len());
+        for (node, told) in about.nodes.iter().enumerate() {
+            // What its own links cost, a node has just measured; what it told others may be an epoch old.
+            let cost = |to: usize, said| if node == from { about.nodes[to].delay_ms.unwrap_or(said) } else { said };
+            let links = told.links.iter().filter_map(|link| Some((place(&link.to)?, link.cost_ms)));
+            graph.set(node, links.map(|(to, said)| (to, cost(to, said))));
+        }
+        let path = graph.path(Metric::Delay, from, to).unwrap_or_default();
+        let cost = graph.costs(Metric::Delay, from, None)[to];
+        Self {
+            overlay_ms: Some(cost).filter(|cost| cost.is_finite()),
+            by: path.iter().skip(1).filter(|&&node| node != to).map(|&node| about.nodes[node].name.clone()).collect(),
+            straight_ms: about.nodes[to].delay_ms,
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use crate::overlay::{Contact, Links, Other};
+    use rumormill_net::Identity;
+
+    use super::*;
+
+    #[test]
+    fn a_detour_can_be_the_sooner_way() {
+        let contact = |seed| Contact {
+            key: Identity::from_seed(&[seed; 32]).key(),
+            address: ([127, 0, 0, 1], 7_400 + u16::from(seed)).into(),
+        };
+        let node = |seed, name: &str, delay_ms, links: &[(&str, f64)]| Other {
+            name: name.into(),
+            contact: Some(contact(seed)),
+            delay_ms,
+            links: links.iter().map(|&(to, cost_ms)| Links { to: to.into(), cost_ms }).collect(),
+        };
+        let nodes = vec![
+            node(1, "here", None, &[("near", 77.0)]),
+            node(2, "far", Some(90.0), &[]),
+            node(3, "near", Some(10.0), &[("far", 20.5)]),
+            node(4, "alone", None, &[("here", 1.0)]),
+        ];
+        let about = About { pid: 1, contact: contact(1), streams: 0, exposed: Vec::new(), forwards: Vec::new(), nodes };
+        let far = Way { overlay_ms: Some(30.5), by: vec!["near".into()], straight_ms: Some(90.0) };
+        assert_eq!(Way::of(&about, "far"), far);
+        assert_eq!(Way::of(&about, "alone"), Way::default());
+        assert_eq!(Way::of(&about, "unknown"), Way::default());
+    }
+}

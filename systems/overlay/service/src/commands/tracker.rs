@@ -1,0 +1,170 @@
+//! `rumormill tracker`: where nodes of an overlay meet.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::Arc;
+use std::time::Duration;
+
+use crate::tracker::journal::{Entry, JOURNAL_FILE, What, replay};
+use crate::tracker::{Server, Settings};
+use clap::Args;
+use rumormill_core::Instant;
+use rumormill_lab_server::server::{RunningService, ServiceAddress, ServiceKind};
+use rumormill_overlay_protocol::tracker::{Config, PORT};
+use serde::Serialize;
+use tokio::sync::Notify;
+
+use rumormill_cli::JsonArgs;
+use rumormill_cli::announce::{Announcement, announce};
+use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::{CommandResult, Exit, Failure, output};
+
+/// `rumormill tracker`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct TrackerArgs {
+    /// Where nodes reach it
+    #[arg(long, value_name = "ADDRESS", default_value_t = SocketAddr::from(([127, 0, 0, 1], PORT)))]
+    listen: SocketAddr,
+    /// Where it shows its page, answers programs in JSON, and gives numbers to Prometheus (/metrics)
+    #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:0")]
+    http: SocketAddr,
+    /// Keep what it knows in this folder, and go on with what is there
+    #[arg(long, value_name = "DIR")]
+    dir: Option<PathBuf>,
+    /// How often nodes announce themselves: who is silent for three times as long may be gone
+    #[arg(long, value_name = "SPAN", default_value = "60s", value_parser = span)]
+    epoch: Duration,
+    /// The most nodes
+    #[arg(long, value_name = "N", default_value_t = Config::default().nodes_max)]
+    nodes: usize,
+    /// Tell a newcomer of so many others at most [default: all]
+    #[arg(long, value_name = "N")]
+    told: Option<usize>,
+    /// Show what a tracker with this --dir was told, and what became of it
+    #[arg(long, value_name = "DIR", conflicts_with_all = ["dir", "http", "listen", "told", "nodes"])]
+    replay: Option<PathBuf>,
+    #[command(flatten)]
+    json: JsonArgs,
+}
+
+/// What `--json` says, on one line, when it is ready.
+#[derive(Serialize)]
+struct Ready {
+    pid: u32,
+    address: SocketAddr,
+    http: String,
+}
+
+/// An entry of the journal, and how many nodes there are after it.
+#[derive(Serialize)]
+struct Told<'a> {
+    #[serde(flatten)]
+    entry: &'a Entry,
+    nodes: usize,
+}
+
+/// Is a tracker until a person stops it, or shows what one was told.
+pub(super) fn tracker(args: &TrackerArgs) -> CommandResult {
+    let config = config(args);
+    if let Some(folder) = &args.replay {
+        return show(args, folder, config);
+    }
+    let folder = args.dir.clone();
+    let settings = Settings { listen: args.listen, http: args.http, folder, config };
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
+    runtime.block_on(run(args, settings))
+}
+
+/// All its times follow from the epoch, as they do from the usual one.
+fn config(args: &TrackerArgs) -> Config {
+    let usual = Config::default();
+    let scaled = |span: Duration| span.mul_f64(args.epoch.as_secs_f64() / usual.epoch.as_secs_f64());
+    Config {
+        epoch: args.epoch,
+        sweep_every: scaled(usual.sweep_every),
+        probe_timeout: scaled(usual.probe_timeout),
+        remember: scaled(usual.remember),
+        nodes_max: args.nodes,
+        told_max: args.told,
+        ..usual
+    }
+}
+
+async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
+    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
+    interrupt.tell({
+        let asked = Arc::clone(&asked);
+        move || asked.notify_one()
+    });
+    let server = Server::start(settings).await.map_err(Failure::input)?;
+    let http = format!("http://{}", server.http());
+    let announcement = announced(args, &server);
+    if args.json.json {
+        let ready = Ready { pid: std::process::id(), address: server.address(), http };
+        output::json_line(&ready);
+    } else {
+        if !server.address().ip().is_loopback() {
+            output::note(
+                "warning: nodes are not authenticated: whoever reaches this tracker can announce links in their names",
+            );
+        }
+        output::line(&format!("nodes register at {}", output::strong(&server.address().to_string())));
+        let lab =
+            if announcement.is_some() { format!(" or {}", output::strong("rumormill lab")) } else { String::new() };
+        output::line(&format!("watch it: {}{lab}", output::strong(&http)));
+        let kept = args.dir.as_ref().map(|dir| format!("kept in {}; ", dir.display())).unwrap_or_default();
+        output::line(&output::quiet(&format!("{kept}Ctrl-C ends it")));
+    }
+    asked.notified().await;
+    Ok(Exit::Interrupted)
+}
+
+/// Lets labs of this user find the tracker, for as long as what it returns lives.
+fn announced(args: &TrackerArgs, server: &Server) -> Option<Announcement> {
+    announce(&RunningService {
+        kind: ServiceKind::Tracker,
+        pid: std::process::id(),
+        folder: args.dir.as_ref().map(|dir| std::path::absolute(dir).unwrap_or_else(|_| dir.clone())),
+        about: format!("nodes register at {}", server.address()),
+        addresses: ServiceAddress::of_listener(server.http()).into_iter().collect(),
+    })
+}
+
+/// Says a line for each thing that a tracker was told.
+fn show(args: &TrackerArgs, folder: &Path, config: Config) -> CommandResult {
+    let mut first = None;
+    let known = replay(&folder.join(JOURNAL_FILE), config, |entry, tracker| {
+        let nodes = tracker.members().len();
+        if args.json.json {
+            output::json_line(&Told { entry, nodes });
+            return;
+        }
+        let since = entry.at.since(*first.get_or_insert(entry.at)).as_secs_f64();
+        output::line(&format!("{since:>10.3} s  {nodes:>5} nodes  {}", words(&entry.what)));
+    });
+    let known = known.map_err(Failure::input)?;
+    if !args.json.json {
+        let last = known.members().values().map(|member| member.last_alive).max().unwrap_or(Instant::ZERO);
+        output::line(&format!("{} in the end:", output::plural(known.members().len() as u64, "node")));
+        for (node, member) in known.members() {
+            let silent = last.since(member.last_alive).as_secs_f64();
+            let links = output::plural(member.about.links.len() as u64, "link");
+            output::line(&format!("  {node}  {links}, heard {} before the last one", output::seconds(silent)));
+        }
+    }
+    Ok(Exit::Success)
+}
+
+fn words(what: &What) -> String {
+    match what {
+        What::Line { from, line } => format!("{from} said {line}"),
+        What::Sweep => "looked for nodes that are gone".into(),
+        What::Probed { node, answered: true } => format!("{node} answered a probe"),
+        What::Probed { node, answered: false } => format!("{node} did not answer a probe"),
+    }
+}
+
+fn span(text: &str) -> Result<Duration, String> {
+    let span = humantime::parse_duration(text).map_err(|error| format!("{error}; write for example 60s"))?;
+    if span < Duration::from_millis(100) { Err("at least 100ms".into()) } else { Ok(span) }
+}

@@ -1,0 +1,17 @@
+//! The overlay as real nodes that carry TCP connections ([`overlay`]), and its [`tracker`]. Linking this crate registers the
+//! overlay's protocol, experiment, commands, status view and paper reproduction with the workbench.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod commands;
+pub mod overlay;
+mod reproduce;
+mod status_view;
+pub mod tracker;
+
+use rumormill_cli::{Experiments, Protocols, StatusView, register};
+use rumormill_overlay_protocol::Overlay;
+
+register!(Protocols(|registry| registry.protocol::<Overlay>("overlay")));
+register!(Experiments(&[("overlay", include_str!("../experiments/overlay.star")),]));
+register!(reproduce::REPRODUCTION);
+register!(StatusView(status_view::routes));

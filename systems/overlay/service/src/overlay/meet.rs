@@ -1,0 +1,216 @@
+//! Finding others by a [tracker](crate::tracker): a node registers there, asks those that it is told of who they are, and
+//! announces its links, so that the tracker knows that it lives and can show the overlay.
+//!
+//! The tracker knows addresses and no keys. So a node believes that who answers on the port above an address is who
+//! listens at it: whoever controls the way there can pass for another. Contacts with keys leave no such doubt.
+
+use std::collections::BTreeSet;
+use std::io;
+use std::net::SocketAddr;
+use std::time::Duration;
+
+use rumormill_net::PeerKey;
+use rumormill_overlay_protocol::tracker::{Cost, LINE_BYTES, Link, Node as Name, Packet, Reason};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::JoinSet;
+use tokio::time::{sleep, timeout};
+
+use super::Contact;
+use super::node::{Node, Weakly, member};
+use rumormill_service::connections::USUAL;
+use rumormill_service::tcp;
+
+/// How long a tracker, or another node, may take to answer.
+const ANSWER_WITHIN: Duration = Duration::from_secs(5);
+
+/// How many times a node announces its links until it asks again who is there.
+const ASK_EVERY: u32 = 8;
+
+/// Lines of a tracker's answer, at most.
+const LINES_MAX: usize = 4_096;
+
+/// Nodes that are asked who they are, at most.
+const OTHERS_MAX: usize = 1_024;
+
+/// Asks a node which key it has. Every other line it sends back.
+const QUESTION: &str = "WHO";
+
+/// A node that goes by a tracker.
+struct Meeting {
+    tracker: String,
+    me: Name,
+    /// Those that it has met, and itself.
+    known: BTreeSet<Name>,
+    /// The next one's number.
+    number: u32,
+}
+
+/// Looks for others, and is found by them, for as long as the node lives.
+pub(super) async fn others(weakly: Weakly, tracker: String, number: u32) {
+    let Some(node) = weakly.get() else { return };
+    let (Contact { key, address }, epoch) = (node.contact(), node.settings().epoch);
+    drop(node);
+    // It ends with this.
+    let mut echoing = JoinSet::new();
+    echoing.spawn(echo(SocketAddr::new(address.ip(), address.port().saturating_add(1)), key));
+    let Some(me) = Name::parse(&address.to_string()) else { return };
+    let mut meeting = Meeting { tracker, known: BTreeSet::from([me.clone()]), me, number };
+    let (mut turn, mut was_away) = (0, false);
+    while let Some(node) = weakly.get() {
+        let done = meeting.turn(&node, turn % ASK_EVERY == 0).await;
+        if let Err(error) = &done
+            && !was_away
+        {
+            tracing::warn!(%error, tracker = meeting.tracker, "the tracker does not answer; it is asked again and again");
+        }
+        was_away = done.is_err();
+        // Otherwise it does not know the node, or not any more.
+        turn = if matches!(done, Ok(true)) { turn + 1 } else { 0 };
+        drop(node);
+        sleep(epoch).await;
+    }
+}
+
+impl Meeting {
+    /// Meets those whom it does not know yet, when it is to ask for them, and says its own links. False when the tracker wants
+    /// it to register again.
+    async fn turn(&mut self, node: &Node, asks: bool) -> io::Result<bool> {
+        if asks {
+            for other in register(&self.tracker, &self.me).await? {
+                self.meet(node, other).await;
+            }
+        }
+        announce(&self.tracker, &self.me, node).await
+    }
+
+    async fn meet(&mut self, node: &Node, other: Name) {
+        if self.known.len() < OTHERS_MAX
+            && !self.known.contains(&other)
+            && let Some(contact) = who(&other).await
+            && node.net().admit(member(self.number, contact)).await.is_ok()
+        {
+            self.number += 1;
+            self.known.insert(other);
+        }
+    }
+}
+
+/// Says goodbye, so that the tracker need not find out.
+pub(super) async fn leave(tracker: &str, me: SocketAddr) {
+    if let Some(node) = Name::parse(&me.to_string()) {
+        // It finds out by itself otherwise.
+        let _ = ask(tracker, &Packet::Remove { node: node.clone(), by: Some(node) }).await;
+    }
+}
+
+/// Registers, and hears who else is there.
+async fn register(tracker: &str, me: &Name) -> io::Result<Vec<Name>> {
+    let mut found = Vec::new();
+    for packet in ask(tracker, &Packet::Register(me.clone())).await? {
+        match packet {
+            Packet::Overlay { nodes, .. } | Packet::Nodes { nodes, .. } => found.extend(nodes),
+            Packet::Refused(reason) => return Err(io::Error::other(format!("the tracker refuses: {reason:?}"))),
+            _ => {}
+        }
+    }
+    Ok(found)
+}
+
+/// Tells the tracker its links. False when it wants the node to register again.
+async fn announce(tracker: &str, me: &Name, node: &Node) -> io::Result<bool> {
+    let nodes = node.nodes().await.map_err(io::Error::other)?;
+    let address = |peer| {
+        let known = nodes.iter().find(|known| known.neighbor.node == peer)?;
+        Name::parse(&known.contact?.address.to_string())
+    };
+    let own = nodes.iter().find(|known| known.neighbor.node == node.me());
+    let links: Vec<Link> = own
+        .into_iter()
+        .flat_map(|own| &own.neighbor.links)
+        .filter_map(|&(to, micros)| {
+            let cost = Cost(u64::from(micros) * 1_000);
+            Some(Link { source: me.clone(), target: address(to)?, cost })
+        })
+        .collect();
+    if links.is_empty() {
+        // Having registered is a sign of life, too.
+        return Ok(false);
+    }
+    let answer = ask(tracker, &Packet::Update { source: me.clone(), links, stamp: None }).await?;
+    Ok(!answer.contains(&Packet::Refused(Reason::Unknown)))
+}
+
+/// Says a line to the tracker, and reads its answer to the end.
+async fn ask(tracker: &str, packet: &Packet) -> io::Result<Vec<Packet>> {
+    let talk = async {
+        let mut stream = BufReader::new(TcpStream::connect(tracker).await?);
+        stream.write_all(format!("{packet}\r\n").as_bytes()).await?;
+        let mut answer = Vec::new();
+        while answer.len() < LINES_MAX
+            && let Some(line) = line(&mut stream, LINE_BYTES).await?
+        {
+            let packet = Packet::parse(&line).ok_or_else(|| io::Error::other("it answers something else"))?;
+            let is_last = match &packet {
+                Packet::Nodes { .. } => false,
+                Packet::Links { more, .. } => !more,
+                _ => true,
+            };
+            answer.push(packet);
+            if is_last {
+                break;
+            }
+        }
+        Ok(answer)
+    };
+    timeout(ANSWER_WITHIN, talk).await?
+}
+
+/// The next line without its end; none when there is none.
+async fn line(stream: &mut BufReader<TcpStream>, longest: usize) -> io::Result<Option<String>> {
+    let mut line = Vec::new();
+    stream.take(longest as u64 + 2).read_until(b'\n', &mut line).await?;
+    if line.is_empty() {
+        return Ok(None);
+    }
+    let text = line.strip_suffix(b"\n").ok_or_else(|| io::Error::other("a line is too long, or breaks off"))?;
+    let text = text.strip_suffix(b"\r").unwrap_or(text);
+    String::from_utf8(text.to_vec()).map(Some).map_err(io::Error::other)
+}
+
+/// Asks a node for its key.
+async fn who(node: &Name) -> Option<Contact> {
+    let (host, port) = node.echo()?;
+    let asked = async {
+        let mut stream = BufReader::new(TcpStream::connect((host, port)).await.ok()?);
+        let address = SocketAddr::new(stream.get_ref().peer_addr().ok()?.ip(), port - 1);
+        stream.write_all(format!("{QUESTION}\r\n").as_bytes()).await.ok()?;
+        let answer = line(&mut stream, 128).await.ok()??;
+        let key: PeerKey = answer.strip_prefix(QUESTION)?.strip_prefix('@')?.parse().ok()?;
+        Some(Contact { key, address })
+    };
+    timeout(ANSWER_WITHIN, asked).await.ok()?
+}
+
+/// Sends back every line, which shows that the node lives, and says whose it is when asked.
+async fn echo(address: SocketAddr, key: PeerKey) {
+    let listener = match TcpListener::bind(address).await {
+        Ok(listener) => listener,
+        Err(error) => {
+            return tracing::warn!(%error, %address, "others that know only this node's address cannot ask for its key");
+        }
+    };
+    let room = std::sync::Arc::new(tokio::sync::Semaphore::new(USUAL.connections));
+    while let Ok(permit) = std::sync::Arc::clone(&room).acquire_owned().await {
+        let mut stream = BufReader::new(tcp::accept(&listener).await);
+        tokio::spawn(async move {
+            while let Ok(Ok(Some(said))) = timeout(USUAL.head_within, line(&mut stream, LINE_BYTES)).await {
+                let answer = if said == QUESTION { format!("{QUESTION}@{key}\r\n") } else { format!("{said}\r\n") };
+                if stream.write_all(answer.as_bytes()).await.is_err() {
+                    break;
+                }
+            }
+            drop(permit);
+        });
+    }
+}

@@ -1,0 +1,51 @@
+//! What it brings to say that one's links cost more than they do: Figure 5 of EGOIST.
+
+use rumormill_overlay_protocol::overlay::game::Game;
+use rumormill_overlay_protocol::overlay::wiring::Metric;
+
+use super::networks;
+use super::play::Who;
+use super::{Halt, Session, Table, compared, mean, row};
+
+const CHEATERS: [usize; 5] = [1, 2, 4, 8, 16];
+
+/// Cost without cheating over that with it, for cheaters and for the others.
+const PAPER: [[f64; 5]; 2] = [[0.98, 0.99, 1.01, 1.03, 1.01], [0.98, 1.01, 0.99, 1.00, 1.00]];
+
+/// They say that their links cost so many times what they do.
+const TIMES: f64 = 2.0;
+
+/// Neither gains nor loses more than this.
+const NEAR: f64 = 0.15;
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let seeds = if session.quick { 2 } else { 8 };
+    let jobs: Vec<(usize, u64)> = CHEATERS.iter().flat_map(|&many| (0..seeds).map(move |nth| (many, nth))).collect();
+    let measured = session.each(jobs.clone(), "overlay", |(cheaters, nth)| {
+        let seed = session.seed.wrapping_add(nth);
+        let costs = |times: f64| {
+            let mut game = Game::new(Metric::Delay, networks::planetlab(), &Who::Best.policy(), 2, seed);
+            (0..cheaters).for_each(|node| game.exaggerate((node * 7 + nth as usize) % 50, times));
+            game.settle(20);
+            let is_one = |node: usize| (0..cheaters).any(|cheater| (cheater * 7 + nth as usize) % 50 == node);
+            let all = game.costs();
+            let of = |cheats: bool| mean((0..50).filter(|node| is_one(*node) == cheats).map(|node| all[node]));
+            [of(true), of(false)]
+        };
+        let ([one, other], [cheating, others]) = (costs(1.0), costs(TIMES));
+        [one / cheating, other / others]
+    })?;
+    let mut table =
+        compared("Nodes that say their links cost twice as much: cost without over cost with it", "cheaters");
+    let mut holds = true;
+    for (place, &many) in CHEATERS.iter().enumerate() {
+        for (which, name) in ["cheaters", "others"].into_iter().enumerate() {
+            let all = jobs.iter().zip(&measured).filter(|((cheaters, _), _)| *cheaters == many);
+            let ratio = mean(all.map(|(_, ratios)| ratios[which]));
+            row(&mut table, many as u64, name, ratio, Some(PAPER[which][place]));
+            holds &= (ratio - 1.0).abs() < NEAR;
+        }
+    }
+    table.claim("it changes little, for cheaters and for others", holds);
+    Ok(vec![table])
+}

@@ -1,0 +1,80 @@
+//! How well nodes reach each other while others come and go: Figure 4 of EGOIST.
+
+use std::sync::Arc;
+
+use rumormill_core::Rng;
+use rumormill_overlay_protocol::overlay::game::Game;
+use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Policy};
+
+use super::networks;
+use super::play::Who;
+use super::{Halt, Session, Table, compared, mean, row};
+
+/// The share of all nodes that comes or goes in a second.
+const CHURN: [f64; 6] = [2e-5, 2e-4, 2e-3, 0.01, 0.013, 0.02];
+
+/// The papers' values beside best response.
+const PAPER: [(&str, [Option<f64>; 6]); 4] = [
+    ("HybridBR", [Some(0.94), Some(0.94), Some(0.94), Some(1.12), Some(1.31), Some(1.70)]),
+    ("k-Closest", [Some(0.80), None, Some(0.80), Some(0.80), Some(0.78), Some(0.78)]),
+    ("k-Random", [Some(0.49), Some(0.48), Some(0.48), Some(0.15), Some(0.15), Some(0.19)]),
+    ("k-Regular", [Some(0.51), Some(0.47), Some(0.47), Some(0.18), Some(0.18), Some(0.18)]),
+];
+
+const DEGREE: usize = 5;
+
+/// An epoch lasts so long; each node chooses once in it, at a time of its own.
+const EPOCH_S: f64 = 60.0;
+
+/// At most this share of the nodes is away.
+const AWAY: f64 = 0.2;
+
+/// The policies, best response first.
+fn policies() -> [Arc<dyn Policy>; 5] {
+    let hybrid = BestResponse { donated: 2, ..BestResponse::default() };
+    [Who::Best.policy(), Arc::new(hybrid), Who::Closest.policy(), Who::Random.policy(), Who::Regular.policy()]
+}
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let (epochs, churn) = if session.quick { (6, &CHURN[3..5]) } else { (30, &CHURN[..]) };
+    let jobs: Vec<(usize, f64)> = churn.iter().flat_map(|&churn| (0..5).map(move |policy| (policy, churn))).collect();
+    let measured = session
+        .each(jobs, "overlay", |(policy, churn)| efficiency(&policies()[policy], churn, epochs, session.seed))?;
+    let mut table = compared("Nodes that come and go: efficiency beside best response, five links", "churn /s");
+    let (mut holds, skipped) = (true, CHURN.len() - churn.len() - usize::from(session.quick));
+    for (place, (&churn, of)) in churn.iter().zip(measured.chunks(5)).enumerate() {
+        for ((name, paper), ours) in PAPER.iter().zip(&of[1..]) {
+            row(&mut table, churn.to_string().as_str(), name, ours / of[0], paper[place + skipped]);
+        }
+        holds &= of[1] > of[3] && of[1] > of[4];
+    }
+    table.claim("two links given to a circle keep more together than random and regular ones do", holds);
+    Ok(vec![table])
+}
+
+/// The mean efficiency of the nodes that are up, over the second half of the time.
+fn efficiency(policy: &Arc<dyn Policy>, churn: f64, epochs: usize, seed: u64) -> f64 {
+    let truth = networks::planetlab();
+    let nodes = truth.len();
+    let (mut rng, mut away) = (Rng::new(seed ^ 0xc4), Vec::new());
+    let mut game = Game::new(Metric::Delay, truth, policy, DEGREE, seed);
+    game.settle(5);
+    let mut shares = Vec::new();
+    for turn in 0..epochs * nodes {
+        if rng.chance(churn * EPOCH_S) {
+            let node = rng.below(nodes as u64) as usize;
+            if away.len() as f64 >= AWAY * nodes as f64 || away.contains(&node) {
+                let back = away.remove(0);
+                game.turn(back, true);
+            } else {
+                away.push(node);
+                game.turn(node, false);
+            }
+        }
+        game.choose(turn % nodes);
+        if turn % 10 == 0 && turn >= epochs * nodes / 2 {
+            shares.push(mean(game.efficiency()));
+        }
+    }
+    mean(shares)
+}

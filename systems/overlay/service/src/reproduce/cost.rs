@@ -1,0 +1,125 @@
+//! What overlays cost by policy and number of links, beside best response: Figure 1 of EGOIST.
+
+use rumormill_overlay_protocol::overlay::wiring::Metric;
+
+use super::networks::{self, Costs};
+use super::play::{OTHERS, Who, settled};
+use super::{Halt, Session, Table, compared, mean, places, row};
+
+/// Links of a node.
+const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
+
+/// By what nodes choose, and what the paper found for [`OTHERS`] and the full mesh.
+struct Figure {
+    title: &'static str,
+    metric: Metric,
+    paper: [[f64; 7]; 3],
+    mesh: Option<[f64; 7]>,
+}
+
+const FIGURES: [Figure; 4] = [
+    Figure {
+        title: "Delay, as pings measure it",
+        metric: Metric::Delay,
+        paper: [
+            [2.92, 2.72, 1.59, 1.58, 1.48, 1.43, 1.41],
+            [3.95, 3.01, 2.65, 1.90, 1.80, 1.70, 1.60],
+            [2.20, 1.89, 1.72, 1.73, 1.56, 1.56, 1.54],
+        ],
+        mesh: Some([0.76, 0.92, 0.97, 0.98, 0.99, 1.0, 1.0]),
+    },
+    Figure {
+        title: "Delay, as coordinates guess it",
+        metric: Metric::Delay,
+        paper: [
+            [2.36, 2.11, 1.74, 1.48, 1.38, 1.34, 1.32],
+            [4.17, 2.09, 2.02, 1.70, 1.68, 1.64, 1.61],
+            [2.04, 1.92, 1.75, 1.45, 1.34, 1.31, 1.25],
+        ],
+        mesh: None,
+    },
+    Figure {
+        title: "Load of nodes",
+        metric: Metric::Load,
+        paper: [
+            [1.49, 1.25, 1.24, 1.17, 1.16, 1.13, 1.12],
+            [3.48, 2.09, 1.86, 1.79, 1.64, 1.61, 1.59],
+            [3.48, 3.54, 3.21, 2.94, 3.13, 3.03, 2.93],
+        ],
+        mesh: None,
+    },
+    Figure {
+        title: "Available bandwidth (more is better)",
+        metric: Metric::Bandwidth,
+        paper: [
+            [0.35, 0.38, 0.45, 0.51, 0.54, 0.56, 0.58],
+            [0.37, 0.39, 0.46, 0.48, 0.46, 0.48, 0.50],
+            [0.64, 0.76, 0.72, 0.80, 0.77, 0.80, 0.81],
+        ],
+        mesh: None,
+    },
+];
+
+/// What links cost, and what nodes take them to cost.
+fn network(figure: usize, seed: u64) -> (Costs, Costs) {
+    let delays = networks::planetlab();
+    match figure {
+        1 => (delays.clone(), networks::guessed(&delays, seed)),
+        2 => (networks::loads(delays.len(), seed), networks::loads(delays.len(), seed)),
+        3 => (networks::bandwidths(&delays, seed), networks::bandwidths(&delays, seed)),
+        _ => (delays.clone(), delays),
+    }
+}
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let (seeds, places) = (if session.quick { 1 } else { 3 }, places(session, DEGREES.len()));
+    let policies = [Who::Best, OTHERS[0], OTHERS[1], OTHERS[2], Who::Mesh];
+    let mut jobs = Vec::new();
+    for (figure, about) in FIGURES.iter().enumerate() {
+        for degree in places.iter().map(|&place| DEGREES[place]) {
+            let who = policies.into_iter().filter(|who| *who != Who::Mesh || about.mesh.is_some());
+            jobs.extend(who.flat_map(|who| (0..seeds).map(move |nth| (figure, degree, who, nth))));
+        }
+    }
+    let costs = session.each(jobs.clone(), "overlay", |(figure, degree, who, nth)| {
+        let seed = session.seed.wrapping_add(nth);
+        let (truth, measured) = network(figure, seed);
+        let mut game = settled(FIGURES[figure].metric, &measured, who, degree, seed);
+        game.change(truth, measured);
+        mean(game.costs())
+    })?;
+    let cost = |figure: usize, degree: usize, who: Who| {
+        let all = jobs.iter().zip(&costs);
+        mean(all.filter(|(job, _)| (job.0, job.1, job.2) == (figure, degree, who)).map(|(_, cost)| *cost))
+    };
+    Ok((0..FIGURES.len()).map(|figure| table(figure, &places, &|degree, who| cost(figure, degree, who))).collect())
+}
+
+fn table(number: usize, places: &[usize], cost: &dyn Fn(usize, Who) -> f64) -> Table {
+    let figure = &FIGURES[number];
+    let mut table = compared(&format!("{}: cost beside best response", figure.title), "links");
+    let ratio = |degree: usize, who: Who| cost(degree, who) / cost(degree, Who::Best);
+    let degrees: Vec<usize> = places.iter().map(|&place| DEGREES[place]).collect();
+    for (&place, &degree) in places.iter().zip(&degrees) {
+        for (who, paper) in OTHERS.into_iter().zip(&figure.paper) {
+            row(&mut table, degree as u64, who.name(), ratio(degree, who), Some(paper[place]));
+        }
+        if let Some(mesh) = &figure.mesh {
+            row(&mut table, degree as u64, Who::Mesh.name(), ratio(degree, Who::Mesh), Some(mesh[place]));
+        }
+    }
+    let is_worse = |ratio: f64| if figure.metric == Metric::Bandwidth { ratio < 1.0 } else { ratio > 1.0 };
+    let best = degrees.iter().all(|&degree| OTHERS.iter().all(|&who| is_worse(ratio(degree, who))));
+    table.claim("best response is better than every other policy with as many links", best);
+    if number == 0 {
+        let few = degrees.iter().filter(|degree| **degree <= 5);
+        let ordered = few.clone().all(|&degree| {
+            let [random, regular, closest] = OTHERS.map(|who| ratio(degree, who));
+            closest < random && random < regular
+        });
+        table.claim("up to five links: k-Closest before k-Random before k-Regular", ordered);
+        let mesh = degrees.iter().all(|&degree| ratio(degree, Who::Mesh) <= 1.0);
+        table.claim("links to everybody are better still", mesh);
+    }
+    table
+}

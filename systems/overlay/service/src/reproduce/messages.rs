@@ -1,0 +1,92 @@
+//! The protocol itself: where its nodes come to, beside the game without messages, and what they send.
+
+use std::collections::BTreeMap;
+
+use anyhow::anyhow;
+use rumormill_core::trace::{Event, Kind, Sink};
+use rumormill_core::{Instant, PeerId};
+use rumormill_experiment::Experiment;
+use rumormill_overlay_protocol::overlay::wiring::Metric;
+use rumormill_run::Order;
+
+use super::play::{OTHERS, Who, settled};
+use super::{Halt, Session, Table, compared, mean, networks, row};
+
+const EXPERIMENT: &str = include_str!("../../experiments/overlay.star");
+
+/// Seconds of a run, and from when on messages count: all have found their links.
+const SECONDS: u64 = 1_800;
+const BEGIN: u64 = 600;
+
+/// Bits that a node sends in a second, read off the paper's Figure 3, by how many there are.
+const PAPER: [(u32, f64); 3] = [(20, 250.0), (40, 550.0), (50, 690.0)];
+
+/// What a node of a run came to, and what all sent.
+#[derive(Clone, Debug, Default)]
+struct Tally {
+    /// The mean cost of each node's paths in microseconds, as it said last.
+    costs: BTreeMap<PeerId, u64>,
+    bytes: u64,
+}
+
+impl Sink for Tally {
+    fn event(&mut self, event: &Event) {
+        match event.kind {
+            Kind::Measured if event.name == "cost_us" => _ = self.costs.insert(event.peer, event.value),
+            Kind::Sent if event.time >= Instant::from_nanos(BEGIN * 1_000_000_000) => self.bytes += event.bytes,
+            _ => {}
+        }
+    }
+}
+
+impl Tally {
+    /// Bits that each of so many nodes sent in a second.
+    fn rate(&self, peers: u32) -> f64 {
+        self.bytes as f64 * 8.0 / f64::from(peers) / (SECONDS - BEGIN) as f64
+    }
+}
+
+fn order(peers: u32, policy: &str) -> (Order, Tally) {
+    let mut order = Order::new("overlay");
+    let mut set = |name: &str, value: serde_json::Value| _ = order.values.insert(name.into(), value);
+    set("peers", peers.into());
+    set("policy", policy.into());
+    set("epsilon", 0.into());
+    set("seconds", SECONDS.into());
+    set("crashes", 0.into());
+    // The papers' own times.
+    set("epoch", "60s".into());
+    set("beat", "20s".into());
+    set("answer_within", "3s".into());
+    (order, Tally::default())
+}
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let experiment = Experiment::read("overlay", EXPERIMENT, None).map_err(|problem| Halt::Broken(anyhow!(problem)))?;
+    let policies = [Who::Best, OTHERS[0], OTHERS[1], OTHERS[2]];
+    let names = ["best-response", "random", "regular", "closest"];
+    let sizes = PAPER.map(|(peers, _)| order(peers, "best-response"));
+    let orders = names.into_iter().map(|name| order(50, name)).chain(sizes).collect();
+    let tallies = session.measure(&experiment, orders)?;
+
+    let mut cost =
+        compared("The protocol itself: mean delay of a path in ms, beside the game without messages", "links");
+    let (truth, mut near) = (networks::planetlab(), true);
+    for (who, tally) in policies.into_iter().zip(&tallies) {
+        let ours = mean(tally.costs.values().map(|&us| us as f64 / 1_000.0));
+        let game = mean(settled(Metric::Delay, &truth, who, 3, session.seed).costs()) / (truth.len() - 1) as f64;
+        row(&mut cost, 3, who.name(), ours, Some(game));
+        // Random links are others in each.
+        near &= who == Who::Random || (ours / game - 1.0).abs() < 0.1;
+    }
+    cost.columns[3].name = "game".into();
+    cost.claim("messages lead to the same overlays within a tenth", near);
+
+    let mut traffic = compared("Bits that a node sends in a second: pings, answers and news of links", "nodes");
+    for ((peers, paper), tally) in PAPER.iter().zip(&tallies[policies.len()..]) {
+        row(&mut traffic, u64::from(*peers), Who::Best.name(), tally.rate(*peers), Some(*paper));
+    }
+    let little = PAPER.iter().zip(&tallies[policies.len()..]).all(|((peers, _), tally)| tally.rate(*peers) < 1_000.0);
+    traffic.claim("less than 1 kbit/s", little);
+    Ok(vec![cost, traffic])
+}

@@ -1,0 +1,119 @@
+//! What selfish neighbors gain and cost: the tables and figures of EGOIST, ours beside the papers'.
+//!
+//! Most of them come from the game that nodes play without messages, on the 50 sites of PlanetLab that the project carries
+//! or on networks that are drawn; `messages` runs the protocol itself.
+
+mod cheaters;
+mod churn;
+mod cost;
+mod messages;
+mod networks;
+mod newcomer;
+mod paths;
+mod play;
+mod rewiring;
+mod sampling;
+mod searches;
+mod social;
+mod worst;
+
+use rumormill_cli::reproduce::Reproduction;
+use rumormill_cli::reproduce::{Cell, Findings, Table, Unit};
+use rumormill_cli::reproduce::{Halt, Session};
+
+/// The reproduction.
+pub(super) const REPRODUCTION: Reproduction = Reproduction {
+    name: "egoist",
+    title: "Overlays of selfish neighbors",
+    source: "Smaragdakis et al.: EGOIST, CoNEXT 2008; Selfish Overlay Network Creation and Maintenance, ToN 19(1), 2011",
+    about: "what links chosen for one's own good cost beside random, regular and close ones, also with churn and cheaters",
+    seconds: 120,
+    parts: &[
+        "cost", "social", "newcomer", "rewiring", "messages", "churn", "cheaters", "sampling", "worst", "paths",
+        "searches",
+    ],
+    run,
+};
+
+const NOTES: [&str; 7] = [
+    "Delays are halves of the round-trip times between 50 sites of PlanetLab, medians of 2017; the papers measured live in \
+     2007, between 50 other sites. So the order of policies compares, and about how far they are apart, not digits.",
+    "Loads, bandwidths and the two drawn networks are made up after the papers' descriptions: loads are heavy-tailed, the \
+     bandwidth between two sites is that of the narrower access, and less over long ways. BRITE is a graph of Barabási and \
+     Albert's kind with 1,000 routers, the AS level one with 497.",
+    "Ratios are to best response on the same network. In bandwidth more is better, so they are below 1.",
+    "The papers contradict themselves where their prose has \"200-400 % higher at k=2\" and their figure 120 to 295 %, and in \
+     that k-Random overtakes k-Closest from four links on: live, but not in their Table I before k = 11. Nothing here is \
+     held to either.",
+    "Delays vary here as slowly as the data lets one guess, and nodes take the best of all choices in each epoch. The papers' \
+     program replaces one link at a time, and so changes fewer. Of nodes that come and go, all others know at once, which \
+     the papers' had to find out: so it costs ours less.",
+    "Of cheaters, the papers' axis and prose do not say which way their ratio goes; all values lie within 3 % of 1.",
+    "Not reproduced: what needs the papers' own applications (Quake III) and paths of pathChirp. Of searches, the dissertation says \
+     only how much more was found at most.",
+];
+
+type Part = fn(&Session<'_>) -> Result<Vec<Table>, Halt>;
+
+/// The parts, in the order of their names above.
+const PARTS: [Part; 11] = [
+    cost::tables,
+    social::tables,
+    newcomer::tables,
+    rewiring::tables,
+    messages::tables,
+    churn::tables,
+    cheaters::tables,
+    sampling::tables,
+    worst::tables,
+    paths::tables,
+    searches::tables,
+];
+
+fn run(session: &Session<'_>) -> Result<Findings, Halt> {
+    let mut tables = Vec::new();
+    for (name, part) in REPRODUCTION.parts.iter().zip(PARTS) {
+        if session.part.as_deref().is_none_or(|wanted| wanted == *name) {
+            tables.extend(part(session)?);
+        }
+    }
+    Ok(Findings { tables, notes: NOTES.map(String::from).into() })
+}
+
+/// A table with a row for each setting and policy: ours, the paper's, and their ratio.
+fn compared(title: &str, setting: &str) -> Table {
+    let columns = [
+        (setting, Unit::Plain),
+        ("policy", Unit::Plain),
+        ("ours", Unit::Number),
+        ("paper", Unit::Number),
+        ("ratio", Unit::Number),
+    ];
+    Table::new(title, &columns)
+}
+
+/// A row of such a table; some values the papers do not have.
+fn row(table: &mut Table, setting: impl Into<Cell>, policy: &str, ours: f64, paper: Option<f64>) {
+    let (paper, ratio) = match paper {
+        Some(paper) => (paper.into(), (ours / paper).into()),
+        None => (Cell::Nothing, Cell::Nothing),
+    };
+    table.row([setting.into(), policy.into(), ours.into(), paper, ratio]);
+}
+
+/// The columns of the papers' tables that are reproduced: all, or when it is to be quick the first and the third. With so few
+/// links as in the second one, nodes compare all choices, which takes them longest.
+fn places(session: &Session<'_>, columns: usize) -> Vec<usize> {
+    if session.quick { vec![0, 2] } else { (0..columns).collect() }
+}
+
+fn mean(numbers: impl IntoIterator<Item = f64>) -> f64 {
+    let (sum, count) = numbers.into_iter().fold((0.0, 0.0), |(sum, count), number| (sum + number, count + 1.0));
+    if count > 0.0 { sum / count } else { f64::NAN }
+}
+
+fn median(numbers: impl IntoIterator<Item = f64>) -> f64 {
+    let mut numbers: Vec<f64> = numbers.into_iter().collect();
+    numbers.sort_by(f64::total_cmp);
+    numbers.get(numbers.len() / 2).copied().unwrap_or(f64::NAN)
+}

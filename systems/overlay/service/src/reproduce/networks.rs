@@ -1,0 +1,132 @@
+//! Networks to play on: measured ones, and others drawn after the papers' descriptions.
+
+use rumormill_core::Rng;
+use rumormill_overlay_protocol::overlay::coordinates::Coordinates;
+use rumormill_overlay_protocol::overlay::wiring::{Graph, Metric};
+
+/// What a link from each node to each other one costs.
+pub(super) type Costs = Vec<Vec<f64>>;
+
+const PLANETLAB: &str = rumormill_experiment::PLANETLAB;
+
+/// Nodes of an overlay on a drawn network.
+const NODES: usize = 50;
+
+/// Delays between 50 sites, one way in milliseconds.
+pub(super) fn planetlab() -> Costs {
+    let lines = PLANETLAB.lines().filter(|line| !line.starts_with('#'));
+    let cell = |cell: &str| cell.trim().parse::<f64>().unwrap_or(f64::NAN) / 2.0;
+    lines.map(|line| line.split(',').map(cell).collect()).collect()
+}
+
+/// A number of the standard normal distribution, nearly: the sum of twelve draws (Irwin and Hall).
+pub(super) fn normal(rng: &mut Rng) -> f64 {
+    (0..12).map(|_| rng.unit()).sum::<f64>() - 6.0
+}
+
+/// As BRITE draws a network of routers: 1,000 of them, many in few places, each with links to two that had many before;
+/// links take as long as they are. Between so many of them, the delays of the shortest ways.
+pub(super) fn brite(seed: u64, nodes: usize) -> Costs {
+    let mut rng = Rng::new(seed ^ 0xb217e);
+    // A hundred squares, of which a few have most of the routers.
+    let crowds: Vec<f64> = (0..100).map(|_| 1.0 / (rng.unit() + 1e-3)).collect();
+    let all: f64 = crowds.iter().sum();
+    let places: Vec<[f64; 2]> = (0..1_000)
+        .map(|_| {
+            let mut left = rng.unit() * all;
+            let square = crowds.iter().position(|crowd| {
+                left -= crowd;
+                left <= 0.0
+            });
+            let square = square.unwrap_or(0);
+            [(square % 10) as f64 + rng.unit(), (square / 10) as f64 + rng.unit()]
+        })
+        .collect();
+    let length = |one: usize, other: usize| {
+        0.1 + 10.0 * (places[one][0] - places[other][0]).hypot(places[one][1] - places[other][1])
+    };
+    between(&preferring(places.len(), &mut rng, length), &mut rng, nodes)
+}
+
+/// As the Internet's larger networks are linked: 497 of them, each link a hop. A little noise tells equal ways apart.
+pub(super) fn internet(seed: u64) -> Costs {
+    let mut rng = Rng::new(seed ^ 0xa5);
+    let graph = preferring(497, &mut rng, |_, _| 1.0);
+    let mut costs = between(&graph, &mut rng, NODES);
+    costs.iter_mut().flatten().for_each(|cost| *cost += 0.01 * rng.unit());
+    costs
+}
+
+/// So many nodes, each new one with links to two of those before it, the more likely the more links they have
+/// (Barabási, Albert 1999).
+fn preferring(nodes: usize, rng: &mut Rng, cost: impl Fn(usize, usize) -> f64) -> Graph {
+    let (mut ends, mut links) = (vec![0, 1], vec![vec![(1, cost(0, 1))], vec![(0, cost(1, 0))]]);
+    for node in 2..nodes {
+        links.push(Vec::new());
+        for _ in 0..2 {
+            let other = ends[rng.below(ends.len() as u64) as usize];
+            if other != node && links[node].iter().all(|&(known, _)| known != other) {
+                links[node].push((other, cost(node, other)));
+                links[other].push((node, cost(other, node)));
+                ends.extend([node, other]);
+            }
+        }
+    }
+    let mut graph = Graph::new(nodes);
+    links.into_iter().enumerate().for_each(|(node, links)| graph.set(node, links));
+    graph
+}
+
+/// What the best ways cost between some nodes that are drawn.
+fn between(graph: &Graph, rng: &mut Rng, nodes: usize) -> Costs {
+    let all: Vec<usize> = (0..graph.count()).collect();
+    let chosen = rng.sample(&all, nodes);
+    let costs = chosen.iter().map(|&from| graph.costs(Metric::Delay, from, None));
+    costs.map(|costs| chosen.iter().map(|&to| costs[to]).collect()).collect()
+}
+
+/// Delays as nodes guess them by coordinates, after each has measured others 300 times.
+pub(super) fn guessed(truth: &Costs, seed: u64) -> Costs {
+    let (mut rng, mut nodes) = (Rng::new(seed ^ 0xc0), vec![Coordinates::default(); truth.len()]);
+    for _ in 0..300 * truth.len() {
+        let [one, other] = [(); 2].map(|()| rng.below(truth.len() as u64) as usize);
+        if one != other {
+            let there = nodes[other];
+            nodes[one].measured(&there, truth[one][other], &mut rng);
+        }
+    }
+    nodes.iter().map(|one| nodes.iter().map(|other| one.distance(other)).collect()).collect()
+}
+
+/// Links of busy nodes cost more, whomever they lead to; few are very busy.
+pub(super) fn loads(nodes: usize, seed: u64) -> Costs {
+    let mut rng = Rng::new(seed ^ 0x10ad);
+    (0..nodes).map(|_| vec![(0.8 * normal(&mut rng)).exp(); nodes]).collect()
+}
+
+/// Bandwidths in Mbit/s, with a minus: that of the narrower access of the two, less what others take, and less over long
+/// ways.
+pub(super) fn bandwidths(delays: &Costs, seed: u64) -> Costs {
+    let mut rng = Rng::new(seed ^ 0xba);
+    let access: Vec<f64> = delays.iter().map(|_| 30.0 * normal(&mut rng).exp()).collect();
+    let mut width = |one: usize, other: usize| {
+        -access[one].min(access[other]).min(4_000.0 / (1.0 + delays[one][other])) * (0.3 + 0.7 * rng.unit())
+    };
+    (0..delays.len()).map(|one| (0..delays.len()).map(|other| width(one, other)).collect()).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn networks_are_whole() {
+        let planetlab = planetlab();
+        for costs in [&planetlab, &brite(1, 50), &internet(1), &loads(50, 1), &guessed(&planetlab, 1)] {
+            assert!(costs.len() == 50 && costs.iter().all(|line| line.len() == 50));
+            assert!(costs.iter().flatten().all(|cost| cost.is_finite() && *cost >= 0.0));
+        }
+        assert!(bandwidths(&planetlab, 1).iter().flatten().all(|width| *width < 0.0));
+        assert_eq!(brite(3, 50), brite(3, 50));
+    }
+}

@@ -1,0 +1,53 @@
+//! What a newcomer pays by how it chooses, on overlays of others: Figure 3 of the journal paper.
+
+use rumormill_overlay_protocol::overlay::wiring::Metric;
+
+use super::networks;
+use super::play::{OTHERS, Who, settled};
+use super::social::DEGREES;
+use super::{Halt, Session, Table, compared, median, places, row};
+
+/// What the paper found, by the policy of those who are there, for newcomers with [`OTHERS`].
+const PAPER: [(Who, [[f64; 5]; 3]); 4] = [
+    (Who::Random, [[1.55, 1.58, 1.27, 1.11, 1.03], [1.86, 1.43, 1.37, 1.13, 1.04], [1.22, 1.28, 1.11, 1.03, 1.01]]),
+    (Who::Regular, [[1.74, 1.72, 1.36, 1.13, 1.03], [2.46, 2.15, 1.67, 1.19, 1.04], [1.50, 1.29, 1.06, 1.02, 1.01]]),
+    (Who::Closest, [[1.39, 1.34, 1.29, 1.18, 1.05], [1.36, 1.21, 1.18, 1.18, 1.06], [1.24, 1.23, 1.28, 1.32, 1.04]]),
+    (Who::Best, [[1.32, 1.21, 1.18, 1.08, 1.03], [1.16, 1.27, 1.18, 1.10, 1.03], [1.06, 1.05, 1.03, 1.02, 1.01]]),
+];
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let (places, newcomers) = (places(session, DEGREES.len()), if session.quick { 10 } else { 50 });
+    let jobs: Vec<(usize, usize)> =
+        (0..PAPER.len()).flat_map(|graph| places.iter().map(move |&place| (graph, place))).collect();
+    let delays = networks::planetlab();
+    let medians = session.each(jobs.clone(), "overlay", |(graph, place)| {
+        let there = settled(Metric::Delay, &delays, PAPER[graph].0, DEGREES[place], session.seed);
+        let cost = |newcomer: usize, who: Who| {
+            let mut game = there.clone();
+            game.turn(newcomer, false);
+            // The others make good what they lost, and know nothing of who comes.
+            game.round();
+            game.turn(newcomer, true);
+            game.follow(newcomer, &who.policy());
+            game.choose(newcomer);
+            game.costs()[newcomer]
+        };
+        let ratio = |who: Who| median((0..newcomers).map(|newcomer| cost(newcomer, who) / cost(newcomer, Who::Best)));
+        OTHERS.map(ratio)
+    })?;
+    let mut tables = Vec::new();
+    for (graph, (who, paper)) in PAPER.iter().enumerate() {
+        let title = format!("A newcomer among nodes of {}: what it pays beside best response", who.name());
+        let mut table = compared(&title, "links");
+        let mut all_pay = true;
+        for ((_, place), ratios) in jobs.iter().zip(&medians).filter(|((of, _), _)| *of == graph) {
+            for ((other, ratio), paper) in OTHERS.iter().zip(ratios).zip(paper) {
+                row(&mut table, DEGREES[*place] as u64, other.name(), *ratio, Some(paper[*place]));
+                all_pay &= *ratio >= 1.0 - 1e-9;
+            }
+        }
+        table.claim("whoever chooses otherwise pays at least as much", all_pay);
+        tables.push(table);
+    }
+    Ok(tables)
+}

@@ -1,0 +1,51 @@
+//! Who plays the game, and how it begins.
+
+use std::sync::Arc;
+
+use rumormill_overlay_protocol::overlay::game::Game;
+use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Closest, FullMesh, Metric, Policy, Random, Regular};
+
+/// Rounds that are played at most: some games have no end.
+const ROUNDS: usize = 20;
+
+/// A policy, as the papers call it.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Who {
+    Best,
+    Random,
+    Regular,
+    Closest,
+    Mesh,
+}
+
+/// Those that best response is compared with, in the order of the papers' tables.
+pub(super) const OTHERS: [Who; 3] = [Who::Random, Who::Regular, Who::Closest];
+
+impl Who {
+    pub(super) const fn name(self) -> &'static str {
+        match self {
+            Self::Best => "best response",
+            Self::Random => "k-Random",
+            Self::Regular => "k-Regular",
+            Self::Closest => "k-Closest",
+            Self::Mesh => "full mesh",
+        }
+    }
+
+    pub(super) fn policy(self) -> Arc<dyn Policy> {
+        match self {
+            Self::Best => Arc::new(BestResponse::default()),
+            Self::Random => Arc::new(Random),
+            Self::Regular => Arc::new(Regular),
+            Self::Closest => Arc::new(Closest),
+            Self::Mesh => Arc::new(FullMesh),
+        }
+    }
+}
+
+/// A game that has been played to its end, or long enough.
+pub(super) fn settled(metric: Metric, truth: &[Vec<f64>], who: Who, degree: usize, seed: u64) -> Game {
+    let mut game = Game::new(metric, truth.to_vec(), &who.policy(), degree, seed);
+    game.settle(ROUNDS);
+    game
+}

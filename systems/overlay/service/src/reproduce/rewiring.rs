@@ -1,0 +1,95 @@
+//! How often links are changed when delays vary, and what it costs to be lazy: Figure 2 of EGOIST.
+
+use std::sync::Arc;
+
+use rumormill_core::Rng;
+use rumormill_overlay_protocol::overlay::game::Game;
+use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Policy};
+
+use super::networks::{self, Costs, normal};
+use super::play::{Who, settled};
+use super::{Halt, Session, Table, compared, mean, places, row};
+
+const DEGREES: [usize; 7] = [2, 3, 4, 5, 6, 7, 8];
+
+/// Best response, and best response that changes links only for a tenth of the cost.
+const EPSILONS: [(f64, &str); 2] = [(0.0, "best response"), (0.1, "BR(0.1)")];
+
+/// Cost beside a full mesh, and links that all nodes change together in an epoch.
+const PAPER: [[[f64; 7]; 2]; 2] = [
+    [[1.32, 1.08, 1.03, 1.02, 1.02, 1.02, 1.01], [1.6, 4.6, 8.2, 20.0, 27.0, 35.0, 46.0]],
+    [[1.42, 1.17, 1.11, 1.10, 1.10, 1.09, 1.08], [0.13, 0.36, 0.81, 2.0, 3.6, 5.2, 6.8]],
+];
+
+/// Measurements vary by this share of the delay, for half of all pairs less and for few much more: as those of the data do.
+const SPREAD: f64 = 0.016;
+
+/// So much of how far a delay is from its mean stays from one epoch to the next: the data's time slices lie hours apart.
+const STAYS: f64 = 0.99;
+
+/// Delays that vary slowly around their means.
+struct Weather {
+    spreads: Costs,
+    /// How far each is from its mean now, in spreads.
+    off: Costs,
+}
+
+impl Weather {
+    fn new(nodes: usize, rng: &mut Rng) -> Self {
+        let square = |of: &mut dyn FnMut() -> f64| (0..nodes).map(|_| (0..nodes).map(|_| of()).collect()).collect();
+        let spreads = square(&mut || (SPREAD * (1.6 * normal(rng)).exp()).min(0.7));
+        Self { spreads, off: square(&mut || normal(rng)) }
+    }
+
+    /// The delays of the next epoch.
+    fn next(&mut self, truth: &Costs, rng: &mut Rng) -> Costs {
+        let fresh = (1.0 - STAYS * STAYS).sqrt();
+        self.off.iter_mut().flatten().for_each(|off| *off = STAYS * *off + fresh * normal(rng));
+        let delay = |one: usize, other: usize| {
+            truth[one][other] * (1.0 + self.spreads[one][other] * self.off[one][other]).max(0.1)
+        };
+        (0..truth.len()).map(|one| (0..truth.len()).map(|other| delay(one, other)).collect()).collect()
+    }
+}
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let (epochs, places) = (if session.quick { 12 } else { 60 }, places(session, DEGREES.len()));
+    let jobs: Vec<(usize, usize)> =
+        (0..EPSILONS.len()).flat_map(|which| places.iter().map(move |&place| (which, DEGREES[place]))).collect();
+    let truth = networks::planetlab();
+    let measured = session.each(jobs.clone(), "overlay", |(which, degree)| {
+        let mut rng = Rng::new(session.seed ^ degree as u64);
+        let mut weather = Weather::new(truth.len(), &mut rng);
+        let policy: Arc<dyn Policy> = Arc::new(BestResponse { epsilon: EPSILONS[which].0, ..BestResponse::default() });
+        let mut game = Game::new(Metric::Delay, truth.clone(), &policy, degree, session.seed);
+        let (mut costs, mut changes) = (Vec::new(), Vec::new());
+        for epoch in 0..epochs {
+            let delays = weather.next(&truth, &mut rng);
+            let mesh = mean(settled(Metric::Delay, &delays, Who::Mesh, 1, session.seed).costs());
+            game.change(delays.clone(), delays);
+            let changed = game.round();
+            if epoch >= epochs / 2 {
+                costs.push(mean(game.costs()) / mesh);
+                changes.push(changed as f64);
+            }
+        }
+        (mean(costs), mean(changes))
+    })?;
+    let mut cost = compared("Delays that vary: cost beside a full mesh", "links");
+    let mut change = compared("Delays that vary: links changed in an epoch, by all 50 nodes", "links");
+    for ((which, degree), (ratio, changes)) in jobs.iter().zip(&measured) {
+        let (name, paper) = (EPSILONS[*which].1, PAPER[*which].map(|values| Some(values[degree - DEGREES[0]])));
+        row(&mut cost, *degree as u64, name, *ratio, paper[0]);
+        row(&mut change, *degree as u64, name, *changes, paper[1]);
+    }
+    let (eager, lazy) = measured.split_at(places.len());
+    let pairs = || eager.iter().zip(lazy);
+    // With two links, a node depends on where others happened to stay.
+    let some = || pairs().zip(&places).filter(|(_, place)| DEGREES[**place] > 2);
+    cost.claim(
+        "from three links on, to be lazy costs at most a fifth more",
+        some().all(|((eager, lazy), _)| lazy.0 < 1.2 * eager.0),
+    );
+    change.claim("who is lazy changes less than a third as many", pairs().all(|(eager, lazy)| lazy.1 * 3.0 < eager.1));
+    Ok(vec![cost, change])
+}

@@ -1,0 +1,63 @@
+//! What a newcomer pays that looks only at some of the others: Figure 3.7 of the dissertation.
+
+use std::sync::Arc;
+
+use rumormill_overlay_protocol::overlay::game::Game;
+use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Policy, Sample};
+
+use super::networks;
+use super::play::Who;
+use super::{Halt, Session, Table, compared, mean, row};
+
+const NODES: usize = 295;
+const DEGREE: usize = 3;
+
+/// How many others a newcomer looks at.
+const LOOKED_AT: [usize; 4] = [6, 10, 15, 20];
+
+/// What the paper found, by the policy of those who are there: drawn at random, and those with many near them.
+const PAPER: [(Who, [[f64; 4]; 2]); 2] = [
+    (Who::Random, [[1.29, 1.23, 1.19, 1.16], [1.20, 1.14, 1.10, 1.07]]),
+    (Who::Closest, [[1.30, 1.23, 1.20, 1.15], [1.18, 1.15, 1.11, 1.07]]),
+];
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let newcomers = if session.quick { 6 } else { 40 };
+    let truth = networks::brite(session.seed, NODES);
+    let jobs: Vec<(usize, usize)> =
+        (0..PAPER.len()).flat_map(|graph| (0..newcomers).map(move |nth| (graph, nth * 7))).collect();
+    let measured = session.each(jobs.clone(), "newcomer", |(graph, newcomer)| {
+        let mut game = Game::new(Metric::Delay, truth.clone(), &PAPER[graph].0.policy(), DEGREE, session.seed);
+        game.turn(newcomer, false);
+        game.round();
+        game.turn(newcomer, true);
+        let cost = |sample: Sample| {
+            let mut game = game.clone();
+            let policy: Arc<dyn Policy> = Arc::new(BestResponse { sample, ..BestResponse::default() });
+            game.follow(newcomer, &policy);
+            game.choose(newcomer);
+            game.costs()[newcomer]
+        };
+        let all = cost(Sample::All);
+        LOOKED_AT.map(|kept| {
+            [Sample::Random(kept), Sample::Biased { drawn: 3 * kept, kept, radius: 2 }].map(|sample| cost(sample) / all)
+        })
+    })?;
+    let mut tables = Vec::new();
+    for (graph, (who, paper)) in PAPER.iter().enumerate() {
+        let title = format!("Looking at some of {NODES} nodes of {}: cost beside looking at all", who.name());
+        let mut table = compared(&title, "looked at");
+        let of = |place: usize, how: usize| {
+            let all = jobs.iter().zip(&measured).filter(|((of, _), _)| *of == graph);
+            mean(all.map(|(_, ratios)| ratios[place][how]))
+        };
+        for (place, &kept) in LOOKED_AT.iter().enumerate() {
+            for (how, name) in ["drawn", "drawn, with many near them"].into_iter().enumerate() {
+                row(&mut table, kept as u64, name, of(place, how), Some(paper[how][place]));
+            }
+        }
+        table.claim("the more a newcomer looks at, the less it pays", of(3, 0) < of(0, 0));
+        tables.push(table);
+    }
+    Ok(tables)
+}

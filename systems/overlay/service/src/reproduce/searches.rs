@@ -1,0 +1,52 @@
+//! How many others a newcomer's searches find that are flooded a few hops far, as Gnutella's are: from the dissertation, which
+//! says how much more at most when links are chosen for that.
+
+use std::sync::Arc;
+
+use rumormill_overlay_protocol::overlay::wiring::{Coverage, Metric, Policy, Random};
+
+use super::play::{Who, settled};
+use super::{Halt, Session, Table, compared, mean, networks, row};
+
+const NODES: usize = 200;
+
+/// How far a search goes.
+const HOPS: usize = 4;
+
+/// With so many links, a newcomer found so many times more than through random ones, at most.
+const PAPER: [(usize, f64); 2] = [(2, 1.9), (3, 1.5)];
+
+/// How those have chosen their links who are there.
+const THERE: [Who; 2] = [Who::Random, Who::Closest];
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let newcomers = if session.quick { 10 } else { 60 };
+    let truth = networks::brite(session.seed, NODES);
+    let jobs: Vec<(usize, Who)> = PAPER.iter().flat_map(|&(degree, _)| THERE.map(|who| (degree, who))).collect();
+    let ratios = session.each(jobs.clone(), "overlay", |(degree, who)| {
+        let there = settled(Metric::Delay, &truth, who, degree, session.seed);
+        let policies: [Arc<dyn Policy>; 2] = [Arc::new(Coverage { hops: HOPS, epsilon: 0.0 }), Arc::new(Random)];
+        let [chosen, drawn] = policies.map(|policy| {
+            mean((0..newcomers).map(|nth| {
+                let (newcomer, mut game) = (nth * 3, there.clone());
+                game.turn(newcomer, false);
+                game.turn(newcomer, true);
+                game.follow(newcomer, &policy);
+                game.choose(newcomer);
+                game.found(newcomer, HOPS) as f64
+            }))
+        });
+        chosen / drawn
+    })?;
+    let mut table =
+        compared(&format!("A newcomer among {NODES} nodes finds within {HOPS} hops, beside random links"), "links");
+    for (&(degree, who), &ratio) in jobs.iter().zip(&ratios) {
+        let paper = PAPER.iter().find(|of| of.0 == degree).map(|of| of.1);
+        row(&mut table, degree as u64, &format!("among {}", who.name()), ratio, paper);
+    }
+    // Random links lead everywhere already: there is little to gain.
+    let mut among_closest = jobs.iter().zip(&ratios).filter(|((_, who), _)| *who == Who::Closest);
+    let holds = among_closest.all(|(_, ratio)| *ratio > 1.0);
+    table.claim("among nodes that know the nearest, links that are chosen for searches find more", holds);
+    Ok(vec![table])
+}

@@ -1,0 +1,56 @@
+//! What whole overlays cost on three networks, beside best response: Table I of the journal paper.
+
+use rumormill_overlay_protocol::overlay::wiring::Metric;
+
+use super::networks;
+use super::play::{OTHERS, Who, settled};
+use super::{Halt, Session, Table, compared, mean, places, row};
+
+/// Links of a node: 50 to the power of 0.1, 0.2, 0.4, 0.6, 0.8.
+pub(super) const DEGREES: [usize; 5] = [2, 3, 5, 11, 23];
+
+/// Networks, and what the paper found on each for the other policies.
+const PAPER: [(&str, [[f64; 5]; 3]); 3] = [
+    ("BRITE", [[1.44, 1.52, 1.38, 1.28, 1.09], [3.61, 2.31, 1.50, 1.11, 1.03], [1.53, 1.84, 2.07, 1.46, 1.16]]),
+    ("PlanetLab", [[2.23, 1.75, 1.37, 1.09, 1.04], [3.84, 2.74, 2.10, 1.41, 1.18], [1.48, 1.23, 1.13, 1.16, 1.06]]),
+    ("AS level", [[2.04, 1.83, 1.58, 1.24, 1.12], [4.78, 2.86, 2.37, 1.10, 1.12], [1.90, 1.61, 1.39, 1.23, 1.16]]),
+];
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let (seeds, places) = (if session.quick { 1 } else { 3 }, places(session, DEGREES.len()));
+    let degrees: Vec<usize> = places.iter().map(|&place| DEGREES[place]).collect();
+    let policies = [Who::Best, OTHERS[0], OTHERS[1], OTHERS[2]];
+    let mut jobs = Vec::new();
+    for network in 0..PAPER.len() {
+        for &degree in &degrees {
+            jobs.extend(policies.iter().flat_map(|&who| (0..seeds).map(move |nth| (network, degree, who, nth))));
+        }
+    }
+    let costs = session.each(jobs.clone(), "overlay", |(network, degree, who, nth)| {
+        let seed = session.seed.wrapping_add(nth);
+        let truth = match network {
+            0 => networks::brite(seed, 50),
+            1 => networks::planetlab(),
+            _ => networks::internet(seed),
+        };
+        mean(settled(Metric::Delay, &truth, who, degree, seed).costs())
+    })?;
+    let cost = |network: usize, degree: usize, who: Who| {
+        let all = jobs.iter().zip(&costs);
+        mean(all.filter(|(job, _)| (job.0, job.1, job.2) == (network, degree, who)).map(|(_, cost)| *cost))
+    };
+    let mut tables = Vec::new();
+    for (number, (network, paper)) in PAPER.iter().enumerate() {
+        let mut table = compared(&format!("{network}: what all nodes pay together, beside best response"), "links");
+        let ratio = |degree: usize, who: Who| cost(number, degree, who) / cost(number, degree, Who::Best);
+        for (&place, &degree) in places.iter().zip(&degrees) {
+            for (who, paper) in OTHERS.into_iter().zip(paper) {
+                row(&mut table, degree as u64, who.name(), ratio(degree, who), Some(paper[place]));
+            }
+        }
+        let best = degrees.iter().all(|&degree| OTHERS.iter().all(|&who| ratio(degree, who) > 1.0));
+        table.claim("all pay least together where each chooses for itself", best);
+        tables.push(table);
+    }
+    Ok(tables)
+}

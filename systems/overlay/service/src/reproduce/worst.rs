@@ -1,0 +1,41 @@
+//! Overlays in which each node wants the farthest one to be near: Table 2.2 of the dissertation.
+
+use std::sync::Arc;
+
+use rumormill_overlay_protocol::overlay::game::Game;
+use rumormill_overlay_protocol::overlay::wiring::{BestResponse, Metric, Objective, Policy};
+
+use super::networks;
+use super::play::{OTHERS, settled};
+use super::social::DEGREES;
+use super::{Halt, Session, Table, compared, mean, places, row};
+
+const PAPER: [[f64; 5]; 3] =
+    [[2.89, 2.37, 1.64, 1.84, 1.94], [3.09, 1.79, 1.82, 1.86, 1.94], [1.91, 1.60, 1.90, 1.88, 1.96]];
+
+pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
+    let places = places(session, DEGREES.len());
+    let jobs: Vec<(usize, usize)> =
+        places.iter().flat_map(|&place| (0..4).map(move |who| (DEGREES[place], who))).collect();
+    let truth = networks::planetlab();
+    let worst = session.each(jobs, "overlay", |(degree, who)| match OTHERS.get(who) {
+        Some(&other) => mean(settled(Metric::Delay, &truth, other, degree, session.seed).worst()),
+        None => {
+            let best = BestResponse { objective: Objective::Worst, ..BestResponse::default() };
+            let policy: Arc<dyn Policy> = Arc::new(best);
+            let mut game = Game::new(Metric::Delay, truth.clone(), &policy, degree, session.seed);
+            game.settle(20);
+            mean(game.worst())
+        }
+    })?;
+    let mut table = compared("The farthest node: its delay beside best response to that", "links");
+    let mut holds = true;
+    for (&place, of) in places.iter().zip(worst.chunks(4)) {
+        for ((who, paper), cost) in OTHERS.iter().zip(&PAPER).zip(of) {
+            row(&mut table, DEGREES[place] as u64, who.name(), cost / of[3], Some(paper[place]));
+            holds &= *cost > of[3];
+        }
+    }
+    table.claim("it is nearest where nodes choose for that", holds);
+    Ok(vec![table])
+}

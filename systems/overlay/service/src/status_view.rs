@@ -1,0 +1,221 @@
+//! The tracker's route in the lab: the overlay's nodes and links, cut down to what the page can show.
+
+use std::collections::BTreeMap;
+use std::sync::Arc;
+
+use axum::Json;
+use axum::extract::{Path, State};
+use rumormill_overlay_protocol::tracker::{Event, Standing};
+use serde::{Deserialize, Serialize};
+use serde_json::Value;
+
+use axum::Router;
+use axum::http::Method;
+use axum::routing::get;
+use rumormill_lab_server::server::status::{ApiError, Call, Client};
+
+/// The size limit of a response: ten thousand nodes with ten links each, and their events.
+const BYTES_MAX: u64 = 32 << 20;
+
+pub(crate) fn routes() -> Router<Arc<Client>> {
+    Router::new().route("/trackers/{address}", get(one))
+}
+
+/// The most nodes that the page is told of, and the most links of all of them together.
+const NODES_MAX: usize = 1_000;
+const LINKS_MAX: usize = 10_000;
+
+/// The most things that happened, and nodes that have gone, that the page is told of: the latest.
+const HAPPENED_MAX: usize = 400;
+const GONE_MAX: usize = 100;
+
+/// How many seconds ago something happened to a node, what, and who reported it, if that was another one.
+type Past = (f64, Event, Option<String>);
+
+/// An overlay, as its tracker tells of it.
+#[derive(Debug, Deserialize)]
+struct Overlay {
+    nodes: Vec<Member>,
+    links: Vec<Link>,
+    gone: Vec<(String, f64, Vec<Past>)>,
+    silence_s: f64,
+}
+
+#[derive(Debug, Deserialize)]
+struct Member {
+    node: String,
+    standing: Standing,
+    silent_s: f64,
+    incarnation: u64,
+    reporters: Vec<String>,
+    events: Vec<Past>,
+}
+
+#[derive(Debug, Deserialize)]
+struct Link {
+    source: String,
+    target: String,
+    cost_ms: f64,
+}
+
+/// An overlay, as the page hears of it.
+#[derive(Debug, Serialize)]
+struct Shown {
+    /// All nodes, those that are suspected to be gone, and all links: there may be more than are told.
+    totals: Totals,
+    /// Those that are suspected first, otherwise by address.
+    nodes: Vec<Node>,
+    /// From which node to which, by their places in the list, and what it costs in milliseconds.
+    links: Vec<(usize, usize, f64)>,
+    /// Who has gone of late, and how many seconds ago: the latest first.
+    gone: Vec<(String, f64)>,
+    /// What happened, the latest first.
+    log: Vec<Happened>,
+    /// Who is silent for longer, in seconds, is suspected to be gone.
+    silence_s: f64,
+}
+
+#[derive(Debug, Serialize)]
+struct Totals {
+    nodes: usize,
+    suspects: usize,
+    links: usize,
+}
+
+#[derive(Debug, Serialize)]
+struct Node {
+    node: String,
+    standing: Standing,
+    /// Seconds since its last sign of life.
+    silent_s: f64,
+    /// How often it has registered.
+    incarnation: u64,
+    /// Who reports that it is gone.
+    reporters: Vec<String>,
+}
+
+#[derive(Debug, Serialize)]
+struct Happened {
+    ago_s: f64,
+    node: String,
+    event: Event,
+    by: Option<String>,
+}
+
+/// `GET /api/trackers/{address}`: who is in its overlay.
+async fn one(State(client): State<Arc<Client>>, Path(address): Path<String>) -> Result<Json<Value>, ApiError> {
+    let call = Call {
+        server: "tracker",
+        bytes_max: BYTES_MAX,
+        method: Method::GET,
+        path: "/v1/overlay".into(),
+        body: String::new(),
+    };
+    client.status(&address, call, Overlay::shown).await
+}
+
+impl Overlay {
+    fn shown(mut self) -> Shown {
+        let is_suspect = |member: &Member| member.standing == Standing::Suspect;
+        let suspects = self.nodes.iter().filter(|member| is_suspect(member)).count();
+        let totals = Totals { nodes: self.nodes.len(), suspects, links: self.links.len() };
+        let log = self.log();
+        self.nodes.sort_by_key(|member| !is_suspect(member));
+        self.nodes.truncate(NODES_MAX);
+        let links = self.links_between();
+        self.gone.sort_by(|(_, one, _), (_, other, _)| one.total_cmp(other));
+        let gone = self.gone.into_iter().take(GONE_MAX).map(|(node, ago, _)| (node, ago));
+        Shown {
+            totals,
+            nodes: self.nodes.into_iter().map(Node::from).collect(),
+            links,
+            gone: gone.collect(),
+            log,
+            silence_s: self.silence_s,
+        }
+    }
+
+    /// What happened to all of them. Announcements of links are signs of life, which each node has one of.
+    fn log(&mut self) -> Vec<Happened> {
+        let living = self.nodes.iter_mut().map(|member| (&member.node, &mut member.events));
+        let all = living.chain(self.gone.iter_mut().map(|(node, _, events)| (&*node, events)));
+        let mut log: Vec<Happened> = all
+            .flat_map(|(node, events)| {
+                // Of what happened at once, the last comes first, too.
+                let events = std::mem::take(events).into_iter().rev();
+                let events = events.filter(|(_, event, _)| *event != Event::Update);
+                events.map(|(ago_s, event, by)| Happened { ago_s, node: node.clone(), event, by })
+            })
+            .collect();
+        log.sort_by(|one, other| one.ago_s.total_cmp(&other.ago_s));
+        log.truncate(HAPPENED_MAX);
+        log
+    }
+
+    /// The links between nodes that the page is told of.
+    fn links_between(&self) -> Vec<(usize, usize, f64)> {
+        let places: BTreeMap<&str, usize> =
+            self.nodes.iter().enumerate().map(|(place, member)| (&*member.node, place)).collect();
+        let place = |node: &str| places.get(node).copied();
+        let links = self.links.iter();
+        links
+            .filter_map(|link| Some((place(&link.source)?, place(&link.target)?, link.cost_ms)))
+            .take(LINKS_MAX)
+            .collect()
+    }
+}
+
+impl From<Member> for Node {
+    fn from(member: Member) -> Self {
+        let Member { node, standing, silent_s, incarnation, reporters, events: _ } = member;
+        Self { node, standing, silent_s, incarnation, reporters }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn member(number: usize, standing: Standing, events: Vec<Past>) -> Member {
+        let node = format!("10.0.0.1:{number}");
+        Member { node, standing, silent_s: 1.0, incarnation: 1, reporters: Vec::new(), events }
+    }
+
+    fn link(source: usize, target: usize) -> Link {
+        Link { source: format!("10.0.0.1:{source}"), target: format!("10.0.0.1:{target}"), cost_ms: 20.5 }
+    }
+
+    #[test]
+    fn what_happened_is_one_story_with_its_latest_first() {
+        let past = vec![(90.0, Event::Register, None), (2.0, Event::Update, None)];
+        let reported = vec![(80.0, Event::Register, None), (5.0, Event::Remove, Some("10.0.0.1:1".into()))];
+        let gone = vec![(100.0, Event::Register, None), (7.0, Event::ProbeFail, None), (7.0, Event::Gone, None)];
+        let nodes = vec![member(1, Standing::Alive, past), member(2, Standing::Suspect, reported)];
+        let links = vec![link(1, 2), link(2, 1), link(1, 3)];
+        let shown = Overlay { nodes, links, gone: vec![("10.0.0.1:3".into(), 7.0, gone)], silence_s: 180.0 }.shown();
+        let log: Vec<_> = shown.log.iter().map(|one| (&one.node[9..], one.event)).collect();
+        let late = [("2", Event::Remove), ("3", Event::Gone), ("3", Event::ProbeFail)];
+        let early = ["2", "1", "3"].map(|node| (node, Event::Register));
+        assert_eq!(log, [late, early].concat());
+        assert_eq!(shown.log[0].by.as_deref(), Some("10.0.0.1:1"));
+        assert_eq!(shown.nodes[0].node, "10.0.0.1:2", "who may be gone comes first");
+        assert_eq!(shown.links, [(1, 0, 20.5), (0, 1, 20.5)], "the third one leads to nobody who is there");
+        assert_eq!((shown.totals.nodes, shown.totals.suspects, shown.totals.links), (2, 1, 3));
+    }
+
+    #[test]
+    fn of_a_huge_overlay_the_page_gets_a_part_and_true_counts() {
+        let nodes = (1..=5_000).map(|number| {
+            let standing = if number == 4_000 { Standing::Suspect } else { Standing::Alive };
+            member(number, standing, vec![(number as f64, Event::Register, None); 16])
+        });
+        let links = (1..=5_000).flat_map(|source| (1..=10).map(move |far| link(source, (source + far) % 5_000 + 1)));
+        let gone = (1..=5_000).map(|number| (format!("10.0.0.2:{number}"), number as f64, Vec::new()));
+        let overlay =
+            Overlay { nodes: nodes.collect(), links: links.collect(), gone: gone.collect(), silence_s: 180.0 };
+        let shown = overlay.shown();
+        assert_eq!((shown.totals.nodes, shown.totals.links), (5_000, 50_000));
+        assert_eq!((shown.nodes.len(), &*shown.nodes[0].node), (NODES_MAX, "10.0.0.1:4000"));
+        assert!(serde_json::to_string(&shown).unwrap().len() < 512 << 10, "half of what a page gets in a second");
+    }
+}

@@ -1,0 +1,80 @@
+//! Connections of nodes: a line, an answer, and mostly the end. Whoever is silent or talks nonsense harms nobody else.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::sync::{Arc, Mutex, PoisonError};
+use std::time::Duration;
+
+use rumormill_overlay_protocol::tracker::{LINE_BYTES, Packet, Reason, Reply};
+use tokio::io::{AsyncBufReadExt as _, AsyncReadExt as _, AsyncWriteExt as _, BufReader};
+use tokio::net::{TcpListener, TcpStream};
+use tokio::task::AbortHandle;
+use tokio::time::timeout;
+
+use super::Shared;
+use super::journal::What;
+use rumormill_service::tcp;
+
+/// Connections at once, at most: for a further one, the oldest is closed.
+const CONNECTIONS_MAX: usize = 4_096;
+
+/// How long a line may take to come, and an answer to be read.
+const PATIENCE: Duration = Duration::from_secs(60);
+
+/// Hears nodes for as long as it is polled.
+pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
+    let open: Arc<Mutex<BTreeMap<u64, AbortHandle>>> = Arc::default();
+    let all = || open.lock().unwrap_or_else(PoisonError::into_inner);
+    for number in 0.. {
+        let stream = tcp::accept(&listener).await;
+        let (shared, others) = (Arc::clone(&shared), Arc::clone(&open));
+        let (begin, begun) = tokio::sync::oneshot::channel();
+        let task = tokio::spawn(async move {
+            // Not before it stands in the list, or it would stay there.
+            let _ = begun.await;
+            if let Err(error) = talk(stream, &shared).await {
+                tracing::debug!(%error, "a node is gone");
+            }
+            others.lock().unwrap_or_else(PoisonError::into_inner).remove(&number);
+        });
+        let mut all = all();
+        all.insert(number, task.abort_handle());
+        if all.len() > CONNECTIONS_MAX
+            && let Some((_, oldest)) = all.pop_first()
+        {
+            oldest.abort();
+        }
+        let _ = begin.send(());
+    }
+}
+
+/// Answers line by line until there is nothing more to say.
+async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
+    let from = stream.peer_addr()?.ip().to_canonical().to_string();
+    let mut stream = BufReader::new(stream);
+    loop {
+        let mut line = Vec::new();
+        // Its end, and one byte more that shows that it is too long.
+        let mut limited = (&mut stream).take(LINE_BYTES as u64 + 3);
+        if timeout(PATIENCE, limited.read_until(b'\n', &mut line)).await?? == 0 {
+            return Ok(());
+        }
+        let reply = match read(&line) {
+            Ok(line) => shared.happened(What::Line { from: from.clone(), line }),
+            Err(reason) => Reply { lines: vec![Packet::Refused(reason)], close: true },
+        };
+        let text: String = reply.lines.iter().map(|line| format!("{line}\r\n")).collect();
+        timeout(PATIENCE, stream.write_all(text.as_bytes())).await??;
+        if reply.close {
+            return timeout(PATIENCE, stream.shutdown()).await?;
+        }
+    }
+}
+
+/// The line without its end.
+fn read(line: &[u8]) -> Result<String, Reason> {
+    let line =
+        line.strip_suffix(b"\n").ok_or(if line.len() > LINE_BYTES { Reason::TooLong } else { Reason::Syntax })?;
+    let line = line.strip_suffix(b"\r").unwrap_or(line);
+    String::from_utf8(line.to_vec()).map_err(|_| Reason::Syntax)
+}

@@ -1,0 +1,147 @@
+//! The tracker as a server: nodes of overlays meet by its line protocol, people and programs look at it over HTTP.
+//!
+//! What it knows is decided in [`rumormill_overlay_protocol::tracker`], without I/O; here are the sockets and the [`journal`].
+
+mod clock;
+pub mod journal;
+mod lines;
+mod probe;
+mod status;
+
+use std::io;
+use std::net::SocketAddr;
+use std::path::PathBuf;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use rumormill_core::Instant;
+use rumormill_overlay_protocol::tracker::{Config, Node, Reply, Tracker};
+use tokio::net::TcpListener;
+use tokio::task::JoinHandle;
+
+use clock::Clock;
+use journal::{Entry, Journal, What};
+
+/// How a tracker is started.
+#[derive(Clone, Debug)]
+pub struct Settings {
+    /// Where nodes reach it.
+    pub listen: SocketAddr,
+    /// Where it speaks HTTP.
+    pub http: SocketAddr,
+    /// Where it keeps what it knows; without, it forgets all when it ends.
+    pub folder: Option<PathBuf>,
+    /// How it works.
+    pub config: Config,
+}
+
+/// Why a tracker does not start.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum TrackerError {
+    /// An address cannot be listened on.
+    #[error("cannot listen on {address}: {source}; is something else using it?")]
+    Listen {
+        /// The address.
+        address: SocketAddr,
+        /// What went wrong.
+        source: io::Error,
+    },
+    /// Its journal cannot be used.
+    #[error(transparent)]
+    Journal(#[from] journal::JournalError),
+}
+
+/// A tracker that runs, for as long as this lives.
+pub struct Server {
+    address: SocketAddr,
+    http: SocketAddr,
+    tasks: Vec<JoinHandle<()>>,
+}
+
+/// What all its tasks know.
+struct Shared {
+    tracker: Mutex<(Tracker, Option<Journal>)>,
+    clock: Clock,
+}
+
+impl Server {
+    /// Starts a tracker; it goes on with what its folder holds. Must run within a runtime of tokio.
+    ///
+    /// # Errors
+    /// When an address is taken, or the folder cannot be used.
+    pub async fn start(settings: Settings) -> Result<Self, TrackerError> {
+        let clock = Clock::start();
+        // First of all, so that who cannot start has touched nothing.
+        let (nodes, address) = bind(settings.listen).await?;
+        let (programs, http) = bind(settings.http).await?;
+        let (tracker, journal) = match &settings.folder {
+            Some(folder) => {
+                let (tracker, journal) = Journal::open(folder, settings.config, clock.now())?;
+                (tracker, Some(journal))
+            }
+            None => (Tracker::new(settings.config), None),
+        };
+        let shared = Arc::new(Shared { tracker: Mutex::new((tracker, journal)), clock });
+        let tasks = vec![
+            tokio::spawn(lines::serve(nodes, Arc::clone(&shared))),
+            tokio::spawn(probe::sweep(Arc::clone(&shared))),
+            tokio::spawn(status::serve(programs, shared)),
+        ];
+        Ok(Self { address, http, tasks })
+    }
+
+    /// Where nodes reach it.
+    #[must_use]
+    pub const fn address(&self) -> SocketAddr {
+        self.address
+    }
+
+    /// Where it speaks HTTP.
+    #[must_use]
+    pub const fn http(&self) -> SocketAddr {
+        self.http
+    }
+}
+
+impl Drop for Server {
+    fn drop(&mut self) {
+        self.tasks.iter().for_each(JoinHandle::abort);
+    }
+}
+
+impl Shared {
+    fn lock(&self) -> MutexGuard<'_, (Tracker, Option<Journal>)> {
+        self.tracker.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Something happened: it is written down, and the tracker told.
+    fn happened(&self, what: What) -> Reply {
+        let mut both = self.lock();
+        let (tracker, journal) = &mut *both;
+        let entry = Entry { at: self.clock.now(), what };
+        let reply = entry.replay(tracker);
+        if let Some(journal) = journal {
+            journal.write(&entry, tracker);
+        }
+        reply
+    }
+
+    fn suspects(&self) -> Vec<Node> {
+        self.happened(What::Sweep);
+        self.lock().0.suspects()
+    }
+
+    fn now(&self) -> Instant {
+        self.clock.now()
+    }
+}
+
+async fn bind(address: SocketAddr) -> Result<(TcpListener, SocketAddr), TrackerError> {
+    let failed = |source| TrackerError::Listen { address, source };
+    let listener = TcpListener::bind(address).await.map_err(failed)?;
+    let bound = listener.local_addr().map_err(failed)?;
+    Ok((listener, bound))
+}
+
+#[cfg(test)]
+mod tests;

@@ -1,0 +1,61 @@
+//! Looking for nodes that are gone: now and then, and those that may be are asked whether they live.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_overlay_protocol::tracker::Node;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use tokio::sync::Semaphore;
+use tokio::time::{interval, timeout};
+
+use super::Shared;
+use super::journal::What;
+
+/// Nodes that are asked at once, at most.
+const AT_ONCE: usize = 64;
+
+/// What a node is to send back.
+const QUESTION: &[u8] = b"PING\r\n";
+
+/// Sweeps for as long as it is polled.
+pub(super) async fn sweep(shared: Arc<Shared>) {
+    let config = *shared.lock().0.config();
+    let (mut turns, room) = (interval(config.sweep_every), Arc::new(Semaphore::new(AT_ONCE)));
+    // The first one comes at once, when there is nobody yet.
+    turns.tick().await;
+    loop {
+        turns.tick().await;
+        for node in shared.suspects() {
+            let Ok(permit) = Arc::clone(&room).acquire_owned().await else { return };
+            let shared = Arc::clone(&shared);
+            tokio::spawn(async move {
+                let mut answered = false;
+                for _ in 0..config.probes {
+                    answered = answered || lives(&node, config.probe_timeout).await;
+                }
+                shared.happened(What::Probed { node, answered });
+                drop(permit);
+            });
+        }
+    }
+}
+
+/// Does a node echo what it is sent, on the port above its own?
+async fn lives(node: &Node, within: Duration) -> bool {
+    let begun = tokio::time::Instant::now();
+    let echoed = async {
+        let (host, port) = node.echo()?;
+        let mut stream = TcpStream::connect((host, port)).await.ok()?;
+        stream.write_all(QUESTION).await.ok()?;
+        let mut echo = [0; QUESTION.len()];
+        stream.read_exact(&mut echo).await.ok()?;
+        (echo == QUESTION).then_some(())
+    };
+    let lives = matches!(timeout(within, echoed).await, Ok(Some(())));
+    if !lives {
+        // Refused at once is no sooner a proof than silence: it may be starting again.
+        tokio::time::sleep_until(begun + within).await;
+    }
+    lives
+}

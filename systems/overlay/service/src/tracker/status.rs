@@ -1,0 +1,125 @@
+//! What people and programs see of a tracker: a page, JSON, and numbers for Prometheus.
+
+use std::fmt::Write as _;
+use std::sync::Arc;
+
+use axum::extract::State;
+use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
+use axum::response::{Html, IntoResponse};
+use axum::routing::get;
+use axum::{Json, Router, middleware};
+use rumormill_core::Instant;
+use rumormill_overlay_protocol::tracker::{Event, Happened, Link, Node, Standing};
+use serde::Serialize;
+use tokio::net::TcpListener;
+
+use super::Shared;
+use rumormill_service::problem::Problem;
+use rumormill_service::{connections, middleware as guard};
+
+/// The page: it asks for [`Overlay`] again and again.
+const PAGE: &str = include_str!("page.html");
+
+/// It loads nothing, and nobody else's page shows it.
+const POLICY: &str = "default-src 'none'; style-src 'unsafe-inline'; script-src 'unsafe-inline'; connect-src 'self'; \
+                      frame-ancestors 'none'";
+
+/// What a tracker knows.
+#[derive(Debug, Serialize)]
+struct Overlay {
+    /// Nodes of the overlay, by address.
+    nodes: Vec<Member>,
+    /// Their links.
+    links: Vec<Cost>,
+    /// Who has gone of late, how many seconds ago, and what happened to it.
+    gone: Vec<(Node, f64, Vec<Told>)>,
+    /// Who is silent for longer, in seconds, is suspected to be gone.
+    silence_s: f64,
+}
+
+/// How many seconds ago something happened to a node, what, and who reported it, if that was another one.
+type Told = (f64, Event, Option<String>);
+
+/// A node of the overlay.
+#[derive(Debug, Serialize)]
+struct Member {
+    node: Node,
+    standing: Standing,
+    /// Seconds since its last sign of life.
+    silent_s: f64,
+    /// How often it has registered.
+    incarnation: u64,
+    /// Who reports that it is gone.
+    reporters: Vec<String>,
+    /// What happened to it, the last things.
+    events: Vec<Told>,
+}
+
+/// A link, and what it costs in milliseconds.
+#[derive(Debug, Serialize)]
+struct Cost {
+    source: Node,
+    target: Node,
+    cost_ms: f64,
+}
+
+/// Answers for as long as it is polled.
+pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
+    let router = Router::new()
+        .route("/", get(async || ([(CONTENT_SECURITY_POLICY, POLICY)], Html(PAGE))))
+        .route("/v1/overlay", get(overlay))
+        .route("/metrics", get(metrics))
+        .fallback(async || Problem::not_found("there is nothing at this address; see /, /v1/overlay and /metrics"))
+        .method_not_allowed_fallback(async || Problem::method())
+        .layer(middleware::from_fn(guard::same_site))
+        .with_state(shared);
+    connections::serve(listener, router, connections::USUAL).await;
+}
+
+/// `GET /v1/overlay`.
+async fn overlay(State(shared): State<Arc<Shared>>) -> Json<Overlay> {
+    let now = shared.now();
+    let ago = |at: Instant| now.since(at).as_secs_f64();
+    let past = |happened: &Happened| (ago(happened.at), happened.event, happened.by.clone());
+    let both = shared.lock();
+    let tracker = &both.0;
+    let nodes = tracker.members().iter().map(|(node, member)| Member {
+        node: node.clone(),
+        standing: member.standing,
+        silent_s: ago(member.last_alive),
+        incarnation: member.incarnation,
+        reporters: member.reporters.keys().cloned().collect(),
+        events: member.events.iter().map(past).collect(),
+    });
+    let gone = tracker.gone().iter().map(|(node, gone)| {
+        let events = gone.events.iter().map(past).collect();
+        (node.clone(), ago(gone.since), events)
+    });
+    let cost = |Link { source, target, cost }| Cost { source, target, cost_ms: cost.ms() };
+    Json(Overlay {
+        nodes: nodes.collect(),
+        links: tracker.links().map(cost).collect(),
+        gone: gone.collect(),
+        silence_s: tracker.config().silence().as_secs_f64(),
+    })
+}
+
+/// `GET /metrics`: the text format of Prometheus.
+async fn metrics(State(shared): State<Arc<Shared>>) -> impl IntoResponse {
+    let both = shared.lock();
+    let tracker = &both.0;
+    let suspects = tracker.members().values().filter(|member| member.standing == Standing::Suspect).count();
+    let mut text = String::new();
+    let numbers = [
+        ("nodes", "Nodes of the overlay", tracker.members().len()),
+        ("suspects", "Nodes that may be gone", suspects),
+        ("links", "Links that they have announced", tracker.links().count()),
+        ("gone", "Nodes that have gone of late", tracker.gone().len()),
+    ];
+    for (name, help, number) in numbers {
+        let name = format!("rumormill_tracker_{name}");
+        // Writing to a text cannot fail.
+        let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} gauge\n{name} {number}");
+    }
+    ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text)
+}

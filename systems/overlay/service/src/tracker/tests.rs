@@ -1,0 +1,114 @@
+//! A tracker and nodes that speak to it by hand.
+
+use std::time::Duration;
+
+use rumormill_overlay_protocol::tracker::Standing;
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::net::TcpStream;
+use tokio::time::timeout;
+
+use super::*;
+
+fn settings(folder: Option<PathBuf>, epoch: Duration) -> Settings {
+    let any = ([127, 0, 0, 1], 0).into();
+    let config = Config { epoch, sweep_every: epoch / 2, probe_timeout: epoch / 10, ..Config::default() };
+    Settings { listen: any, http: any, folder, config }
+}
+
+/// What the tracker says to a line, until it closes or has said its line.
+async fn say(address: SocketAddr, line: &str) -> String {
+    let mut stream = TcpStream::connect(address).await.unwrap();
+    stream.write_all(line.as_bytes()).await.unwrap();
+    let mut said = Vec::new();
+    while !said.ends_with(b"\n")
+        && timeout(Duration::from_secs(10), stream.read_buf(&mut said)).await.unwrap().unwrap() > 0
+    {}
+    String::from_utf8(said).unwrap()
+}
+
+#[tokio::test]
+async fn nodes_meet_and_the_overlay_outlives_the_tracker() {
+    let folder = tempfile::tempdir().unwrap();
+    let long = Duration::from_secs(60);
+    let server = Server::start(settings(Some(folder.path().into()), long)).await.unwrap();
+    assert_eq!(say(server.address(), "REG@127.0.0.1:7000\r\n").await, "REG@127.0.0.1:7000#\r\n");
+    assert_eq!(say(server.address(), "UPT@127.0.0.1:7000@127.0.0.1:7002@1.5|\r\n").await, "");
+    let both = "REG@127.0.0.1:7000@127.0.0.1:7002#@127.0.0.1:7000@127.0.0.1:7002@1.5|\r\n";
+    assert_eq!(say(server.address(), "REG@127.0.0.1:7002\r\n").await, both);
+    // Nobody else writes there meanwhile, and who tries has changed nothing.
+    let second = Server::start(settings(Some(folder.path().into()), long)).await;
+    assert!(matches!(second, Err(TrackerError::Journal(journal::JournalError::InUse { .. }))));
+    drop(server);
+    // Its tasks end when the runtime comes to them.
+    tokio::time::sleep(Duration::from_millis(50)).await;
+    let server = Server::start(settings(Some(folder.path().into()), long)).await.unwrap();
+    assert_eq!(say(server.address(), "REG@127.0.0.1:7002\n").await, both);
+    let mut seen = Vec::new();
+    let path = folder.path().join(journal::JOURNAL_FILE);
+    journal::replay(&path, Config::default(), |entry, tracker| {
+        seen.push((entry.what.clone(), tracker.members().len()))
+    })
+    .unwrap();
+    assert_eq!(seen, [(What::Line { from: "127.0.0.1".into(), line: "REG@127.0.0.1:7002".into() }, 2)]);
+}
+
+#[tokio::test]
+async fn the_idle_and_the_mad_are_in_nobodys_way() {
+    let server = Server::start(settings(None, Duration::from_secs(60))).await.unwrap();
+    let mut idle = Vec::new();
+    for _ in 0..1_000 {
+        idle.push(TcpStream::connect(server.address()).await.unwrap());
+    }
+    let mad =
+        (0..1_000).map(|nth| say(server.address(), if nth % 2 == 0 { "GET / HTTP/1.1\r\n\r\n" } else { "\u{0}\n" }));
+    for said in futures_util::future::join_all(mad).await {
+        assert_eq!(said, "NACK@SYNTAX\r\n");
+    }
+    let begun = std::time::Instant::now();
+    assert_eq!(say(server.address(), "REG@127.0.0.1:7000\r\n").await, "REG@127.0.0.1:7000#\r\n");
+    assert!(begun.elapsed() < Duration::from_secs(5), "{:?}", begun.elapsed());
+    assert_eq!(say(server.address(), &"x".repeat(20_000)).await, "NACK@TOOLONG\r\n");
+}
+
+#[tokio::test]
+async fn who_answers_a_probe_stays_and_who_is_silent_goes() {
+    let epoch = Duration::from_millis(400);
+    let server = Server::start(settings(None, epoch)).await.unwrap();
+    // This one echoes on the port above its own, the other one does nothing.
+    let echo = loop {
+        let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
+        if listener.local_addr().unwrap().port() > 1_024 {
+            break listener;
+        }
+    };
+    let lives = echo.local_addr().unwrap().port() - 1;
+    tokio::spawn(async move {
+        while let Ok((mut stream, _)) = echo.accept().await {
+            tokio::spawn(async move {
+                let (mut read, mut write) = stream.split();
+                let _ = tokio::io::copy(&mut read, &mut write).await;
+            });
+        }
+    });
+    say(server.address(), &format!("REG@127.0.0.1:{lives}\r\n")).await;
+    say(server.address(), "REG@127.0.0.1:1\r\n").await;
+    let overlay = async || {
+        let mut stream = TcpStream::connect(server.http()).await.unwrap();
+        stream.write_all(b"GET /v1/overlay HTTP/1.0\r\nHost: 127.0.0.1\r\n\r\n").await.unwrap();
+        let mut said = String::new();
+        stream.read_to_string(&mut said).await.unwrap();
+        serde_json::from_str::<serde_json::Value>(said.split_once("\r\n\r\n").unwrap().1).unwrap()
+    };
+    assert_eq!(overlay().await["nodes"].as_array().unwrap().len(), 2);
+    for _ in 0..100 {
+        tokio::time::sleep(epoch / 4).await;
+        let known = overlay().await;
+        if known["gone"][0][0] == "127.0.0.1:1" {
+            assert_eq!(known["nodes"][0]["node"], format!("127.0.0.1:{lives}"));
+            assert_eq!(known["nodes"].as_array().unwrap().len(), 1);
+            assert!(serde_json::from_value::<Standing>(known["nodes"][0]["standing"].clone()).is_ok());
+            return;
+        }
+    }
+    panic!("a silent node stays: {}", overlay().await);
+}

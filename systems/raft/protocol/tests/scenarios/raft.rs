@@ -1,0 +1,402 @@
+//! Raft under every fault, over many seeds: what must hold holds, and mistakes made on purpose are found.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Network, Peers, Plan, Timed};
+use rumormill_core::property::Violation;
+use rumormill_core::trace::{Event, Kind};
+use rumormill_core::{Instant, Launch, Outcome, Parameters, Rng, Topology, Value};
+use rumormill_raft_protocol::{Journal, Role};
+use rumormill_sim::{Checks, Settings, Simulation};
+
+const SEEDS: u64 = 120;
+
+/// When the last fault is over, in seconds.
+const FAULTS_END: f64 = 20.0;
+
+/// How long followers wait in a storm, at least.
+const PATIENCE: Duration = Duration::from_millis(40);
+
+/// What a run showed.
+struct Shown {
+    outcome: Outcome,
+    violations: Vec<Violation>,
+    events: Vec<Event>,
+}
+
+/// What goes wrong, and how often: the plan and the parameters of a seed.
+struct Weather {
+    peers: u32,
+    plan: Plan,
+    parameters: Parameters,
+}
+
+/// Adds faults to a plan.
+struct Faults<'a> {
+    rng: &'a mut Rng,
+    peers: u32,
+    plan: Plan,
+}
+
+impl Faults<'_> {
+    fn at(&mut self, seconds: f64, fault: Fault) {
+        self.plan.faults.push(Timed { at: Duration::from_secs_f64(seconds), fault });
+    }
+
+    fn ask_all(&mut self, seconds: f64, text: String) {
+        self.at(seconds, Fault::Request { peers: Peers::All, text });
+    }
+
+    fn somebody(&mut self) -> u32 {
+        1 + self.rng.below(self.peers.into()) as u32
+    }
+
+    /// Disks are lost by a minority only, again and again: more than half of the disks must stay, or nothing
+    /// can be promised.
+    fn crash(&mut self, start: f64, length: f64, loses_disk: f64) {
+        let peerid = self.somebody();
+        let is_lost = peerid <= (self.peers - 1) / 2 && self.rng.chance(loses_disk);
+        let peers = Peers::Numbers(vec![peerid]);
+        self.at(start, Fault::Crash { peers: peers.clone() });
+        self.at(start + length, Fault::Restart { peers, disk: if is_lost { DiskFate::Lost } else { DiskFate::Kept } });
+    }
+
+    /// Some peers are cut off from the others.
+    fn partition(&mut self, start: f64, length: f64) {
+        let some: Vec<u32> = (1..=self.peers).filter(|_| self.rng.chance(0.5)).collect();
+        self.at(start, Fault::Partition { groups: vec![Peers::Numbers(some)] });
+        self.at(start + length, Fault::Heal);
+    }
+
+    fn anything(&mut self, start: f64, length: f64) {
+        let (who, other) = (self.somebody(), self.somebody());
+        let [peers, others] = [who, other].map(|peerid| Peers::Numbers(vec![peerid]));
+        match self.rng.below(8) {
+            0..=2 => self.crash(start, length, 0.6),
+            3 => {
+                self.at(start, Fault::Pause { peers: peers.clone() });
+                self.at(start + length, Fault::Resume { peers });
+            }
+            4 => {
+                let offset_ns = self.rng.below(6_000_000_000) as i64 - 3_000_000_000;
+                let drift_ppm = self.rng.below(400_000) as i32 - 200_000;
+                self.at(start, Fault::Clock { peers, offset_ns, drift_ppm });
+            }
+            5 => {
+                let both = self.rng.chance(0.5);
+                self.at(start, Fault::Cut { from: peers, to: others, both });
+            }
+            6 => self.ask_all(start, format!("hand over to {who}")),
+            _ => self.partition(start, length),
+        }
+    }
+
+    /// Everything heals.
+    fn end(mut self) -> Plan {
+        self.at(FAULTS_END, Fault::Heal);
+        self.at(FAULTS_END, Fault::Conditions(Conditions::default()));
+        self.plan.faults.sort_by_key(|timed| timed.at);
+        self.plan
+    }
+}
+
+/// Everything that can go wrong, a few times.
+fn mixed(rng: &mut Rng) -> Weather {
+    let peers = 3 + rng.below(5) as u32;
+    let mut faults = Faults { rng, peers, plan: Plan::default() };
+    faults.ask_all(0.01, "found".into());
+    for read in 0..40 {
+        let at = 0.3 + faults.rng.unit() * FAULTS_END;
+        faults.ask_all(at, format!("read {read}"));
+    }
+    for _ in 0..10 {
+        let (start, length) = (0.5 + faults.rng.unit() * 15.0, 0.1 + faults.rng.unit() * 4.0);
+        faults.anything(start, length);
+    }
+    let mut plan = faults.end();
+    plan.network.conditions = Conditions {
+        loss: rng.unit() * 0.1,
+        duplication: rng.unit() * 0.1,
+        reordering: rng.unit() * 0.2,
+        reordering_by: Duration::from_millis(300),
+        ..Conditions::default()
+    };
+    plan.disk.latency = Duration::from_millis(rng.below(20));
+    let founders = (peers - rng.below(2) as u32).max(3);
+    let parameters = [
+        ("founders", Value::Count(founders.into())),
+        ("create_every", Value::Span(Duration::from_millis(50 + rng.below(300)))),
+        ("compact_every", Value::Count(5 + rng.below(60))),
+    ];
+    weather(rng, peers, plan, parameters.into())
+}
+
+/// Few peers that crash all the time and are split anew twice a second, on a network slower than their patience:
+/// elections over elections, and leaders who have told only some of what they appended.
+fn stormy(rng: &mut Rng) -> Weather {
+    let peers = 3 + 2 * rng.below(2) as u32;
+    let mut faults = Faults { rng, peers, plan: Plan::default() };
+    faults.ask_all(0.01, "found".into());
+    let (mut start, every) = (0.2, 0.25);
+    while start < FAULTS_END - 3.0 {
+        let [one, two, three] = [(); 3].map(|()| faults.rng.unit());
+        faults.partition(start, every * (0.5 + two));
+        faults.ask_all(start + every * three, "campaign".into());
+        faults.crash(start + every * one, 0.001 + 0.1 * two * two, 0.03);
+        start += every;
+    }
+    let mut plan = faults.end();
+    plan.network = delaying();
+    plan.disk.latency = Duration::from_millis(rng.below(3));
+    weather(rng, peers, plan, impatient().into())
+}
+
+/// A network that holds back every third message, for longer than anybody's patience.
+fn delaying() -> Network {
+    let reordering_by = Duration::from_millis(200);
+    Network {
+        latency: Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(9) },
+        conditions: Conditions { reordering: 0.3, reordering_by, ..Conditions::default() },
+    }
+}
+
+/// Elections soon, and every entry in a message of its own.
+fn impatient() -> [(&'static str, Value); 3] {
+    [
+        ("timeout", Value::Span(PATIENCE)),
+        ("create_every", Value::Span(Duration::from_millis(100))),
+        ("batch_bytes", Value::Count(6)),
+    ]
+}
+
+fn weather(rng: &mut Rng, peers: u32, plan: Plan, mut parameters: BTreeMap<&str, Value>) -> Weather {
+    let lines: Vec<u64> = (0..peers).map(|_| 10 + rng.below(60)).collect();
+    parameters.insert("peers", Value::Count(peers.into()));
+    parameters.insert("lines", Value::PerPeer(lines.into()));
+    let parameters = Parameters(parameters.into_iter().map(|(name, value)| (name.to_string(), value)).collect());
+    Weather { peers, plan, parameters }
+}
+
+fn simulation(seed: u64, flaw: &str, weather: Weather) -> Simulation<Journal, Vec<Event>> {
+    let Weather { peers, plan, mut parameters } = weather;
+    parameters.0.insert("flaw".into(), Value::Text(flaw.into()));
+    let settings = Settings {
+        topology: Topology::Full,
+        plan,
+        time_limit: Duration::from_secs(120),
+        parameters: parameters.clone(),
+        check_codec: true,
+        ..Settings::new(seed, peers)
+    };
+    let config = Journal::config(&parameters).unwrap();
+    Simulation::checked(config, settings, &Checks::new(Journal::properties()), Vec::new()).unwrap()
+}
+
+fn finish(mut simulation: Simulation<Journal, Vec<Event>>) -> Shown {
+    let report = simulation.run();
+    Shown { outcome: report.outcome, violations: report.violations, events: simulation.into_sink() }
+}
+
+fn run(seed: u64, flaw: &str) -> Shown {
+    let mut rng = Rng::new(seed);
+    let weather = if seed.is_multiple_of(2) { mixed(&mut rng) } else { stormy(&mut rng) };
+    finish(simulation(seed, flaw, weather))
+}
+
+/// Somebody who watches the peers and does the worst: cuts off a leader just after its election or a little later
+/// and lets the one before it back in, makes voters reboot before others ask them, and urges all to ask, or two to take over.
+struct Nemesis {
+    simulation: Simulation<Journal, Vec<Event>>,
+    rng: Rng,
+    now: Duration,
+    /// When it last did something to a leader.
+    acted: Duration,
+    /// The votes, by voter and term, and as voter 0 the leaders that it has seen.
+    seen: BTreeSet<(u32, u64)>,
+    /// What it means to do, and when.
+    plans: Vec<(Duration, Fault)>,
+}
+
+impl Nemesis {
+    fn new(seed: u64, flaw: &str) -> Self {
+        let mut rng = Rng::new(seed);
+        let peers = 3;
+        let mut faults = Faults { rng: &mut rng, peers, plan: Plan::default() };
+        faults.ask_all(0.01, "found".into());
+        let mut plan = faults.end();
+        (plan.network, plan.disk.latency) = (delaying(), Duration::ZERO);
+        let mut weather = weather(&mut rng, peers, plan, impatient().into());
+        // Enough that the run is not complete before the hunt is over.
+        weather.parameters.0.insert("lines".into(), Value::PerPeer(vec![150; peers as usize].into()));
+        Self {
+            simulation: simulation(seed, flaw, weather),
+            rng,
+            now: Duration::ZERO,
+            acted: Duration::ZERO,
+            seen: BTreeSet::new(),
+            plans: Vec::new(),
+        }
+    }
+
+    fn hunt(mut self) -> Shown {
+        while self.now < Duration::from_secs_f64(FAULTS_END / 2.0) {
+            self.now += Duration::from_millis(1);
+            if self.simulation.run_until(Instant::ZERO + self.now).is_some() {
+                break;
+            }
+            let (due, later) = std::mem::take(&mut self.plans).into_iter().partition(|(at, _)| *at <= self.now);
+            self.plans = later;
+            let due: Vec<(Duration, Fault)> = due;
+            due.into_iter().for_each(|(_, fault)| self.inject(fault));
+            self.look();
+        }
+        for fault in [Fault::Heal, Fault::Resume { peers: Peers::All }] {
+            self.inject(fault);
+        }
+        self.inject(Fault::Restart { peers: Peers::All, disk: DiskFate::Kept });
+        finish(self.simulation)
+    }
+
+    fn inject(&mut self, fault: Fault) {
+        // A run that has ended takes no more.
+        let _ = self.simulation.inject(fault);
+    }
+
+    /// Looks for votes and leaders that it has not seen.
+    fn look(&mut self) {
+        let peers: Vec<u32> = (1..).take_while(|&peerid| self.simulation.state(peerid).is_some()).collect();
+        for &voter in &peers {
+            let raft = self.simulation.state(voter).unwrap().raft();
+            let is_vote = raft.voted_for().is_some_and(|chosen| chosen.peer.0 != u64::from(voter));
+            if is_vote && self.seen.insert((voter, raft.term())) && self.rng.chance(0.5) {
+                self.reboot(voter, peers.len() as u32);
+            }
+        }
+        let raft = |peerid: &u32| self.simulation.state(*peerid).unwrap().raft();
+        let leads = |peerid: &&u32| raft(peerid).role() == Role::Leader;
+        let leader = peers.iter().copied().filter(|peerid| leads(&peerid)).max_by_key(|peerid| raft(peerid).term());
+        let is_new = leader.is_some_and(|leader| self.seen.insert((0, raft(&leader).term())));
+        if is_new || self.now >= self.acted + 8 * PATIENCE {
+            self.acted = self.now;
+            match leader {
+                Some(leader) => self.depose(leader, &peers),
+                None => self.inject(Fault::Heal),
+            }
+        }
+    }
+
+    /// A voter forgets what is not on its disk, and answers those who asked meanwhile.
+    fn reboot(&mut self, voter: u32, peers: u32) {
+        let is_lost = voter <= (peers - 1) / 2 && self.rng.chance(0.1);
+        let disk = if is_lost { DiskFate::Lost } else { DiskFate::Kept };
+        let peers = Peers::Numbers(vec![voter]);
+        self.inject(Fault::Crash { peers: peers.clone() });
+        self.inject(Fault::Restart { peers: peers.clone(), disk });
+        if self.rng.chance(0.3) {
+            self.inject(Fault::Pause { peers: peers.clone() });
+            self.plans.push((self.now + PATIENCE, Fault::Resume { peers }));
+        }
+    }
+
+    /// A leader hands over to two at once, or is cut off, at once or a little later, and the one before it comes
+    /// back. A link becomes slow.
+    fn depose(&mut self, leader: u32, peers: &[u32]) {
+        let mut end = self.now + Duration::from_millis(if self.rng.chance(0.5) { 0 } else { self.rng.below(40) });
+        if self.rng.chance(0.7) {
+            end += 2 * PATIENCE;
+            for heir in peers.iter().filter(|peerid| **peerid != leader) {
+                let text = format!("hand over to {heir}");
+                self.plans.push((end, Fault::Request { peers: Peers::All, text }));
+            }
+            end += PATIENCE;
+        }
+        let from = Peers::Numbers(vec![leader]);
+        self.plans.push((end, Fault::Heal));
+        self.plans.push((end, Fault::Cut { from, to: Peers::All, both: true }));
+        let [from, to] = [(); 2].map(|()| Peers::Numbers(self.rng.choose(peers).copied().into_iter().collect()));
+        let conditions = Conditions { delay: Duration::from_millis(self.rng.below(40)), ..Conditions::default() };
+        self.plans.push((end, Fault::Link { from, to, conditions: Some(conditions) }));
+        let urge = self.now + Duration::from_millis(self.rng.below(100));
+        self.plans.push((urge, Fault::Request { peers: Peers::All, text: "campaign".into() }));
+    }
+}
+
+/// The number after `key` in the text of an event.
+fn number(event: &Event, key: &str) -> Option<u64> {
+    let digits = event.text.split(key).nth(1)?;
+    digits.split(|char: char| !char.is_ascii_digit()).next()?.parse().ok()
+}
+
+/// Whoever reads at the leader sees all that was committed anywhere before it asked. How many did?
+fn reads_are_fresh(events: &[Event]) -> usize {
+    let (mut committed, mut reads) = (0, 0);
+    let mut before = BTreeMap::new();
+    for event in events {
+        match (event.kind, event.name.as_ref()) {
+            (Kind::Fault, _) => {
+                number(event, "read ").map(|id| before.insert(id, committed));
+            }
+            (Kind::Indicated, "Committed") => committed = committed.max(number(event, "index: ").unwrap()),
+            (Kind::Indicated, "Read") => {
+                let (id, index) = (number(event, "id: ").unwrap(), number(event, "index: ").unwrap());
+                assert!(index >= before[&id], "{event:?} sees {index} of {}", before[&id]);
+                reads += 1;
+            }
+            _ => {}
+        }
+    }
+    reads
+}
+
+#[test]
+fn whatever_fails_the_log_is_one_and_everything_arrives() {
+    let [mut elections, mut reads, mut snapshots, mut incarnations] = [0; 4];
+    for seed in 0..SEEDS {
+        let shown = run(seed, "none");
+        assert_eq!(shown.violations, [], "seed {seed}");
+        assert_eq!(shown.outcome, Outcome::Completed, "seed {seed}");
+        let count = |name: &str| shown.events.iter().filter(|event| event.name == name).count();
+        assert_eq!(count("Misbehaved"), 0, "seed {seed}");
+        reads += reads_are_fresh(&shown.events);
+        elections += count("Elected");
+        snapshots += shown.events.iter().filter(|event| event.text.starts_with("goes on from a snapshot")).count();
+        incarnations += shown.events.iter().filter(|event| event.text.starts_with("brings ")).count();
+    }
+    // The faults make work for every part of it.
+    let work = [elections, reads, snapshots, incarnations];
+    assert!(work.iter().zip([600, 600, 60, 60]).all(|(done, least)| *done > least), "{work:?}");
+}
+
+/// The first of a hundred seeds that shows it, and what it shows.
+fn found(flaw: &str) -> (u64, Violation) {
+    let unsafe_one = |violation: &Violation| violation.property != "everyone_has_all";
+    let shown = |seed| Nemesis::new(seed, flaw).hunt().violations.into_iter().find(unsafe_one);
+    (0..100).find_map(|seed| Some((seed, shown(seed)?))).unwrap_or_else(|| panic!("no seed shows {flaw}"))
+}
+
+#[test]
+fn nobody_makes_it_fail() {
+    for seed in 0..SEEDS / 2 {
+        let shown = Nemesis::new(seed, "none").hunt();
+        assert_eq!(shown.violations, [], "seed {seed}");
+        assert_eq!(shown.outcome, Outcome::Completed, "seed {seed}");
+    }
+}
+
+#[test]
+fn forgotten_votes_are_found() {
+    let (seed, violation) = found("forgets-votes");
+    assert!(violation.property.contains("leader"), "seed {seed}: {violation:?}");
+}
+
+#[test]
+fn counting_old_terms_is_found() {
+    let (seed, violation) = found("counts-old-terms");
+    assert_eq!(violation.property, "leader_lacks_committed", "seed {seed}: {violation:?}");
+}
+
+#[test]
+fn reused_incarnations_are_found() {
+    found("reuses-incarnations");
+}

@@ -1,0 +1,172 @@
+//! The writes of one cell, in the order of their stamps.
+//!
+//! Most cells have one or a few, each newer than the one before: those lie in a short list. A counter may have millions,
+//! and get as many in between when a partition heals: so a list that is full goes into a tree, as it is.
+
+use std::collections::BTreeMap;
+
+use smallvec::SmallVec;
+
+use super::cell::Action;
+use crate::Stamp;
+
+/// The most writes in a list.
+const FEW: usize = 64;
+
+/// Writes in order.
+type List = SmallVec<[(Stamp, Action); 1]>;
+
+/// Writes by their stamps.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Ops {
+    /// Each list has the writes up to its bound and after the bound before it. None is empty.
+    older: BTreeMap<Stamp, List>,
+    /// Those after all bounds.
+    newer: List,
+}
+
+impl Ops {
+    pub(super) fn is_empty(&self) -> bool {
+        self.newer.is_empty() && self.older.is_empty()
+    }
+
+    /// Keeps a write, in place of one with the same stamp.
+    pub(super) fn insert(&mut self, stamp: Stamp, action: Action) {
+        if let Some(&(last, _)) = self.newer.last()
+            && last < stamp
+        {
+            if self.newer.len() == FEW {
+                self.older.insert(last, std::mem::replace(&mut self.newer, List::with_capacity(FEW)));
+            }
+            return self.newer.push((stamp, action));
+        }
+        let list = self.list_mut(stamp);
+        match find(list, stamp) {
+            Ok(place) => list[place].1 = action,
+            Err(place) if list.len() < FEW => list.insert(place, (stamp, action)),
+            Err(_) => {
+                let half: List = list.drain(..FEW / 2).collect();
+                self.older.insert(half[FEW / 2 - 1].0, half);
+                self.insert(stamp, action);
+            }
+        }
+    }
+
+    pub(super) fn contains(&self, stamp: Stamp) -> bool {
+        self.since(stamp).next().is_some_and(|(next, _)| next == stamp)
+    }
+
+    pub(super) fn remove(&mut self, stamp: Stamp) {
+        self.retain_around(stamp, |other| other != stamp);
+    }
+
+    /// Removes this one and all before it.
+    pub(super) fn remove_upto(&mut self, upto: Stamp) {
+        self.older = self.older.split_off(&upto);
+        self.retain_around(upto, |other| other > upto);
+    }
+
+    /// Takes the oldest one, if it is of before this time.
+    pub(super) fn pop_before(&mut self, time: u64) -> Option<(Stamp, Action)> {
+        self.oldest().filter(|oldest| oldest.time < time)?;
+        Some(match self.older.first_entry() {
+            Some(list) if list.get().len() == 1 => list.remove()[0],
+            Some(list) => list.into_mut().remove(0),
+            None => self.newer.remove(0),
+        })
+    }
+
+    pub(super) fn oldest(&self) -> Option<Stamp> {
+        self.iter().next().map(|(stamp, _)| stamp)
+    }
+
+    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (Stamp, Action)> {
+        self.older.values().flatten().chain(&self.newer).copied()
+    }
+
+    /// This one, if it is there, and all after it.
+    pub(super) fn since(&self, first: Stamp) -> impl Iterator<Item = (Stamp, Action)> {
+        // From the end: most often the newest is asked for, and the others need not be fetched.
+        let start = self.newer.iter().rposition(|(stamp, _)| *stamp < first).map_or(0, |before| before + 1);
+        let lists = if start == 0 { self.older.range(first..) } else { Default::default() };
+        let older = lists.flat_map(|(_, list)| list).skip_while(move |(stamp, _)| *stamp < first);
+        older.chain(&self.newer[start..]).copied()
+    }
+
+    /// The list in which a write with this stamp belongs.
+    fn list_mut(&mut self, stamp: Stamp) -> &mut List {
+        self.older.range_mut(stamp..).next().map_or(&mut self.newer, |(_, list)| list)
+    }
+
+    /// Keeps only these of the list in which `stamp` belongs.
+    fn retain_around(&mut self, stamp: Stamp, stays: impl Fn(Stamp) -> bool) {
+        self.list_mut(stamp).retain(|(other, _)| stays(*other));
+        if let Some((&bound, _)) = self.older.range(stamp..).next().filter(|(_, list)| list.is_empty()) {
+            self.older.remove(&bound);
+        }
+    }
+}
+
+fn find(list: &List, stamp: Stamp) -> Result<usize, usize> {
+    list.binary_search_by_key(&stamp, |(stamp, _)| *stamp)
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::super::cell::beginning;
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn they_are_in_order_however_they_come_and_go(
+            steps in prop::collection::vec((0..100_i64, prop_oneof![0..3_u64, 0..300_u64]), 0..6 * FEW),
+        ) {
+            let (mut ops, mut model) = (Ops::default(), BTreeMap::<Stamp, Action>::new());
+            for (now, (what, ago)) in (300..).zip(steps) {
+                let stamp = beginning(now - ago);
+                prop_assert_eq!(ops.contains(stamp), model.contains_key(&stamp));
+                match what {
+                    0 => {
+                        ops.remove_upto(stamp);
+                        model.retain(|other, _| *other > stamp);
+                    }
+                    1..8 => {
+                        ops.remove(stamp);
+                        model.remove(&stamp);
+                    }
+                    8..15 => {
+                        let first = model.first_entry().filter(|first| *first.key() < stamp);
+                        prop_assert_eq!(ops.pop_before(stamp.time), first.map(|first| first.remove_entry()));
+                    }
+                    by => {
+                        ops.insert(stamp, Action::Add(by));
+                        model.insert(stamp, Action::Add(by));
+                    }
+                }
+                prop_assert!(ops.since(stamp).eq(model.range(stamp..).map(|(&stamp, &action)| (stamp, action))));
+                prop_assert_eq!(ops.is_empty(), model.is_empty());
+                prop_assert!(ops.older.values().all(|list| (1..=FEW).contains(&list.len())));
+            }
+            prop_assert!(ops.iter().eq(model.clone()));
+            prop_assert!(std::iter::from_fn(|| ops.pop_before(u64::MAX)).eq(model));
+            prop_assert!(ops.is_empty());
+        }
+    }
+
+    #[test]
+    fn a_list_goes_with_its_last_write() {
+        let (mut ops, stamps) = (Ops::default(), (0..3 * FEW as u64).map(beginning));
+        stamps.clone().for_each(|stamp| ops.insert(stamp, Action::Add(1)));
+        stamps.for_each(|stamp| ops.remove(stamp));
+        assert!(ops.is_empty());
+    }
+
+    #[test]
+    fn writes_that_come_in_order_leave_no_room_unused() {
+        let mut ops = Ops::default();
+        (0..100 * FEW as u64).for_each(|time| ops.insert(beginning(time), Action::Add(1)));
+        assert_eq!(ops.older.values().chain([&ops.newer]).map(List::capacity).sum::<usize>(), 100 * FEW);
+    }
+}

@@ -1,0 +1,6 @@
+//! Simulations over many seeds with faults: the properties hold, and injected bugs are found.
+#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+
+mod store;
+mod store_front;
+mod store_replica;

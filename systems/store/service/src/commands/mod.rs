@@ -1,0 +1,56 @@
+//! `rumormill store` and `rumormill movies`.
+
+mod movies;
+pub(crate) mod store;
+
+use clap::Parser;
+use rumormill_cli::{Command, CommandResult, Context, Run, register};
+
+/// The gossip store: replicas and front ends as real servers
+#[derive(Parser)]
+#[command(
+    name = "store",
+    after_help = "\
+Examples:
+  rumormill store up --replicas 3
+  rumormill store up --replicas 3 --dir shop --ack f+1 --json"
+)]
+struct Store {
+    #[command(subcommand)]
+    command: store::StoreCommand,
+}
+
+register!(Command::new::<Store>());
+
+impl Run for Store {
+    fn run(self, _: &Context) -> CommandResult {
+        store::store(&self.command)
+    }
+}
+
+/// Find, view, average, rate and delete ratings of movies; without an action, you are asked
+#[derive(Parser)]
+#[command(
+    name = "movies",
+    after_help = "\
+The exit code is 0 when it was done, 1 when not (no such movie, all servers busy), 2 for wrong usage or a title
+that several movies have.
+
+Examples:
+  rumormill movies
+  rumormill movies average \"The Clockmaker's Orchard (1987)\"
+  rumormill movies --data ml-latest-small average \"Toy Story (1995)\" --json
+  rumormill movies --server http://127.0.0.1:40123 --user 7 rate \"#1\" 4.5"
+)]
+struct Movies {
+    #[command(flatten)]
+    args: movies::MoviesArgs,
+}
+
+register!(Command::new::<Movies>());
+
+impl Run for Movies {
+    fn run(self, _: &Context) -> CommandResult {
+        movies::movies(&self.args)
+    }
+}

@@ -1,0 +1,156 @@
+//! A store's folder: its cluster file, and a folder with a key for each replica and front end.
+
+use std::io::ErrorKind;
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+use std::path::Path;
+use std::time::Duration;
+
+use crate::{CLUSTER_FILE, Cluster, DISK_FORMAT, Place, Settings};
+use anyhow::{Context as _, bail};
+use rumormill_net::Identity;
+use rumormill_store_protocol::Ack;
+
+use super::args::{Lease, UpArgs};
+use super::ports::Ports;
+
+/// Replicas of a new store, when nobody says how many.
+const REPLICAS: u32 = 3;
+
+/// Its front ends.
+const FRONT_ENDS: u32 = 1;
+
+/// The longest lease: whoever evicts a replica waits until it is over.
+const LEASE_MOST_MS: u64 = 60_000;
+
+/// The store in `folder`: the one that is there, or a new one.
+pub(super) fn open(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
+    let file = folder.join(CLUSTER_FILE);
+    let cluster = if file.exists() { go_on(&file, args, ports)? } else { create(folder, args, ports)? };
+    cluster.write(&file)?;
+    Ok(cluster)
+}
+
+/// The store that is there, as it was but for what is said now: how it works may change, who is in it may not.
+fn go_on(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
+    let mut cluster = Cluster::read(file)?;
+    let there = [&cluster.replicas, &cluster.front_ends, &cluster.spares].map(|places| places.len() as u32);
+    let said = [args.replicas, args.front_ends, args.spares];
+    if said.iter().zip(there).any(|(said, there)| said.is_some_and(|said| said != there)) {
+        let [replicas, front_ends, spares] = there;
+        bail!(
+            "{} has {replicas} replicas, {front_ends} front ends and {spares} spares: leave that out, or name another \
+             folder with --dir",
+            file.display(),
+        );
+    }
+    cluster.settings = settings(args, cluster.settings, there[0])?;
+    move_clients(&mut cluster, args)?;
+    for place in [&cluster.replicas, &cluster.front_ends, &cluster.spares].into_iter().flatten() {
+        [Some(place.address), place.http, place.redis].into_iter().flatten().for_each(|address| ports.keep(address));
+    }
+    move_links(&mut cluster, ports)?;
+    Ok(cluster)
+}
+
+/// Where all reach each other: as before, but for ports that another program has taken since. As nobody of the store runs,
+/// all of them hear of it.
+fn move_links(cluster: &mut Cluster, ports: &mut Ports) -> anyhow::Result<()> {
+    let Cluster { replicas, front_ends, spares, .. } = cluster;
+    for place in [replicas, front_ends, spares].into_iter().flatten() {
+        if UdpSocket::bind(place.address).is_err_and(|error| error.kind() == ErrorKind::AddrInUse) {
+            place.address = ports.choose(any())?;
+        }
+    }
+    Ok(())
+}
+
+/// Where clients find the front ends: as before, except where the first one is told another address. All of it
+/// must be free, which it is not while the store runs.
+fn move_clients(cluster: &mut Cluster, args: &UpArgs) -> anyhow::Result<()> {
+    if let Some(first) = cluster.front_ends.first_mut() {
+        for (place, wanted) in [(&mut first.http, args.http), (&mut first.redis, args.redis)] {
+            if wanted.port() != 0 {
+                *place = Some(wanted);
+            }
+        }
+    }
+    for front_end in &cluster.front_ends {
+        for address in [front_end.http, front_end.redis].into_iter().flatten() {
+            let number = front_end.number;
+            can_listen(address, "the address")
+                .with_context(|| format!("front end {number} cannot listen; is this store running already?"))?;
+        }
+    }
+    Ok(())
+}
+
+/// How the store works: as before, but for what is said.
+fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Settings> {
+    let span = |said: Option<Duration>, before| said.map_or(before, |span| span.as_millis() as u64);
+    let settings = Settings {
+        ack: args.ack.unwrap_or(before.ack),
+        gossip_ms: span(args.gossip_every, before.gossip_ms),
+        delta_ms: span(args.delta, before.delta_ms),
+        busy_poll_us: args.busy_poll.map_or(before.busy_poll_us, |span| span.as_micros() as u64),
+        overload: args.overload.unwrap_or(before.overload),
+        lease_ms: args.lease.map_or(before.lease_ms, |Lease(lease)| lease.map(|lease| lease.as_millis() as u64)),
+        ..before
+    };
+    if !(0.0..=1.0).contains(&settings.overload) {
+        bail!("--overload {} is not between 0 and 1", settings.overload);
+    }
+    if settings.overload >= 1.0 && (args.sample || args.data.is_some()) {
+        bail!("--overload 1: replicas that refuse every call take in no movies");
+    }
+    let least = settings.lease_least_ms();
+    if settings.lease_ms.is_some_and(|lease| !(least..=LEASE_MOST_MS).contains(&lease)) {
+        bail!("--lease must be between {least}ms, so that replicas in touch always have one, and {LEASE_MOST_MS}ms");
+    }
+    if let Ack::Replicas(more) = settings.ack
+        && more >= replicas
+    {
+        bail!("--ack f+{more} needs at least {} replicas; there are {replicas}", more + 1);
+    }
+    Ok(settings)
+}
+
+fn create(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {
+    let count = args.replicas.unwrap_or(REPLICAS);
+    let settings = settings(args, Settings::default(), count)?;
+    for (wanted, option) in [(args.http, "--http"), (args.redis, "--redis")] {
+        can_listen(wanted, option)?;
+        ports.keep(wanted);
+    }
+    let place = |number: u32, name: String, ports: &mut Ports| -> anyhow::Result<Place> {
+        let own = folder.join(&name);
+        std::fs::create_dir_all(&own).with_context(|| format!("cannot make {}", own.display()))?;
+        let key = Identity::load_or_create(&own)?.key();
+        Ok(Place { number, key, address: ports.choose(any())?, folder: name.into(), http: None, redis: None })
+    };
+    let replicas = (1..=count).map(|number| place(number, format!("replica-{number}"), ports));
+    let replicas = replicas.collect::<anyhow::Result<Vec<Place>>>()?;
+    let mut front_ends = Vec::new();
+    for nth in 1..=args.front_ends.unwrap_or(FRONT_ENDS) {
+        let mut front_end = place(count + nth, format!("front-end-{nth}"), ports)?;
+        let [http, redis] = if nth == 1 { [args.http, args.redis] } else { [any(); 2] };
+        front_end.http = Some(ports.choose(http)?);
+        front_end.redis = Some(ports.choose(redis)?);
+        front_ends.push(front_end);
+    }
+    let others = count + front_ends.len() as u32;
+    let spares = (1..=args.spares.unwrap_or(0)).map(|nth| others + nth);
+    let spares =
+        spares.map(|number| place(number, format!("replica-{number}"), ports)).collect::<anyhow::Result<_>>()?;
+    Ok(Cluster { replicas, front_ends, spares, settings, founded: false, disk_format: DISK_FORMAT })
+}
+
+fn any() -> SocketAddr {
+    (Ipv4Addr::LOCALHOST, 0).into()
+}
+
+/// Can clients be served at this address? With port 0: at any of its ports.
+fn can_listen(wanted: SocketAddr, option: &str) -> anyhow::Result<()> {
+    TcpListener::bind(wanted)
+        .map(drop)
+        .with_context(|| format!("{option} {wanted} cannot be listened on; name another one"))
+}

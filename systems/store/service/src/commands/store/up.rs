@@ -1,0 +1,166 @@
+//! `rumormill store up`: a whole store on this machine.
+
+use std::path::Path;
+use std::sync::Arc;
+
+use crate::{CLUSTER_FILE, Cluster, Keeper, Ready, Recipe};
+use anyhow::Context as _;
+use rumormill_lab_server::server::{RunningService, ServiceAddress, ServiceKind};
+use serde::Serialize;
+use tokio::sync::{Notify, oneshot};
+use tokio::task::LocalSet;
+
+use super::args::UpArgs;
+use super::ports::Ports;
+use super::{create, settle};
+use crate::commands::movies;
+use crate::movies::Remote;
+use crate::movies::data::Data;
+use rumormill_cli::announce::{self, Announcement};
+use rumormill_cli::bar::Bar;
+use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::temp_dir::Folder;
+use rumormill_cli::{CommandResult, Exit, Failure, output};
+
+/// What `--json` says, on one line, when all is ready.
+#[derive(Serialize)]
+struct Up<'a> {
+    dir: &'a Path,
+    pid: u32,
+    replicas: Vec<&'a Ready>,
+    front_ends: Vec<&'a Ready>,
+    spares: Vec<&'a Ready>,
+}
+
+/// What to fill the store with, read before anything is started.
+struct Filling {
+    data: Data,
+    bar: Bar,
+}
+
+/// Starts a store and keeps it up until a person stops it.
+pub(super) fn up(args: &UpArgs) -> CommandResult {
+    let fleeting = Folder::of(args.dir.as_deref(), "store").map_err(Failure::run)?;
+    let folder = fleeting.path().to_path_buf();
+    let filling = filling(args)?;
+    std::fs::create_dir_all(&folder).map_err(|error| {
+        Failure::input(anyhow::Error::new(error).context(format!("cannot make the folder {}", folder.display())))
+    })?;
+    let mut ports = Ports::new();
+    let cluster = create::open(&folder, args, &mut ports).map_err(Failure::Input)?;
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
+    LocalSet::new().block_on(&runtime, keep(args, cluster, &folder, filling))
+}
+
+fn filling(args: &UpArgs) -> Result<Option<Filling>, Failure> {
+    if args.data.is_none() && !args.sample {
+        return Ok(None);
+    }
+    let bar = Bar::new();
+    let data = movies::read(args.data.as_deref(), &bar).map_err(Failure::input)?;
+    Ok(Some(Filling { data, bar }))
+}
+
+async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Option<Filling>) -> CommandResult {
+    let (file, replicas) = (folder.join(CLUSTER_FILE), cluster.replicas.len() as u32);
+    let program = std::env::current_exe().map_err(Failure::run)?;
+    let recipe = Recipe { program, cluster_file: file.clone(), founding: !cluster.founded, apart: args.apart };
+    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
+    interrupt.tell({
+        let asked = Arc::clone(&asked);
+        move || asked.notify_one()
+    });
+    let keeper = tokio::select! {
+        keeper = Keeper::start(recipe, &cluster, Arc::new(output::note)) => keeper.map_err(Failure::run)?,
+        () = asked.notified() => return Ok(Exit::Interrupted),
+    };
+    if !cluster.founded {
+        cluster.founded = true;
+        cluster.write(&file).map_err(Failure::run)?;
+    }
+    // From now on it can be watched, also how it takes in data.
+    let announcement = announce(&keeper.ready(), replicas, folder);
+    if let Some(filling) = filling {
+        let ready = keeper.ready();
+        tokio::select! {
+            filled = fill(&ready, filling) => if let Err(error) = filled {
+                keeper.stop().await;
+                return Err(Failure::Run(error));
+            },
+            () = asked.notified() => {
+                keeper.stop().await;
+                return Ok(Exit::Interrupted);
+            }
+        }
+    }
+    say_ready(args, &keeper.ready(), (folder, replicas), announcement.is_some());
+    asked.notified().await;
+    output::note("ending the store");
+    keeper.stop().await;
+    Ok(Exit::Interrupted)
+}
+
+/// Has the store take in movies and ratings through its first front end, and waits until every replica has them;
+/// on a thread of its own: processes that die meanwhile are started again.
+async fn fill(ready: &[Ready], Filling { data, bar }: Filling) -> anyhow::Result<()> {
+    let http = ready.iter().find_map(|ready| ready.http).context("a store without a front end takes in no data")?;
+    let (tell, told) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
+    std::thread::Builder::new().name("fill".into()).spawn(move || {
+        let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, data, &bar));
+        let settled = filled.map_err(anyhow::Error::new).and_then(|()| settle::settle(http, &Bar::new()));
+        // Who was asked to end meanwhile does not listen.
+        let _ = tell.send(settled);
+    })?;
+    for replica in told.await?? {
+        output::note(&format!("replica {replica} does not have all of the data yet; it gets the rest by gossip"));
+    }
+    Ok(())
+}
+
+/// Lets labs of this user find the store, for as long as what it returns lives.
+fn announce(ready: &[Ready], replicas: u32, folder: &Path) -> Option<Announcement> {
+    let front_ends = ready.iter().filter_map(|ready| ServiceAddress::of_listener(ready.http?));
+    announce::announce(&RunningService {
+        kind: ServiceKind::Store,
+        pid: std::process::id(),
+        folder: Some(std::path::absolute(folder).unwrap_or_else(|_| folder.to_path_buf())),
+        about: output::plural(replicas.into(), "replica"),
+        addresses: front_ends.collect(),
+    })
+}
+
+fn say_ready(args: &UpArgs, ready: &[Ready], (folder, replicas): (&Path, u32), announced: bool) {
+    let (front_ends, holders): (Vec<&Ready>, Vec<&Ready>) = ready.iter().partition(|ready| ready.http.is_some());
+    let (replicas, spares): (Vec<&Ready>, Vec<&Ready>) =
+        holders.into_iter().partition(|ready| ready.number <= replicas);
+    if args.json.json {
+        let up = Up { dir: folder, pid: std::process::id(), replicas, front_ends, spares };
+        output::json_line(&up);
+        return;
+    }
+    let some = |count: usize, what: &str| format!("{count} {what}{}", if count == 1 { "" } else { "s" });
+    output::line(&format!("{} and {} are up", some(replicas.len(), "replica"), some(front_ends.len(), "front end")));
+    for front_end in front_ends {
+        if let (Some(http), Some(redis)) = (front_end.http, front_end.redis) {
+            let (http, redis_cli) = (format!("http://{http}"), format!("redis-cli -p {}", redis.port()));
+            output::line(&format!(
+                "front end {}: {} and {}",
+                front_end.number,
+                output::strong(&http),
+                output::strong(&redis_cli)
+            ));
+        }
+    }
+    if let [first, ..] = &spares[..] {
+        let stands = if spares.len() == 1 { "stands" } else { "stand" };
+        let add = output::strong(&format!("rumormill store add {}", first.number));
+        output::line(&format!("{} {stands} by: {add}", some(spares.len(), "spare")));
+    }
+    if announced {
+        output::line(&format!("watch it: {}", output::strong("rumormill lab")));
+    }
+    match &args.dir {
+        Some(dir) => output::line(&output::quiet(&format!("kept in {}; Ctrl-C ends it", dir.display()))),
+        None => output::line(&output::quiet("nothing stays when it ends; --dir keeps it. Ctrl-C ends it")),
+    }
+}

@@ -1,0 +1,50 @@
+//! The store's failures as HTTP errors.
+
+use axum::http::StatusCode;
+use rumormill_service::problem::Problem;
+use rumormill_store_protocol::{Failure, Refusal};
+
+/// The response to a failed call.
+pub(super) fn failed(failure: Failure) -> Problem {
+    let status = match failure {
+        Failure::Busy
+        | Failure::Full
+        | Failure::Refused(Refusal::Missing(_) | Refusal::NotPrimary(_) | Refusal::Overloaded | Refusal::Fenced) => {
+            StatusCode::SERVICE_UNAVAILABLE
+        }
+        Failure::Unknown | Failure::Silent(_) => StatusCode::GATEWAY_TIMEOUT,
+        Failure::Large => StatusCode::PAYLOAD_TOO_LARGE,
+        Failure::Refused(Refusal::Large) => StatusCode::UNPROCESSABLE_ENTITY,
+        Failure::Refused(Refusal::Unknown | Refusal::Lost(..) | Refusal::Early) => StatusCode::PRECONDITION_FAILED,
+        _ => StatusCode::CONFLICT,
+    };
+    Problem::new(status, failure.to_string())
+}
+
+pub(super) fn unreached(replica: u32) -> Problem {
+    let message = format!("replica {replica} does not answer; is it running?");
+    Problem::new(StatusCode::BAD_GATEWAY, message)
+}
+
+/// A change of the members that nobody has begun.
+pub(super) fn not_changed(why: &str) -> Problem {
+    let message = format!("the members stay as they are: {why}");
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
+}
+
+/// A change of the members that has begun, and takes longer than anybody waits.
+pub(super) fn not_yet(why: &str) -> Problem {
+    let message = format!("it has begun, and is not done yet: {why}; ask again to go on waiting");
+    Problem::new(StatusCode::GATEWAY_TIMEOUT, message)
+}
+
+pub(super) fn stopped() -> Problem {
+    let message = "the front end has stopped; ask another one";
+    Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
+}
+
+/// An answer of a kind that the question does not have.
+pub(super) fn confused() -> Problem {
+    let message = "the answer is of another kind than the question; replicas and front end differ in version";
+    Problem::new(StatusCode::BAD_GATEWAY, message)
+}

@@ -1,0 +1,52 @@
+//! The causal store as real servers: replicas, front ends that speak HTTP and the Redis protocol, and their supervisor.
+//! Linking this crate registers the store's protocol, experiments, commands, status view and paper reproduction with the
+//! workbench.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+mod busy_poll;
+mod cluster;
+mod commands;
+mod desk;
+mod front;
+mod http;
+mod keeper;
+pub mod movies;
+mod process;
+mod random;
+mod replica;
+mod reproduce;
+mod resp;
+mod status_view;
+
+use rumormill_cli::{Experiments, Protocols, StatusView, register};
+use rumormill_store_protocol::Store;
+use rumormill_store_protocol::apps::Bundle;
+
+#[doc(hidden)]
+pub use cluster::fuzz as fuzz_cluster;
+pub use cluster::{CLUSTER_FILE, Cluster, ClusterError, DISK_FORMAT, MAX_BUSY_POLL_US, MAX_PLACES, Place, Settings};
+pub use front::FrontEnd;
+#[doc(hidden)]
+pub use http::fuzz as fuzz_http;
+pub use keeper::{KeepError, Keeper, Ready, Recipe, Tell};
+pub use process::Process;
+pub use replica::{Neighbors, Replica, ServeError};
+#[doc(hidden)]
+pub use resp::fuzz as fuzz_resp;
+
+register!(Protocols(|registry| registry.protocol::<Store<Bundle>>("store")));
+register!(Experiments(&[
+    ("store", include_str!("../experiments/store.star")),
+    ("store-faults", include_str!("../experiments/store-faults.star")),
+    ("store-members", include_str!("../experiments/store-members.star")),
+    ("store-ratings", include_str!("../experiments/store-ratings.star")),
+]));
+register!(reproduce::REPRODUCTION);
+register!(StatusView(status_view::routes));
+
+/// For fuzzing: parses bytes as a front end's response to `movies` and `store`.
+#[doc(hidden)]
+pub fn fuzz_answer(bytes: &[u8]) {
+    movies::fuzz(bytes);
+    commands::store::fuzz(bytes);
+}

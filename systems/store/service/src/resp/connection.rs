@@ -1,0 +1,146 @@
+//! One connection of a Redis client: commands in, replies out in their order.
+
+use std::io;
+use std::rc::{Rc, Weak};
+use std::time::Duration;
+
+use bytes::{Buf as _, BytesMut};
+use rumormill_store_protocol::Op;
+use rumormill_store_protocol::apps::Bundle;
+use tokio::io::AsyncReadExt as _;
+use tokio::net::TcpStream;
+use tokio::net::tcp::OwnedReadHalf;
+
+use super::client::Client;
+use super::command_line::{CommandLine, Found};
+use super::commands::{self, Deed};
+use super::reply::Reply;
+use super::writer::Writer;
+use crate::desk::{Desk, Line, Waiter};
+
+/// Bytes read at once, at most.
+const READ_BYTES: usize = 64 << 10;
+
+/// What a client still sends when its connection has ended is thrown away, up to so many bytes and so long: one that is
+/// in the middle of a command would otherwise not read why, but only hear that it was cut off.
+const MAX_IGNORED: u64 = 256 << 20;
+const LINGER: Duration = Duration::from_secs(10);
+
+/// How the taking of commands ended.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Taken {
+    /// There is no further whole command.
+    All,
+    /// There is no room for what a further one answers.
+    Some,
+    /// The connection is to end when all is answered.
+    Last,
+    /// The connection is to end at once.
+    Attack,
+}
+
+/// Serves a connection until the client leaves, says QUIT, or sends what is no command. A client that has only
+/// ended its own side gets all its answers.
+pub(super) async fn serve(stream: TcpStream, client: Client, desk: &Desk<Bundle>) -> io::Result<()> {
+    let (mut stream, writer) = stream.into_split();
+    let writer = Rc::new(Writer::new(client, writer));
+    let (mut read, mut line) = (BytesMut::with_capacity(READ_BYTES), CommandLine::default());
+    let (mut taken, mut ended) = (Taken::All, false);
+    loop {
+        if taken != Taken::Last {
+            taken = take(&mut line, &mut read, &writer, desk);
+        }
+        match taken {
+            Taken::Attack => {
+                let client = writer.client.borrow().id;
+                tracing::warn!(client, "closed: it spoke HTTP, as a page in a browser may be made to");
+                return Ok(());
+            }
+            Taken::All if ended => taken = Taken::Last,
+            _ => {}
+        }
+        if !writer.write()? {
+            writer.room().await?;
+            continue;
+        }
+        if taken == Taken::Some && writer.replies.has_room() {
+            continue;
+        }
+        if taken == Taken::Last && writer.replies.is_empty() {
+            return end(stream, writer).await;
+        }
+        if read.is_empty() && read.capacity() > 2 * READ_BYTES {
+            // There was a long command.
+            read = BytesMut::new();
+        }
+        read.reserve(READ_BYTES);
+        tokio::select! {
+            biased;
+            () = writer.called(taken != Taken::All) => {}
+            count = stream.read_buf(&mut read), if taken == Taken::All => ended = count? == 0,
+        }
+    }
+}
+
+/// Ends a connection when its last reply is written.
+async fn end(stream: OwnedReadHalf, writer: Rc<Writer>) -> io::Result<()> {
+    // This ends our side.
+    drop(writer);
+    let mut ignored = stream.take(MAX_IGNORED);
+    let mut nowhere = tokio::io::sink();
+    tokio::time::timeout(LINGER, tokio::io::copy(&mut ignored, &mut nowhere))
+        .await
+        .map_or(Ok(()), |read| read.map(drop))
+}
+
+/// Takes all whole commands for which there is room.
+fn take(line: &mut CommandLine, read: &mut BytesMut, writer: &Rc<Writer>, desk: &Desk<Bundle>) -> Taken {
+    while writer.replies.has_room() {
+        let (length, last) = match line.next(read) {
+            Ok(Some(Found { words, length })) => (length, heed(&words, length, writer, desk)),
+            Ok(None) => return Taken::All,
+            Err(error) => {
+                writer.replies.ready(writer.client.borrow().version, Reply::Error(error.to_string()));
+                return Taken::Last;
+            }
+        };
+        read.advance(length);
+        if let Some(last) = last {
+            return last;
+        }
+    }
+    Taken::Some
+}
+
+/// Does what a command of so many bytes says, or has the store do it. Returns how the taking ends, if it does by this one.
+fn heed(words: &[&[u8]], length: usize, writer: &Rc<Writer>, desk: &Desk<Bundle>) -> Option<Taken> {
+    if is_http(words.first()?) {
+        return Some(Taken::Attack);
+    }
+    let (replies, mut client) = (&writer.replies, writer.client.borrow_mut());
+    let deed = commands::deed(words, &mut client);
+    let version = client.version;
+    match deed {
+        Deed::Reply(reply) => replies.ready(version, reply),
+        Deed::Turn(reply) => replies.turn(version, reply, &mut client),
+        Deed::Ask { op, wait } => {
+            let number = replies.open(version, wait, length);
+            let waiter = Waiter::Line(Rc::downgrade(writer) as Weak<dyn Line<Bundle>>, number);
+            let manner = client.manner(matches!(op, Op::Update(_)), wait);
+            // When too many wait, the answer comes at once.
+            drop(client);
+            desk.ask(op, manner, waiter);
+        }
+        Deed::Quit => {
+            replies.ready(version, Reply::OK);
+            return Some(Taken::Last);
+        }
+    }
+    None
+}
+
+/// Does a command begin as a line of HTTP does? A page on any site can have a browser send such lines here, and
+/// commands behind them. Redis ends the connection by the same words.
+fn is_http(word: &[u8]) -> bool {
+    word.eq_ignore_ascii_case(b"post") || word.eq_ignore_ascii_case(b"host:")
+}

@@ -1,0 +1,63 @@
+//! For fuzzing: a connection without a store.
+
+use std::rc::Rc;
+
+use bytes::{Buf as _, BytesMut};
+use rumormill_store_protocol::apps::bundle;
+use rumormill_store_protocol::apps::kv::Answer;
+use rumormill_store_protocol::{Failure, SessionId, Token};
+
+use super::client::Client;
+use super::command_line::{CommandLine, Found};
+use super::commands::{self, Deed};
+use super::reply::Reply;
+use super::server::Server;
+
+/// Takes the next command away, if there is one: its words.
+pub(super) fn next(line: &mut CommandLine, read: &mut BytesMut) -> Option<Vec<Vec<u8>>> {
+    let Found { words, length } = line.next(read).ok()??;
+    let words = words.into_iter().map(<[u8]>::to_vec).collect();
+    read.advance(length);
+    Some(words)
+}
+
+/// Takes any bytes as what a client sends: once all of them, and once byte by byte, which must come to the same.
+///
+/// # Panics
+/// When they do not, or when a command or its reply makes it panic.
+#[doc(hidden)]
+pub fn fuzz(bytes: &[u8]) {
+    let mut whole = BytesMut::from(bytes);
+    let (mut line, mut at_once) = (CommandLine::default(), Vec::new());
+    while let Some(words) = next(&mut line, &mut whole) {
+        at_once.push(words);
+    }
+    let (mut line, mut read, mut one_by_one) = (CommandLine::default(), BytesMut::new(), Vec::new());
+    for &byte in bytes {
+        read.extend_from_slice(&[byte]);
+        one_by_one.extend(next(&mut line, &mut read));
+    }
+    assert!(at_once.starts_with(&one_by_one) || one_by_one.starts_with(&at_once));
+
+    let server = Rc::new(Server::new(([127, 0, 0, 1], 6_379).into(), || 0));
+    let mut client = Client::new(server, SessionId(1));
+    let mut out = BytesMut::new();
+    for words in at_once.iter().filter(|words| !words.is_empty()) {
+        let words: &Vec<&[u8]> = &words.iter().map(Vec::as_slice).collect();
+        let version = client.version;
+        let reply = match commands::deed(words, &mut client) {
+            Deed::Reply(reply) => reply,
+            Deed::Turn(reply) => reply(&mut client),
+            Deed::Quit => Reply::OK,
+            Deed::Ask { wait, .. } => {
+                let token = client.manner(true, wait).seen.map_or_else(Token::default, |seen| *seen);
+                let value = Answer::Values(words.iter().map(|word| Some(commands::own(word))).collect());
+                let results = [Ok(Some(bundle::Answer::Kv(value))), Ok(None), Err(Failure::Unknown)];
+                let result = results.into_iter().nth(words.len() % 3).unwrap_or(Ok(None));
+                client.saw(&Token { time: 1, ..token });
+                commands::reply(result, wait)
+            }
+        };
+        reply.write(version, &mut out);
+    }
+}

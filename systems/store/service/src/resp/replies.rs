@@ -1,0 +1,255 @@
+//! What a connection's commands wait for: replies in the order of the commands, and how many of them may wait.
+//!
+//! A client may send commands for as long as it likes without reading a reply. So each that waits is counted, and
+//! weighed by what it keeps in memory; of an answer that has not come, that is guessed. When there are too many, no
+//! more commands are taken, TCP tells the client to wait, and what was taken is answered.
+
+use std::cell::{Cell, RefCell};
+use std::collections::VecDeque;
+
+use bytes::BytesMut;
+use rumormill_store_protocol::Answered;
+use rumormill_store_protocol::apps::Bundle;
+
+use super::client::Client;
+use super::commands;
+use super::reply::{Reply, Version};
+use super::weight;
+use crate::desk::Answer;
+
+/// Commands that wait for their replies, at most: two chains, of which the front end has one under way.
+const MAX_WAITING: usize = 512;
+
+/// Bytes that they keep, at most. As answers may be longer than was guessed, it may be more: at the very worst, when
+/// short ones are followed by the longest there are, [`MAX_WAITING`] times the 2 MiB of one answer.
+const MAX_BYTES: usize = 8 << 20;
+
+/// As long as this an answer is thought to be before there was one.
+const FIRST_GUESS: usize = 64 << 10;
+
+/// Replies in the order of their commands.
+pub(super) struct Replies {
+    /// The number of the first that waits.
+    first: Cell<u64>,
+    waiting: RefCell<VecDeque<Place>>,
+    /// So many of them, the first ones, are known.
+    known: Cell<usize>,
+    /// The weights of all that wait.
+    bytes: Cell<usize>,
+    /// How long the next answer is thought to be: as the longest of late.
+    guess: Cell<usize>,
+}
+
+/// What stands in a reply's place.
+struct Place {
+    /// What it is to be written in.
+    version: Version,
+    waits: Waits,
+    weight: usize,
+}
+
+/// What a reply waits for.
+enum Waits {
+    /// The store has not answered. Does the reply need what an update returned?
+    Open(bool),
+    /// It has, and an earlier command is open.
+    Answered(bool, Box<Answer<Bundle>>),
+    /// Its turn: it depends on the answers before.
+    Turn(fn(&mut Client) -> Reply),
+    /// Nothing: to be written.
+    Known(Reply),
+}
+
+impl Replies {
+    pub fn new() -> Self {
+        let (first, waiting, known, bytes) = (Cell::new(0), RefCell::default(), Cell::new(0), Cell::new(0));
+        Self { first, waiting, known, bytes, guess: Cell::new(FIRST_GUESS) }
+    }
+
+    /// The answer to the command of this number. True when it is the first that waits, which can now be written.
+    pub fn answered(&self, number: u64, answer: &mut Answered<Bundle>, client: &mut Client) -> bool {
+        let index = number.wrapping_sub(self.first.get()) as usize;
+        let mut waiting = self.waiting.borrow_mut();
+        let Some(place) = waiting.get_mut(index) else { return false };
+        let Waits::Open(wait) = place.waits else { return false };
+        let weight = weight::of_answer(&answer.result);
+        self.bytes.set(self.bytes.get() - place.weight + weight);
+        let guess = self.guess.get();
+        self.guess.set(weight.max(guess - guess / 8));
+        place.weight = weight;
+        if index > self.known.get() {
+            place.waits = Waits::Answered(wait, Box::new(Answer::take(answer)));
+            return false;
+        }
+        if answer.result.is_ok() {
+            client.saw(&answer.token);
+        }
+        place.waits = Waits::Known(commands::reply(std::mem::replace(&mut answer.result, Ok(None)), wait));
+        self.known.set(index + 1);
+        self.go_on(&mut waiting, client);
+        index == 0
+    }
+
+    /// What only waited for the commands before it is known, too.
+    fn go_on(&self, waiting: &mut VecDeque<Place>, client: &mut Client) {
+        while let Some(place) = waiting.get_mut(self.known.get()) {
+            let reply = match std::mem::replace(&mut place.waits, Waits::Open(false)) {
+                Waits::Open(wait) => {
+                    place.waits = Waits::Open(wait);
+                    return;
+                }
+                Waits::Answered(wait, answer) => {
+                    if answer.result.is_ok() {
+                        client.saw(&answer.token);
+                    }
+                    commands::reply(answer.result, wait)
+                }
+                Waits::Turn(reply) => reply(client),
+                Waits::Known(reply) => reply,
+            };
+            place.waits = Waits::Known(reply);
+            self.known.set(self.known.get() + 1);
+        }
+    }
+
+    /// Does none wait?
+    pub fn is_empty(&self) -> bool {
+        self.waiting.borrow().is_empty()
+    }
+
+    /// May another command be taken? Always when none waits.
+    pub fn has_room(&self) -> bool {
+        self.waiting.borrow().len() < MAX_WAITING && self.bytes.get() < MAX_BYTES
+    }
+
+    /// Writes those that are known and have none before them that is not, until there are about so many bytes. False
+    /// when there are more of them.
+    pub fn write(&self, out: &mut BytesMut, most: usize) -> bool {
+        let mut waiting = self.waiting.borrow_mut();
+        while out.len() < most {
+            let known = waiting.pop_front_if(|place| matches!(place.waits, Waits::Known(_)));
+            let Some(Place { version, waits: Waits::Known(reply), weight }) = known else {
+                if waiting.is_empty() {
+                    // The next one takes the place of the first, which is still in the processor's cache.
+                    waiting.clear();
+                }
+                return true;
+            };
+            self.first.set(self.first.get() + 1);
+            self.known.set(self.known.get() - 1);
+            self.bytes.set(self.bytes.get() - weight);
+            reply.write(version, out);
+        }
+        false
+    }
+
+    /// A reply that is known, behind the others.
+    pub fn ready(&self, version: Version, reply: Reply) {
+        let weight = weight::of_reply(&reply);
+        self.push(version, Waits::Known(reply), weight);
+    }
+
+    /// A reply that depends on the answers before it, behind the others.
+    pub fn turn(&self, version: Version, reply: fn(&mut Client) -> Reply, client: &mut Client) {
+        self.push(version, Waits::Turn(reply), weight::PLACE);
+        self.go_on(&mut self.waiting.borrow_mut(), client);
+    }
+
+    /// The reply to a command of so many bytes which the store is asked to carry out, behind the others: its number.
+    /// `wait` for what an update returned?
+    pub fn open(&self, version: Version, wait: bool, command: usize) -> u64 {
+        self.push(version, Waits::Open(wait), weight::PLACE + command + self.guess.get())
+    }
+
+    fn push(&self, version: Version, waits: Waits, weight: usize) -> u64 {
+        let mut waiting = self.waiting.borrow_mut();
+        self.bytes.set(self.bytes.get() + weight);
+        if matches!(waits, Waits::Known(_)) && self.known.get() == waiting.len() {
+            self.known.set(waiting.len() + 1);
+        }
+        waiting.push_back(Place { version, waits, weight });
+        self.first.get() + waiting.len() as u64 - 1
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::rc::Rc;
+
+    use bytes::Bytes;
+    use rumormill_store_protocol::apps::{bundle, kv};
+    use rumormill_store_protocol::{SessionId, Token};
+
+    use super::super::server::Server;
+    use super::*;
+
+    const V2: Version = Version::Resp2;
+
+    fn client() -> Client {
+        Client::new(Rc::new(Server::new(([127, 0, 0, 1], 6_379).into(), || 0)), SessionId(1))
+    }
+
+    /// Answers a command with so many bytes.
+    fn answer(replies: &Replies, number: u64, bytes: usize, client: &mut Client) -> bool {
+        let result = Ok(Some(bundle::Answer::Kv(kv::Answer::Value(Some(vec![b'x'; bytes].into())))));
+        let token = Token { time: number, ..Token::default() };
+        replies.answered(number, &mut Answered { ticket: 0, session: SessionId(1), token, result }, client)
+    }
+
+    /// Asks for as many as may be: how many.
+    fn fill(replies: &Replies) -> Vec<u64> {
+        let ask = |_| replies.has_room().then(|| replies.open(V2, true, 20));
+        (0..100_000).map_while(ask).collect()
+    }
+
+    #[test]
+    fn many_short_ones_may_wait_and_few_long_ones() {
+        let replies = Replies::new();
+        let first = fill(&replies);
+        assert!((64..=128).contains(&first.len()), "{}", first.len());
+        let mut client = client();
+        let can_be_written = first.iter().filter(|&&number| answer(&replies, number, 10, &mut client));
+        assert_eq!(can_be_written.count(), 1, "it is said once, of the first");
+        assert_eq!(first.len() + fill(&replies).len(), MAX_WAITING);
+
+        let replies = Replies::new();
+        answer(&replies, replies.open(V2, true, 20), 1 << 20, &mut client);
+        assert!((5..=8).contains(&fill(&replies).len()), "each may be as long as the last");
+    }
+
+    #[test]
+    fn what_is_answered_and_not_written_is_weighed() {
+        let replies = Replies::new();
+        let open = fill(&replies);
+        let mut client = client();
+        open.iter().for_each(|&number| _ = answer(&replies, number, 200_000, &mut client));
+        assert!(!replies.has_room() && replies.bytes.get() > open.len() * 200_000);
+    }
+
+    #[test]
+    fn replies_go_out_in_the_order_of_the_commands_whatever_is_answered_first() {
+        let (replies, mut client, mut out) = (Replies::new(), client(), BytesMut::new());
+        let newest = |client: &mut Client| Reply::Integer(client.token.time as i64);
+        let numbers: Vec<u64> = (0..3).map(|_| replies.open(V2, true, 20)).collect();
+        replies.turn(V2, newest, &mut client);
+        replies.ready(V2, Reply::OK);
+        assert!(!answer(&replies, numbers[2], 3, &mut client) && !answer(&replies, numbers[1], 2, &mut client));
+        assert!(replies.write(&mut out, 1_000) && out.is_empty(), "the first is open");
+        assert!(answer(&replies, numbers[0], 1, &mut client), "now all can go out");
+        assert!(replies.write(&mut out, 1_000) && replies.is_empty());
+        assert_eq!(&out[..], b"$1\r\nx\r\n$2\r\nxx\r\n$3\r\nxxx\r\n:2\r\n+OK\r\n");
+        replies.turn(V2, newest, &mut client);
+        assert!(replies.write(&mut out, 1_000) && out.ends_with(b"+OK\r\n:2\r\n"), "nothing was before it");
+        assert!(!answer(&replies, numbers[1], 9, &mut client), "it was answered before");
+        let last = replies.open(V2, true, 20);
+        assert_eq!((last, answer(&replies, last, 0, &mut client)), (6, true));
+    }
+
+    #[test]
+    fn replies_that_need_no_answer_are_weighed_too() {
+        let replies = Replies::new();
+        let long = Bytes::from(vec![b'x'; 1 << 20]);
+        let echoes = (0..100).take_while(|_| replies.has_room());
+        assert_eq!(echoes.map(|_| replies.ready(V2, Reply::Bulk(long.clone()))).count(), 8);
+    }
+}

@@ -1,0 +1,105 @@
+//! Writes a client's replies. Whoever brings an answer writes it: to wake the connection's own task for each would
+//! take as long as the writing does.
+
+use std::cell::{Cell, RefCell};
+use std::future::poll_fn;
+use std::io;
+use std::task::{Poll, Waker};
+
+use bytes::{Buf as _, BytesMut};
+use rumormill_store_protocol::Answered;
+use rumormill_store_protocol::apps::Bundle;
+use tokio::net::tcp::OwnedWriteHalf;
+
+use super::client::Client;
+use super::replies::Replies;
+use crate::desk::Line;
+
+/// Bytes of written replies that wait for the client to read them, at most, but for the last of them: further
+/// replies stay with [`Replies`], where they are counted, and no commands are read meanwhile.
+const MAX_UNREAD: usize = 1 << 20;
+
+/// One side of a connection: what the client is to be told.
+pub(super) struct Writer {
+    pub client: RefCell<Client>,
+    pub replies: Replies,
+    /// Written replies that the system has not taken yet.
+    out: RefCell<BytesMut>,
+    stream: OwnedWriteHalf,
+    /// The connection's task.
+    task: RefCell<Option<Waker>>,
+    /// Does it wait for replies to be written?
+    is_waiting: Cell<bool>,
+    /// Was it called?
+    is_called: Cell<bool>,
+}
+
+impl Writer {
+    pub fn new(client: Client, stream: OwnedWriteHalf) -> Self {
+        let (out, task) = (RefCell::default(), RefCell::default());
+        let (client, replies) = (RefCell::new(client), Replies::new());
+        Self { client, replies, out, stream, task, is_waiting: Cell::new(false), is_called: Cell::new(false) }
+    }
+
+    /// Writes all replies that can be written. False when the client has to read some first.
+    pub fn write(&self) -> io::Result<bool> {
+        let mut out = self.out.borrow_mut();
+        loop {
+            let is_all = self.replies.write(&mut out, MAX_UNREAD);
+            while !out.is_empty() {
+                match self.stream.try_write(&out) {
+                    Ok(0) => return Err(io::ErrorKind::WriteZero.into()),
+                    Ok(count) if count == out.len() => out.clear(),
+                    Ok(count) => out.advance(count),
+                    Err(error) if error.kind() == io::ErrorKind::WouldBlock => return Ok(false),
+                    Err(error) => return Err(error),
+                }
+            }
+            if out.capacity() > MAX_UNREAD {
+                *out = BytesMut::new();
+            }
+            if is_all {
+                return Ok(true);
+            }
+        }
+    }
+
+    /// Waits until the client has read something. Safe to cancel.
+    pub async fn room(&self) -> io::Result<()> {
+        self.stream.writable().await
+    }
+
+    /// Waits until the connection's task has something to do: the client must read, or, when `is_waiting`, replies were
+    /// written. Safe to cancel.
+    pub async fn called(&self, is_waiting: bool) {
+        self.is_waiting.set(is_waiting);
+        poll_fn(|cx| {
+            if self.is_called.take() {
+                return Poll::Ready(());
+            }
+            match &mut *self.task.borrow_mut() {
+                Some(task) => task.clone_from(cx.waker()),
+                none => *none = Some(cx.waker().clone()),
+            }
+            Poll::Pending
+        })
+        .await;
+    }
+}
+
+impl Line<Bundle> for Writer {
+    fn answered(&self, number: u64, answer: &mut Answered<Bundle>) -> bool {
+        self.replies.answered(number, answer, &mut self.client.borrow_mut())
+    }
+
+    fn write(&self) {
+        // What went wrong happens to the task again, which ends the connection.
+        let is_written = matches!(Self::write(self), Ok(true));
+        if (!is_written || self.is_waiting.get())
+            && !self.is_called.replace(true)
+            && let Some(task) = &*self.task.borrow()
+        {
+            task.wake_by_ref();
+        }
+    }
+}

@@ -1,0 +1,38 @@
+//! Helpers that the tests of several crates share.
+#![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
+
+mod openapi;
+pub mod world;
+
+use std::io::Write as _;
+
+pub use openapi::is_described;
+
+/// The flood system's experiments, for tests of the workbench, which has none of its own.
+pub const FLOOD_EXPERIMENTS: &[(&str, &str)] = &[
+    ("flood", include_str!("../../../systems/flood/service/experiments/flood.star")),
+    ("flood-faults", include_str!("../../../systems/flood/service/experiments/flood-faults.star")),
+];
+
+/// Reports that the calling test cannot run on this machine; the test then returns. `cargo xtask test` counts and lists it
+/// as skipped.
+pub fn skip(reason: &str) {
+    let line = format!("{}\t{reason}\n", std::thread::current().name().unwrap_or("unnamed test"));
+    eprint!("skipped: {line}");
+    if let Some(path) = std::env::var_os("RUMORMILL_SKIPPED") {
+        let mut file = std::fs::OpenOptions::new().create(true).append(true).open(path).unwrap();
+        file.write_all(line.as_bytes()).unwrap();
+    }
+}
+
+/// Is this `cargo xtask test --full`?
+#[must_use]
+pub fn is_full() -> bool {
+    std::env::var_os("RUMORMILL_FULL").is_some()
+}
+
+/// The number of seeds or repeats: `usual`, or `full` under `cargo xtask test --full`.
+#[must_use]
+pub fn scaled<T>(usual: T, full: T) -> T {
+    if is_full() { full } else { usual }
+}

@@ -1,0 +1,80 @@
+//! A world for any protocol: peers on a usual network, their parameters, and what happens to them when.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rumormill_core::plan::{Conditions, Fault, Latency, Network, Peers, Plan, Timed};
+use rumormill_core::{Parameters, Topology, Value};
+use rumormill_sim::{Checks, Settings, Simulate, Simulation, StopRule};
+
+/// Peers, and what happens to them.
+pub struct World {
+    /// The seed of the run.
+    pub seed: u64,
+    /// The number of peers.
+    pub peers: u32,
+    /// The network and the faults.
+    pub plan: Plan,
+    parameters: BTreeMap<String, Value>,
+}
+
+impl World {
+    /// Fully connected peers with latencies of 1 to 20 ms and no faults.
+    pub fn new(seed: u64, peers: u32) -> Self {
+        let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(20) };
+        let network = Network { latency, conditions: Conditions::default() };
+        let parameters = [("peers".into(), Value::Count(peers.into()))];
+        Self { seed, peers, parameters: parameters.into(), plan: Plan { network, ..Plan::default() } }
+    }
+
+    /// With a parameter that counts something.
+    pub fn with(self, name: &str, count: u64) -> Self {
+        self.set(name, Value::Count(count))
+    }
+
+    /// With a parameter that is a text.
+    pub fn text(self, name: &str, text: &str) -> Self {
+        self.set(name, Value::Text(text.into()))
+    }
+
+    /// With a parameter of any type.
+    pub fn set(mut self, name: &str, value: Value) -> Self {
+        self.parameters.insert(name.into(), value);
+        self
+    }
+
+    /// So many milliseconds after the beginning, this happens.
+    pub fn at(mut self, ms: u64, fault: Fault) -> Self {
+        self.plan.faults.push(Timed { at: Duration::from_millis(ms), fault });
+        self
+    }
+
+    /// Its run at the beginning, with all properties of the protocol. Every eighth seed encodes all messages, too.
+    pub fn simulation<P: Simulate>(self, seconds: u64, stop: StopRule) -> Simulation<P> {
+        let parameters = Parameters(self.parameters);
+        let settings = Settings {
+            topology: Topology::Full,
+            plan: self.plan,
+            parameters: parameters.clone(),
+            time_limit: Duration::from_secs(seconds),
+            stop,
+            check_codec: self.seed.is_multiple_of(8),
+            ..Settings::new(self.seed, self.peers)
+        };
+        let checks = Checks::new(P::properties());
+        Simulation::checked_only(P::config(&parameters).unwrap(), settings, &checks).unwrap()
+    }
+
+    /// Runs it for so long; what is wrong then.
+    pub fn judge<P: Simulate>(self, seconds: u64) -> Vec<String> {
+        let seed = self.seed;
+        let report = self.simulation::<P>(seconds, StopRule::TimeLimit).run();
+        let wrong = report.violations.iter().map(|it| format!("seed {seed}: {}: {}", it.property, it.text));
+        wrong.collect()
+    }
+}
+
+/// The peer of this number.
+pub fn one(number: u32) -> Peers {
+    Peers::Numbers(vec![number])
+}

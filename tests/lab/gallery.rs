@@ -1,0 +1,31 @@
+//! The built-in systems register their experiments.
+
+use rumormill::experiment::Gallery;
+
+#[test]
+fn the_gallery_is_sound() {
+    let entries = Gallery::new().entries();
+    assert_eq!(
+        entries.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(),
+        [
+            "dht",
+            "election",
+            "flood",
+            "flood-faults",
+            "overlay",
+            "raft",
+            "ring",
+            "ring-partition",
+            "store",
+            "store-faults",
+            "store-members",
+            "store-ratings",
+            "swarm",
+            "swim",
+            "swim-partition"
+        ]
+    );
+    for entry in entries {
+        entry.experiment.unwrap();
+    }
+}

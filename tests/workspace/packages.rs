@@ -1,0 +1,40 @@
+//! Every published crate is complete by itself. `cargo xtask test --full` also packages and installs them.
+
+use std::path::Path;
+
+use crate::code::{files, root, text};
+use crate::dependencies::packages;
+
+fn published() -> Vec<String> {
+    let folders: Vec<_> = packages().into_iter().filter(|(_, it)| it["publish"].is_null()).map(|(it, _)| it).collect();
+    assert!(folders.contains(&"crates/rumormill".into()), "{folders:?}");
+    folders
+}
+
+#[test]
+fn every_package_has_both_licences() {
+    for folder in published() {
+        for licence in ["LICENSE-APACHE", "LICENSE-MIT"] {
+            assert_eq!(text(&Path::new(&folder).join(licence)), text(Path::new(licence)), "{folder}");
+        }
+    }
+}
+
+#[test]
+fn no_package_embeds_a_file_from_outside_its_folder() {
+    let mut embedded = 0;
+    for folder in published() {
+        for file in files(&format!("{folder}/src"), &[".rs"]).iter().filter(|it| !it.iter().any(|it| it == "template"))
+        {
+            let code = text(file);
+            let embeds = ["include_str!(\"", "include_bytes!(\""].iter().flat_map(|call| code.split(call).skip(1));
+            for path in embeds.filter_map(|rest| rest.split('"').next()) {
+                // The file itself may be a link, which cargo replaces by its content.
+                let parent = root().join(file).with_file_name(path).parent().unwrap().canonicalize().unwrap();
+                assert!(parent.starts_with(root().join(&folder).canonicalize().unwrap()), "{file:?} embeds {path}");
+                embedded += 1;
+            }
+        }
+    }
+    assert!(embedded > 15, "the experiments alone are 15 embedded files");
+}
