@@ -320,7 +320,7 @@ impl<P: Simulate, S: Sink> Simulated for Simulation<P, S> {
 #[cfg(test)]
 mod tests {
     use rumormill_core::Value;
-    use rumormill_protocols::Flood;
+    use rumormill_flood_protocol::Flood;
 
     use super::*;
 

@@ -4,7 +4,7 @@
 use rumormill_cli::{Experiments, Protocols, register};
 use rumormill_flood_protocol::Flood;
 
-register!(Protocols(|registry| registry.protocol::<Flood>("flood")));
+register!(Protocols(|registry| registry.protocol_monomorphized::<Flood>("flood")));
 register!(Experiments(&[
     ("flood", include_str!("../experiments/flood.star")),
     ("flood-faults", include_str!("../experiments/flood-faults.star")),
