@@ -1,13 +1,15 @@
 //! What people and programs see of a tracker: a page, JSON, and numbers for Prometheus.
 
-use std::fmt::Write as _;
 use std::sync::Arc;
 
 use axum::extract::State;
+use axum::http::StatusCode;
 use axum::http::header::{CONTENT_SECURITY_POLICY, CONTENT_TYPE};
 use axum::response::{Html, IntoResponse};
 use axum::routing::get;
 use axum::{Json, Router, middleware};
+use prometheus::core::Collector as _;
+use prometheus::{IntGauge, TEXT_FORMAT, TextEncoder};
 use rumormill_core::Instant;
 use rumormill_overlay_protocol::tracker::{Event, Happened, Link, Node, Standing};
 use serde::Serialize;
@@ -105,21 +107,22 @@ async fn overlay(State(shared): State<Arc<Shared>>) -> Json<Overlay> {
 }
 
 /// `GET /metrics`: the text format of Prometheus.
-async fn metrics(State(shared): State<Arc<Shared>>) -> impl IntoResponse {
+async fn metrics(State(shared): State<Arc<Shared>>) -> Result<impl IntoResponse, Problem> {
     let both = shared.lock();
     let tracker = &both.0;
     let suspects = tracker.members().values().filter(|member| member.standing == Standing::Suspect).count();
-    let mut text = String::new();
     let numbers = [
         ("nodes", "Nodes of the overlay", tracker.members().len()),
         ("suspects", "Nodes that may be gone", suspects),
         ("links", "Links that they have announced", tracker.links().count()),
         ("gone", "Nodes that have gone of late", tracker.gone().len()),
     ];
-    for (name, help, number) in numbers {
-        let name = format!("rumormill_tracker_{name}");
-        // Writing to a text cannot fail.
-        let _ = writeln!(text, "# HELP {name} {help}\n# TYPE {name} gauge\n{name} {number}");
-    }
-    ([(CONTENT_TYPE, "text/plain; version=0.0.4")], text)
+    let encode = |(name, help, number): (&str, &str, usize)| {
+        let gauge = IntGauge::new(format!("rumormill_tracker_{name}"), help)?;
+        gauge.set(number as i64);
+        TextEncoder.encode_to_string(&gauge.collect())
+    };
+    let text: prometheus::Result<String> = numbers.into_iter().map(encode).collect();
+    let text = text.map_err(|error| Problem::new(StatusCode::INTERNAL_SERVER_ERROR, error.to_string()))?;
+    Ok(([(CONTENT_TYPE, TEXT_FORMAT)], text))
 }
