@@ -16,7 +16,7 @@ fn the_readme_the_guide_and_a_new_crate_show_the_same_protocol() {
     let readme = first_block(&text(Path::new("README.md")));
     let guide = first_block(&text(Path::new("docs/first-protocol.md")));
     assert_eq!(readme, guide);
-    let template = text(Path::new("crates/cli/src/new/template/lib.rs"));
+    let template = text(Path::new("crates/cli/src/new/template/src/lib.rs"));
     assert!(template.contains(&guide), "rumormill new writes another protocol than the guide explains");
     let lines = guide.lines().filter(|line| !line.trim().is_empty()).count();
     assert!(lines <= 70, "{lines} lines are too many for a first example");

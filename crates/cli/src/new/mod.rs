@@ -59,14 +59,14 @@ pub enum NewError {
     },
 }
 
-/// The files of a new crate: their path, and their text with `{{name}}`, `{{library}}` and `{{dependency}}` in it.
+/// The files of a new crate: their paths and texts, for a crate named `gossip`. `tests/template` compiles them as they are.
 const TEMPLATE: [(&str, &str); 6] = [
     ("Cargo.toml", include_str!("template/Cargo.toml.in")),
     ("README.md", include_str!("template/README.md")),
     (".gitignore", include_str!("template/gitignore")),
-    ("src/lib.rs", include_str!("template/lib.rs")),
-    ("src/main.rs", include_str!("template/main.rs")),
-    ("experiments/{{name}}.star", include_str!("template/experiment.star")),
+    ("src/lib.rs", include_str!("template/src/lib.rs")),
+    ("src/main.rs", include_str!("template/src/main.rs")),
+    ("experiments/gossip.star", include_str!("template/experiments/gossip.star")),
 ];
 
 /// Writes a new crate, all of it or nothing, and returns its folder.
@@ -95,7 +95,8 @@ pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf
     let draft = Draft(parent.join(format!(".{name}-{}", std::process::id())));
     for (path, text) in TEMPLATE {
         let fill = |text: &str| {
-            text.replace("{{name}}", name).replace("{{library}}", &library).replace("{{dependency}}", &dependency)
+            let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
+            parts.join(&format!("{library}::")).replace("{{dependency}}", &dependency)
         };
         write(&draft.0.join(fill(path)), &fill(text))?;
     }
@@ -148,8 +149,8 @@ mod tests {
         let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
         assert!(manifest.contains("crates/rumormill\", default-features = false }"), "{manifest}");
         for (path, _) in TEMPLATE {
-            let text = fs::read_to_string(folder.join(path.replace("{{name}}", "mine"))).unwrap();
-            assert!(!text.contains("{{"), "{path} has an open place");
+            let text = fs::read_to_string(folder.join(path.replace("gossip", "mine"))).unwrap();
+            assert!(!text.contains("{{") && !text.contains("gossip"), "{path} has an open place");
         }
         assert!(matches!(create(&options(parent.path(), "mine")), Err(NewError::Exists { .. })));
         assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 1, "a draft stayed");

@@ -8,9 +8,9 @@ def faults(p):
     ]
 
 experiment(
-    title = "{{name}}",
+    title = "gossip",
     about = "A rumor starts at peer 1 and reaches every peer, despite lost messages, a partition and crashes.",
-    protocol = "{{name}}",
+    protocol = "gossip",
     parameters = [
         count("peers", 20, min = 2, help = "Number of peers"),
         count("crashes", 2, min = 0, max = 1000, help = "Peers that crash and restart"),

@@ -2,7 +2,7 @@
 
 fn main() -> std::process::ExitCode {
     rumormill::lab()
-        .protocol::<{{library}}::Gossip>("{{name}}")
-        .embedded(&[("{{name}}", include_str!("../experiments/{{name}}.star"))])
+        .protocol::<gossip::Gossip>("gossip")
+        .embedded(&[("gossip", include_str!("../experiments/gossip.star"))])
         .main()
 }
