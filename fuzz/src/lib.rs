@@ -1,6 +1,6 @@
 //! Fuzz targets: one function for each decoder of bytes from outside. Each must return, whatever the bytes.
 //!
-//! `cargo test` runs every target for a few seconds on mutations of `corpus/` ([`smoke`]);
+//! `cargo test` runs every target on `corpus/` and on seeded mutations of it ([`smoke`]);
 //! `cargo +nightly fuzz run TARGET --features libfuzzer` hunts for longer, guided by coverage.
 
 pub mod chart;

@@ -1,8 +1,7 @@
-//! Running a target for a while on mutations of its corpus.
+//! Replays the corpus of a target, and seeded mutations of it.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;
-use std::time::{Duration, Instant};
 use std::{fs, io};
 
 use rumormill_core::Rng;
@@ -25,10 +24,8 @@ pub fn corpus(target: Target) -> io::Result<Vec<Vec<u8>>> {
     files.into_iter().map(fs::read).collect()
 }
 
-/// Runs the target on each input and then, until `time` is over, on mutations of them. The mutations of a
-/// seed are always the same; how many there are depends on the machine.
-pub fn smoke(target: Target, inputs: &[Vec<u8>], seed: u64, time: Duration) -> Smoke {
-    let start = Instant::now();
+/// Runs the target on each input, and then on this many mutations of them. A seed always gives the same mutations.
+pub fn smoke(target: Target, inputs: &[Vec<u8>], seed: u64, mutations: u64) -> Smoke {
     let mut rng = Rng::new(seed);
     let mut runs = 0;
     let mut run = |input: Vec<u8>| {
@@ -36,7 +33,7 @@ pub fn smoke(target: Target, inputs: &[Vec<u8>], seed: u64, time: Duration) -> S
         catch_unwind(AssertUnwindSafe(|| (target.run)(&input))).map_err(|_| input)
     };
     inputs.iter().cloned().try_for_each(&mut run)?;
-    while start.elapsed() < time {
+    for _ in 0..mutations {
         let [one, other] = [(); 2].map(|()| inputs.get(rng.below(inputs.len().max(1) as u64) as usize));
         run(mutate(one.map_or(&[], Vec::as_slice), other.map_or(&[], Vec::as_slice), &mut rng))?;
     }

@@ -3,6 +3,7 @@
 use std::thread;
 use std::time::Duration;
 
+use rumormill_test_kit::is_full;
 use serde_json::Value;
 
 use crate::support::processes::signal;
@@ -32,7 +33,7 @@ fn a_reproduction_that_there_is_not_is_refused() {
     run(folder().path(), ["reproduce", "lazy-replicas"]).expect(2).complains(&["did you mean lazy-replication?"]);
     run(folder().path(), ["reproduce", "zebra"])
         .expect(2)
-        .complains(&["there are: chord, kademlia, attacks, lazy-replication, swim, swarm, egoist"]);
+        .complains(&["there are: attacks, chord, egoist, kademlia, lazy-replication, swarm, swim"]);
     run(folder().path(), ["reproduce", "swim", "cost"])
         .expect(2)
         .complains(&["swim has no part \"cost\"", "it has only one"]);
@@ -66,10 +67,11 @@ fn lazy_replication_costs_what_the_paper_says() {
     assert!(queries.windows(2).all(|pair| pair[1] > pair[0] + 1.0), "{queries:?}");
     let by_batch = column(&found, "Messages for each causal update", "ours");
     assert!(by_batch.windows(2).all(|pair| pair[1] < pair[0]), "{by_batch:?}");
-    // The same seed, the same words.
-    assert_eq!(run(folder.path(), arguments).expect(0).out, said.out);
-    let other = run(folder.path(), ["reproduce", "lazy-replication", "--quick", "--seed", "4", "--json"]);
-    assert_ne!(other.json()["tables"], found["tables"]);
+    if is_full() {
+        assert_eq!(run(folder.path(), arguments).expect(0).out, said.out);
+        let other = run(folder.path(), ["reproduce", "lazy-replication", "--quick", "--seed", "4", "--json"]);
+        assert_ne!(other.json()["tables"], found["tables"]);
+    }
     assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0, "nothing is recorded");
 }
 
@@ -97,7 +99,9 @@ fn swim_notices_failures_as_soon_as_the_papers_say() {
     assert!(loads.iter().all(|load| (1.9..2.4).contains(load)), "{loads:?}");
     let failures = column(&found, "Reports of failures of peers that are up", "about peers that are well");
     assert!(failures[0] > 10.0 * failures[4], "{failures:?}");
-    assert_eq!(run(folder.path(), arguments).expect(0).out, said.out, "the same seed, the same words");
+    if is_full() {
+        assert_eq!(run(folder.path(), arguments).expect(0).out, said.out, "a seed decides the output");
+    }
 }
 
 #[test]
@@ -131,13 +135,15 @@ fn selfish_neighbors_are_better_off() {
     assert_eq!(part["tables"].as_array().unwrap().len(), 1);
 }
 
-/// What a quick reproduction finds; all that it claims holds, and it says the same again.
+/// The findings of a quick reproduction, all of whose claims hold.
 fn reproduced(name: &str) -> Value {
     let folder = folder();
     let arguments = ["reproduce", name, "--quick", "--json"];
     let said = run(folder.path(), arguments);
     assert_eq!((said.json()["holds"].as_bool(), said.err.as_str()), (Some(true), ""), "{}", said.out);
-    assert_eq!(run(folder.path(), arguments).expect(0).out, said.out);
+    if is_full() {
+        assert_eq!(run(folder.path(), arguments).expect(0).out, said.out);
+    }
     said.json()
 }
 

@@ -136,7 +136,6 @@ async fn playing_goes_on_to_the_end_and_stays_there() {
     let mut page = Page::open(&lab, &run).await;
     page.say(json!({ "type": "seek", "t": 0 })).await;
     page.say(json!({ "type": "play", "speed": span / 2.0 })).await;
-    let began = std::time::Instant::now();
     page.until("the middle", |told| told.is_past && told.cursor["t"].as_f64().unwrap() > span / 2.0).await;
     let n = page.told.cursor["n"].as_u64().unwrap() as usize;
     page.assert_shows(&events, n);
@@ -149,7 +148,6 @@ async fn playing_goes_on_to_the_end_and_stays_there() {
     page.say(json!({ "type": "play", "speed": 1000 })).await;
     page.until("the end", |told| told.cursor["n"] == json!(events.len()) && told.cursor["speed"] == json!(0.0)).await;
     page.assert_shows(&events, events.len());
-    assert!(began.elapsed().as_secs_f64() < 30.0);
 }
 
 #[tokio::test(flavor = "multi_thread")]

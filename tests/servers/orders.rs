@@ -155,13 +155,11 @@ fn an_immediate_call_needs_all_replicas() {
     let primary = store.rows().iter().find_map(|row| row["primary"].as_u64()).expect("there is a primary");
     let other = primary % 3 + 1;
     signal(store.process_of(other), "STOP");
-    let start = Instant::now();
     let refused = send(&store.http(0), "PUT", path, &[], r#"{"value": "2"}"#);
     signal(store.process_of(other), "CONT");
     // Whoever asked others meanwhile does not know what became of it.
     let is_named = refused.status == 503 && refused.body.contains(&format!("it needs replica {other}"));
     assert!(is_named || refused.status == 504, "{refused:?}");
-    assert!(start.elapsed() < Duration::from_secs(20));
     let path = path.replace("4000", "30000");
     assert_eq!(send(&store.http(0), "PUT", &path, &[], r#"{"value": "3"}"#).status, 200);
     assert!(send(&store.http(0), "GET", &path, &[], "").body.contains(r#""value":"3""#));

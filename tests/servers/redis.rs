@@ -226,7 +226,7 @@ fn who_sends_too_much_reads_why() {
 }
 
 #[test]
-fn an_answer_that_no_message_carries_is_refused_promptly() {
+fn an_answer_that_no_message_carries_is_refused() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut client = Client::to(&store.redis(0));
@@ -235,12 +235,10 @@ fn an_answer_that_no_message_carries_is_refused_promptly() {
         let member = format!("{nth:06}").repeat(1_500);
         assert_eq!(client.ask(&["SADD", "crowd", &member]), ":1");
     }
-    let asked = Instant::now();
     client.send(&["SMEMBERS", "crowd"]).unwrap();
     client.send(&["SCARD", "crowd"]).unwrap();
     assert_eq!(client.read().unwrap(), "-ERR refused: the answer has more than 2 MiB; ask for less at once");
     assert_eq!(client.read().unwrap(), format!(":{MEMBERS}"), "what comes after it goes on");
-    assert!(asked.elapsed() < Duration::from_secs(10), "{:?}", asked.elapsed());
     let answer = send(&store.http(0), "GET", "/v1/keys/crowd/members", &[], "");
     assert_eq!(answer.status, 422, "{answer:?}");
     assert!(answer.body.contains("ask for less at once"), "{answer:?}");

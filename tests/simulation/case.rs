@@ -84,9 +84,9 @@ pub fn held(run: &Simulation<Flood>, peerid: u32) -> &Held {
     run.state(peerid).unwrap().held()
 }
 
-/// How many seeds to try: 100, or as `RUMORMILL_SEEDS` says.
+/// How many seeds to try; `RUMORMILL_SEEDS` overrides it.
 pub fn seeds() -> u64 {
-    std::env::var("RUMORMILL_SEEDS").map_or(100, |seeds| seeds.parse().unwrap())
+    std::env::var("RUMORMILL_SEEDS").map_or(rumormill_test_kit::scaled(25, 200), |seeds| seeds.parse().unwrap())
 }
 
 /// Did the run complete?

@@ -5,3 +5,12 @@ pub use rumormill_experiment as experiment;
 pub use rumormill_lab_server::{compare, networks, reporter, server, view};
 pub use rumormill_registry::{PeerProcessError, PropertyLine, Registry, SimulateError};
 pub use rumormill_run as run;
+
+#[cfg(test)]
+mod tests {
+    #[test]
+    fn a_program_that_links_only_this_crate_has_the_built_in_systems() {
+        assert_eq!(super::Registry::new().names().count(), 9);
+        assert!(super::experiment::Gallery::new().find("store-faults").is_ok());
+    }
+}

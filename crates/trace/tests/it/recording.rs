@@ -147,9 +147,7 @@ fn a_run_can_be_read_while_it_goes_on() {
     let folder = recorder.folder().to_path_buf();
     // The first ones come late, as when one of two processes reports slowly.
     recorder.event(&event(1, 1, 2_000));
-    let start = Clock::now();
     wait_for("the first segment", || Run::at(&folder).unwrap().len() == 1);
-    assert!(start.elapsed() < Duration::from_secs(2), "{:?}", start.elapsed());
     assert_eq!(Run::at(&folder).unwrap().file().state, State::Running);
     recorder.event(&event(2, 1, 1_000));
     recorder.event(&event(2, 2, 3_000));

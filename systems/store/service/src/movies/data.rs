@@ -373,9 +373,9 @@ mod tests {
     /// MovieLens' data may not be shipped; where it is, beside the checkout, all of it must be read.
     #[test]
     fn all_of_movielens_is_read_and_averages_are_exact() {
-        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../shared/data/movielens-latest-small");
+        let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/data/movielens-latest-small");
         if !folder.exists() {
-            return;
+            return rumormill_test_kit::skip("MovieLens' ml-latest-small is not beside the checkout");
         }
         let data = Data::read(&folder, &mut |_, _| {}).unwrap();
         let summary = data.summary();
