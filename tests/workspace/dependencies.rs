@@ -9,17 +9,18 @@ use serde_json::Value;
 use crate::code::root;
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 10] = [
+const WORKBENCH: [(&str, &[&str]); 11] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core"]),
-    ("trace", &["core"]),
-    ("net", &["core"]),
-    ("service", &["core", "net"]),
+    ("fs", &[]),
+    ("trace", &["core", "fs"]),
+    ("net", &["core", "fs"]),
+    ("service", &["core", "fs", "net"]),
     ("experiment", &["core", "trace"]),
-    ("run", &["core", "check", "sim", "trace", "net", "experiment"]),
-    ("lab", &["core", "check", "sim", "trace", "net", "experiment", "run"]),
-    ("cli", &["core", "check", "sim", "trace", "net", "experiment", "run", "lab"]),
+    ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment"]),
+    ("lab", &["core", "check", "sim", "fs", "trace", "net", "experiment", "run"]),
+    ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "run", "lab"]),
 ];
 
 const SDK: [&str; 3] = ["core", "check", "sim"];

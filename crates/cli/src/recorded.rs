@@ -190,15 +190,7 @@ pub(crate) fn write_file<T>(
     path: &std::path::Path,
     write: impl FnOnce(&mut dyn Write) -> std::io::Result<T>,
 ) -> std::io::Result<T> {
-    let name = path.file_name().map(|name| name.to_string_lossy().into_owned()).unwrap_or_default();
-    let draft = path.with_file_name(format!(".{name}.{}", std::process::id()));
-    let mut file = std::fs::File::create(&draft)?;
-    let written = write(&mut file).and_then(|written| std::fs::rename(&draft, path).map(|()| written));
-    if written.is_err() {
-        // What is half-written helps nobody; the error says why it is not there.
-        let _ = std::fs::remove_file(&draft);
-    }
-    written
+    rumormill_fs::replace_with(path, rumormill_fs::Access::Default, |file| write(file))
 }
 
 /// Writes a text to a file, as [`write_file`] does.

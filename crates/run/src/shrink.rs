@@ -181,7 +181,7 @@ fn keep(
             return Ok(file);
         }
         if !file.exists() {
-            write(folder, &stem, &file, &written)
+            write(folder, &file, &written)
                 .map_err(|error| Problem::new(format!("{}: cannot be written: {error}", file.display())))?;
             return Ok(file);
         }
@@ -190,14 +190,12 @@ fn keep(
         .next("delete those that are no longer needed"))
 }
 
-fn write(folder: &Path, stem: &str, file: &Path, written: &rumormill_experiment::Written) -> std::io::Result<()> {
+fn write(folder: &Path, file: &Path, written: &rumormill_experiment::Written) -> std::io::Result<()> {
     std::fs::create_dir_all(folder)?;
     if let Some((name, text)) = &written.matrix {
-        std::fs::write(folder.join(name), text)?;
+        rumormill_fs::replace(&folder.join(name), text)?;
     }
-    let draft = folder.join(format!(".{stem}.star.tmp"));
-    std::fs::write(&draft, &written.text)?;
-    std::fs::rename(&draft, file)
+    rumormill_fs::replace(file, &written.text)
 }
 
 #[cfg(test)]

@@ -17,10 +17,8 @@ pub fn load(folder: &Path, file: &str) -> Vec<Contact> {
 
 /// Remembers these instead of those before.
 pub fn save(folder: &Path, file: &str, contacts: &[Contact]) -> io::Result<()> {
-    let (path, fresh) = (folder.join(file), folder.join(format!("{file}.new")));
     let lines: String = contacts.iter().take(KNOWN_MAX).map(|contact| format!("{contact}\n")).collect();
-    fs::write(&fresh, lines)?;
-    fs::rename(fresh, path)
+    rumormill_fs::replace(&folder.join(file), lines)
 }
 
 #[cfg(test)]

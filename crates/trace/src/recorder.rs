@@ -11,7 +11,6 @@ use rumormill_core::trace::{Event, Sink};
 
 use crate::advice::next_step;
 use crate::batch::Batch;
-use crate::disk::write_atomically;
 use crate::limit::Limit;
 use crate::lock::Lock;
 use crate::report::{Counted, page};
@@ -367,6 +366,6 @@ fn write_run_file(folder: &Path, file: &RunFile) -> Result<(), RecordError> {
 }
 
 fn write_file(path: PathBuf, bytes: &[u8]) -> Result<(), RecordError> {
-    let written = write_atomically(&path, |file| file.write_all(bytes));
+    let written = rumormill_fs::replace_with(&path, rumormill_fs::Access::Default, |file| file.write_all(bytes));
     written.map_err(|source| RecordError::Write { path, source: Arc::new(source) })
 }

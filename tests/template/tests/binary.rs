@@ -14,7 +14,7 @@ fn its_experiment_completes_simulated_and_as_processes_with_its_property_checked
         assert!(output.status.success(), "{output:?}");
         let report: Value = serde_json::from_slice(&output.stdout).unwrap();
         assert_eq!(report["targets"], json!({"heard": {"met": 8, "peers": 8}}), "{report:#}");
-        let is_checked = report["checked"].as_array().unwrap().contains(&"everyone_hears".into());
+        let is_checked = report["checks"].as_array().unwrap().contains(&"everyone_hears".into());
         assert!(is_checked || mode == "processes", "{report:#}");
     }
 }

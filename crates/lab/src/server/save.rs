@@ -88,9 +88,9 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
     std::fs::create_dir_all(folder).map_err(failed(folder))?;
     // The matrix first: an experiment that is there is whole.
     if let Some((name, csv)) = matrix {
-        place(folder, &name, &csv).map_err(failed(&folder.join(name)))?;
+        rumormill_fs::replace(&folder.join(&name), &csv).map_err(failed(&folder.join(name)))?;
     }
-    place(folder, &format!("{}.star", new.name), &text).map_err(failed(&path))?;
+    rumormill_fs::replace(&path, &text).map_err(failed(&path))?;
     // What cannot be read again is of no use to anybody.
     gallery.find(&new.name)?;
     Ok((path, text))
@@ -128,19 +128,4 @@ fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError>
         file.name, file.seed, file.mode, new.name, file.seed
     );
     Ok(experiment.write(&head, &new.name, &values, &setup))
-}
-
-/// Writes a file as a whole or not at all.
-fn place(folder: &FilePath, name: &str, text: &str) -> io::Result<()> {
-    let unfinished = folder.join(format!(".{name}.tmp"));
-    let written = std::fs::File::create(&unfinished).and_then(|mut file| {
-        file.write_all(text.as_bytes())?;
-        file.sync_all()
-    });
-    let placed = written.and_then(|()| std::fs::rename(&unfinished, folder.join(name)));
-    if placed.is_err() {
-        // What could not be written is not to be found.
-        let _ = std::fs::remove_file(&unfinished);
-    }
-    placed
 }

@@ -57,17 +57,8 @@ impl Folder {
             Err(error) => return Err(failed(error)),
         };
         let boot = (epoch_ns() / 1_000_000_000).max(u64::saturating_add(last, 1));
-        self.replace(&path, &boot.to_string()).map_err(failed)?;
+        rumormill_fs::replace(&path, boot.to_string()).map_err(failed)?;
         Ok(boot)
-    }
-
-    fn replace(&self, path: &Path, text: &str) -> io::Result<()> {
-        let fresh = path.with_extension("new");
-        let mut file = File::create(&fresh)?;
-        file.write_all(text.as_bytes())?;
-        file.sync_all()?;
-        fs::rename(&fresh, path)?;
-        File::open(&self.path)?.sync_all()
     }
 }
 

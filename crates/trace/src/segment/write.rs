@@ -16,7 +16,6 @@ use rumormill_core::trace::Kind;
 
 use super::{SCHEMA, SCHEMA_WITH_BODY};
 use crate::batch::{Batch, Row};
-use crate::disk::write_atomically;
 
 /// Values handed to a column at once: more than the cost of a call, less than a cache.
 const STEP: usize = 4096;
@@ -51,7 +50,9 @@ static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
 /// when there are none, as other tools want the same columns in all files of a run.
 pub(crate) fn write_segment(path: &Path, batch: &Batch, with_bodies: bool) -> io::Result<()> {
     let with_bodies = with_bodies || !batch.bodies.is_empty();
-    write_atomically(path, |file| write(file, batch, with_bodies).map_err(into_io))
+    rumormill_fs::replace_with(path, rumormill_fs::Access::Default, |file| {
+        write(file, batch, with_bodies).map_err(into_io)
+    })
 }
 
 fn write(file: &mut File, batch: &Batch, with_bodies: bool) -> Result<(), ParquetError> {

@@ -180,13 +180,10 @@ fn remember(folder: &Path, broker: &Broker, found: &BTreeSet<Ipv4Addr>) -> Resul
     let cache = Cache { addresses: found.iter().copied().collect(), amqp_urls, time_out_in_minutes: KEPT_FOR };
     let path = folder.join(CACHE);
     // Only its owner reads it, for the password is in it.
-    let write = || -> io::Result<()> {
-        let mut draft = tempfile::NamedTempFile::new_in(folder)?;
-        serde_json::to_writer_pretty(&mut draft, &cache)?;
-        draft.persist(&path)?;
-        Ok(())
-    };
-    write().map_err(|error| LanError::File { path: path.clone(), why: format!("cannot write: {error}") })
+    rumormill_fs::replace_with(&path, rumormill_fs::Access::Private, |file| {
+        Ok(serde_json::to_writer_pretty(file, &cache)?)
+    })
+    .map_err(|error| LanError::File { path: path.clone(), why: format!("cannot write: {error}") })
 }
 
 /// The hosts that a person named; none when there is no such file.

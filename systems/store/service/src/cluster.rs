@@ -188,10 +188,7 @@ impl Cluster {
     pub fn write(&self, path: &Path) -> Result<(), ClusterError> {
         let failed = |source| ClusterError::File { path: path.to_path_buf(), source };
         let text = serde_json::to_string_pretty(self).map_err(|error| failed(error.into()))?;
-        let fresh = path.with_extension("new");
-        let mut file = File::create(&fresh).map_err(failed)?;
-        file.write_all(text.as_bytes()).and_then(|()| file.sync_all()).map_err(failed)?;
-        fs::rename(&fresh, path).map_err(failed)
+        rumormill_fs::replace(path, text).map_err(failed)
     }
 
     /// What is wrong with it, if anything.

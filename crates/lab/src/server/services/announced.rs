@@ -92,11 +92,11 @@ impl Announcement {
 
     /// The file appears locked: without the lock it would be taken for a dead service's.
     fn write(path: &Path, service: &RunningService) -> io::Result<Self> {
-        let fresh = path.with_extension("new");
-        let mut file = OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(&fresh)?;
-        file.lock()?;
-        file.write_all(serde_json::to_string(service)?.as_bytes())?;
-        fs::rename(&fresh, path)?;
+        let file = rumormill_fs::replace_with(path, rumormill_fs::Access::Private, |file| {
+            file.lock()?;
+            file.write_all(serde_json::to_string(service)?.as_bytes())?;
+            file.try_clone()
+        })?;
         Ok(Self { path: path.to_path_buf(), _lock: file })
     }
 }

@@ -108,11 +108,7 @@ fn stored(folder: &Path) -> Result<Option<Pass>, RingError> {
 }
 
 fn store(folder: &Path, pass: &Pass) -> std::io::Result<()> {
-    let fresh = folder.join(format!("{FILE}.new"));
-    let mut file = fs::File::create(&fresh)?;
-    file.write_all(&pass.encode())?;
-    file.sync_all()?;
-    fs::rename(fresh, folder.join(FILE))
+    rumormill_fs::replace(&folder.join(FILE), pass.encode())
 }
 
 impl From<PassError> for RingError {

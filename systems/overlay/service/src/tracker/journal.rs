@@ -180,12 +180,8 @@ impl Journal {
 
 /// A file that begins with what a tracker knows: whole, or the old one stays.
 fn begin(path: &Path, tracker: &Tracker) -> io::Result<(File, u64)> {
-    let fresh = path.with_extension("new");
     let mut text = serde_json::to_vec(tracker)?;
     text.push(b'\n');
-    let mut file = File::create(&fresh)?;
-    file.write_all(&text)?;
-    file.sync_all()?;
-    fs::rename(&fresh, path)?;
+    rumormill_fs::replace(path, &text)?;
     Ok((OpenOptions::new().append(true).open(path)?, text.len() as u64))
 }

@@ -1,0 +1,73 @@
+//! Atomic, durable replacement of files: write a hidden temporary file, fsync it, rename it, and fsync its directory.
+//!
+//! A reader, and a crash at any moment, sees the old content or the new. A failed write leaves no temporary file.
+#![cfg_attr(test, allow(clippy::unwrap_used))]
+
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::unix::fs::OpenOptionsExt;
+use std::path::Path;
+
+/// Who may read the new file.
+#[derive(Clone, Copy, Debug)]
+pub enum Access {
+    /// Whatever the umask allows.
+    Default = 0o666,
+    /// Only its owner.
+    Private = 0o600,
+}
+
+/// Replaces or creates the file at `path` with `content`.
+///
+/// # Errors
+/// When the file or its directory cannot be written.
+pub fn replace(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
+    replace_with(path, Access::Default, |file| file.write_all(content.as_ref()))
+}
+
+/// Replaces or creates the file at `path` with what `write` writes, and returns its result.
+///
+/// # Errors
+/// When `write` fails, or the file or its directory cannot be written.
+pub fn replace_with<T>(path: &Path, access: Access, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
+    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
+    let create = |path: &Path| File::options().write(true).create_new(true).mode(access as u32).open(path);
+    let mut temporary = tempfile::Builder::new().make_in(directory, create)?;
+    let result = write(temporary.as_file_mut())?;
+    temporary.as_file().sync_all()?;
+    temporary.persist(path)?;
+    File::open(directory)?.sync_all()?;
+    Ok(result)
+}
+
+#[cfg(test)]
+mod tests {
+    use std::fs;
+    use std::os::unix::fs::PermissionsExt;
+
+    use super::*;
+
+    #[test]
+    fn a_failed_write_leaves_the_old_content_and_no_temporary_file() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("run.json");
+        replace(&path, "old").unwrap();
+        let failed = replace_with(&path, Access::Default, |file| {
+            file.write_all(b"ne")?;
+            Err::<(), _>(io::ErrorKind::StorageFull.into())
+        });
+        assert_eq!(failed.unwrap_err().kind(), io::ErrorKind::StorageFull);
+        assert_eq!(fs::read(&path).unwrap(), b"old");
+        assert_eq!(fs::read_dir(folder.path()).unwrap().count(), 1);
+    }
+
+    #[test]
+    fn a_private_file_with_the_longest_name_replaces_a_public_one() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join("n".repeat(255));
+        replace(&path, "old").unwrap();
+        replace_with(&path, Access::Private, |file| file.write_all(b"secret")).unwrap();
+        assert_eq!(fs::read(&path).unwrap(), b"secret");
+        assert_eq!(fs::metadata(&path).unwrap().permissions().mode() & 0o777, 0o600);
+    }
+}
