@@ -1,4 +1,4 @@
-//! Every message that arrives was sent.
+//! The no-creation property: every delivered message was sent.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
@@ -7,18 +7,17 @@ use rumormill_core::PeerId;
 use rumormill_core::property::Monitor;
 use rumormill_core::trace::{Event, EventId, Kind};
 
-/// Messages whose sending is remembered: the last that were sent. Of earlier ones nothing is claimed.
+/// The number of most recent sends that are remembered. Deliveries of older messages are not checked.
 pub const SENT_MAX: usize = 1 << 20;
 
-/// Messages that arrived before the trace of their sender told of them. When there are more, nothing is
-/// claimed of the oldest.
+/// The maximum number of deliveries that wait for their send event to arrive in the trace. Beyond it, the oldest are
+/// not checked.
 pub const PENDING_MAX: usize = 1 << 16;
 
-/// Every message that arrives was sent: to this peer, by the one that it is said to come from, and under the
-/// same name.
+/// Checks that every delivered message was sent to this peer, by the claimed sender, and with the same kind.
 ///
-/// The traces of real peers come together in nearly the right order: what arrived may be known before what
-/// was sent. And what a peer did last before it was killed may never be known.
+/// The traces of real peers are merged in approximate order, so a delivery may appear before its send. The last events
+/// of a killed peer may never appear.
 #[derive(Debug, Default)]
 pub struct DeliveredWasSent {
     sent: BTreeMap<EventId, Letter>,

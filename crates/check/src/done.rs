@@ -1,4 +1,4 @@
-//! A peer that is done meets its targets.
+//! The property that a peer that is done meets its targets.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -6,8 +6,8 @@ use std::collections::BTreeMap;
 use rumormill_core::property::Monitor;
 use rumormill_core::trace::{Event, Kind};
 
-/// At the end, a peer that said that it is done meets its targets. Remembers each peer's targets, which are
-/// few.
+/// Checks at the end of the run that every peer that declared itself done meets its targets. Stores each peer's few
+/// targets.
 #[derive(Debug, Default)]
 pub struct DoneMeansTargetsMet {
     peers: BTreeMap<u32, Peer>,

@@ -1,14 +1,14 @@
-//! A peer that crashed does nothing until it boots again.
+//! The property that a crashed peer does nothing until it restarts.
 
 use std::collections::BTreeMap;
 
 use rumormill_core::property::Monitor;
 use rumormill_core::trace::{Event, EventId, Kind};
 
-/// A peer that crashed does nothing until it boots again. Remembers one event of each peer that is down.
+/// Checks that a crashed peer does nothing until it restarts. Stores one event id for each peer that is down.
 ///
-/// What a real peer did before it was killed may come to be known later: its events are numbered below its
-/// crash.
+/// Events that a real peer produced before it was killed may arrive late. They are accepted because their ids are lower
+/// than that of the crash.
 #[derive(Debug, Default)]
 pub struct NobodyActsWhileDown {
     crashed: BTreeMap<u32, EventId>,

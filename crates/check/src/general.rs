@@ -1,11 +1,11 @@
-//! The properties that every protocol has.
+//! The properties that apply to every protocol.
 
 use rumormill_core::Protocol;
 use rumormill_core::property::Property;
 
 use crate::{DeliveredWasSent, DoneMeansTargetsMet, NobodyActsWhileDown};
 
-/// The properties that every protocol has. They are about the trace.
+/// Returns the properties that apply to every protocol. All are trace properties.
 #[must_use]
 pub fn general<P: Protocol>() -> Vec<Property<P>> {
     vec![

@@ -1,16 +1,14 @@
-//! Histories: what the clients of a replicated store asked and were told, and whether a store that keeps its
-//! promises could have told them that.
+//! Client histories of a replicated store, and checkers that decide whether a history satisfies a consistency model.
 //!
-//! A [`History`] is made of operations in sessions; it knows nothing of how the store works. What is known of
-//! the replicas besides (the calls that each executed, their states at the end) may be added, and is judged
-//! with checks of its own. A checker gives a [`Verdict`]: the promise holds, or it does not and here are the
-//! operations that show it, or this history does not decide it and here is why. No checker keeps silent about
-//! what it could not judge.
+//! A [`History`] consists of operations in sessions and is independent of the store's implementation. It may also
+//! include the calls that each replica executed and the replicas' final states, which have their own checkers. A
+//! checker returns a [`Verdict`]: the guarantee holds, it is violated (with a witness), or the history does not decide
+//! it (with the reason). A checker always reports what it could not decide.
 //!
-//! Checkers are pure functions of a history, so a protocol's properties can call them on what its peers
-//! remember, a simulation's end can, and so can a command that reads a history from a file.
+//! Checkers are pure functions of a history. They can be called from a protocol's properties on the peers' state, at
+//! the end of a simulation, or by a command that reads a history from a file.
 //!
-//! A read of several keys at one moment is recorded as reads of one session that follow each other.
+//! An atomic read of several keys is recorded as consecutive reads of one session.
 
 mod builder;
 pub mod causal;
@@ -43,33 +41,34 @@ use rumormill_core::Instant;
 use serde::{Deserialize, Serialize};
 use thiserror::Error;
 
-/// What sessions did, and what is known of the replicas that served them.
+/// The operations of client sessions, and optional information about the replicas that served them.
 ///
-/// Times are on one clock for all sessions, the run's.
+/// All times are on the run's clock.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct History {
-    /// What sessions asked and were told, in any order. Their ids say which came first in a session.
+    /// The operations, in any order. Their ids define the order within a session.
     pub operations: Vec<Operation>,
-    /// What is known of each replica; empty when nothing is.
+    /// Information about each replica, or empty if there is none.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub replicas: Vec<Replica>,
-    /// From when on all was quiet: every replica that was up had everything that had happened before, and nothing
-    /// was under way. None when that is not known. Reads from then on say how the store ended.
+    /// The start of quiescence, if known: from then on every live replica had all earlier updates and nothing was in
+    /// flight. Later reads show the store's final state.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub quiet: Option<Instant>,
 }
 
-/// What is known of one replica.
+/// Information about one replica.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Replica {
-    /// Its name for people: its peer number. A replica that lost its disk and came back is another one.
+    /// The replica's peer number, used in messages. A replica that restarts without its disk counts as a new replica.
     pub replica: u64,
-    /// How its state came about. What a crash undid is left out: executions that had not reached its disk.
+    /// The steps that produced its state. Executions that a crash undid, because they had not reached the disk, are
+    /// omitted.
     #[serde(default, skip_serializing_if = "Vec::is_empty")]
     pub steps: Vec<Step>,
-    /// A digest of its state at the end, when all was quiet; none when it was down.
+    /// A digest of its final state in quiescence, or `None` if it was down.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub digest: Option<String>,
 }
@@ -78,41 +77,42 @@ pub struct Replica {
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Step {
-    /// It executed this call, an update.
+    /// The replica executed this update.
     Executed(OperationId),
-    /// Its state was replaced by another replica's, in which these calls had been executed, in any order.
+    /// State transfer: the replica's state was replaced by that of another replica, which had executed these calls in
+    /// any order.
     Received(Vec<OperationId>),
 }
 
-/// Why a history cannot be judged at all.
+/// The reason why a history cannot be checked.
 #[derive(Clone, Debug, PartialEq, Eq, Error)]
 #[non_exhaustive]
 pub enum Malformed {
     /// Two operations have the same id.
     #[error("two operations have the id {0}: number the operations of a session 0, 1, 2 and so on")]
     Repeated(OperationId),
-    /// It ended before it began.
+    /// An operation returned before it was invoked.
     #[error("operation {0} returned before it was invoked: record both times on one clock")]
     Backwards(OperationId),
-    /// In a session, one operation began before the one before it ended.
+    /// An operation was invoked before the previous operation of its session returned.
     #[error("operation {0} was invoked before {1} of the same session returned: give each its own session")]
     Overlapping(OperationId, OperationId),
-    /// A session is said to have had a token that covers an operation that was never answered, or is not there.
+    /// A session token covers an operation that never returned or is not in the history.
     #[error("{0} is said to come after {1} of another session, but that was never answered")]
     After(OperationId, OperationId),
-    /// A read is said to return what an operation wrote that did not write it.
+    /// A read names as its source an operation that did not write the value that was read.
     #[error("the read {0} is said to return what {1} wrote, but that is not an operation that wrote this value there")]
     Source(OperationId, OperationId),
 }
 
 impl History {
-    /// A history to be written down by hand, in tests above all.
+    /// Starts building a history by hand, mainly for tests.
     #[must_use]
     pub fn build() -> Builder {
         Builder::default()
     }
 
-    /// The part of it that is about operations of one order class.
+    /// Returns the sub-history of the operations of one ordering class.
     #[must_use]
     pub fn only(&self, order: Order) -> Self {
         let operations = self.operations.iter().filter(|operation| operation.order == order).cloned();
@@ -122,7 +122,7 @@ impl History {
         Self { operations, replicas, quiet: self.quiet }
     }
 
-    /// How many sessions there are.
+    /// Returns the number of sessions.
     #[must_use]
     pub fn sessions(&self) -> usize {
         self.operations.iter().map(|operation| operation.id.session).collect::<BTreeSet<_>>().len()
@@ -155,7 +155,7 @@ impl History {
 }
 
 impl Replica {
-    /// A replica that executed these calls, in this order.
+    /// Creates a replica that executed these calls in this order.
     #[must_use]
     pub fn executed(replica: u64, calls: impl IntoIterator<Item = OperationId>) -> Self {
         Self { replica, steps: calls.into_iter().map(Step::Executed).collect(), digest: None }

@@ -1,24 +1,27 @@
-//! Properties that hold of every protocol, a judge who checks those that are about a trace, and checkers of
-//! histories.
+//! Properties that apply to every protocol, a checker for trace properties, and consistency checkers for histories.
 //!
-//! A property of a protocol's own is written beside it ([`rumormill_core::property`]). Those here are about
-//! what no protocol may do: hear what nobody sent, act while it is down. They read nothing but the trace, so
-//! that they can be checked in every mode, and of any recorded run. What a replicated store promised its
-//! clients is judged from what they saw: [`history`].
+//! A protocol declares its own properties ([`rumormill_core::property`]). The properties here forbid what no protocol
+//! may do, such as receiving a message that was never sent or acting while crashed. They read only the trace, so they
+//! can be checked in every mode and on any recorded run. [`history`] checks the guarantees of a replicated store
+//! against what its clients observed.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod checker;
 mod delivered;
 mod done;
 mod down;
 mod general;
 pub mod history;
-mod judge;
 #[cfg(test)]
 mod tests;
 
+pub use checker::TraceChecker;
 pub use delivered::{DeliveredWasSent, PENDING_MAX, SENT_MAX};
 pub use done::DoneMeansTargetsMet;
 pub use down::NobodyActsWhileDown;
 pub use general::general;
-pub use judge::Judge;
+
+/// The former name of [`TraceChecker`].
+#[deprecated(note = "renamed to `TraceChecker`")]
+pub type Judge = TraceChecker;

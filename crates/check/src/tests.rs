@@ -1,4 +1,4 @@
-//! What the general properties let pass, and what they do not.
+//! Tests of the traces that the general properties accept and reject.
 
 use rumormill_core::property::Monitor;
 use rumormill_core::trace::{Event, EventId, Kind};
@@ -21,7 +21,7 @@ fn delivered(peer: u32, count: u64, from: u32, cause: u64) -> Event {
 }
 
 /// Reads events and then the end; the place of the one that was wrong, the number of events for the end.
-fn judge(mut monitor: impl Monitor, events: &[Event]) -> Result<(), (usize, String)> {
+fn check(mut monitor: impl Monitor, events: &[Event]) -> Result<(), (usize, String)> {
     for (place, event) in events.iter().enumerate() {
         monitor.event(event).map_err(|why| (place, why))?;
     }
@@ -31,17 +31,17 @@ fn judge(mut monitor: impl Monitor, events: &[Event]) -> Result<(), (usize, Stri
 #[test]
 fn what_was_sent_may_arrive_often_and_early() {
     let often = [sent(1, 1, 2), delivered(2, 1, 1, 1), delivered(2, 2, 1, 1)];
-    assert_eq!(judge(DeliveredWasSent::default(), &often), Ok(()));
+    assert_eq!(check(DeliveredWasSent::default(), &often), Ok(()));
     let known_late = [delivered(2, 1, 1, 1), sent(1, 1, 2)];
-    assert_eq!(judge(DeliveredWasSent::default(), &known_late), Ok(()));
+    assert_eq!(check(DeliveredWasSent::default(), &known_late), Ok(()));
     // It was killed before its trace could tell.
     let killed = [delivered(2, 1, 1, 1), event(1, 99, Kind::Crashed), delivered(3, 1, 1, 2)];
-    assert_eq!(judge(DeliveredWasSent::default(), &killed), Ok(()));
+    assert_eq!(check(DeliveredWasSent::default(), &killed), Ok(()));
 }
 
 #[test]
 fn what_was_not_sent_may_not_arrive() {
-    let wrong = |events: &[Event]| judge(DeliveredWasSent::default(), events).unwrap_err();
+    let wrong = |events: &[Event]| check(DeliveredWasSent::default(), events).unwrap_err();
     let never = wrong(&[delivered(2, 1, 1, 1)]);
     assert_eq!(never.0, 1, "found at the end");
     assert!(never.1.contains("no trace tells of its sending"), "{}", never.1);
@@ -62,11 +62,11 @@ fn what_was_not_sent_may_not_arrive() {
 fn the_dead_are_silent() {
     let crash = |count| event(1, count, Kind::Crashed);
     let rests = [event(1, 1, Kind::Started), crash(9), event(1, 10, Kind::Dropped), event(1, 20, Kind::Restarted)];
-    assert_eq!(judge(NobodyActsWhileDown::default(), &rests), Ok(()));
+    assert_eq!(check(NobodyActsWhileDown::default(), &rests), Ok(()));
     let acts_again = [&rests[..], &[sent(1, 21, 2)]].concat();
-    assert_eq!(judge(NobodyActsWhileDown::default(), &acts_again), Ok(()));
-    assert_eq!(judge(NobodyActsWhileDown::default(), &[crash(9), sent(1, 5, 2)]), Ok(()), "it was done before");
-    let walks = judge(NobodyActsWhileDown::default(), &[crash(9), sent(1, 10, 2)]).unwrap_err();
+    assert_eq!(check(NobodyActsWhileDown::default(), &acts_again), Ok(()));
+    assert_eq!(check(NobodyActsWhileDown::default(), &[crash(9), sent(1, 5, 2)]), Ok(()), "it was done before");
+    let walks = check(NobodyActsWhileDown::default(), &[crash(9), sent(1, 10, 2)]).unwrap_err();
     assert_eq!(walks, (1, "peer 1 is down, but its trace says: sent push".into()));
 }
 
@@ -74,10 +74,10 @@ fn the_dead_are_silent() {
 fn who_is_done_meets_its_targets_at_the_end() {
     let progress = |count, value| Event { name: "all".into(), value, goal: 3, ..event(1, count, Kind::Progress) };
     let done = |count| event(1, count, Kind::Done);
-    assert_eq!(judge(DoneMeansTargetsMet::default(), &[progress(1, 1), done(2), progress(3, 3)]), Ok(()));
-    assert_eq!(judge(DoneMeansTargetsMet::default(), &[progress(1, 1)]), Ok(()), "it never said so");
+    assert_eq!(check(DoneMeansTargetsMet::default(), &[progress(1, 1), done(2), progress(3, 3)]), Ok(()));
+    assert_eq!(check(DoneMeansTargetsMet::default(), &[progress(1, 1)]), Ok(()), "it never said so");
     let crashed = [progress(1, 1), done(2), event(1, 3, Kind::Crashed)];
-    assert_eq!(judge(DoneMeansTargetsMet::default(), &crashed), Ok(()));
-    let wrong = judge(DoneMeansTargetsMet::default(), &[progress(1, 3), done(2), progress(3, 2)]).unwrap_err();
+    assert_eq!(check(DoneMeansTargetsMet::default(), &crashed), Ok(()));
+    let wrong = check(DoneMeansTargetsMet::default(), &[progress(1, 3), done(2), progress(3, 2)]).unwrap_err();
     assert_eq!(wrong, (3, "peer 1 said that it is done, but all stands at 2 of 3".into()));
 }

@@ -1,97 +1,97 @@
-//! What a statechart is made of: what a protocol publishes of itself, so that its states can be drawn before
-//! any peer has been in them. Which states peers enter and leave, the trace tells.
+//! The statechart descriptor that a protocol publishes, so that its states can be drawn before any peer has entered
+//! them. The trace records which states the peers enter and leave.
 
 use std::borrow::Cow;
 
 use serde::{Deserialize, Serialize};
 
-/// A statechart (Harel, Science of Computer Programming 8, 1987), as far as it is drawn.
+/// The drawable structure of a statechart (Harel, Science of Computer Programming 8, 1987).
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Chart {
-    /// What it is called.
+    /// The name of the chart.
     pub name: Cow<'static, str>,
-    /// The state in which a peer begins.
+    /// The initial state.
     pub initial: Cow<'static, str>,
-    /// All states, outer ones before those within them.
+    /// All states, parents before their substates.
     pub states: Vec<State>,
-    /// How one leads to another.
+    /// All transitions.
     pub transitions: Vec<Transition>,
 }
 
 /// A state.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct State {
-    /// Its name, unique in the chart.
+    /// The name, unique within the chart.
     pub name: Cow<'static, str>,
-    /// The state that it is a part of.
+    /// The parent state.
     pub parent: Option<Cow<'static, str>>,
-    /// The region of that state in which it lies, if it has any: they are all active at once.
+    /// The orthogonal region of the parent that contains this state, if any. All regions of a state are active at once.
     #[serde(default)]
     pub region: Option<Cow<'static, str>>,
-    /// The states in which it begins: one that lies in it, and one in each of its regions. Without the first, whoever enters it
-    /// stays there.
+    /// The initial substates: one direct substate, and one for each region. Without a direct one, a peer that enters
+    /// this state stays in it.
     #[serde(default)]
     pub initial: Vec<Cow<'static, str>>,
-    /// Is it the end of the state that it is a part of?
+    /// Whether this is a final state of its parent.
     #[serde(default)]
     pub is_final: bool,
-    /// What it does something with and stays: triggers, as transitions have them.
+    /// The triggers of internal transitions, which the state handles without being left.
     #[serde(default)]
     pub hooks: Vec<Cow<'static, str>>,
 }
 
-/// A way from a state to another, or back to the same.
+/// A transition to another state, or a self-transition.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Transition {
-    /// The state that is left.
+    /// The source state.
     pub from: Cow<'static, str>,
-    /// The state that is entered.
+    /// The target state.
     pub to: Cow<'static, str>,
-    /// What it follows on: the kind of a message, the name of a timer or of a signal. Empty: that is not known.
+    /// The trigger: a message kind, or the name of a timer or signal. Empty if unknown.
     pub trigger: Cow<'static, str>,
-    /// Is it taken only when something else holds, too?
+    /// Whether the transition has a guard condition.
     #[serde(default)]
     pub is_guarded: bool,
-    /// Where in the state that is entered it leads.
+    /// How the target state is entered.
     #[serde(default)]
     pub entry: Entry,
 }
 
-/// Where a transition leads in its target.
+/// How a transition enters its target state.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Entry {
-    /// To where that begins.
+    /// At its initial substate.
     #[default]
     Initial,
-    /// To the part of it in which it was left.
+    /// At the direct substate that was last active.
     ShallowHistory,
-    /// To the innermost state in which it was left.
+    /// At the innermost substate that was last active.
     DeepHistory,
 }
 
 impl Chart {
-    /// A chart without states yet.
+    /// Creates a chart without states.
     #[must_use]
     pub fn new(name: impl Into<Cow<'static, str>>, initial: impl Into<Cow<'static, str>>) -> Self {
         Self { name: name.into(), initial: initial.into(), ..Self::default() }
     }
 
-    /// The same with one more state.
+    /// Adds a top-level state.
     #[must_use]
     pub fn state(mut self, name: impl Into<Cow<'static, str>>) -> Self {
         self.states.push(State { name: name.into(), ..State::default() });
         self
     }
 
-    /// The same with one more state within another.
+    /// Adds a substate of `parent`.
     #[must_use]
     pub fn state_in(mut self, parent: impl Into<Cow<'static, str>>, name: impl Into<Cow<'static, str>>) -> Self {
         self.states.push(State { name: name.into(), parent: Some(parent.into()), ..State::default() });
         self
     }
 
-    /// The same with one more transition.
+    /// Adds a transition.
     #[must_use]
     pub fn transition(
         mut self,

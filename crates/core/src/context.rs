@@ -1,4 +1,4 @@
-//! What one activation may know and do.
+//! The inputs and effects that are available to one activation (one call of a handler).
 
 use std::fmt;
 use std::time::Duration;
@@ -6,27 +6,27 @@ use std::time::Duration;
 use crate::effects::Observation;
 use crate::{Effects, Host, Instant, PeerId, Protocol, Rng, Signature};
 
-/// What one activation may know and do: a value on the stack, made by the runtime for each call.
+/// The inputs and effects of one activation. The runtime creates a context on the stack for each call of a handler.
 ///
-/// Everything asked for leaves in the order asked. When the activation wrote to its disk
-/// ([`Context::persist`]), nothing else it asked for leaves before the write is durable, so an
-/// acknowledgement can never outrun its write.
+/// Effects are applied in the order in which they were requested. If the activation writes to its disk
+/// ([`Context::persist`]), its other effects are held until the write is durable, so an acknowledgement never overtakes
+/// its write.
 pub struct Context<'a, P: Protocol> {
-    /// This peer.
+    /// This peer's id.
     pub me: PeerId,
-    /// The time on this peer's own clock.
+    /// The time on this peer's local clock.
     pub now: Instant,
-    /// The peers that this one knows from the experiment's topology; may be empty. Never includes `me`.
+    /// This peer's neighbors in the experiment's topology. May be empty, and never includes `me`.
     pub neighbors: &'a [PeerId],
-    /// This activation's random numbers.
+    /// The random number generator of this activation.
     pub rng: Rng,
-    /// What all peers of the run share.
+    /// The configuration shared by all peers of the run.
     pub config: &'a P::Config,
     pub(crate) host: &'a dyn Host,
     pub(crate) effects: &'a mut dyn Effects<P>,
 }
 
-/// The parts of a context, for a runtime to fill in.
+/// The inputs of a [`Context`], supplied by a runtime.
 pub struct Activation<'a, P: Protocol> {
     /// See [`Context::me`].
     pub me: PeerId,
@@ -38,25 +38,25 @@ pub struct Activation<'a, P: Protocol> {
     pub rng: Rng,
     /// See [`Context::config`].
     pub config: &'a P::Config,
-    /// Signatures and the disk.
+    /// Provides signatures and disk reads.
     pub host: &'a dyn Host,
 }
 
 impl<'a, P: Protocol> Context<'a, P> {
-    /// A context whose effects go to `effects`. Only runtimes call this.
+    /// Creates a context that passes its effects to `effects`. Only runtimes call this.
     #[inline]
     pub fn new(parts: Activation<'a, P>, effects: &'a mut dyn Effects<P>) -> Self {
         let Activation { me, now, neighbors, rng, config, host } = parts;
         Self { me, now, neighbors, rng, config, host, effects }
     }
 
-    /// Sends `message` to `to`. It may be lost; to oneself it arrives like any other.
+    /// Sends `message` to `to`. It may be lost. A message to this peer itself is delivered like any other.
     #[inline]
     pub fn send(&mut self, to: PeerId, message: P::Message) {
         self.effects.send(to, message);
     }
 
-    /// Sends a copy of `message` to each of `peers`, in their order.
+    /// Sends a copy of `message` to each of `peers`, in order.
     #[inline]
     pub fn send_all(&mut self, peers: impl IntoIterator<Item = PeerId>, message: &P::Message) {
         for to in peers {
@@ -64,8 +64,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Calls [`Protocol::on_timer`] with `timer` once, `after` this moment on this peer's clock, unless
-    /// it reboots first.
+    /// Schedules one call of [`Protocol::on_timer`] with `timer`, `after` from now on this peer's clock. A restart
+    /// cancels it.
     #[inline]
     pub fn set_timer(&mut self, after: Duration, timer: P::Timer) {
         self.effects.set_timer(after, timer);
@@ -87,25 +87,25 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.persist(key, None);
     }
 
-    /// Writes a value under `key` on this peer's disk, or with `None` removes the key: as [`Context::persist`] and
-    /// [`Context::forget`], without a copy.
+    /// Writes a value under `key` on this peer's disk, or removes the key for `None`. Like [`Context::persist`] and
+    /// [`Context::forget`], but without copying.
     pub fn write(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.effects.write(key, value);
     }
 
-    /// As [`Context::write`], for what nobody waits for: what the peer says from now on may be heard although a crash
-    /// loses this write. Writes of either kind become durable in the order in which they were made.
+    /// Like [`Context::write`], but later effects do not wait for the write: other peers may observe them even if a
+    /// crash loses it. Writes of both kinds become durable in the order in which they were made.
     pub fn write_behind(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.effects.write_behind(key, value);
     }
 
-    /// What this peer's disk durably holds under `key`; not what this activation has just written.
+    /// Returns the durable value of `key` on this peer's disk. Writes of the current activation are not visible.
     #[must_use]
     pub fn stored(&self, key: &[u8]) -> Option<Vec<u8>> {
         self.host.stored(self.me, key)
     }
 
-    /// Calls `visit` with every stored key that begins with `prefix`, in byte order, and its value.
+    /// Calls `visit` with every stored key that starts with `prefix` and its value, in byte order.
     pub fn scan(&self, prefix: &[u8], mut visit: impl FnMut(&[u8], &[u8])) {
         self.host.scan(self.me, prefix, &mut visit);
     }
@@ -116,39 +116,38 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.sign(self.me, bytes)
     }
 
-    /// Did `author` sign `bytes`? False also when this peer does not know the author's key.
+    /// Returns whether `author` signed `bytes`. Returns false if this peer does not know the author's key.
     #[must_use]
     pub fn verify(&self, author: PeerId, bytes: &[u8], signature: &Signature) -> bool {
         self.host.verify(author, bytes, signature)
     }
 
-    /// This peer's public key, for whoever shall be able to check its signatures without knowing it.
+    /// Returns this peer's public key, with which peers that do not know it can verify its signatures.
     #[must_use]
     pub fn public_key(&self) -> [u8; 32] {
         self.host.public_key(self.me)
     }
 
-    /// Did the owner of this public key sign `bytes`? Nobody needs to know who that is.
+    /// Returns whether the owner of the public `key` signed `bytes`. The owner need not be a known peer.
     #[must_use]
     pub fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool {
         self.host.verify_key(key, bytes, signature)
     }
 
-    /// Says how far the target of this name is: `current` of `goal`. Drawn on the peer, red to green;
-    /// met when `current >= goal`.
+    /// Reports progress towards the named target: `current` of `goal`. The target is met when `current >= goal`. The
+    /// lab colours the peer from red to green accordingly.
     #[inline]
     pub fn progress(&mut self, target: &'static str, current: u64, goal: u64) {
         self.effects.progress(target, current, goal);
     }
 
-    /// Says that this peer has nothing left to do. It goes on serving others: a run ends when all are
-    /// done, together.
+    /// Marks this peer as done. It keeps serving other peers; a run completes when all peers are done at the same time.
     #[inline]
     pub fn done(&mut self) {
         self.effects.done();
     }
 
-    /// Writes a line into the trace. Formatted only when something records: pass `format_args!(..)`.
+    /// Adds a note to the trace. The note is formatted only if the run is recorded, so pass `format_args!(..)`.
     #[inline]
     pub fn note(&mut self, note: impl fmt::Display) {
         if self.effects.recording() {
@@ -156,8 +155,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Tells the trace where this peer stands in a picture of the protocol's own, such as its place on an
-    /// identifier circle: `x` from left to right and `y` from top to bottom, both 0 to 1.
+    /// Records this peer's position in a layout defined by the protocol, such as an identifier ring. `x` runs from left
+    /// to right and `y` from top to bottom, both from 0 to 1.
     #[inline]
     pub fn place(&mut self, x: f64, y: f64) {
         if self.effects.recording() {
@@ -165,8 +164,8 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Tells the trace which parts of a circle of keys this peer answers for now: from where to where, each 0 to 1
-    /// clockwise from the top, where [`Context::place`] is to put the peer, too. Nothing once it answers for none.
+    /// Records the ranges of a key ring that this peer now owns, as (start, end) pairs from 0 to 1 clockwise from the
+    /// top. Use [`Context::place`] to put the peer on the same ring. Pass no ranges when it owns none.
     #[inline]
     pub fn cover(&mut self, ranges: impl IntoIterator<Item = (f64, f64)>) {
         if self.effects.recording() {
@@ -175,8 +174,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Tells the trace how much there is now of something: it can be plotted over time. Names are few, and
-    /// short.
+    /// Records the current value of a metric, which can be plotted over time. Use a few short names.
     #[inline]
     pub fn measure(&mut self, name: &str, value: u64) {
         if self.effects.recording() {
@@ -184,10 +182,10 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Tells the trace whom this peer knows now as its `name`: all of them, the one that matters most first, or
-    /// nobody. It is drawn as links of the overlay, at every moment of the run; a peer that boots knows nobody.
+    /// Records the complete set of peers to which this peer now has the relation `name`, most important first; it may
+    /// be empty. The lab draws relations as overlay links at any time of the run. A peer starts without relations.
     ///
-    /// Say it when it has changed. Names are few, short, and in the singular, such as `successor` or `finger`.
+    /// Call this when the set changes. Use a few short singular names, such as `successor` or `finger`.
     #[inline]
     pub fn relate(&mut self, name: &str, peers: impl IntoIterator<Item = PeerId>) {
         if self.effects.recording() {
@@ -196,7 +194,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Tells the trace that this peer joined a community; each community is drawn as a picture of its own.
+    /// Records that this peer joined a community. Each community is drawn in its own view.
     #[inline]
     pub fn join(&mut self, community: &'static str) {
         if self.effects.recording() {
@@ -204,7 +202,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Tells the trace that a statechart entered `state`.
+    /// Records that a statechart entered `state`.
     #[inline]
     pub fn enter(&mut self, state: &str) {
         if self.effects.recording() {
@@ -212,7 +210,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
-    /// Tells the trace that a statechart left `state`.
+    /// Records that a statechart exited `state`.
     #[inline]
     pub fn exit(&mut self, state: &str) {
         if self.effects.recording() {

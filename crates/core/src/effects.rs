@@ -1,4 +1,4 @@
-//! Where effects go, and what the runtime can be asked.
+//! The interfaces that a runtime implements: it receives effects, and provides signatures and disk reads.
 
 use std::fmt;
 use std::time::Duration;
@@ -7,101 +7,102 @@ use serde::{Deserialize, Serialize};
 
 use crate::{PeerId, Protocol};
 
-/// Where effects go: the simulator's queue, a socket, a model checker's list, a test's vector.
+/// A receiver of effects: the simulator's queue, a socket, a model checker's list or a test's vector.
 pub trait Effects<P: Protocol> {
-    /// Sends a message; it may be lost, and arrives at most once unless the network duplicates.
+    /// Sends a message. It may be lost, and is delivered at most once unless the network duplicates it.
     fn send(&mut self, to: PeerId, message: P::Message);
 
-    /// Hands `timer` back once, `after` this moment on the peer's own clock.
+    /// Schedules `timer` to fire once, `after` from now on the peer's local clock.
     fn set_timer(&mut self, after: Duration, timer: P::Timer);
 
-    /// Reports to the layer above.
+    /// Reports an indication to the layer above.
     fn indicate(&mut self, indication: P::Indication);
 
     /// Writes `value` under `key` on the peer's disk; `None` removes the key.
     fn persist(&mut self, key: &[u8], value: Option<&[u8]>);
 
-    /// The same of a key and a value that the protocol does not keep: who keeps them need not copy them.
+    /// Like [`Effects::persist`], but takes ownership, so that the runtime need not copy the key and the value.
     fn write(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.persist(&key, value.as_deref());
     }
 
-    /// The same of what nobody waits for: what the peer says meanwhile may be heard although a crash loses this write.
+    /// Like [`Effects::write`], but later effects do not wait: other peers may observe them even if a crash loses this
+    /// write.
     fn write_behind(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
         self.write(key, value);
     }
 
-    /// Says how far a target is: `current` of `goal`.
+    /// Reports progress towards a target: `current` of `goal`.
     fn progress(&mut self, target: &'static str, current: u64, goal: u64);
 
-    /// Says that this peer has nothing left to do; it goes on serving others.
+    /// Marks the peer as done. It keeps serving other peers.
     fn done(&mut self);
 
-    /// What the trace shall hear of the protocol's inner life. Called only when [`Effects::recording`].
+    /// Adds an observation of the protocol's internals to the trace. Called only if [`Effects::recording`] is true.
     fn observe(&mut self, observation: Observation<'_>);
 
-    /// Is anybody recording? Formatting can be skipped otherwise.
+    /// Returns whether the run is recorded. If it is not, formatting can be skipped.
     fn recording(&self) -> bool;
 }
 
-/// Something a protocol tells the trace and nobody else.
+/// Information that a protocol reports only to the trace.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub enum Observation<'a> {
-    /// The peer joined the community of this name.
+    /// The peer joined the named community.
     Joined(&'static str),
     /// A statechart entered this state.
     Entered(&'a str),
-    /// A statechart left this state.
+    /// A statechart exited this state.
     Exited(&'a str),
-    /// The peer stands here in the protocol's own picture, both 0 to 1.
+    /// The peer's position in a layout defined by the protocol. Both coordinates are from 0 to 1.
     Placed {
         /// From left to right.
         x: f64,
         /// From top to bottom.
         y: f64,
     },
-    /// The peer answers for these parts of a circle of keys.
+    /// The ranges of a key ring that the peer owns.
     Covers {
-        /// From where to where, each 0 to 1 clockwise from the top.
+        /// (start, end) pairs, from 0 to 1 clockwise from the top.
         ranges: &'a [(f64, f64)],
     },
-    /// Something that can be plotted over time: what it is called, and how much it is now.
+    /// The current value of a metric, which can be plotted over time.
     Measured {
-        /// Its name, for example `log`.
+        /// The metric's name, for example `log`.
         name: &'a str,
-        /// How much.
+        /// The current value.
         value: u64,
     },
-    /// Whom the peer knows now in this way: all of them, or nobody.
+    /// The complete, possibly empty, set of peers to which the peer now has a relation.
     Related {
-        /// As what, for example `successor`.
+        /// The relation's name, for example `successor`.
         name: &'a str,
-        /// Who they are, the one that matters most first.
+        /// The peers, most important first.
         peers: &'a [PeerId],
     },
-    /// A line for a person to read.
+    /// A human-readable note.
     Note(fmt::Arguments<'a>),
 }
 
-/// What an activation may ask of its runtime: signatures and the disk's content.
+/// The services that a runtime provides to an activation: signatures and disk reads.
 pub trait Host {
     /// Signs `bytes` with the key of `me`.
     fn sign(&self, me: PeerId, bytes: &[u8]) -> Signature;
 
-    /// Did `author` sign `bytes`? False also when the author's key is not known here.
+    /// Returns whether `author` signed `bytes`. Returns false if the author's key is unknown.
     fn verify(&self, author: PeerId, bytes: &[u8], signature: &Signature) -> bool;
 
-    /// The public key of `me`: 32 bytes of Ed25519 (RFC 8032).
+    /// Returns the 32-byte Ed25519 public key (RFC 8032) of `me`.
     fn public_key(&self, me: PeerId) -> [u8; 32];
 
-    /// Did the owner of this public key sign `bytes`?
+    /// Returns whether the owner of the public `key` signed `bytes`.
     fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool;
 
-    /// What the disk of `me` durably holds under `key`.
+    /// Returns the durable value of `key` on the disk of `me`.
     fn stored(&self, me: PeerId, key: &[u8]) -> Option<Vec<u8>>;
 
-    /// Calls `visit` with every key that begins with `prefix`, in byte order, and its value.
+    /// Calls `visit` with every key that starts with `prefix` and its value, in byte order.
     fn scan(&self, me: PeerId, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]));
 }
 

@@ -1,8 +1,8 @@
-//! Texts as they must stand in what others draw: a chart or a run goes into several such formats.
+//! Escaping of text for the formats to which charts and runs are exported.
 
 use std::fmt::{self, Display, Write};
 
-/// A text within XML or HTML, also within a quoted attribute. Characters that XML cannot hold become �.
+/// Escapes text for XML or HTML, including quoted attributes. Characters that XML does not allow become �.
 pub fn xml(text: &str) -> impl Display {
     fmt::from_fn(move |f| {
         text.chars().try_for_each(|c| match c {
@@ -19,7 +19,7 @@ pub fn xml(text: &str) -> impl Display {
     })
 }
 
-/// A text within the quotes of a string in DOT.
+/// Escapes text for a quoted DOT string.
 pub fn dot(text: &str) -> impl Display {
     fmt::from_fn(move |f| {
         text.chars().try_for_each(|c| match c {
@@ -30,7 +30,7 @@ pub fn dot(text: &str) -> impl Display {
     })
 }
 
-/// A text in a Mermaid diagram, where punctuation may mean something: such characters by their number.
+/// Escapes text for a Mermaid diagram. Punctuation that may be syntax becomes a numeric entity.
 pub fn mermaid(text: &str) -> impl Display {
     fmt::from_fn(move |f| {
         text.chars().try_for_each(|c| match c {

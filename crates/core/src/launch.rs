@@ -1,4 +1,4 @@
-//! How an experiment's parameters become a protocol's configuration and its peers.
+//! Builds a protocol's configuration and peers from an experiment's parameters.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,46 +10,46 @@ use crate::Protocol;
 use crate::chart::Chart;
 use crate::property::Property;
 
-/// A protocol that an experiment can start: it makes its configuration and its peers from parameters.
+/// A protocol that an experiment can start, because it builds its configuration and its peers from parameters.
 pub trait Launch: Protocol {
-    /// The configuration that all peers share.
+    /// Builds the configuration shared by all peers.
     ///
     /// # Errors
-    /// When a parameter is missing, of another type, or out of range.
+    /// When a parameter is missing, has the wrong type or is out of range.
     fn config(parameters: &Parameters) -> Result<Self::Config, ParameterError>;
 
-    /// One peer as it is before it boots, with nothing from its disk.
+    /// Creates a peer's state before it starts, without reading its disk.
     fn peer(config: &Self::Config, seat: Seat) -> Self;
 
-    /// The request that a person typed, for example on the page; `None` when the protocol takes none.
+    /// Parses a request that a user typed, for example in the lab. Returns `None` if the protocol has no such request.
     fn request(text: &str) -> Option<Self::Request> {
         let _ = text;
         None
     }
 
-    /// The statechart whose states its peers enter and leave ([`Context::enter`](crate::Context::enter)), so
-    /// that it can be drawn as a whole.
+    /// Returns the statechart whose states the peers enter and exit ([`Context::enter`](crate::Context::enter)), so
+    /// that the whole chart can be drawn.
     #[must_use]
     fn chart() -> Option<Chart> {
         None
     }
 
-    /// What must hold in every run; an experiment names those that are checked.
+    /// Returns the properties that must hold in every run. An experiment names those to check.
     #[must_use]
     fn properties() -> Vec<Property<Self>> {
         Vec::new()
     }
 }
 
-/// The most peers of a run: an event's id has 24 bits for the peer.
+/// The maximum number of peers in a run: an event id has 24 bits for the peer.
 pub const MAX_PEERS: u32 = (1 << 24) - 1;
 
-/// A peer's place in an experiment.
+/// A peer's number and the size of its run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Seat {
-    /// The peer's number, 1 to `peers`; what `peerid` means in an expression.
+    /// The peer's number, 1 to `peers`. This is `peerid` in an expression.
     pub peerid: u32,
-    /// How many peers take part.
+    /// The number of peers.
     pub peers: u32,
 }
 
@@ -63,21 +63,21 @@ pub struct Parameters(pub BTreeMap<String, Value>);
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Value {
-    /// A number of things.
+    /// A non-negative integer.
     Count(u64),
     /// A fraction or a factor.
     Number(f64),
-    /// Yes or no.
+    /// A boolean.
     Flag(bool),
     /// Text, or one of several choices.
     Text(String),
-    /// A span of time.
+    /// A duration.
     Span(Duration),
     /// An expression's value for each peer, peer 1 first.
     PerPeer(#[serde(with = "runs_of_equals")] Arc<[u64]>),
 }
 
-/// As a person writes it in an experiment; values per peer are only counted.
+/// Formats the value as an experiment writes it. Per-peer values are shown as their sum.
 impl std::fmt::Display for Value {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -91,39 +91,39 @@ impl std::fmt::Display for Value {
     }
 }
 
-/// Why parameters make no configuration.
+/// The reason why parameters do not give a configuration.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum ParameterError {
     /// The protocol needs a parameter that the experiment does not declare.
     #[error("{name}: the protocol needs this parameter; declare it in the experiment's parameters")]
     Missing {
-        /// Its name.
+        /// The parameter's name.
         name: String,
     },
-    /// The parameter is of another type than the protocol needs.
+    /// The parameter has the wrong type.
     #[error("{name}: expected {expected}")]
     Type {
-        /// Its name.
+        /// The parameter's name.
         name: String,
-        /// What the protocol needs, for example "a count".
+        /// The expected type, for example "a count".
         expected: &'static str,
     },
-    /// The value is not one that the protocol can work with.
+    /// The value is outside the range that the protocol supports.
     #[error("{name}: {why}")]
     Range {
-        /// Its name.
+        /// The parameter's name.
         name: String,
-        /// What is allowed.
+        /// The allowed values.
         why: String,
     },
 }
 
 impl Parameters {
-    /// The number of peers: the parameter `peers`.
+    /// Returns the number of peers: the parameter `peers`.
     ///
     /// # Errors
-    /// When it is missing, no count, zero, or above [`MAX_PEERS`].
+    /// When it is missing, not a count, zero, or above [`MAX_PEERS`].
     pub fn peers(&self) -> Result<u32, ParameterError> {
         let peers = self.count("peers")?;
         u32::try_from(peers).ok().filter(|peers| (1..=MAX_PEERS).contains(peers)).ok_or_else(|| ParameterError::Range {
@@ -132,10 +132,10 @@ impl Parameters {
         })
     }
 
-    /// A number of things.
+    /// Returns a non-negative integer.
     ///
     /// # Errors
-    /// When the parameter is missing or no count.
+    /// When the parameter is missing or not a count.
     pub fn count(&self, name: &str) -> Result<u64, ParameterError> {
         match self.get(name)? {
             Value::Count(count) => Ok(*count),
@@ -143,10 +143,10 @@ impl Parameters {
         }
     }
 
-    /// A fraction or a factor.
+    /// Returns a fraction or a factor.
     ///
     /// # Errors
-    /// When the parameter is missing or no number.
+    /// When the parameter is missing or not a number.
     pub fn number(&self, name: &str) -> Result<f64, ParameterError> {
         match self.get(name)? {
             Value::Number(number) => Ok(*number),
@@ -155,10 +155,10 @@ impl Parameters {
         }
     }
 
-    /// Yes or no.
+    /// Returns a boolean.
     ///
     /// # Errors
-    /// When the parameter is missing or no flag.
+    /// When the parameter is missing or not a flag.
     pub fn flag(&self, name: &str) -> Result<bool, ParameterError> {
         match self.get(name)? {
             Value::Flag(flag) => Ok(*flag),
@@ -166,10 +166,10 @@ impl Parameters {
         }
     }
 
-    /// Text.
+    /// Returns text.
     ///
     /// # Errors
-    /// When the parameter is missing or no text.
+    /// When the parameter is missing or not text.
     pub fn text(&self, name: &str) -> Result<&str, ParameterError> {
         match self.get(name)? {
             Value::Text(text) => Ok(text),
@@ -177,10 +177,10 @@ impl Parameters {
         }
     }
 
-    /// A span of time.
+    /// Returns a duration.
     ///
     /// # Errors
-    /// When the parameter is missing or no span.
+    /// When the parameter is missing or not a duration.
     pub fn span(&self, name: &str) -> Result<Duration, ParameterError> {
         match self.get(name)? {
             Value::Span(span) => Ok(*span),
@@ -188,10 +188,10 @@ impl Parameters {
         }
     }
 
-    /// An expression's value for each peer, peer 1 first.
+    /// Returns an expression's value for each peer, peer 1 first.
     ///
     /// # Errors
-    /// When the parameter is missing or no expression.
+    /// When the parameter is missing or not an expression.
     pub fn per_peer(&self, name: &str) -> Result<Arc<[u64]>, ParameterError> {
         match self.get(name)? {
             Value::PerPeer(values) => Ok(Arc::clone(values)),
@@ -199,10 +199,10 @@ impl Parameters {
         }
     }
 
-    /// The value of this parameter, or an error that names it.
+    /// Returns the value of a parameter.
     ///
     /// # Errors
-    /// When the parameter is missing.
+    /// When the parameter is missing; the error names it.
     pub fn get(&self, name: &str) -> Result<&Value, ParameterError> {
         self.0.get(name).ok_or_else(|| ParameterError::Missing { name: name.into() })
     }

@@ -1,13 +1,12 @@
-//! The core of Rumormill: what a protocol is, and what it may know and do.
+//! The core of Rumormill: the protocol interface, with its inputs and effects.
 //!
-//! A distributed system is a set of state machines that exchange messages. Here the machine is a
-//! [`Protocol`]: a plain value with handlers for messages, timers and requests. A handler does no I/O;
-//! it asks for effects of its [`Context`]. Whoever owns the value carries them out: the simulator, a
-//! real node, a checker, or a test ([`testing`]).
+//! A distributed system is a set of state machines that exchange messages. Each machine is a [`Protocol`]: a plain
+//! value with handlers for messages, timers and requests. A handler performs no I/O; it requests effects through its
+//! [`Context`]. The runtime that owns the value applies them: the simulator, a real node, a checker or a test
+//! ([`testing`]).
 //!
-//! This crate has no I/O, no clock, no thread and no unseeded randomness. The guide's page "Your first
-//! protocol" (`docs/first-protocol.md`, also the front page of the `rumormill` crate) writes one in sixty
-//! lines.
+//! This crate uses no I/O, clock, thread or unseeded randomness. The guide "Your first protocol"
+//! (`docs/first-protocol.md`, also the front page of the `rumormill` crate) builds a protocol in sixty lines.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod chart;
@@ -18,11 +17,13 @@ pub mod escape;
 mod id;
 mod launch;
 mod measure;
+pub mod membership;
 mod outcome;
 pub mod plan;
 pub mod property;
 mod protocol;
 pub mod rng;
+#[deprecated(note = "renamed to `membership`")]
 pub mod roll;
 mod stack;
 pub mod testing;

@@ -1,4 +1,4 @@
-//! Length and hash of an encoded message without encoding it into a buffer.
+//! Computes the length and hash of an encoded message without a buffer.
 
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;

@@ -1,4 +1,4 @@
-//! How a run ended.
+//! The outcome of a run.
 
 use std::fmt;
 
@@ -9,20 +9,20 @@ use serde::{Deserialize, Serialize};
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Outcome {
-    /// Every target met and every peer done, or the time that the experiment asked for went by.
+    /// Every peer was done and every target met, or the run lasted for the duration that the experiment specified.
     Completed,
-    /// Not complete when its time was up.
+    /// The time limit was reached before the run completed.
     TimeLimit,
-    /// A person or program stopped it.
+    /// A user or a program stopped the run.
     Stopped,
-    /// A property did not hold.
+    /// A property was violated.
     Violated,
-    /// It could not go on: the run's record says why.
+    /// The run could not continue; its record gives the reason.
     Failed,
 }
 
 impl Outcome {
-    /// The name in files, on the page and in JSON.
+    /// Returns the name used in files, in the lab and in JSON.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {

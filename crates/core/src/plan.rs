@@ -1,5 +1,5 @@
-//! What the world does to a run: the network between the peers, and the faults. Data only; the
-//! simulator applies it between effects and queue, a real node in its link layer.
+//! The fault plan of a run: its network model, disk model and faults. A plan is plain data. The simulator applies it
+//! between a peer's effects and the event queue, and a real node in its link layer.
 
 pub mod words;
 
@@ -9,55 +9,54 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// Network, disk, faults and churn of a run.
+/// The network, disk, faults and churn of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Plan {
-    /// The network when nothing is wrong.
+    /// The network in the absence of faults.
     pub network: Network,
-    /// How long a disk write takes to be durable.
+    /// The disk model.
     pub disk: Disk,
-    /// What goes wrong, and when; in any order.
+    /// The scheduled faults, in any order.
     pub faults: Vec<Timed>,
-    /// Peers that come and go all the time.
+    /// Peers that leave and rejoin continually.
     pub churn: Option<Churn>,
 }
 
 /// The network between all peers.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Network {
-    /// How long a message travels.
+    /// The message latency.
     pub latency: Latency,
-    /// What else happens to messages on every link.
+    /// The conditions on every link.
     pub conditions: Conditions,
 }
 
-/// How long a message travels, one way.
+/// A distribution of one-way message latency.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Latency {
-    /// Always this long.
+    /// A fixed latency.
     Constant(Duration),
-    /// Anything between two spans, each equally likely.
+    /// Uniform between two durations.
     Uniform {
-        /// The least.
+        /// The minimum latency.
         min: Duration,
-        /// The most.
+        /// The maximum latency.
         max: Duration,
     },
-    /// `min` plus a lognormal span: most are near the median, a few take long.
+    /// `min` plus a lognormal duration: most latencies are near the median, with a long tail.
     LogNormal {
-        /// What every message takes at least.
+        /// The minimum latency.
         min: Duration,
-        /// The median of what comes on top.
+        /// The median of the lognormal part.
         median: Duration,
-        /// Standard deviation of the logarithm, for example 0.5.
+        /// The standard deviation of the logarithm, for example 0.5.
         sigma: f64,
     },
-    /// Measured round-trip times between sites; half of one is the latency. Peer number p sits at site
-    /// `(p - 1) % sites`.
+    /// Half of the measured round-trip time between two sites. Peer p is at site `(p - 1) % sites`.
     Matrix(Arc<Matrix>),
-    /// Regions with a latency between each two; peer number p is in region `(p - 1) % regions`.
+    /// A latency for each pair of regions. Peer p is in region `(p - 1) % regions`.
     Regions(Arc<Regions>),
 }
 
@@ -71,51 +70,51 @@ impl Default for Latency {
 /// Measured round-trip times.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Matrix {
-    /// Number of sites.
+    /// The number of sites.
     pub sites: u32,
-    /// Round-trip times in microseconds, row after row, `sites * sites` of them; the diagonal is what two
-    /// peers at one site see.
+    /// `sites * sites` round-trip times in microseconds, in row-major order. The diagonal applies to two peers at the
+    /// same site.
     pub round_trip_us: Vec<u32>,
 }
 
-/// Regions of the world.
+/// Geographic regions and the latencies between them.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Regions {
-    /// Their names.
+    /// The names of the regions.
     pub names: Vec<String>,
-    /// One-way latency between each two, row after row; the diagonal is within one.
+    /// The one-way latency for each pair, in row-major order. The diagonal applies within a region.
     pub latency: Vec<Duration>,
-    /// Each message takes up to this fraction longer, for example 0.1.
+    /// The maximum fraction added to each message's latency, for example 0.1.
     pub jitter: f64,
 }
 
-/// What happens to messages on a link, besides latency.
+/// The conditions of a link other than its latency.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Conditions {
-    /// Probability that a message is lost, 0 to 1.
+    /// The probability that a message is lost, 0 to 1.
     pub loss: f64,
-    /// Probability that a message arrives twice, 0 to 1.
+    /// The probability that a message is delivered twice, 0 to 1.
     pub duplication: f64,
-    /// Probability that a message is held back by up to `reordering_by`, so that later ones overtake it.
+    /// The probability that a message is delayed by up to `reordering_by`, so that later messages overtake it.
     pub reordering: f64,
-    /// How long a held-back message waits at most.
+    /// The maximum extra delay of a reordered message.
     pub reordering_by: Duration,
-    /// Added to every message's latency.
+    /// A delay added to every message's latency.
     pub delay: Duration,
-    /// Bits per second that a link carries, or no limit. Messages queue before it.
+    /// The link's capacity in bits per second, or `None` for no limit. Excess messages queue.
     pub bandwidth: Option<u64>,
-    /// Bits per second that a peer sends over all its links together, or no limit: what its line to the network
-    /// carries. Messages queue before it.
+    /// A peer's total upload capacity over all its links in bits per second, or `None` for no limit. Excess messages
+    /// queue.
     pub upload: Option<u64>,
 }
 
-/// How long a disk takes and what a crash does to it.
+/// A disk's latency and its behaviour in a crash.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Disk {
-    /// From a write to its being durable.
+    /// The time until a write is durable.
     pub latency: Duration,
-    /// Probability that a crash in that time also keeps a prefix of the writes that were not yet durable
-    /// (as a disk with a cache may), 0 to 1. What was durable always stays.
+    /// The probability, 0 to 1, that a crash preserves a prefix of the writes that were not yet durable, as a disk with
+    /// a cache may. Durable writes always survive.
     pub keeps_unsynced: f64,
 }
 
@@ -126,173 +125,171 @@ impl Default for Disk {
     }
 }
 
-/// A fault and when it happens.
+/// A fault and its time.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Timed {
-    /// After the start of the run.
+    /// The time since the start of the run.
     pub at: Duration,
-    /// What happens.
+    /// The fault.
     pub fault: Fault,
 }
 
-/// What can go wrong, and be mended.
+/// A fault, or the recovery from one.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Fault {
-    /// Messages between different groups are lost; peers in no group form one more. Replaces an earlier
-    /// partition.
+    /// Drops messages between different groups. Peers in no group form one more group. Replaces an earlier partition.
     Partition {
-        /// The groups; a peer in several belongs to the first.
+        /// The groups. A peer that is in several belongs to the first.
         groups: Vec<Peers>,
     },
-    /// Messages from the first peers to the second are lost, the other way they pass. Adds to what is cut.
+    /// An asymmetric partition: drops messages from `from` to `to`, but not in the other direction. Adds to earlier
+    /// cuts.
     Cut {
-        /// Senders.
+        /// The senders.
         from: Peers,
-        /// Receivers.
+        /// The receivers.
         to: Peers,
-        /// Also the other way.
+        /// Whether the other direction is cut too.
         both: bool,
     },
     /// Ends every partition, cut and link condition.
     Heal,
-    /// From now on these conditions hold on links from the first to the second peers, in place of the
-    /// network's own; `None` ends it.
+    /// Overrides the network's conditions on the links from `from` to `to`.
     Link {
-        /// Senders.
+        /// The senders.
         from: Peers,
-        /// Receivers.
+        /// The receivers.
         to: Peers,
-        /// What holds.
+        /// The new conditions, or `None` to end the override.
         conditions: Option<Conditions>,
     },
-    /// The network's conditions on all links without conditions of their own, from now on.
+    /// Sets the conditions of all links that have no override.
     Conditions(Conditions),
-    /// The peers stop at once, without a word.
+    /// The peers stop immediately, without notice.
     Crash {
-        /// Which.
+        /// The affected peers.
         peers: Peers,
     },
-    /// Crashed peers boot again. Peers that are up are left alone.
+    /// Crashed peers restart. Peers that are up are not affected.
     Restart {
-        /// Which.
+        /// The affected peers.
         peers: Peers,
-        /// With what their disk held, or with an empty one.
+        /// Whether the peers keep their disks.
         disk: DiskFate,
     },
-    /// The peers freeze: messages and timers wait.
+    /// The peers are suspended; their messages and timers queue.
     Pause {
-        /// Which.
+        /// The affected peers.
         peers: Peers,
     },
-    /// Paused peers go on with what waited.
+    /// Paused peers resume and process their queued input.
     Resume {
-        /// Which.
+        /// The affected peers.
         peers: Peers,
     },
-    /// Every message and timer reaches these peers' handlers later, as if each took `by` to work off; zero
-    /// ends it.
+    /// The peers process each message and timer as if it took `by`. Zero ends the slowdown.
     Slow {
-        /// Which.
+        /// The affected peers.
         peers: Peers,
-        /// Time per message or timer.
+        /// The processing time for each message or timer.
         by: Duration,
     },
-    /// The peers' clocks jump and drift.
+    /// Clock skew: the peers' clocks jump and drift.
     Clock {
-        /// Which.
+        /// The affected peers.
         peers: Peers,
-        /// Nanoseconds that the clock shows more (less when negative) from now on.
+        /// The clock's offset from now on, in nanoseconds. Negative values set it back.
         offset_ns: i64,
-        /// Parts per million by which it runs faster (slower when negative).
+        /// The clock's drift in parts per million. Negative values slow it down.
         drift_ppm: i32,
     },
-    /// The peers boot only now; without this they boot at the start.
+    /// The peers start at this time instead of at the start of the run.
     Join {
-        /// Which.
+        /// The affected peers.
         peers: Peers,
     },
-    /// No fault, but like one it comes from outside: somebody asks something of the peers' protocol
-    /// ([`Launch::request`](crate::Launch::request)). Peers that are down are not asked.
+    /// An external request to the peers' protocol ([`Launch::request`](crate::Launch::request)), scheduled like a
+    /// fault. Peers that are down do not receive it.
     Request {
-        /// Which.
+        /// The affected peers.
         peers: Peers,
-        /// What, as a person types it.
+        /// The request, as a user types it.
         text: String,
     },
-    /// From now on these parameters have these values, for all peers; the others keep theirs. What peers
-    /// have already made of the old values stays.
+    /// Changes these parameters for all peers; other parameters keep their values. State that peers derived from the
+    /// old values is unchanged.
     Set {
         /// The parameters that change.
         parameters: crate::Parameters,
     },
 }
 
-/// What a restarted peer finds.
+/// The state of a peer's disk after a restart.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum DiskFate {
-    /// What was durable when it crashed.
+    /// The disk keeps what was durable at the crash.
     Kept,
-    /// Nothing.
+    /// The disk is empty.
     Lost,
 }
 
-/// Some of a run's peers, whatever their number.
+/// A selection of peers that applies to a run of any size.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Peers {
-    /// All of them.
+    /// All peers.
     All,
-    /// These numbers, 1 to N; others are ignored.
+    /// The peers with these numbers, 1 to N. Other numbers are ignored.
     Numbers(Vec<u32>),
-    /// Peers in order, from one fraction of them to another: halves are 0 to 0.5 and 0.5 to 1.
+    /// A contiguous fraction of the peers, in order. The two halves are 0 to 0.5 and 0.5 to 1.
     Share {
-        /// 0 to 1.
+        /// The start, 0 to 1.
         from: f64,
-        /// 0 to 1.
+        /// The end, 0 to 1.
         to: f64,
     },
-    /// This many, drawn by the run's seed and `draw` (so that two faults can name the same ones).
+    /// A random sample, determined by the run's seed and `draw`, so that two faults can select the same peers.
     Random {
-        /// How many; all when there are not so many.
+        /// The sample size. All peers are selected if there are fewer.
         count: u32,
-        /// Which draw.
+        /// Identifies the sample.
         draw: u32,
     },
 }
 
-/// Peers that come and go, each by a schedule of its own.
+/// Churn: peers leave and rejoin, each on its own schedule.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Churn {
-    /// Sessions and absences of exponential length (memoryless).
+    /// Exponentially distributed (memoryless) uptimes and downtimes.
     Exponential {
-        /// Mean length of a session.
+        /// The mean uptime.
         mean_up: Duration,
-        /// Mean length of an absence.
+        /// The mean downtime.
         mean_down: Duration,
-        /// Which peers come and go.
+        /// The peers that churn.
         peers: Peers,
-        /// What a returning peer finds.
+        /// Whether a returning peer keeps its disk.
         disk: DiskFate,
-        /// No more crashes after this time; absent ones still return.
+        /// No peer leaves after this time. Absent peers still return.
         until: Duration,
     },
-    /// Exactly these absences: (peer number, from, to).
+    /// An explicit list of absences.
     Schedule {
-        /// The absences.
+        /// The absences, as (peer number, start, end).
         absences: Vec<(u32, Duration, Duration)>,
-        /// What a returning peer finds.
+        /// Whether a returning peer keeps its disk.
         disk: DiskFate,
     },
 }
 
 impl Peers {
-    /// The numbers of these peers among `peers`, ascending, each once.
+    /// Returns the selected peer numbers in a run of `peers` peers, ascending and without duplicates.
     #[must_use]
     pub fn resolve(&self, seed: u64, peers: u32) -> Vec<u32> {
         let mut numbers: Vec<u32> = match self {
@@ -354,7 +351,7 @@ impl Plan {
             .with_fault(during.end, Fault::Restart { peers, disk: DiskFate::Kept })
     }
 
-    /// The faults in the order in which they happen; those of one moment as they stand in the plan.
+    /// Returns the faults in time order. Simultaneous faults keep their order in the plan.
     #[must_use]
     pub fn schedule(&self) -> Vec<&Timed> {
         let mut timeline: Vec<&Timed> = self.faults.iter().collect();

@@ -1,9 +1,9 @@
-//! Properties: what must hold of a protocol's peers, and of the trace of a run.
+//! Safety and liveness properties over a protocol's peers and over the trace of a run.
 //!
-//! They are written beside the protocol ([`Launch::properties`](crate::Launch::properties)), and an
-//! experiment names those to check. `always`, `never` and `eventually` are those of temporal logic
-//! (Manna and Pnueli, "The Temporal Logic of Reactive and Concurrent Systems", 1992) over one run. The guide's
-//! page "Properties" (`docs/properties.md`) shows how to write one.
+//! A protocol declares its properties in [`Launch::properties`](crate::Launch::properties), and an experiment names
+//! those to check. `always`, `never` and `eventually` are the operators of temporal logic (Manna and Pnueli, "The
+//! Temporal Logic of Reactive and Concurrent Systems", 1992), applied to one run. The guide "Properties"
+//! (`docs/properties.md`) shows how to write one.
 
 use std::fmt;
 use std::sync::Arc;
@@ -13,57 +13,57 @@ use serde::{Deserialize, Serialize};
 use crate::trace::{Event, EventId};
 use crate::{Instant, Protocol, Seat};
 
-/// Something that must hold in every run.
+/// A condition that must hold in every run.
 pub struct Property<P: Protocol> {
-    /// How experiments call it: `a_name_like_this`.
+    /// The name that experiments use: `a_name_like_this`.
     pub name: &'static str,
-    /// What it says, as a sentence for a person.
+    /// A one-sentence description.
     pub about: &'static str,
-    /// When and of what it is checked.
+    /// What is checked, and when.
     pub rule: Rule<P>,
 }
 
-/// When and of what a property is checked. What a check returns as an error says why it does not hold.
+/// What a property checks, and when. A check's error explains the violation.
 #[non_exhaustive]
 pub enum Rule<P: Protocol> {
-    /// Of a peer, after each of its activations.
+    /// Checks a peer after each of its activations.
     Each(Arc<PeerCheck<P>>),
-    /// Of all peers together, after activations.
+    /// Checks the global state after activations.
     Always(Arc<WorldCheck<P>>),
-    /// Of all peers together, at the end of the run.
+    /// Checks the global state at the end of the run.
     Eventually(Arc<WorldCheck<P>>),
-    /// Of the trace, event by event.
+    /// Checks the trace, event by event.
     Trace(Arc<NewMonitor>),
 }
 
-/// Looks at one peer.
+/// A check of one peer.
 pub type PeerCheck<P> = dyn Fn(&Peer<'_, P>) -> Result<(), String> + Send + Sync;
 
-/// Looks at all peers.
+/// A check of the global state.
 pub type WorldCheck<P> = dyn Fn(&World<'_, P>) -> Result<(), String> + Send + Sync;
 
-/// Makes a reader of one run's trace.
+/// Creates the monitor for one run's trace.
 pub type NewMonitor = dyn Fn() -> Box<dyn Monitor + Send> + Send + Sync;
 
-/// Reads the trace of one run. What it remembers of it must be bounded.
+/// Checks the trace of one run. Its memory use must be bounded.
 pub trait Monitor {
-    /// The next event. A simulation's events come in the order of (time, id), those of real peers nearly so.
+    /// Processes the next event. A simulation's events arrive in (time, id) order, and those of real peers nearly so.
     ///
     /// # Errors
-    /// Says what is wrong, when this event shows it.
+    /// A description of the violation that this event reveals.
     fn event(&mut self, event: &Event) -> Result<(), String>;
 
-    /// The run came to its end: complete, or its time is up.
+    /// Called when the run has completed or reached its time limit.
     ///
     /// # Errors
-    /// Says what is wrong, when the end shows it.
+    /// A description of the violation that the end reveals.
     fn end(&mut self) -> Result<(), String> {
         Ok(())
     }
 }
 
 impl<P: Protocol> Property<P> {
-    /// Holds of all peers together at every moment.
+    /// An invariant of the global state.
     #[must_use]
     pub fn always<V: Verdict>(
         name: &'static str,
@@ -74,7 +74,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
     }
 
-    /// Holds of every peer by itself at every moment. Cheap: only the peer that was activated is looked at.
+    /// An invariant of each peer's state. It is cheap, because only the activated peer is checked.
     #[must_use]
     pub fn always_each<V: Verdict>(
         name: &'static str,
@@ -85,7 +85,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
     }
 
-    /// Never happens to all peers together.
+    /// A condition on the global state that must never be true.
     #[must_use]
     pub fn never<S: Sighting>(
         name: &'static str,
@@ -99,7 +99,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
     }
 
-    /// Never happens to any peer. Cheap: only the peer that was activated is looked at.
+    /// A condition that must never be true of any peer. It is cheap, because only the activated peer is checked.
     #[must_use]
     pub fn never_each<S: Sighting>(
         name: &'static str,
@@ -113,7 +113,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
     }
 
-    /// Holds of all peers together at the end of the run: when it is complete, or its time is up.
+    /// A condition on the global state that must hold when the run completes or reaches its time limit.
     #[must_use]
     pub fn eventually<V: Verdict>(
         name: &'static str,
@@ -126,7 +126,7 @@ impl<P: Protocol> Property<P> {
         Self { name, about, rule: Rule::Eventually(Arc::new(check)) }
     }
 
-    /// Holds of every peer that is up at the end of the run.
+    /// A condition that must hold at the end of the run for every peer that is up.
     #[must_use]
     pub fn eventually_each<V: Verdict>(
         name: &'static str,
@@ -148,8 +148,8 @@ impl<P: Protocol> Property<P> {
         })
     }
 
-    /// Holds of the trace. Such a property can be checked in every mode, and of recorded runs. `monitor`
-    /// makes one for each run.
+    /// A property of the trace, which can be checked in every mode and on recorded runs. `monitor` creates one monitor
+    /// for each run.
     #[must_use]
     pub fn on_trace<M: Monitor + Send + 'static>(
         name: &'static str,
@@ -178,7 +178,7 @@ impl<P: Protocol> fmt::Debug for Property<P> {
 }
 
 impl<P: Protocol> Rule<P> {
-    /// What it is about, in a word or two: `each peer`, `all peers`, `the end`, `the trace`.
+    /// Returns the rule's scope: `each peer`, `all peers`, `the end` or `the trace`.
     #[must_use]
     pub fn name(&self) -> &'static str {
         match self {
@@ -201,12 +201,12 @@ impl<P: Protocol> Clone for Rule<P> {
     }
 }
 
-/// What a check may return: `bool`, or a result whose error says why it does not hold.
+/// The return type of a check: `bool`, or a `Result` whose error explains the violation.
 pub trait Verdict {
-    /// Fine, or why not; an empty text leaves it to the property to say.
+    /// Converts to a result. An empty error text selects the property's default message.
     ///
     /// # Errors
-    /// When it does not hold.
+    /// When the property is violated.
     fn verdict(self) -> Result<(), String>;
 }
 
@@ -222,9 +222,9 @@ impl<E: fmt::Display> Verdict for Result<(), E> {
     }
 }
 
-/// What a check for something bad may return: `bool`, or what was seen.
+/// The return type of a check for a bad state: `bool`, or an `Option` that describes what was found.
 pub trait Sighting {
-    /// What was seen; an empty text leaves it to the property to say.
+    /// Returns what was found, if anything. An empty text selects the property's default message.
     fn sighting(self) -> Option<String>;
 }
 
@@ -240,17 +240,17 @@ impl<T: fmt::Display> Sighting for Option<T> {
     }
 }
 
-/// One peer, as a property sees it.
+/// A property's view of one peer.
 pub struct Peer<'a, P: Protocol> {
-    /// Its number, and how many peers there are.
+    /// The peer's number and the number of peers.
     pub seat: Seat,
-    /// Is it up? A peer that is down keeps the state in which it crashed, until it boots again.
+    /// Whether the peer is up. A crashed peer keeps its last state until it restarts.
     pub is_up: bool,
-    /// Its state.
+    /// The peer's state.
     pub state: &'a P,
-    /// What all peers share.
+    /// The configuration shared by all peers.
     pub config: &'a P::Config,
-    /// When, on the run's clock.
+    /// The time on the run's clock.
     pub time: Instant,
 }
 
@@ -262,39 +262,39 @@ impl<P: Protocol> Clone for Peer<'_, P> {
 
 impl<P: Protocol> Copy for Peer<'_, P> {}
 
-/// Where a world's peers are: a runtime.
+/// Access to the peers of a [`World`], implemented by a runtime.
 pub trait Peers<P: Protocol> {
-    /// How many there are; they are numbered from 1.
+    /// Returns the number of peers. They are numbered from 1.
     fn count(&self) -> u32;
-    /// The state of a peer that exists, and whether it is up.
+    /// Returns the state of a peer, which must exist, and whether it is up.
     fn peer(&self, peerid: u32) -> (&P, bool);
 }
 
-/// All peers at one moment, as a property sees them.
+/// A property's view of the global state: all peers at one time.
 pub struct World<'a, P: Protocol> {
-    /// When, on the run's clock.
+    /// The time on the run's clock.
     pub time: Instant,
     /// The run's seed.
     pub seed: u64,
-    /// What all peers share.
+    /// The configuration shared by all peers.
     pub config: &'a P::Config,
     pub(crate) peers: &'a dyn Peers<P>,
 }
 
 impl<'a, P: Protocol> World<'a, P> {
-    /// These peers at a moment. Only runtimes call this.
+    /// Creates a view of these peers. Only runtimes call this.
     #[must_use]
     pub fn new(time: Instant, seed: u64, config: &'a P::Config, peers: &'a dyn Peers<P>) -> Self {
         Self { time, seed, config, peers }
     }
 
-    /// How many peers there are, up or not.
+    /// Returns the number of peers, including those that are down.
     #[must_use]
     pub fn count(&self) -> u32 {
         self.peers.count()
     }
 
-    /// The peer of this number, 1 to N.
+    /// Returns the peer with this number, 1 to N.
     #[must_use]
     pub fn peer(&self, peerid: u32) -> Option<Peer<'a, P>> {
         let peers = self.peers.count();
@@ -304,29 +304,29 @@ impl<'a, P: Protocol> World<'a, P> {
         })
     }
 
-    /// The peers that are up, in the order of their numbers.
+    /// Iterates over the peers that are up, in ascending order.
     pub fn peers(&self) -> impl Iterator<Item = Peer<'a, P>> {
         self.all().filter(|peer| peer.is_up)
     }
 
-    /// All peers, also those that are down.
+    /// Iterates over all peers, including those that are down.
     pub fn all(&self) -> impl Iterator<Item = Peer<'a, P>> {
         (1..=self.count()).filter_map(|peerid| self.peer(peerid))
     }
 }
 
-/// A property did not hold.
+/// A violation of a property.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Violation {
     /// The property's name.
     pub property: String,
-    /// When, on the run's clock.
+    /// The time on the run's clock.
     pub time: Instant,
-    /// The event that showed it; none when it is the end of the run.
+    /// The event that revealed the violation, or `None` if it was found at the end of the run.
     pub event: Option<EventId>,
-    /// The peer at which it was seen; 0 for the run as a whole.
+    /// The peer at which it was found, or 0 for the run as a whole.
     pub peer: u32,
-    /// What is wrong, for a person.
+    /// A human-readable explanation.
     pub text: String,
 }
 

@@ -1,4 +1,4 @@
-//! The one trait that everything in the house is about.
+//! The [`Protocol`] trait, which every runtime drives.
 
 use std::fmt::Debug;
 
@@ -6,46 +6,46 @@ use crate::{Context, PeerId, Wire};
 
 /// A deterministic, sans-I/O protocol running on one peer.
 ///
-/// A runtime (the simulator, a real node, a test) owns the value and calls one method at a time; what
-/// the protocol wants done it asks of the [`Context`]. The same state, context and input must give the
-/// same state and the same effects in the same order: no clock, no randomness and no I/O but the
-/// context's. Bad input from a peer is an indication, never an error and never a panic.
+/// A runtime (the simulator, a real node or a test) owns the value and calls one handler at a time. The handler
+/// requests effects through the [`Context`]. The same state, context and input must give the same state and the same
+/// effects in the same order, so a protocol uses no clock, randomness or I/O except the context's. Report bad input
+/// from a peer as an indication, never as an error or a panic.
 pub trait Protocol: Sized {
-    /// What all peers of a run share, by reference: never stored per peer.
+    /// The configuration, shared by reference among all peers of a run and never stored per peer.
     type Config;
-    /// What peers send each other.
+    /// The messages that peers exchange.
     type Message: Wire;
-    /// What a timer hands back. A timer fires once and cannot be cancelled: put an epoch in it and
-    /// compare.
+    /// The payload of a timer. A timer fires once and cannot be cancelled; to ignore stale timers, include an epoch and
+    /// compare it.
     type Timer: Clone + Debug;
-    /// What the layer above asks for (Cachin, Guerraoui, Rodrigues, section 1.4).
+    /// A request from the layer above (Cachin, Guerraoui, Rodrigues, section 1.4).
     type Request: Debug;
-    /// What is reported to the layer above, and to the trace.
+    /// An indication to the layer above. It also appears in the trace.
     type Indication: Debug;
 
-    /// The peer boots, or reboots with what its disk holds ([`Context::stored`]).
+    /// Called when the peer starts, or restarts with its disk contents ([`Context::stored`]).
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         let _ = cx;
     }
 
-    /// A message from another peer arrived.
+    /// Called when a message arrives.
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Self::Message);
 
-    /// A timer set by this peer since it last booted has run out.
+    /// Called when a timer fires that this peer set since it last started.
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Self::Timer) {
         let _ = (cx, timer);
     }
 
-    /// The layer above, a person or an experiment asks for something.
+    /// Called with a request from the layer above, a user or an experiment.
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Self::Request);
 
-    /// The link to a peer came up or went down: a hint, never a promise.
+    /// Called when the link to a peer goes up or down. This is a hint, not a guarantee.
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         let _ = (cx, peer, link);
     }
 }
 
-/// What a runtime believes of a link.
+/// A runtime's estimate of a link's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Link {
     /// Messages probably arrive.
@@ -54,7 +54,7 @@ pub enum Link {
     Down,
 }
 
-/// The type for protocols without messages, timers, requests or indications: it has no values.
+/// The uninhabited type, for protocols without messages, timers, requests or indications.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, serde::Serialize, serde::Deserialize)]
 pub enum Never {}
 

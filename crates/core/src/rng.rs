@@ -1,8 +1,8 @@
-//! Counter-based randomness: a pure function of (run seed, peer, activation), so nothing is stored in
-//! a peer and no peer's draws depend on another's.
+//! Counter-based random numbers: a pure function of (run seed, peer, activation). A peer stores no generator state, and
+//! its draws do not depend on those of other peers.
 //!
-//! The generator is SplitMix64 (Steele, Lea, Flood, OOPSLA 2014). It is written here, not taken from
-//! a library, because a run's digest depends on every draw: the sequence may never change under us.
+//! The generator is SplitMix64 (Steele, Lea, Flood, OOPSLA 2014). It is implemented here instead of taken from a
+//! library because a run's digest depends on every draw, so the sequence must never change.
 
 use crate::PeerId;
 
@@ -22,14 +22,14 @@ pub const fn mix(mut z: u64) -> u64 {
 pub struct Rng(u64);
 
 impl Rng {
-    /// The stream of `seed`.
+    /// Creates the stream for `seed`.
     #[inline]
     #[must_use]
     pub const fn new(seed: u64) -> Self {
         Self(mix(seed.wrapping_add(GOLDEN)))
     }
 
-    /// The stream of one activation of one peer in the run with this seed.
+    /// Creates the stream for one activation of one peer in the run with this seed.
     #[inline]
     #[must_use]
     pub const fn for_activation(seed: u64, peer: PeerId, activation: u64) -> Self {
@@ -37,15 +37,15 @@ impl Rng {
         Self(mix(peer.wrapping_add(activation.wrapping_mul(GOLDEN))))
     }
 
-    /// 64 random bits.
+    /// Returns 64 random bits.
     #[inline]
     pub const fn next_u64(&mut self) -> u64 {
         self.0 = self.0.wrapping_add(GOLDEN);
         mix(self.0)
     }
 
-    /// A number in `0..bound`, without modulo bias worth speaking of (at most 2^-32 for bounds below
-    /// 2^32; Lemire, TOMACS 2019, without the rejection step, so that every draw costs the same).
+    /// Returns a number in `0..bound`. The bias is at most 2^-32 for bounds below 2^32 (Lemire, TOMACS 2019, without
+    /// the rejection step, so that every draw has the same cost).
     ///
     /// # Panics
     /// When `bound` is 0.
@@ -55,39 +55,40 @@ impl Rng {
         ((u128::from(self.next_u64()) * u128::from(bound)) >> 64) as u64
     }
 
-    /// A number in `[0, 1)` with 53 random bits.
+    /// Returns a number in `[0, 1)` with 53 random bits.
     #[inline]
     pub fn unit(&mut self) -> f64 {
         (self.next_u64() >> 11) as f64 / (1_u64 << 53) as f64
     }
 
-    /// True with this probability: never for 0 and below, always for 1 and above.
+    /// Returns true with this probability: never for 0 or less, always for 1 or more.
     #[inline]
     pub fn chance(&mut self, probability: f64) -> bool {
         self.unit() < probability
     }
 
-    /// A span in `[low, high]`, or `low` when `high` is less.
+    /// Returns a duration in `[low, high]`, or `low` if `high` is less than `low`.
     #[inline]
     pub fn between(&mut self, low: std::time::Duration, high: std::time::Duration) -> std::time::Duration {
         let span = crate::time::nanos(high.saturating_sub(low));
         low + std::time::Duration::from_nanos(self.below(span.saturating_add(1).max(1)))
     }
 
-    /// One of the items, or none when there are none.
+    /// Returns a random item, or `None` if there are no items.
     #[inline]
     pub fn choose<'a, T>(&mut self, items: &'a [T]) -> Option<&'a T> {
         if items.is_empty() { None } else { items.get(self.below(items.len() as u64) as usize) }
     }
 
-    /// Puts `items` in random order (Fisher and Yates).
+    /// Shuffles `items` (Fisher-Yates).
     pub fn shuffle<T>(&mut self, items: &mut [T]) {
         for last in (1..items.len()).rev() {
             items.swap(last, self.below(last as u64 + 1) as usize);
         }
     }
 
-    /// Up to `count` different items in random order (Floyd's sampling, so that drawing ten of many is cheap).
+    /// Returns up to `count` distinct items in random order. Floyd's algorithm makes a small sample of many items
+    /// cheap.
     pub fn sample<T: Copy>(&mut self, items: &[T], count: usize) -> smallvec::SmallVec<[T; 16]> {
         let count = count.min(items.len());
         let mut picked: smallvec::SmallVec<[usize; 16]> = smallvec::SmallVec::new();

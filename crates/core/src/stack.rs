@@ -1,16 +1,16 @@
-//! Composition: a protocol activated inside another.
+//! Protocol composition: one protocol runs as a layer inside another.
 
 use std::time::Duration;
 
 use crate::effects::Observation;
 use crate::{Context, Effects, Host, PeerId, Protocol, Signature};
 
-/// Says how the messages, timers and disk keys of `Inner` travel inside the outer protocol.
+/// Maps the messages, timers and disk keys of `Inner` into the outer protocol.
 pub trait Stacks<Inner: Protocol>: Protocol {
-    /// Put before every disk key of the inner protocol, so that two layers never share one.
+    /// The prefix of every disk key of the inner protocol, so that two layers never share a key.
     const DISK_PREFIX: &'static str;
 
-    /// The inner protocol's configuration inside the outer's.
+    /// Returns the inner protocol's part of the outer configuration.
     fn config(config: &Self::Config) -> &Inner::Config;
 
     /// Wraps a message of the inner protocol.
@@ -21,11 +21,10 @@ pub trait Stacks<Inner: Protocol>: Protocol {
 }
 
 impl<P: Protocol> Context<'_, P> {
-    /// Activates `Inner` within this activation and returns what it indicated, for the outer protocol to
-    /// act on.
+    /// Activates `Inner` within this activation and returns its indications for the outer protocol to handle.
     ///
-    /// A handler of the outer protocol says, for example,
-    /// `for heard in cx.embed(|cx| self.inner.on_message(cx, from, message)) { .. }`.
+    /// For example, a handler of the outer protocol writes `for indication in cx.embed(|cx| self.inner.on_message(cx,
+    /// from, message)) { .. }`.
     pub fn embed<Inner>(&mut self, activate: impl FnOnce(&mut Context<'_, Inner>)) -> Vec<Inner::Indication>
     where
         Inner: Protocol,

@@ -1,4 +1,4 @@
-//! For unit tests of protocols: one peer, and a plain list of what it asked for.
+//! Unit-test support for protocols: drives one peer and returns its effects as a list.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -9,10 +9,10 @@ use crate::effects::Observation;
 use crate::rng::mix;
 use crate::{Context, Effects, Host, Instant, PeerId, Protocol, Rng, Signature};
 
-/// One thing that the protocol `P` asked for.
+/// An effect of the protocol `P`.
 pub type EffectOf<P> = Effect<<P as Protocol>::Message, <P as Protocol>::Timer, <P as Protocol>::Indication>;
 
-/// One thing that a protocol asked for; see [`EffectOf`].
+/// An effect that a protocol requested; see [`EffectOf`].
 #[derive(Debug, Clone, PartialEq)]
 #[expect(missing_docs, reason = "the fields are those of the methods of Effects")]
 pub enum Effect<Message, Timer, Indication> {
@@ -32,7 +32,7 @@ pub enum Effect<Message, Timer, Indication> {
     Observed(String),
 }
 
-/// Effects as a list, in the order asked for.
+/// Collects effects in the order in which they were requested.
 impl<P: Protocol> Effects<P> for Vec<EffectOf<P>> {
     fn send(&mut self, to: PeerId, message: P::Message) {
         self.push(Effect::Send { to, message });
@@ -76,15 +76,15 @@ impl<P: Protocol> Effects<P> for Vec<EffectOf<P>> {
     }
 }
 
-/// What peers' disks hold, by peer and key.
+/// The contents of the peers' disks, by peer and key.
 pub type Disks = BTreeMap<(PeerId, Vec<u8>), Vec<u8>>;
 
-/// A host for tests: a disk in memory, and signatures that only tests should believe.
+/// A host for tests, with an in-memory disk and fake signatures.
 ///
-/// A signature is a keyed checksum, so that forgeries by mistake are found; it is not secure.
+/// A signature is a keyed checksum. It detects accidental forgeries, but it is not secure.
 #[derive(Debug, Default)]
 pub struct TestHost {
-    /// What the peers' disks hold.
+    /// The contents of the peers' disks.
     pub disk: RefCell<Disks>,
 }
 
@@ -131,30 +131,30 @@ impl Host for TestHost {
 
 /// One peer under test.
 pub struct TestPeer<P: Protocol> {
-    /// Its state.
+    /// The peer's state.
     pub state: P,
-    /// Who it is.
+    /// The peer's id.
     pub me: PeerId,
-    /// Its clock; move it by hand.
+    /// The peer's clock, which the test advances.
     pub now: Instant,
-    /// Whom it knows.
+    /// The peer's neighbors.
     pub neighbors: Vec<PeerId>,
-    /// What all peers share.
+    /// The configuration shared by all peers.
     pub config: P::Config,
-    /// Its disk and signatures. [`TestPeer::activate`] applies what was persisted.
+    /// The peer's disk and signatures. [`TestPeer::activate`] applies its writes.
     pub host: TestHost,
     activations: u64,
 }
 
 impl<P: Protocol> TestPeer<P> {
-    /// A peer that has not booted.
+    /// Creates a peer that has not started.
     #[must_use]
     pub fn new(state: P, config: P::Config, me: PeerId, neighbors: &[PeerId]) -> Self {
         let neighbors = neighbors.to_vec();
         Self { state, me, now: Instant::ZERO, neighbors, config, host: TestHost::default(), activations: 0 }
     }
 
-    /// Activates the protocol and returns what it asked for.
+    /// Activates the protocol and returns its effects.
     pub fn activate(&mut self, run: impl FnOnce(&mut P, &mut Context<'_, P>)) -> Vec<EffectOf<P>> {
         self.activations += 1;
         let mut effects = Vec::new();
@@ -179,7 +179,7 @@ impl<P: Protocol> TestPeer<P> {
         effects
     }
 
-    /// Boots the peer.
+    /// Starts the peer.
     pub fn start(&mut self) -> Vec<EffectOf<P>> {
         self.activate(P::on_start)
     }
@@ -189,12 +189,12 @@ impl<P: Protocol> TestPeer<P> {
         self.activate(|state, cx| state.on_message(cx, from, message))
     }
 
-    /// Lets a timer run out.
+    /// Fires a timer.
     pub fn timer(&mut self, timer: P::Timer) -> Vec<EffectOf<P>> {
         self.activate(|state, cx| state.on_timer(cx, timer))
     }
 
-    /// Makes a request.
+    /// Submits a request.
     pub fn request(&mut self, request: P::Request) -> Vec<EffectOf<P>> {
         self.activate(|state, cx| state.on_request(cx, request))
     }

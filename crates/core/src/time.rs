@@ -1,4 +1,4 @@
-//! A peer's clock, as the runtime tells it. Spans are [`std::time::Duration`].
+//! A peer's local time, as supplied by the runtime. Durations are [`std::time::Duration`].
 
 use std::fmt;
 use std::ops::{Add, Sub};
@@ -6,47 +6,47 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-/// A moment on one peer's own clock: nanoseconds since the run began.
+/// A time on one peer's local clock, in nanoseconds since the start of the run.
 ///
-/// Clocks of different peers may differ (offset and drift are faults), so instants of two peers are
-/// never compared. The range is 584 years; sums saturate.
+/// Clocks of different peers may differ (offset and drift are faults), so do not compare instants of two peers. The
+/// range is 584 years, and addition saturates.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Instant(u64);
 
 impl Instant {
-    /// The beginning of the run.
+    /// The start of the run.
     pub const ZERO: Self = Self(0);
 
-    /// The latest instant there is.
+    /// The latest representable instant.
     pub const MAX: Self = Self(u64::MAX);
 
-    /// The instant `nanos` nanoseconds after the run began.
+    /// Returns the instant `nanos` nanoseconds after the start of the run.
     #[must_use]
     pub const fn from_nanos(nanos: u64) -> Self {
         Self(nanos)
     }
 
-    /// Nanoseconds since the run began.
+    /// Returns the nanoseconds since the start of the run.
     #[must_use]
     pub const fn as_nanos(self) -> u64 {
         self.0
     }
 
-    /// Seconds since the run began.
+    /// Returns the seconds since the start of the run.
     #[must_use]
     pub fn as_secs_f64(self) -> f64 {
         self.0 as f64 / 1e9
     }
 
-    /// The span since `earlier`, or zero when `earlier` is later.
+    /// Returns the duration since `earlier`, or zero if `earlier` is later.
     #[must_use]
     pub fn since(self, earlier: Self) -> Duration {
         Duration::from_nanos(self.0.saturating_sub(earlier.0))
     }
 }
 
-/// A span in whole nanoseconds, at most [`u64::MAX`].
+/// Converts a duration to whole nanoseconds, saturating at [`u64::MAX`].
 #[must_use]
 pub fn nanos(span: Duration) -> u64 {
     u64::try_from(span.as_nanos()).unwrap_or(u64::MAX)

@@ -1,35 +1,35 @@
-//! Who knows whom at the start: a pure function of (seed, number of peers, peer), so that nobody stores
-//! the graph and every runtime builds the same one.
+//! The initial neighbor graph. It is a pure function of (seed, number of peers, peer), so it need not be stored and
+//! every runtime builds the same graph.
 
 use serde::{Deserialize, Serialize};
 
 use crate::rng::mix;
 
-/// The graph of who knows whom. All are symmetric and connected.
+/// The neighbor graph. Every topology is undirected and connected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Topology {
-    /// Everybody knows everybody. For up to some ten thousand peers.
+    /// The complete graph. Suitable for up to a few tens of thousands of peers.
     Full,
-    /// A random graph in which everybody has this many neighbours (fewer where two chosen ones coincide):
-    /// the union of random Hamiltonian cycles, and of a random matching when the degree is odd.
+    /// A random regular graph: the union of random Hamiltonian cycles, plus a random matching if the degree is odd. A
+    /// peer has fewer neighbors where two edges coincide.
     Random {
-        /// Neighbours of each peer, at least 2.
+        /// The number of neighbors of each peer, at least 2.
         degree: u32,
     },
-    /// Everybody knows the next `reach` peers on either side.
+    /// A ring in which each peer is linked to the next `reach` peers on either side.
     Ring {
-        /// Neighbours on one side, at least 1.
+        /// The number of neighbors on one side, at least 1.
         reach: u32,
     },
-    /// A rectangle as square as the number of peers allows; neighbours left, right, above and below.
+    /// A grid, as square as the number of peers allows, with neighbors to the left, right, above and below.
     Grid,
 }
 
 impl Topology {
-    /// Puts the neighbours of peer `peerid` (1 to `peers`) into `neighbors`: in ascending order, each
-    /// once, never the peer itself.
+    /// Writes the neighbors of peer `peerid` (1 to `peers`) to `neighbors`, in ascending order, without duplicates and
+    /// without the peer itself.
     ///
     /// # Panics
     /// When `peerid` is not in 1 to `peers`.

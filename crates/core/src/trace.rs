@@ -1,5 +1,4 @@
-//! The one trace format: what the recorder stores, the page draws and the exports convert, whichever
-//! way a run ran.
+//! The trace format of every run mode. The recorder stores it, the lab draws it and the exports convert it.
 
 use std::borrow::Cow;
 
@@ -7,40 +6,40 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Instant, PeerId};
 
-/// One thing that happened.
+/// One trace event.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Event {
-    /// Unique in the run: see [`EventId::new`].
+    /// The id, unique in the run: see [`EventId::new`].
     pub id: EventId,
-    /// When, on the run's own clock (not the peer's, which may be skewed).
+    /// The time on the run's clock, not on the peer's possibly skewed clock.
     pub time: Instant,
-    /// The peer it happened to: its number in the experiment, 1 to N; 0 for the network as a whole.
+    /// The number of the peer at which the event occurred, 1 to N, or 0 for the network as a whole.
     pub peer: PeerId,
-    /// The community it belongs to.
+    /// The event's community.
     pub community: Cow<'static, str>,
-    /// What happened.
+    /// The kind of event.
     pub kind: Kind,
     /// The peer at the other end of a message or link.
     pub other: Option<PeerId>,
-    /// The event that led to this one.
+    /// The event that caused this one.
     pub cause: Option<EventId>,
-    /// Kind of message, name of the target, of the state, of the timer, of the indication or of the fault.
+    /// The message kind, or the name of the target, state, timer, indication or fault.
     pub name: Cow<'static, str>,
-    /// Current value of a target.
+    /// The current value of a target.
     pub value: u64,
-    /// Goal of a target.
+    /// The goal of a target.
     pub goal: u64,
-    /// Bytes of a message's body.
+    /// The size of a message's body in bytes.
     pub bytes: u64,
-    /// For a person: a message's content, a note, why a message was dropped.
+    /// Human-readable text: a message's content, a note, or the reason for a drop.
     pub text: String,
-    /// The first bytes of a sent message's body, as they travel; empty where nobody kept them. A
-    /// simulation can make them again, so it keeps none.
+    /// The first bytes of a sent message's encoded body, or empty if they were not kept. A simulation keeps none,
+    /// because it can reproduce them.
     pub body: Vec<u8>,
 }
 
 impl Event {
-    /// An event with everything else empty.
+    /// Creates an event whose other fields are empty.
     #[must_use]
     pub fn new(id: EventId, time: Instant, peer: PeerId, kind: Kind) -> Self {
         Self {
@@ -61,115 +60,115 @@ impl Event {
     }
 }
 
-/// Parts of a circle as the text of a note named [`RANGES`] has them.
+/// Formats ring ranges as the text of a note named [`RANGES`].
 #[must_use]
 pub fn ranges_text(ranges: &[(f64, f64)]) -> String {
     let ranges = ranges.iter().take(RANGES_MAX).map(|(from, to)| format!("{from:.6} {to:.6}"));
     ranges.collect::<Vec<_>>().join(" ")
 }
 
-/// The numbers of peers as the text of a [`Kind::Related`] has them.
+/// Formats peer numbers as the text of a [`Kind::Related`] event.
 #[must_use]
 pub fn related_text(peers: impl IntoIterator<Item = PeerId>) -> String {
     let numbers: Vec<String> = peers.into_iter().take(RELATED_MAX).map(|peer| peer.0.to_string()).collect();
     numbers.join(" ")
 }
 
-/// The peers that the text of a [`Kind::Related`] names, in its order. What is no number is left out.
+/// Parses the peers in the text of a [`Kind::Related`] event, in order. Skips words that are not numbers.
 pub fn related_peers(text: &str) -> impl Iterator<Item = PeerId> {
     text.split(' ').take(RELATED_MAX).filter_map(|number| number.parse().ok().map(PeerId))
 }
 
-/// The name of an event: the peer it happened to and that peer's count of events.
+/// The id of an event: its peer's number and that peer's event counter.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct EventId(pub u64);
 
-/// The name of a note that says where its peer stands in the protocol's own picture: two numbers from 0
-/// to 1, left to right and top to bottom.
+/// The name of a note that gives its peer's position in the protocol's layout: two numbers from 0 to 1, left to right
+/// and top to bottom.
 pub const POSITION: &str = "position";
 
-/// The name of a note that says which parts of a circle of keys its peer answers for: from where to where, again and
-/// again, each a number from 0 to 1 clockwise from the top.
+/// The name of a note that lists the ranges of a key ring that its peer owns: (start, end) pairs, each number from 0 to
+/// 1 clockwise from the top.
 pub const RANGES: &str = "ranges";
 
-/// The most parts of a circle that a peer's note names.
+/// The maximum number of ranges in one note.
 pub const RANGES_MAX: usize = 256;
 
-/// The most peers that an event of a relation names.
+/// The maximum number of peers listed in one relation event.
 pub const RELATED_MAX: usize = 256;
 
-/// The most bytes of a message's body that an event keeps.
+/// The maximum number of bytes of a message's body that an event keeps.
 pub const BODY_BYTES_MAX: usize = 256;
 
 impl EventId {
-    /// Bits for a peer's count of events; the rest holds its number (up to 16 million).
+    /// The number of bits for a peer's event counter. The remaining bits hold its number (up to 16 million).
     pub const COUNT_BITS: u32 = 40;
 
-    /// The id of the `count`th event of peer number `peerid`.
+    /// Returns the id of the `count`th event of peer `peerid`.
     #[must_use]
     pub const fn new(peerid: u32, count: u64) -> Self {
         Self(((peerid as u64) << Self::COUNT_BITS) | (count & ((1 << Self::COUNT_BITS) - 1)))
     }
 
-    /// The number of the peer that it happened to.
+    /// Returns the number of the peer at which the event occurred.
     #[must_use]
     pub const fn peerid(self) -> u32 {
         (self.0 >> Self::COUNT_BITS) as u32
     }
 }
 
-/// What kind of thing happened.
+/// The kind of a trace event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Kind {
-    /// A peer booted for the first time.
+    /// A peer started for the first time.
     Started,
-    /// A peer left in good order.
+    /// A peer shut down gracefully.
     Stopped,
     /// A peer crashed.
     Crashed,
-    /// A peer booted again.
+    /// A peer restarted.
     Restarted,
     /// A peer joined a community.
     Joined,
-    /// A message left.
+    /// A message was sent.
     Sent,
-    /// A message arrived and was handled.
+    /// A message was delivered and handled.
     Delivered,
-    /// A message was lost; the text says why.
+    /// A message was dropped; the text gives the reason.
     Dropped,
-    /// A timer ran out.
+    /// A timer fired.
     Timer,
-    /// The protocol reported something.
+    /// The protocol issued an indication.
     Indicated,
-    /// A target moved.
+    /// A peer reported progress towards a target.
     Progress,
     /// A statechart entered a state.
     Entered,
-    /// A statechart left a state.
+    /// A statechart exited a state.
     Exited,
-    /// A line from the protocol.
+    /// A note from the protocol.
     Note,
     /// A fault began or ended.
     Fault,
-    /// A peer said that it is done.
+    /// A peer declared itself done.
     Done,
-    /// A property did not hold; the name is the property's, the text says why, the cause is the event that
-    /// showed it.
+    /// A property was violated. The name is the property's, the text is the explanation, and the cause is the event
+    /// that revealed the violation.
     Violated,
-    /// How much there is of something: the name says of what, the value how much. A protocol measures itself;
-    /// of real processes it is `cpu` (thousandths of a processor), `memory` (bytes) and `queue` (messages that
-    /// wait), with the peer whose process it is as the other one.
+    /// A sample of a metric, with its name and value. Protocols report their own metrics. Real processes report `cpu`
+    /// (thousandths of a processor), `memory` (bytes) and `queue` (queued messages), with the process's peer in
+    /// [`Event::other`].
     Measured,
-    /// Whom a peer knows now: the name says as what, the value how many they are, and the text has the numbers of
-    /// all of them (of the first [`RELATED_MAX`]), with a space between.
+    /// A peer's current relation to other peers. The name is the relation's, the value is the number of peers, and the
+    /// text lists the numbers of the first [`RELATED_MAX`], separated by spaces.
     Related,
 }
 
 impl Kind {
-    /// Every kind, in the order of the enum.
+    /// All kinds, in declaration order.
     pub const ALL: [Self; 19] = [
         Self::Started,
         Self::Stopped,
@@ -192,7 +191,7 @@ impl Kind {
         Self::Related,
     ];
 
-    /// The name in files and on the page.
+    /// Returns the name used in files and in the lab.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -218,16 +217,16 @@ impl Kind {
         }
     }
 
-    /// The kind of this name.
+    /// Returns the kind with this name.
     #[must_use]
     pub fn from_name(name: &str) -> Option<Self> {
         Self::ALL.into_iter().find(|kind| kind.name() == name)
     }
 }
 
-/// Takes events in the order in which they happened (within a peer) as a run goes on.
+/// Receives the events of a run as it progresses. The events of each peer arrive in order.
 pub trait Sink {
-    /// Takes one event.
+    /// Receives one event.
     fn event(&mut self, event: &Event);
 }
 

@@ -1,4 +1,4 @@
-//! What travels between peers.
+//! The wire format of messages.
 
 use postcard::ser_flavors::Flavor;
 use serde::Serialize;
@@ -6,32 +6,32 @@ use serde::de::DeserializeOwned;
 
 use crate::PeerId;
 
-/// A message: it can be encoded, decoded, named, and says which other peers it names.
+/// A message that can be encoded and decoded, has a kind, and lists the peers that it mentions.
 ///
-/// The encoding is [postcard](https://postcard.jamesmunns.com): derive `Serialize` and `Deserialize`
-/// and write `impl Wire for Message {}`.
+/// The encoding is [postcard](https://postcard.jamesmunns.com): derive `Serialize` and `Deserialize` and write `impl
+/// Wire for Message {}`.
 pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
-    /// The most bytes that an encoded message may have. Longer ones are refused before they are decoded.
+    /// The maximum size of an encoded message. Longer messages are rejected before they are decoded.
     const MAX_BYTES: usize = 64 * 1024;
 
-    /// The name of this kind of message in traces and legends, for example `push`. At most seven kinds
-    /// get colours of their own.
+    /// Returns the name of this kind of message in traces and legends, for example `push`. At most seven kinds get
+    /// their own colours.
     fn kind(&self) -> &'static str {
         "message"
     }
 
-    /// The community that the message belongs to, or `""` for the protocol's own.
+    /// Returns the message's community, or `""` for the protocol's default community.
     fn community(&self) -> &'static str {
         ""
     }
 
-    /// Calls `visit` for every peer that the message names, so that the runtime can send their signed
-    /// peer records along where the receiver may lack them.
+    /// Calls `visit` for every peer that the message mentions, so that the runtime can attach the signed peer records
+    /// that the receiver may lack.
     fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
         let _ = visit;
     }
 
-    /// May a real link lose this message? Such messages can travel as datagrams.
+    /// Returns whether a real link may lose this message. Such messages can be sent as datagrams.
     fn may_be_lost(&self) -> bool {
         false
     }
@@ -45,10 +45,10 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
         }
     }
 
-    /// The message in `bytes`.
+    /// Decodes a message.
     ///
     /// # Errors
-    /// When there are more than [`Wire::MAX_BYTES`], when they are no message, or when some are left over.
+    /// When the input is longer than [`Wire::MAX_BYTES`], is malformed, or has trailing bytes.
     fn decode(bytes: &[u8]) -> Result<Self, WireError> {
         if bytes.len() > Self::MAX_BYTES {
             return Err(WireError::TooLong { bytes: bytes.len(), limit: Self::MAX_BYTES });
@@ -57,7 +57,7 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
         if rest.is_empty() { Ok(message) } else { Err(WireError::Trailing { bytes: rest.len() }) }
     }
 
-    /// The encoded length and a hash of the encoded bytes, in one pass and without a buffer.
+    /// Returns the length and a hash of the encoding, computed in one pass without a buffer.
     #[inline]
     fn measure(&self) -> Measure {
         crate::measure::measure(self)
@@ -87,34 +87,34 @@ impl Flavor for Append<'_> {
     }
 }
 
-/// What [`Wire::measure`] finds.
+/// The result of [`Wire::measure`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Measure {
-    /// Length of the encoded message in bytes.
+    /// The length of the encoded message in bytes.
     pub bytes: u32,
-    /// A 64-bit hash of the encoded bytes; not for security.
+    /// A 64-bit non-cryptographic hash of the encoded message.
     pub hash: u64,
 }
 
-/// Why bytes are not a message.
+/// The reason why a message could not be decoded.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum WireError {
-    /// Longer than the message type allows.
+    /// The input is longer than the message type allows.
     #[error("message of {bytes} bytes where at most {limit} are allowed")]
     TooLong {
-        /// Bytes received.
+        /// The number of bytes received.
         bytes: usize,
         /// [`Wire::MAX_BYTES`].
         limit: usize,
     },
-    /// Bytes after the end of the message.
+    /// Bytes follow the end of the message.
     #[error("{bytes} bytes after the end of the message")]
     Trailing {
-        /// How many.
+        /// The number of trailing bytes.
         bytes: usize,
     },
-    /// Not an encoding of this message type.
+    /// The input is not an encoding of this message type.
     #[error("not a message: {0}")]
     Malformed(#[from] postcard::Error),
 }

@@ -1,5 +1,5 @@
-//! An alarm that rings in time. Tokio's timers come a millisecond or two late, which a message on a way of many hops would have
-//! at each of them: so delays of a run's network are kept by a timer of the system, where it has one.
+//! A precise timer. Tokio's timers fire one or two milliseconds late, and that error would accumulate at each hop of a
+//! message. Injected network delays therefore use an operating system timer where one is available.
 
 use std::pin::Pin;
 

@@ -1,4 +1,4 @@
-//! What a peer process is told when it starts: one document on its standard input.
+//! The startup configuration of a peer process: one document on its standard input.
 
 use std::io::Read;
 use std::net::{IpAddr, SocketAddr};

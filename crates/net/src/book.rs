@@ -1,4 +1,4 @@
-//! The address book: the newest signed record of each known peer, and where a person said that peers are.
+//! The address book: the newest signed record of each known peer, and manually configured addresses.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

@@ -1,5 +1,5 @@
-//! The run's clock, the same in all processes of a machine, and a peer's own: which faults may skew, or
-//! which shows the time of day.
+//! The run's clock, shared by all processes on a machine, and a peer's local clock, which either may be skewed by
+//! faults or shows the time of day.
 
 use std::cell::Cell;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Where a node is and which key it proves there, as a person can write it.
+//! A node's addresses and public key, in a form that a user can type.
 
 use std::fmt;
 use std::net::SocketAddr;

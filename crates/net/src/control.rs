@@ -1,5 +1,5 @@
-//! What a peer process and its supervisor tell each other, over one loopback TCP connection: postcard
-//! documents, each after its length as a big-endian u32.
+//! The control protocol between a peer process and its supervisor: postcard documents over one loopback TCP connection,
+//! each prefixed with its length as a big-endian u32.
 
 use std::io;
 

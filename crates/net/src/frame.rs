@@ -1,4 +1,4 @@
-//! Frames: what travels on a link between two peers.
+//! The frame format of a link between two peers.
 //!
 //! ```text
 //! length  u32, big-endian: bytes that follow; only on streams, a datagram is one frame
@@ -9,13 +9,13 @@
 //!         records times (length u16, signed peer record), body up to the protocol's limit
 //! ```
 //!
-//! A stream begins with a hello, so messages need not repeat the protocol; in a closed network a pass comes next. All numbers
-//! are big-endian.
-//! Decoding copies nothing but records and allocates nothing that a sender can choose the size of.
+//! A stream starts with a hello, so messages need not repeat the protocol id. In a closed network a capability chain
+//! (the `pass` frame) follows. All numbers are big-endian. Decoding copies only records, and makes no allocation whose
+//! size the sender controls.
 
 use rumormill_core::trace::EventId;
 
-use crate::pass::{MAX_PASS_BYTES, fuzz_pass};
+use crate::capability::{MAX_CHAIN_BYTES, fuzz_chain};
 use crate::record::MAX_RECORD_BYTES;
 use crate::{PeerRecord, RecordError};
 
@@ -47,7 +47,9 @@ pub enum Frame<'a> {
         /// The encoded message.
         body: &'a [u8],
     },
-    /// What lets the sender into a closed network: an encoded [`Pass`](crate::Pass), which is not looked at here.
+    /// Capability chain: an encoded [`CapabilityChain`](crate::CapabilityChain), which admits the sender to a closed
+    /// network. It is not parsed here.
+    #[doc(alias = "CapabilityChain")]
     Pass(&'a [u8]),
 }
 
@@ -118,9 +120,16 @@ impl Hello {
     }
 }
 
-/// The frame of an encoded pass, with its length.
+/// The former name of [`encode_chain`].
+#[deprecated(note = "renamed to `encode_chain`")]
 #[must_use]
-pub fn encode_pass(pass: &[u8]) -> Vec<u8> {
+pub fn encode_pass(chain: &[u8]) -> Vec<u8> {
+    encode_chain(chain)
+}
+
+/// The frame of an encoded capability chain, with its length prefix.
+#[must_use]
+pub fn encode_chain(pass: &[u8]) -> Vec<u8> {
     let length = pass.len() as u32 + 2;
     [&length.to_be_bytes()[..], &[VERSION, PASS], pass].concat()
 }
@@ -172,7 +181,7 @@ impl<'a> Frame<'a> {
                 if rest.is_empty() { Ok(Self::Hello(Hello { protocol, boot })) } else { Err(FrameError::Trailing) }
             }
             MESSAGE => Self::decode_message(rest, body_limit),
-            PASS if rest.len() <= MAX_PASS_BYTES => Ok(Self::Pass(rest)),
+            PASS if rest.len() <= MAX_CHAIN_BYTES => Ok(Self::Pass(rest)),
             _ => Err(FrameError::Unknown),
         }
     }
@@ -220,8 +229,8 @@ pub fn fuzz_frame(bytes: &[u8]) {
         Err(_) => return,
         Ok(Frame::Hello(hello)) => hello.encode(),
         Ok(Frame::Pass(pass)) => {
-            fuzz_pass(pass);
-            encode_pass(pass)
+            fuzz_chain(pass);
+            encode_chain(pass)
         }
         Ok(Frame::Message { cause, records, body }) => encode_message(cause, &records, body),
     };
@@ -262,8 +271,8 @@ mod tests {
         }
 
         #[test]
-        fn a_pass_comes_back(pass in proptest::collection::vec(any::<u8>(), 0..MAX_PASS_BYTES)) {
-            let bytes = encode_pass(&pass);
+        fn a_pass_comes_back(pass in proptest::collection::vec(any::<u8>(), 0..MAX_CHAIN_BYTES)) {
+            let bytes = encode_chain(&pass);
             prop_assert_eq!(Frame::decode(&bytes[4..], 0), Ok(Frame::Pass(&pass)));
         }
 

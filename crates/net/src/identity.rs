@@ -1,4 +1,4 @@
-//! Who a real peer is: an Ed25519 key pair, and the peer id that follows from its public half.
+//! The identity of a real peer: an Ed25519 key pair, and the peer id derived from its public key.
 
 use std::fmt;
 use std::fs::{self, OpenOptions};

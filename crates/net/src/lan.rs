@@ -1,7 +1,6 @@
-//! Services that announce themselves on a local network, when somebody asks for it: multicast DNS and service discovery (RFC 6762
-//! and 6763).
+//! Opt-in service announcement on a local network, by multicast DNS and DNS service discovery (RFC 6762 and 6763).
 //!
-//! What is heard is a hint: whoever is there must prove the key that goes with it, and be let in.
+//! An announcement is only a hint: the peer must still prove the announced key and be admitted.
 
 use std::io;
 use std::net::{IpAddr, Ipv4Addr, SocketAddr, UdpSocket};

@@ -1,58 +1,74 @@
-//! Real peers: identity, encrypted links, address book, durable disk, and the supervisor of many
-//! processes.
+//! Real peers: identity, encrypted links, address book, durable disk, and the supervisor of many processes.
 //!
-//! A [`Supervisor`] starts operating system processes that each run one or more peers of a protocol
-//! ([`peer_main`]). The peers meet through a [`tracker`] and talk over QUIC, each proving an Ed25519 key;
-//! a peer's id is the hash of that key. The supervisor carries out the run's [plan](rumormill_core::plan):
-//! processes are killed, stopped and started again, and the link layer of each peer loses, delays and cuts
-//! as it is told. Trace and progress come back over one loopback connection from each process.
+//! A [`Supervisor`] starts operating system processes that each run one or more peers of a protocol ([`peer_main`]).
+//! The peers discover each other through a [`tracker`] and communicate over QUIC, each authenticated by an Ed25519 key;
+//! a peer's id is the hash of that key. The supervisor executes the run's [plan](rumormill_core::plan): it kills,
+//! suspends and restarts processes, and each peer's link layer injects loss, delay and partitions. Each process sends
+//! its trace and progress over one loopback connection.
 //!
-//! A [`Node`] is one peer by itself, without supervisor and tracker, for services that live long.
+//! A [`Node`] is a standalone peer for long-running services, without a supervisor or a tracker. Unlike the runtime of
+//! [`peer_main`], which is compiled once, it is compiled for its protocol.
 //!
-//! Two things differ from the simulator, because a disk and a machine are real: [`plan::Disk`] is not
-//! emulated (a write takes what it takes, and a killed process loses what was not durable), and messages
-//! of one link overtake each other only where the plan says so, for a link is a stream.
+//! There are two differences from the simulator. [`plan::Disk`] is not emulated: writes have the real disk's latency,
+//! and a killed process loses the writes that were not durable. And because a link is a stream, its messages are
+//! reordered only where the plan specifies it.
 //!
 //! [`plan::Disk`]: rumormill_core::plan::Disk
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod admission;
 mod alarm;
 pub mod assignment;
 pub mod book;
+pub mod capability;
 mod clock;
 mod contact;
 mod control;
 mod disk;
+mod emitter;
 pub mod frame;
-mod gate;
 mod identity;
+mod injector;
 pub mod lan;
 mod link;
 mod loopback;
 pub mod members;
 pub mod node;
+#[deprecated(note = "renamed to `capability`")]
 pub mod pass;
 mod peer;
 mod process;
 mod queue;
 pub mod record;
-mod scribe;
 pub mod supervisor;
 mod tls;
 pub mod tracker;
 mod usage;
 mod waiting;
-mod weather;
 
+pub use admission::AdmissionPolicy;
 pub use assignment::{Assignment, AssignmentError};
+#[doc(hidden)]
+pub use capability::CapabilityError as PassError;
+pub use capability::{CapabilityChain, CapabilityError, Granted, Invitation, Right};
 pub use contact::{Contact, ContactError};
 pub use frame::fuzz_frame;
-pub use gate::Gate;
 pub use identity::{Identity, IdentityError, KEY_FILE, KeyError, PeerKey};
 pub use loopback::Loopback;
 pub use node::{Indications, Member, Node, NodeError, NodeHandle, NodeSettings, NodeStatus, RequestError, Stopped};
-pub use pass::{Granted, Invitation, Pass, PassError, Right};
 pub use process::{PeerError, peer_main};
 pub use record::{PeerRecord, RecordError};
-pub use supervisor::{Launchpad, Messages, NetReport, Remote, StartError, Supervisor, TargetReport};
+pub use supervisor::{LaunchConfig, Messages, NetReport, Remote, StartError, Supervisor, TargetReport};
 pub use usage::{Usage, usage};
+
+/// The former name of [`CapabilityChain`].
+#[deprecated(note = "renamed to `CapabilityChain`")]
+pub type Pass = CapabilityChain;
+
+/// The former name of [`AdmissionPolicy`].
+#[deprecated(note = "renamed to `AdmissionPolicy`")]
+pub type Gate = AdmissionPolicy;
+
+/// The former name of [`LaunchConfig`].
+#[deprecated(note = "renamed to `LaunchConfig`")]
+pub type Launchpad = LaunchConfig;

@@ -1,4 +1,4 @@
-//! Nodes of one thread hand each other their messages as they are: no encoding, no encryption, no socket between them.
+//! In-memory delivery between nodes on one thread, without encoding, encryption or sockets.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;

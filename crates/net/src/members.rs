@@ -1,11 +1,11 @@
-//! The peers of a run, and whom a peer accepts connections from.
+//! The members of a run, and the peers from which a peer accepts connections.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, PoisonError, RwLock, RwLockReadGuard};
 
 use rumormill_core::PeerId;
 
-use crate::{Gate, PeerKey};
+use crate::{AdmissionPolicy, PeerKey};
 
 /// The peers of a run or of a system, by number and by id. In a run the lab hands all keys out before it
 /// begins, so every peer knows the ids also of those that join later; a node's members may change.
@@ -101,7 +101,7 @@ pub enum Trust {
     /// Whoever proves one of these keys.
     Listed(Arc<BTreeSet<PeerKey>>),
     /// Whoever proves a key and shows a pass for it.
-    Invited(Gate),
+    Invited(AdmissionPolicy),
     /// The members, and the tracker by which they meet.
     Members {
         /// The members.
@@ -112,10 +112,17 @@ pub enum Trust {
 }
 
 impl Trust {
-    /// Where passes are shown, if they are.
+    /// The admission policy, if the network is closed.
     #[must_use]
-    pub const fn gate(&self) -> Option<&Gate> {
+    pub const fn admission_policy(&self) -> Option<&AdmissionPolicy> {
         if let Self::Invited(gate) = self { Some(gate) } else { None }
+    }
+
+    /// The former name of [`Trust::admission_policy`].
+    #[deprecated(note = "renamed to `admission_policy`")]
+    #[must_use]
+    pub const fn gate(&self) -> Option<&AdmissionPolicy> {
+        self.admission_policy()
     }
 
     /// May the owner of `key` connect?

@@ -1,4 +1,4 @@
-//! A peer process: its peers, its reports to the supervisor, and its end.
+//! A peer process: runs its peers, reports to the supervisor and shuts down.
 
 use std::any::Any;
 use std::cell::RefCell;
@@ -22,10 +22,10 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 use crate::assignment::{AssignedSeat, Assignment};
 use crate::clock::RunClock;
 use crate::control::{Down, Happened, MAX_DOCUMENT_BYTES, REPORT_EVERY, Up, read, write};
+use crate::emitter::Outbox;
+use crate::injector::FaultInjector;
 use crate::members::Members;
 use crate::peer::{Command, Handle, Peer, Shared, World};
-use crate::scribe::Outbox;
-use crate::weather::Weather;
 
 /// Events in one document to the supervisor, at most: far below [`MAX_DOCUMENT_BYTES`].
 const MAX_BATCH: usize = 4_096;
@@ -156,20 +156,24 @@ impl Process {
     ) -> Result<Self, PeerError> {
         let members = Arc::new(Members::new(assignment.members.clone()));
         let salt = u64::from(assignment.control.unit) << 32 | u64::from(assignment.control.generation);
-        let weather =
-            Weather::new(assignment.network.clone(), assignment.seed, members.count(), rumormill_core::rng::mix(salt));
+        let injector = FaultInjector::new(
+            assignment.network.clone(),
+            assignment.seed,
+            members.count(),
+            rumormill_core::rng::mix(salt),
+        );
         let config = configure(&assignment.parameters)?;
-        let weather = Rc::new(RefCell::new(weather));
+        let injector = Rc::new(RefCell::new(injector));
         let world = World {
             seed: assignment.seed,
             config,
             members,
-            weather: Some(Rc::clone(&weather)),
+            injector: Some(Rc::clone(&injector)),
             outbox,
             dials: Arc::new(Semaphore::new(MAX_DIALS)),
         };
-        let (world, notary) = (Rc::new(world), Rc::default());
-        let shared = Shared { assignment, world, weather, notary, meetings: Semaphore::new(MAX_MEETINGS) };
+        let (world, verifier) = (Rc::new(world), Rc::default());
+        let shared = Shared { assignment, world, injector, verifier, meetings: Semaphore::new(MAX_MEETINGS) };
         let peers = Rc::default();
         Ok(Self { shared: Rc::new(shared), peers, reports, clock: RunClock::new(0), past: Vec::new() })
     }
@@ -229,7 +233,7 @@ impl Process {
     }
 
     fn fault(&mut self, happened: Happened) {
-        self.shared.weather.borrow_mut().apply(&happened.fault);
+        self.shared.injector.borrow_mut().apply(&happened.fault);
         for &peerid in self.peers.borrow().keys() {
             if let Some(command) = self.command_of(&happened, peerid) {
                 self.command(peerid, command);

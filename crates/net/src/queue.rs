@@ -1,4 +1,4 @@
-//! A bounded queue between tasks of one thread: no atomics, and one wake-up for however much is put in.
+//! A bounded queue between tasks on one thread, without atomics and with one wake-up for each batch of items.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;

@@ -1,4 +1,4 @@
-//! Signed peer records: where a peer can be reached, said by the peer itself.
+//! Signed peer records: a peer's addresses, signed by that peer.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -15,7 +15,7 @@ pub const MAX_ADDRESSES: usize = 8;
 /// The most bytes of an encoded record: key, sequence number, eight IPv6 addresses, signature.
 pub const MAX_RECORD_BYTES: usize = 32 + 10 + 1 + MAX_ADDRESSES * 20 + 64;
 
-/// Records that a [`Notary`] remembers; beyond that it forgets them all.
+/// Records that a [`RecordVerifier`] remembers; beyond that it forgets them all.
 const MAX_CHECKED: usize = 65_536;
 
 /// What is signed begins with this, so that a record's signature means nothing elsewhere.
@@ -134,11 +134,11 @@ impl PeerRecord {
 
 /// Checks records, and each only once: the peers of a process all hear the same ones from the tracker.
 #[derive(Debug, Default)]
-pub(crate) struct Notary {
+pub(crate) struct RecordVerifier {
     checked: RefCell<BTreeMap<PeerId, PeerRecord>>,
 }
 
-impl Notary {
+impl RecordVerifier {
     /// The record in `bytes`, if it is whole, within bounds and signed by its peer.
     pub fn decode(&self, bytes: &[u8]) -> Result<PeerRecord, RecordError> {
         let record = PeerRecord::decode_unchecked(bytes)?;
@@ -207,14 +207,14 @@ mod tests {
 
         #[test]
         fn a_notary_is_as_strict(at: prop::sample::Index, flip in 1_u8..) {
-            let notary = Notary::default();
+            let verifier = RecordVerifier::default();
             let record = PeerRecord::new(&Identity::from_seed(&[5; 32]), 9, &["127.0.0.1:7000".parse().unwrap()]);
             let mut bytes = encoded(&record);
-            prop_assert_eq!(notary.decode(&bytes), Ok(record.clone()));
-            prop_assert_eq!(notary.decode(&bytes), Ok(record));
+            prop_assert_eq!(verifier.decode(&bytes), Ok(record.clone()));
+            prop_assert_eq!(verifier.decode(&bytes), Ok(record));
             let at = at.index(bytes.len());
             bytes[at] ^= flip;
-            prop_assert!(notary.decode(&bytes).is_err());
+            prop_assert!(verifier.decode(&bytes).is_err());
         }
 
         #[test]

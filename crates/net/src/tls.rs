@@ -1,7 +1,7 @@
 //! TLS 1.3 without certificates: both sides prove an Ed25519 key (raw public keys, RFC 7250).
 //!
-//! The dialler names the key that it wants in the server name, and its verifier checks that it was
-//! reached; the name is never put on the wire. The acceptor's verifier asks its [`Trust`].
+//! The client puts the expected key in the server name, which is never sent on the wire, and its verifier checks the
+//! server's key against it. The server's verifier consults its [`Trust`].
 
 use std::sync::Arc;
 

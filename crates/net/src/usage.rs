@@ -1,4 +1,4 @@
-//! What a process takes of the machine, as far as the system tells.
+//! The resource usage of a process, where the operating system reports it.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Things that wait for a moment of the run's clock, in order.
+//! A queue of items ordered by their deadline on the run's clock.
 
 use std::cmp::{Ordering, Reverse};
 use std::collections::BinaryHeap;

@@ -1,6 +1,6 @@
-//! The properties that a protocol can be checked for.
+//! The properties against which a protocol can be checked.
 
-use rumormill_check::{Judge, general};
+use rumormill_check::{TraceChecker, general};
 use rumormill_core::property::Property;
 use rumormill_sim::{Checks, Simulate};
 use serde::Serialize;
@@ -41,9 +41,9 @@ pub(crate) fn lines<P: Simulate>() -> Vec<PropertyLine> {
     all::<P>().into_iter().map(line).collect()
 }
 
-/// Someone who reads a trace for those of these properties that are about one.
-pub(crate) fn judge<P: Simulate>(names: &[String]) -> Judge {
-    Judge::new(&chosen::<P>(names))
+/// A checker for the trace properties among `names`.
+pub(crate) fn trace_checker<P: Simulate>(names: &[String]) -> TraceChecker {
+    TraceChecker::new(&chosen::<P>(names))
 }
 
 /// What to check in a simulation.

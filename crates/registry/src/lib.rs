@@ -1,7 +1,8 @@
-//! The protocols that a lab knows, by name: what can be done with each, whatever its type is.
+//! The protocols that a lab can run, by name, behind a type-erased interface.
 //!
-//! For each protocol that is added to a [`Registry`], the compiler makes a simulator, a runtime for real peers, and what
-//! it takes to go back in a run. That takes it long, so nothing is here that changes often.
+//! The simulator, the rewinder and the runtime of real peers are compiled once, so adding a protocol to a [`Registry`]
+//! compiles only its handlers and a thin adapter. [`Registry::protocol_monomorphized`] also compiles a simulator for
+//! the protocol.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod checks;

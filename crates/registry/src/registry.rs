@@ -1,9 +1,9 @@
-//! Where types end and names begin.
+//! The registry, which maps names to type-erased protocols.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
 
-use rumormill_check::Judge;
+use rumormill_check::TraceChecker;
 use rumormill_core::chart::Chart;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::Fault;
@@ -146,8 +146,15 @@ pub trait Runnable: Send + Sync {
     /// The properties that it can be checked for.
     fn properties(&self) -> Vec<PropertyLine>;
 
-    /// Someone who reads a trace for those of these properties that are about one.
-    fn judge(&self, names: &[String]) -> Judge;
+    /// A checker for the trace properties among `names`.
+    fn trace_checker(&self, names: &[String]) -> TraceChecker {
+        #[expect(deprecated, reason = "existing implementations provide only the former name")]
+        self.judge(names)
+    }
+
+    /// The former name of [`Runnable::trace_checker`]. Implementations still provide this method.
+    #[deprecated(note = "renamed to `trace_checker`")]
+    fn judge(&self, names: &[String]) -> TraceChecker;
 
     /// Runs as a peer process to its end.
     ///
@@ -269,8 +276,8 @@ impl<P: Simulate + Clone + Serialize> Runnable for Entry<P> {
         checks::lines::<P>()
     }
 
-    fn judge(&self, names: &[String]) -> Judge {
-        checks::judge::<P>(names)
+    fn judge(&self, names: &[String]) -> TraceChecker {
+        checks::trace_checker::<P>(names)
     }
 
     fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {

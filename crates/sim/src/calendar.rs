@@ -1,13 +1,11 @@
-//! The future of a run: a calendar queue (Brown, CACM 1988) in two levels.
+//! The event queue: a two-level calendar queue (Brown, CACM 1988).
 //!
-//! Time is cut into buckets of 65.5 µs. Buckets of this and the next epoch (67 ms each) lie in a ring and
-//! take their entries directly; later epochs, up to 69 s ahead, are a list each, dealt into buckets when
-//! they come near; whatever is later still waits in a map of such lists. A bucket is sorted when it is
-//! opened.
+//! Time is divided into buckets of 65.5 µs. The buckets of the current and the next epoch (67 ms each) form a ring and
+//! take entries directly. Each later epoch, up to 69 s ahead, is one list that is distributed into buckets when it
+//! approaches. Still later entries wait in a map of such lists. A bucket is sorted when it is opened.
 //!
-//! Entries come out by (time, source), those of one time and source in the order in which they were
-//! pushed. No sequence number is stored for that: lists keep the order, dealing keeps it, and the sort is
-//! stable. Nothing can be pushed before the bucket that is open.
+//! Entries are returned in (time, source) order, and ties in insertion order. This needs no sequence number, because
+//! lists, distribution and the stable sort all preserve order. Nothing can be inserted before the open bucket.
 
 use std::collections::BTreeMap;
 

@@ -1,19 +1,18 @@
-//! What a run did, in 128 bits.
+//! The 128-bit digest of a run.
 
 use std::fmt;
 use std::str::FromStr;
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// A fingerprint of everything that happened in a run.
+/// A fingerprint of everything that happened in a run. It is not cryptographic.
 ///
-/// Every event of the run is hashed with its time, peer and place in that peer's order, and the hashes
-/// are summed. A sum does not depend on the order of its terms, so shards add up their own and the total
-/// is the same for any number of them. Not for security.
+/// Each event is hashed with its time, its peer and its position in that peer's order, and the hashes are summed.
+/// Addition is commutative, so each shard keeps its own sum and the total is independent of the number of shards.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Hash, PartialOrd, Ord)]
 pub struct Digest(pub [u64; 2]);
 
-/// The text is no digest: 32 hexadecimal digits.
+/// The text is not a digest of 32 hexadecimal digits.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a digest has 32 hexadecimal digits")]
 pub struct DigestError;

@@ -1,9 +1,8 @@
-//! A run in motion: its shards, its windows of time, and its end.
+//! The engine: the shards of a run, its time windows and its termination.
 //!
-//! Time goes in windows of a fixed width, no wider than the least latency: whatever a shard sends in one
-//! window arrives in a later one. Windows lie on a grid and empty ones are skipped, so that they, and with
-//! them the moment at which a run is found to be complete, are the same for any number of shards and
-//! however a run is paced.
+//! Time advances in windows of a fixed width, at most the minimum latency, so a message sent in one window arrives in a
+//! later one. Windows are aligned to a grid and empty ones are skipped. The windows, and with them the time at which
+//! completion is detected, are therefore independent of the number of shards and of how the run is paced.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -16,37 +15,37 @@ use rumormill_core::{Instant, Outcome, Protocol};
 use crate::calendar::BUCKET_BITS;
 use crate::event::Form;
 use crate::faults::Moment;
-use crate::guard::Checks;
 use crate::inspection::Inspection;
 use crate::machine::{Control, FaultCounts, Machine, Simulable};
+use crate::monitor::Checks;
 use crate::network::Model;
 use crate::peers::keys::Keys;
 use crate::peers::{Cell, UP};
 use crate::recording::Recording;
 use crate::report::{Report, Status};
 use crate::retrace::Found;
-use crate::settings::meaning::Validators;
+use crate::settings::protocol::Validators;
 use crate::settings::{Settings, SettingsError};
-use crate::shard::activate::Occasion;
+use crate::shard::activate::Trigger;
 use crate::shard::probe::Probe;
 use crate::shard::{CauseOf, Shard, Shared, Tally};
 use crate::simulation::saved::{self, BodyOf, Head};
 
-mod board;
-mod course;
+mod checks;
+mod exchange;
 mod inspect;
-mod judge;
+mod scheduler;
 mod seek;
 mod threads;
 
-pub(crate) use course::Course;
-use course::Step;
+pub(crate) use scheduler::Scheduler;
+use scheduler::Step;
 
 /// A run of one form.
 pub(crate) struct Engine<P: Protocol, F: Form<P>> {
     pub(crate) settings: Settings,
     pub(crate) shards: Vec<Shard<P, F>>,
-    pub(crate) course: Course,
+    pub(crate) scheduler: Scheduler,
 }
 
 impl<P: Simulable, F: Form<P>> Engine<P, F> {
@@ -80,8 +79,8 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         let common = || (Arc::clone(&shared), Arc::clone(&config));
         let shard = |index| Shard::new(common(), &settings, count as usize, index);
         let shards = threads::in_parallel((0..count).collect(), shard);
-        let course = Course::new(&settings, Model::new(&settings.plan.network.latency).least());
-        Self { settings, shards, course }
+        let scheduler = Scheduler::new(&settings, Model::new(&settings.plan.network.latency).least());
+        Self { settings, shards, scheduler }
     }
 
     /// Shard and index of peer number `peerid`, which must exist.
@@ -136,16 +135,16 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 
     /// Moves on by one window after the other, all by the calling thread.
-    fn advance_alone(&mut self, until: u64, tape: &mut dyn FnMut(&TraceEvent)) {
+    fn advance_alone(&mut self, until: u64, sink: &mut dyn FnMut(&TraceEvent)) {
         let shard = &mut self.shards[0];
         loop {
-            let step = self.course.step(&[shard.standing()], until);
+            let step = self.scheduler.step(&[shard.shard_status()], until);
             if let Step::Window { end, time_max } | Step::Part { end, time_max } = step {
                 shard.run(end, time_max);
             }
             let mut record = shard.take_record();
             shard.read(&mut record);
-            emit(&mut record, tape);
+            emit(&mut record, sink);
             if !matches!(step, Step::Window { .. }) {
                 return;
             }
@@ -165,34 +164,34 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
 }
 
 /// Hands on what was recorded in a window, in an order that does not depend on shards.
-fn emit(events: &mut Vec<TraceEvent>, tape: &mut dyn FnMut(&TraceEvent)) {
+fn emit(events: &mut Vec<TraceEvent>, sink: &mut dyn FnMut(&TraceEvent)) {
     events.sort_by_key(|event| (event.time, event.id));
-    events.drain(..).for_each(|event| tape(&event));
+    events.drain(..).for_each(|event| sink(&event));
 }
 
 impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
-    fn advance(&mut self, until: Instant, tape: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome> {
-        if F::Tape::ON {
+    fn advance(&mut self, until: Instant, sink: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome> {
+        if F::Recorder::ON {
             self.look_for(None);
         }
-        if self.course.ended.is_none() {
+        if self.scheduler.ended.is_none() {
             match self.shards.len() {
-                1 => self.advance_alone(until.as_nanos(), tape),
-                _ => threads::advance(&mut self.shards, &mut self.course, until.as_nanos(), tape),
+                1 => self.advance_alone(until.as_nanos(), sink),
+                _ => threads::advance(&mut self.shards, &mut self.scheduler, until.as_nanos(), sink),
             }
-            if F::Tape::ON && self.course.ended.is_some() {
-                self.judge_end(tape);
+            if F::Recorder::ON && self.scheduler.ended.is_some() {
+                self.check_end(sink);
             }
         }
-        self.course.ended
+        self.scheduler.ended
     }
 
     fn count_only(&mut self) {
-        self.shards.iter_mut().for_each(|shard| shard.tape.count_only());
+        self.shards.iter_mut().for_each(|shard| shard.recorder.count_only());
     }
 
     fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError> {
-        if self.course.ended.is_some() {
+        if self.scheduler.ended.is_some() {
             return Err(SettingsError::Ended);
         }
         self.settings.check_fault("fault", &fault)?;
@@ -216,18 +215,18 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
 
     fn recorded(&self, peerid: u32) -> u64 {
         match peerid {
-            0 => self.shards[0].tape.count(0),
+            0 => self.shards[0].recorder.count(0),
             _ if self.cell(peerid).is_none() => 0,
-            _ => self.shards[self.place_of(peerid).0].tape.count(peerid),
+            _ => self.shards[self.place_of(peerid).0].recorder.count(peerid),
         }
     }
 
     fn now(&self) -> Instant {
-        Instant::from_nanos(self.course.now())
+        Instant::from_nanos(self.scheduler.now())
     }
 
     fn next_fault_at(&self) -> Instant {
-        Instant::from_nanos(self.course.now().max(self.tally().acted_at.saturating_add(1)))
+        Instant::from_nanos(self.scheduler.now().max(self.tally().acted_at.saturating_add(1)))
     }
 
     fn go_some(&mut self, until: Instant, activations: u64) -> Option<Outcome> {
@@ -242,11 +241,11 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
         let peerid = event.peerid();
         let counted = self.recorded(peerid);
         let is_to_come = event > EventId::new(peerid, counted) && peerid <= self.settings.peers;
-        if !F::Tape::ON || !is_to_come || !self.go_to(event, until.as_nanos()) {
+        if !F::Recorder::ON || !is_to_come || !self.go_to(event, until.as_nanos()) {
             return None;
         }
         let found = |shard: &Shard<P, F>| {
-            let event = shard.tape.found()?.clone();
+            let event = shard.recorder.found()?.clone();
             Some(Found { event, message: shard.probe.as_ref().and_then(|probe| probe.message.clone()) })
         };
         self.shards.iter().find_map(found)
@@ -259,9 +258,9 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
     fn report(&self) -> Report {
         let tally = self.tally();
         Report {
-            outcome: self.course.ended.unwrap_or(Outcome::Stopped),
-            failure: self.shards.iter().find_map(|shard| shard.failure.clone()).or_else(|| self.course.failure()),
-            virtual_time: Duration::from_nanos(self.course.ended_at.unwrap_or_else(|| self.course.now())),
+            outcome: self.scheduler.ended.unwrap_or(Outcome::Stopped),
+            failure: self.shards.iter().find_map(|shard| shard.failure.clone()).or_else(|| self.scheduler.failure()),
+            virtual_time: Duration::from_nanos(self.scheduler.ended_at.unwrap_or_else(|| self.scheduler.now())),
             events: tally.events,
             messages: tally.messages,
             targets: self.targets(),
@@ -269,14 +268,14 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
             done: tally.done,
             digest: tally.digest,
             violations: self.violations(),
-            well_at: self.shards[0].guard.as_ref().and_then(|guard| guard.well_at()),
+            well_at: self.shards[0].monitor.as_ref().and_then(|monitor| monitor.well_at()),
         }
     }
 
     fn status(&self) -> Status {
         let tally = self.tally();
         Status {
-            now: Instant::from_nanos(self.course.ended_at.unwrap_or_else(|| self.course.now())),
+            now: Instant::from_nanos(self.scheduler.ended_at.unwrap_or_else(|| self.scheduler.now())),
             events: tally.events,
             peers: self.settings.peers,
             up: tally.up,
@@ -289,16 +288,19 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
 
     fn fault_counts(&self) -> FaultCounts {
         let cells = self.shards.iter().flat_map(|shard| &shard.cells);
-        FaultCounts { applied: self.shards[0].faults, crashes: cells.map(|cell| u64::from(cell.book.life)).sum() }
+        FaultCounts {
+            applied: self.shards[0].faults,
+            crashes: cells.map(|cell| u64::from(cell.book.incarnation)).sum(),
+        }
     }
 }
 
 impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
     fn request(&mut self, peerid: u32, request: P::Request) {
-        if self.course.ended.is_none() && self.is_up(peerid) {
+        if self.scheduler.ended.is_none() && self.is_up(peerid) {
             let (shard, index) = self.place_of(peerid);
             let cause = CauseOf::<P, F>::default();
-            self.shards[shard].request(Occasion { time: self.course.now(), index, cause }, request);
+            self.shards[shard].request(Trigger { time: self.scheduler.now(), index, cause }, request);
             self.settle();
         }
     }
@@ -316,7 +318,7 @@ impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
     }
 
     fn check_properties(&mut self, checks: &Checks<P>) {
-        self.put_guard(checks);
+        self.install_monitors(checks);
     }
 
     fn watch(&mut self, peerid: u32, clone: fn(&P) -> P) {
@@ -325,7 +327,7 @@ impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
 
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>> {
         let shards = self.shards.iter().map(|shard| shard.duplicate(clone)).collect();
-        Box::new(Self { settings: self.settings.clone(), shards, course: self.course })
+        Box::new(Self { settings: self.settings.clone(), shards, scheduler: self.scheduler })
     }
 
     fn save(&self) -> (Head, BodyOf<'_, P>) {
@@ -335,7 +337,7 @@ impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
 
 /// What the course of a run depends on, from one shard.
 #[derive(Clone, Copy, Debug, Default)]
-pub(crate) struct Standing {
+pub(crate) struct ShardStatus {
     /// The first bucket in which something happens to a peer of the shard, or to one that it wrote to.
     next_bucket: Option<u64>,
     done: u32,
@@ -348,15 +350,15 @@ pub(crate) struct Standing {
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// What the course of the run depends on.
-    pub(crate) fn standing(&self) -> Standing {
+    pub(crate) fn shard_status(&self) -> ShardStatus {
         let sent = self.outgoing.iter().flatten().map(|(time, _)| time >> BUCKET_BITS).min();
-        Standing {
+        ShardStatus {
             next_bucket: self.calendar.next_bucket().into_iter().chain(sent).min(),
             done: self.tally.done,
             expected: self.tally.expected,
             done_at: self.tally.done_at,
             failed: self.failure.is_some(),
-            violated: self.guard.as_ref().and_then(|guard| guard.violated_at()),
+            violated: self.monitor.as_ref().and_then(|monitor| monitor.violated_at()),
         }
     }
 }

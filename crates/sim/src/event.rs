@@ -1,4 +1,4 @@
-//! What waits in the queue, in as few bytes as possible.
+//! The compact representation of queued events.
 
 use std::marker::PhantomData;
 
@@ -19,7 +19,7 @@ pub(crate) trait Form<P: Protocol>: 'static {
     /// A timer in the queue.
     type Timer: Hold<P::Timer>;
     /// What is recorded: nothing, or everything.
-    type Tape: Recording;
+    type Recorder: Recording;
 }
 
 /// A form made of its parts.
@@ -34,7 +34,7 @@ where
 {
     type Message = M;
     type Timer = T;
-    type Tape = R;
+    type Recorder = R;
 }
 
 /// Keeps a value in the queue.
@@ -89,7 +89,7 @@ impl<V: Clone + Send> Hold<V> for Boxed<V> {
 pub(crate) struct Event<M, T, C> {
     /// The peer's number; 0 for the run as a whole.
     pub(crate) to: u32,
-    /// The sender's number; for what a peer brings about itself, its life at that time.
+    /// The sender's number; for what a peer brings about itself, its incarnation at that time.
     pub(crate) from: u32,
     /// The recorded event that led to it.
     pub(crate) cause: C,
@@ -98,7 +98,7 @@ pub(crate) struct Event<M, T, C> {
 
 /// The events of a run of this form.
 pub(crate) type EventOf<P, F> =
-    Event<<F as Form<P>>::Message, <F as Form<P>>::Timer, <<F as Form<P>>::Tape as Recording>::Cause>;
+    Event<<F as Form<P>>::Message, <F as Form<P>>::Timer, <<F as Form<P>>::Recorder as Recording>::Cause>;
 
 /// What will happen.
 #[derive(Clone, Serialize, Deserialize)]

@@ -1,44 +1,44 @@
-//! Tries many seeds.
+//! Searches a range of seeds for a failure.
 
 use std::sync::Mutex;
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 
-/// What a run with one seed showed.
+/// The result of one seed.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Verdict {
-    /// All was as it should be.
+    /// The run passed.
     Holds,
-    /// Something was not, in words.
+    /// The run failed, for this reason.
     Fails(String),
 }
 
-/// What exploring found.
+/// The result of [`explore`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Exploration {
-    /// The lowest seed that fails, and why.
+    /// The lowest failing seed and its reason.
     pub failing: Option<(u64, String)>,
-    /// Seeds below it (or all) that hold.
+    /// The number of seeds that passed: those below the failing seed, or all that were tried.
     pub held: u64,
-    /// Was it cancelled before all seeds were tried? Then a lower seed may fail too.
+    /// Whether the search was cancelled before all seeds were tried. In that case a lower seed may fail too.
     pub cancelled: bool,
 }
 
-/// How far exploring is.
+/// The progress of [`explore`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Explored {
-    /// Seeds tried.
+    /// The number of seeds tried.
     pub tried: u64,
-    /// Seeds to try.
+    /// The number of seeds in the range.
     pub total: u64,
     /// The lowest failing seed so far.
     pub failing: Option<u64>,
 }
 
-/// Tries every seed of the range on this many threads, until all are tried or one fails; calls `progress`
-/// after each and stops early once `cancel` is set.
+/// Runs the seeds of a range on `threads` threads until all have been tried or one fails. Calls `progress` after each
+/// seed, and stops early when `cancel` is set.
 ///
-/// Whatever the number of threads, the failing seed returned is the lowest one: once a seed fails, those
-/// above it are left alone and those below it are still tried.
+/// The result is the lowest failing seed for any number of threads: after a failure, higher seeds are skipped and lower
+/// seeds are still tried.
 pub fn explore(
     seeds: std::ops::RangeInclusive<u64>,
     threads: u32,

@@ -1,4 +1,4 @@
-//! The fault timeline, with its peers looked up once for all shards.
+//! The fault timeline, with each fault's peers resolved once for all shards.
 
 use std::sync::OnceLock;
 

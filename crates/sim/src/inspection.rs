@@ -1,49 +1,49 @@
-//! What can be seen of one peer of a run, besides its state.
+//! The runtime state of a simulated peer, as opposed to its protocol state.
 
 use rumormill_core::{Instant, PeerId};
 
-/// What a run keeps of one peer besides its state.
+/// The runtime state of one peer.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Inspection {
-    /// Is it up, and does it get its input?
+    /// Whether the peer is up and receives its input.
     pub status: PeerStatus,
-    /// How many times it was activated, over all its lives.
+    /// The number of activations over all its incarnations.
     pub activations: u32,
-    /// How many events a recording has of it; 0 where nobody counts.
+    /// The number of its trace events, or 0 if events are not counted.
     pub recorded: u64,
-    /// Its clock.
+    /// The peer's clock.
     pub clock: Clock,
-    /// Timers that it has set, soonest first.
+    /// Pending timers, earliest first.
     pub timers: Listed<Pending>,
-    /// Messages on their way to it, soonest first.
+    /// Messages in flight to the peer, earliest first.
     pub inbox: Listed<Pending>,
-    /// What has arrived and waits because the peer is paused or slow, first come first.
+    /// Input that is queued because the peer is paused or slow, in arrival order.
     pub waiting: Listed<Pending>,
-    /// Its disk.
+    /// The peer's disk.
     pub disk: DiskView,
 }
 
-/// How a peer is.
+/// The status of a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum PeerStatus {
-    /// It runs.
+    /// The peer is running.
     Up,
-    /// It is frozen: what arrives waits.
+    /// The peer is suspended, and its input is queued.
     Paused,
-    /// It runs, and takes its time for each input.
+    /// The peer is running, with a delay for each input.
     Slow,
-    /// It crashed.
+    /// The peer has crashed.
     Down,
-    /// Churn took it down and will bring it back.
+    /// The peer left through churn and will return.
     Away,
-    /// It has not booted yet.
+    /// The peer has not started yet.
     Absent,
 }
 
 impl PeerStatus {
-    /// The name on the page.
+    /// Returns the name shown in the lab.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -57,21 +57,21 @@ impl PeerStatus {
     }
 }
 
-/// A peer's clock, beside the run's.
+/// A peer's clock relative to the run's clock.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Clock {
-    /// Nanoseconds that it shows more than the run's (less when negative).
+    /// The offset in nanoseconds; negative if the peer's clock is behind.
     pub offset_ns: i64,
-    /// Parts per million by which it runs faster (slower when negative).
+    /// The drift in parts per million; negative if the peer's clock is slow.
     pub drift_ppm: i32,
 }
 
-/// The first of several things, and how many more there are.
+/// A truncated list.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Listed<T> {
-    /// The first ones.
+    /// The first items.
     pub items: Vec<T>,
-    /// How many are left out.
+    /// The number of omitted items.
     pub more: u64,
 }
 
@@ -89,51 +89,51 @@ impl<T> Listed<T> {
     }
 }
 
-/// Something that will reach a peer.
+/// An input that a peer has yet to handle.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Pending {
-    /// When; none for what waits for the peer itself.
+    /// The arrival time, or `None` if the input is already queued at the peer.
     pub at: Option<Instant>,
-    /// What it is.
+    /// The kind of input.
     pub what: What,
     /// The sender of a message.
     pub from: Option<PeerId>,
-    /// Kind of message, or name of the timer.
+    /// The message kind or the timer's name.
     pub name: String,
-    /// In words.
+    /// A human-readable description.
     pub text: String,
-    /// Bytes of a message's body.
+    /// The size of a message's body in bytes.
     pub bytes: u32,
 }
 
-/// What reaches a peer.
+/// The kind of a pending input.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum What {
-    /// A message of another peer.
+    /// A message.
     Message,
-    /// A timer of its own.
+    /// A timer.
     Timer,
-    /// Somebody asks something.
+    /// A request.
     Request,
 }
 
 /// A peer's disk.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct DiskView {
-    /// What is being written, then what is durable by key.
+    /// The pending writes, then the durable entries in key order.
     pub entries: Listed<DiskEntry>,
-    /// Bytes of all durable keys and values.
+    /// The total size of the durable keys and values in bytes.
     pub bytes: u64,
 }
 
-/// A key on a disk.
+/// An entry on a disk.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct DiskEntry {
     /// The key.
     pub key: Vec<u8>,
-    /// Its value; none where the key is being removed.
+    /// The value, or `None` for a pending removal.
     pub value: Option<Vec<u8>>,
-    /// When what is being written will be durable; none when it is.
+    /// The time at which a pending write becomes durable, or `None` if the entry is durable.
     pub durable_at: Option<Instant>,
 }

@@ -1,25 +1,25 @@
-//! A deterministic discrete-event simulator for [`Protocol`](rumormill_core::Protocol)s, up to millions
-//! of peers.
+//! A deterministic discrete-event simulator for [`Protocol`](rumormill_core::Protocol)s, up to millions of peers.
 //!
-//! One run is one value, [`Simulation`]: a seed, a configuration and [`Settings`] decide every event of
-//! it, on any machine, in any build and with any number of threads. A run's [`Digest`] says so in 128
-//! bits.
+//! A run is a [`Simulation`]. Its seed, configuration and [`Settings`] determine every event, on any machine, in any
+//! build and with any number of threads. The 128-bit [`Digest`] of a run verifies that.
 //!
-//! - **Order.** Events happen in the order of (time, source peer, the source's sequence). What a peer
-//!   draws depends only on the run's seed, the peer and its count of activations; what the network draws
-//!   only on the seed, the sender and the sender's count of messages.
-//! - **Shards.** Peers are split among threads. Time goes in windows no longer than the least latency, so
-//!   what is sent in one window arrives in a later one, and shards meet only between windows. Latencies
-//!   below [`LATENCY_MIN`] are therefore lifted to it.
-//! - **Faults.** The [`Plan`](rumormill_core::plan::Plan) acts between a peer's effects and the queue. A
-//!   peer never learns of a fault but through what it receives or does not receive: `on_link` is never
-//!   called here.
-//! - **Bounds.** What waits for one peer (paused, slow, behind its disk) or before one link is bounded by
-//!   [`limits`], which also says what happens at each bound.
-//! - **Properties.** What must hold ([`rumormill_core::property`]) is checked as the run goes on
-//!   ([`Simulation::checked`]); a run that is not checked has no code for it.
+//! - **Order.** Events are ordered by (time, source peer, the source's sequence number). A peer's random numbers depend
+//!   only on the run's seed, the peer and its activation count. The network's depend only on the seed, the sender and
+//!   the sender's message count.
+//! - **Shards.** Peers are partitioned among threads. Time advances in windows no longer than the minimum latency, so a
+//!   message sent in one window arrives in a later one, and shards synchronize only between windows. Latencies below
+//!   [`LATENCY_MIN`] are therefore raised to it.
+//! - **Faults.** The [`Plan`](rumormill_core::plan::Plan) is applied between a peer's effects and the event queue. A
+//!   peer observes a fault only through what it does or does not receive: the simulator never calls `on_link`.
+//! - **Bounds.** Every queue of a peer (paused, slow, or waiting for its disk) or of a link is bounded. [`limits`]
+//!   lists the bounds and the behaviour at each.
+//! - **Properties.** [`Simulation::checked`] checks [properties](rumormill_core::property) during the run. A run that
+//!   is neither checked nor recorded executes no code for that.
+//! - **Compile time.** The engine is compiled once, in this crate, for [type-erased](rumormill_core::dynamic)
+//!   protocols. [`Simulation::monomorphized`] compiles it for one protocol instead, for very large runs.
 //!
-//! [`explore()`] tries many seeds, [`shrink()`] makes a failing case smaller.
+//! [`testing::check_seeds`] tests a protocol over many seeds, [`explore()`] is the underlying search, and [`shrink()`]
+//! shrinks a failing case.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -29,10 +29,10 @@ mod engine;
 mod event;
 mod explore;
 mod faults;
-mod guard;
 mod inspection;
 pub mod limits;
 mod machine;
+mod monitor;
 mod network;
 mod peers;
 mod recording;
@@ -46,8 +46,8 @@ pub mod testing;
 
 pub use digest::{Digest, DigestError};
 pub use explore::{Exploration, Explored, Verdict, explore};
-pub use guard::{Checks, EXACT_PEERS, LOOK_PEERS};
 pub use inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
+pub use monitor::{Checks, EXACT_PEERS, LOOK_PEERS};
 pub use network::LATENCY_MIN;
 pub use report::{Messages, Report, Status, TargetReport};
 pub use retrace::{Found, Retrace};

@@ -1,25 +1,25 @@
-//! The bounds of everything that can wait in a run, and what happens at each.
+//! The bounds of every queue in a run, and the behaviour at each bound.
 
-/// Messages that wait for one paused or slow peer. A further message to it is dropped. Its timers always
-/// wait: they are no more than it had set.
+/// The maximum number of messages queued for one paused or slow peer. Further messages are dropped. Timers are always
+/// queued, because there are no more of them than the peer has set.
 pub const WAITING_PER_PEER: usize = 1 << 16;
 
-/// Effects that one peer holds back until its disk has written what came before them. A peer that asks for
-/// more crashes, as a process that runs out of memory does.
+/// The maximum number of effects that one peer holds until its earlier writes are durable. A peer that exceeds it
+/// crashes, like a process that runs out of memory.
 pub const HELD_PER_PEER: usize = 1 << 16;
 
-/// Bytes that wait before one link of limited bandwidth. A message that would wait behind more is dropped.
+/// The maximum number of bytes queued for one link with limited bandwidth. A message behind more bytes is dropped.
 pub const QUEUED_BYTES_PER_LINK: u64 = 1 << 20;
 
-/// Neighbors that all peers together may have in a topology: a gigabyte. More is an error of the settings.
+/// The maximum total number of neighbors over all peers, which take one gigabyte. More is a settings error.
 pub const NEIGHBORS_TOTAL: u64 = 1 << 27;
 
-/// Peers of a topology in which everybody knows everybody; each activation there costs time in proportion.
-/// More is an error of the settings.
+/// The maximum number of peers in a full topology, where each activation takes time proportional to it. More is a
+/// settings error.
 pub const PEERS_IN_FULL_TOPOLOGY: u32 = 20_000;
 
-/// Characters of a message, timer or indication in a trace; the rest is cut.
+/// The maximum number of characters of a message, timer or indication in a trace. Longer text is truncated.
 pub const TRACE_TEXT: usize = 240;
 
-/// Threads of one run. More is an error of the settings.
+/// The maximum number of threads of one run. More is a settings error.
 pub const THREADS: u32 = 256;

@@ -12,8 +12,8 @@ use rumormill_core::{Instant, Outcome, Protocol};
 
 use crate::engine::Engine;
 use crate::event::{Boxed, Form, Inline, Shape, fits};
-use crate::guard::Checks;
-use crate::recording::{Recording, Silent, Taping};
+use crate::monitor::Checks;
+use crate::recording::{Recording, Silent, Tracing};
 use crate::simulation::saved::{BodyOf, Head};
 use crate::{Found, Inspection, Report, Settings, SettingsError, Simulate, Status};
 
@@ -25,7 +25,7 @@ impl<P: Hosted<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static
 /// The operations of an engine that do not mention the protocol's types.
 pub(crate) trait Control: Send {
     /// Advances as far as possible without passing `until`. Returns the outcome if the run has ended.
-    fn advance(&mut self, until: Instant, tape: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome>;
+    fn advance(&mut self, until: Instant, sink: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome>;
     /// Counts trace events from now on instead of recording them.
     fn count_only(&mut self);
     /// Applies a fault now and returns its time.
@@ -89,7 +89,7 @@ pub(crate) fn unrecorded(config: dynamic::Config, settings: Settings) -> Box<dyn
 /// An erased engine that records. The settings must be valid.
 #[inline(never)]
 pub(crate) fn recorded(config: dynamic::Config, settings: Settings) -> Box<dyn Machine<Dynamic>> {
-    Box::new(Engine::<Dynamic, ErasedForm<Taping>>::new(config, settings))
+    Box::new(Engine::<Dynamic, ErasedForm<Tracing>>::new(config, settings))
 }
 
 /// An erased engine that checks properties. It builds trace events only if `record` is set or a property reads them.

@@ -1,8 +1,7 @@
-//! The network between the peers: what becomes of a message once it was sent.
+//! The network model, which decides whether and when a sent message arrives.
 //!
-//! Everything that a link draws comes from the run's seed, the sender and the sender's count of messages,
-//! so that it depends neither on shards nor on what other peers do. What is cut is decided when a message
-//! is sent: one that is under way arrives.
+//! A link's random numbers depend only on the run's seed, the sender and the sender's message count, not on shards or
+//! on other peers. Partitions apply when a message is sent, so a message that is already in flight arrives.
 
 use std::sync::Arc;
 
@@ -16,7 +15,7 @@ use crate::peers::Sparse;
 
 mod latency;
 
-/// The least latency of the simulated network, 100 µs: shorter ones are lifted to it.
+/// The minimum latency of the simulated network, 100 µs. Shorter latencies are raised to it.
 pub use latency::LATENCY_MIN;
 pub(crate) use latency::Model;
 
@@ -84,7 +83,7 @@ impl Loss {
 
 /// A message on its way, as the network sees it.
 #[derive(Clone, Copy)]
-pub(crate) struct Parcel {
+pub(crate) struct Packet {
     pub(crate) time: u64,
     pub(crate) from: u32,
     pub(crate) to: u32,
@@ -164,23 +163,23 @@ impl Network {
 
     /// What becomes of a message.
     #[inline]
-    pub(crate) fn fate(&mut self, parcel: Parcel) -> Fate {
-        let mut draw = Rng::new(self.seed ^ (u64::from(parcel.from) << 32 | u64::from(parcel.sequence)));
-        let latency = self.model.latency(&mut draw, parcel.from, parcel.to);
-        if self.plain { Fate::Arrives(parcel.time + latency) } else { self.fate_under(parcel, latency, draw) }
+    pub(crate) fn fate(&mut self, packet: Packet) -> Fate {
+        let mut draw = Rng::new(self.seed ^ (u64::from(packet.from) << 32 | u64::from(packet.sequence)));
+        let latency = self.model.latency(&mut draw, packet.from, packet.to);
+        if self.plain { Fate::Arrives(packet.time + latency) } else { self.fate_under(packet, latency, draw) }
     }
 
     /// What becomes of a message when more than latency happens to it.
-    fn fate_under(&mut self, parcel: Parcel, latency: u64, mut draw: Rng) -> Fate {
-        if self.is_cut(parcel.from, parcel.to) {
+    fn fate_under(&mut self, packet: Packet, latency: u64, mut draw: Rng) -> Fate {
+        if self.is_cut(packet.from, packet.to) {
             return Fate::Lost(Loss::Cut);
         }
-        let conditions = self.conditions_of(parcel.from, parcel.to);
-        let mut leaves = parcel.time;
-        for (limit, to) in [(conditions.upload, 0), (conditions.bandwidth, parcel.to)] {
+        let conditions = self.conditions_of(packet.from, packet.to);
+        let mut leaves = packet.time;
+        for (limit, to) in [(conditions.upload, 0), (conditions.bandwidth, packet.to)] {
             let Some(bandwidth) = limit else { continue };
-            self.forget_free_links(parcel.time);
-            match self.queue(Parcel { time: leaves, to, ..parcel }, bandwidth) {
+            self.forget_free_links(packet.time);
+            match self.queue(Packet { time: leaves, to, ..packet }, bandwidth) {
                 Some(sent) => leaves = sent,
                 None => return Fate::Lost(Loss::Full),
             }
@@ -192,7 +191,7 @@ impl Network {
         if !draw.chance(conditions.duplication) {
             return Fate::Arrives(first);
         }
-        let again = self.model.latency(&mut draw, parcel.from, parcel.to);
+        let again = self.model.latency(&mut draw, packet.from, packet.to);
         Fate::Doubled(first, leaves.saturating_add(again + extra(&conditions, &mut draw)))
     }
 
@@ -230,15 +229,15 @@ impl Network {
     }
 
     /// When a message has left through a link or line of limited bandwidth; none when too much waits before it.
-    fn queue(&mut self, parcel: Parcel, bandwidth: u64) -> Option<u64> {
-        let link = u64::from(parcel.from) << 32 | u64::from(parcel.to);
+    fn queue(&mut self, packet: Packet, bandwidth: u64) -> Option<u64> {
+        let link = u64::from(packet.from) << 32 | u64::from(packet.to);
         let until = self.busy_until.entry(link).or_insert(0);
-        let start = parcel.time.max(*until);
-        let queued = u128::from(start - parcel.time) * u128::from(bandwidth) / 8_000_000_000;
+        let start = packet.time.max(*until);
+        let queued = u128::from(start - packet.time) * u128::from(bandwidth) / 8_000_000_000;
         if queued > u128::from(QUEUED_BYTES_PER_LINK) {
             return None;
         }
-        let takes = u128::from(parcel.bytes) * 8_000_000_000 / u128::from(bandwidth);
+        let takes = u128::from(packet.bytes) * 8_000_000_000 / u128::from(bandwidth);
         *until = start.saturating_add(u64::try_from(takes).unwrap_or(u64::MAX));
         Some(*until)
     }

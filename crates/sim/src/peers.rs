@@ -1,12 +1,12 @@
-//! What is kept of each peer: its state, a little bookkeeping, and in side maps what few peers have.
+//! Per-peer storage: the protocol state, compact bookkeeping, and sparse maps for data that few peers have.
 
 use std::hash::{BuildHasher, Hasher};
 
 use rumormill_core::rng::mix;
 
+pub(crate) mod backlog;
 pub(crate) mod clock;
 pub(crate) mod disk;
-pub(crate) mod gate;
 pub(crate) mod keys;
 pub(crate) mod neighbors;
 pub(crate) mod targets;
@@ -22,13 +22,13 @@ pub(crate) struct Cell<P> {
 #[derive(Clone, Copy, Debug, Default, serde::Serialize, serde::Deserialize)]
 #[repr(C)]
 pub(crate) struct Book {
-    /// How many times it was activated, over all its lives: decides its draws.
+    /// How many times it was activated, over all its incarnations: decides its draws.
     pub(crate) activations: u32,
-    /// How many messages it sent, over all its lives: decides the network's draws.
+    /// How many messages it sent, over all its incarnations: decides the network's draws.
     pub(crate) sends: u32,
-    /// How many times it crashed. Timers of an earlier life are discarded. Wraps.
-    pub(crate) life: u16,
-    /// Targets that it reported in this life and does not meet.
+    /// How many times it crashed. Timers of an earlier incarnation are discarded. Wraps.
+    pub(crate) incarnation: u16,
+    /// Targets that it reported in this incarnation and does not meet.
     pub(crate) unmet: u16,
     /// A set of the flags below.
     pub(crate) flags: u16,
@@ -45,12 +45,12 @@ const _: () = assert!(size_of::<Book>() <= 24);
 pub(crate) const UP: u16 = 1;
 /// It crashed, or was taken down before it could boot.
 pub(crate) const CRASHED: u16 = 1 << 1;
-/// It said that it is done, in this life.
+/// It said that it is done, in this incarnation.
 pub(crate) const DONE: u16 = 1 << 2;
 /// It is up, done, and meets all targets that it reported.
 pub(crate) const FINISHED: u16 = 1 << 3;
-/// Its input goes through a gate: it is paused or slow.
-pub(crate) const GATED: u16 = 1 << 4;
+/// Its input goes through a backlog: it is paused or slow.
+pub(crate) const BACKLOGGED: u16 = 1 << 4;
 /// Its clock is not the run's.
 pub(crate) const SKEWED: u16 = 1 << 5;
 /// Effects of it wait for its disk.

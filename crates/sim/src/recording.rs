@@ -1,4 +1,4 @@
-//! Recording, which is part of a run's type: a run that does not record has no code for it.
+//! Trace recording. The recorder is a type parameter of the engine, so an unrecorded run executes no recording code.
 
 use std::borrow::Cow;
 use std::fmt::{self, Debug, Write};
@@ -82,7 +82,7 @@ impl Recording for Silent {
 /// Everything is counted, and recorded as far as it is wanted. That is no type of its own: a second engine for
 /// each protocol would take the compiler minutes.
 #[derive(Clone)]
-pub(crate) struct Taping {
+pub(crate) struct Tracing {
     counts: Counts,
     community: &'static str,
     wanted: Wanted,
@@ -147,7 +147,7 @@ fn blank(id: EventId, time: u64, peer: u32, kind: Kind, cause: Caused, community
 /// The id of an event, or `EventId(0)`, which is none: counts begin at 1.
 pub(crate) const NO_CAUSE: EventId = EventId(0);
 
-impl Recording for Taping {
+impl Recording for Tracing {
     const ON: bool = true;
     type Cause = Caused;
 

@@ -1,4 +1,4 @@
-//! What a run has done so far, and how it ended.
+//! The progress and the final report of a run.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,61 +9,61 @@ use serde::{Deserialize, Serialize};
 
 use crate::Digest;
 
-/// How a run ended and what it did.
+/// The outcome and statistics of a run.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Report {
-    /// How it ended; [`Outcome::Stopped`] when it was asked before its end.
+    /// The outcome, or [`Outcome::Stopped`] if the run has not ended.
     pub outcome: Outcome,
-    /// Why it failed, when it could not go on.
+    /// The reason why the run could not continue, if it failed.
     pub failure: Option<String>,
-    /// Virtual time: until the last peer was done, until the time limit, or until now.
+    /// The virtual time at which the last peer was done or the time limit was reached, or the current time.
     pub virtual_time: Duration,
-    /// How many times a protocol was activated: boots, messages, timers and requests.
+    /// The number of activations: starts, messages, timers and requests.
     pub events: u64,
-    /// What travelled.
+    /// Message counts.
     pub messages: Messages,
     /// The targets that peers reported, by name.
     pub targets: BTreeMap<String, TargetReport>,
-    /// Peers that are up.
+    /// The number of peers that are up.
     pub up: u32,
-    /// Peers that are up, done, and have met all their targets.
+    /// The number of peers that are up, done, and meet all their targets.
     pub done: u32,
-    /// Everything that happened, in 128 bits.
+    /// The digest of the run.
     pub digest: Digest,
-    /// Properties that did not hold: the one that ended the run, or all that its end showed.
+    /// The violation that ended the run, or all violations found at its end.
     pub violations: Vec<Violation>,
-    /// When all peers are looked at only now and then ([`EXACT_PEERS`](crate::EXACT_PEERS)) and something was
-    /// wrong with them: after how many events all was well. Running it again with
-    /// [`Checks::exactly_from`](crate::Checks::exactly_from) finds the very event.
+    /// If a global invariant that is only checked periodically ([`EXACT_PEERS`](crate::EXACT_PEERS)) was violated: the
+    /// number of events after which it last held. Rerun with [`Checks::exactly_from`](crate::Checks::exactly_from) to
+    /// find the exact event.
     pub well_at: Option<u64>,
 }
 
-/// What travelled.
+/// Message counts.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Messages {
     /// Messages that protocols sent.
     pub sent: u64,
-    /// Messages handed to protocols; one that the network doubled counts twice.
+    /// Messages delivered to protocols. A duplicated message counts twice.
     pub delivered: u64,
-    /// Messages lost: on the way, at a bounded queue, or at a peer that was down.
+    /// Messages dropped by the network, by a full queue, or at a peer that was down.
     pub dropped: u64,
-    /// Second copies that the network made.
+    /// Duplicates created by the network.
     pub duplicated: u64,
-    /// Bytes of the bodies of all messages sent.
+    /// The total size of the bodies of all sent messages in bytes.
     pub bytes: u64,
 }
 
-/// One target over all peers.
+/// The status of one target over all peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TargetReport {
-    /// Peers that meet it now.
+    /// The number of peers that meet it now.
     pub met: u32,
-    /// Peers that ever reported it.
+    /// The number of peers that have ever reported it.
     pub peers: u32,
 }
 
-/// How far a run is: cheap to ask for, at any time between two steps.
+/// The progress of a run. It is cheap to query between any two steps.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Status {
@@ -71,15 +71,15 @@ pub struct Status {
     pub now: Instant,
     /// See [`Report::events`].
     pub events: u64,
-    /// Number of peers of the run.
+    /// The number of peers in the run.
     pub peers: u32,
-    /// Peers that are up.
+    /// The number of peers that are up.
     pub up: u32,
-    /// Peers that are up, done, and have met all their targets.
+    /// The number of peers that are up, done, and meet all their targets.
     pub done: u32,
-    /// Peers that must be done for the run to be complete: all but those that are down for good.
+    /// The number of peers that must be done for the run to complete: all except those that are permanently down.
     pub expected: u32,
-    /// What travelled.
+    /// Message counts.
     pub messages: Messages,
     /// The targets that peers reported, by name.
     pub targets: BTreeMap<String, TargetReport>,

@@ -1,4 +1,4 @@
-//! Running a recorded run again to look at it.
+//! Replays a run in order to inspect it.
 
 use std::any::Any;
 use std::marker::PhantomData;
@@ -12,8 +12,8 @@ use crate::machine::{self, Machine};
 use crate::shard::probe::Body;
 use crate::{Report, Settings, SettingsError, Simulate, Status};
 
-/// A run that is run again to be looked at: it counts its events as a recording does, so that it can stop
-/// right after any of them. Cloning it is the way back.
+/// A replay of a run. It numbers events as a recording does, so it can stop just after any of them. To go back, clone
+/// it beforehand.
 ///
 /// ```no_run
 /// # use rumormill_core::{Instant, trace::EventId};
@@ -34,20 +34,20 @@ pub struct Retrace<P: ?Sized> {
     protocol: PhantomData<fn(&P)>,
 }
 
-/// An event that was found again.
+/// An event that a replay has reached.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Found {
-    /// The event, as a recording has it.
+    /// The event, as it appears in a recording.
     pub event: Event,
-    /// Its message, when it is about one.
+    /// The event's message, if it has one.
     pub message: Option<Body>,
 }
 
 impl<P: Simulate + Clone> Retrace<P> {
-    /// The run at its beginning.
+    /// Creates a replay at the start of the run.
     ///
     /// # Errors
-    /// When the settings are wrong: says which field and why.
+    /// When the settings are invalid; the error names the field.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
         let machine = machine::recorded(Config::new::<P>(config), settings);
@@ -77,30 +77,29 @@ impl<P: Simulate + Clone> Retrace<P> {
 }
 
 impl<P: ?Sized> Retrace<P> {
-    /// Goes on until exactly this time: see [`Simulation::run_until`](crate::Simulation::run_until).
+    /// Advances to exactly this time: see [`Simulation::run_until`](crate::Simulation::run_until).
     pub fn run_until(&mut self, until: Instant) -> Option<Outcome> {
         self.machine.advance(until, &mut |_| {})
     }
 
-    /// Goes on by about this many activations, to a moment between two windows of time, but not beyond
-    /// `until`.
+    /// Advances by about this many activations, to a boundary between time windows, but not beyond `until`.
     pub fn run_some(&mut self, until: Instant, activations: u64) -> Option<Outcome> {
         self.machine.go_some(until, activations)
     }
 
-    /// How many activations there were so far.
+    /// Returns the number of activations so far.
     #[must_use]
     pub fn events(&self) -> u64 {
         self.machine.events()
     }
 
-    /// Goes on until right after this event, but not beyond `until`. None when the event does not happen by
-    /// then, or had happened before.
+    /// Advances to just after this event, but not beyond `until`. Returns `None` if the event does not occur by then or
+    /// has already occurred.
     pub fn go_to(&mut self, event: EventId, until: Instant) -> Option<Found> {
         self.machine.seek(event, until)
     }
 
-    /// Remembers from now on what this peer was before its last activation. Another one is then forgotten.
+    /// From now on, keeps this peer's state from before its last activation. Replaces the previously watched peer.
     pub fn watch(&mut self, peerid: u32) {
         self.watched = peerid;
         self.machine.watch(peerid, self.clone);
@@ -119,44 +118,44 @@ impl<P: ?Sized> Retrace<P> {
         sealed.or_else(|| self.machine.state(peerid)).map(Dynamic::as_any)
     }
 
-    /// What is kept of a peer besides its state, at most `limit` of each kind.
+    /// Returns a peer's runtime state, with at most `limit` items of each kind.
     #[must_use]
     pub fn inspect(&self, peerid: u32, limit: usize) -> Option<Inspection> {
         self.machine.inspect(peerid, limit)
     }
 
-    /// How many times a peer was activated.
+    /// Returns the number of activations of a peer.
     #[must_use]
     pub fn activations(&self, peerid: u32) -> u32 {
         self.machine.activations(peerid)
     }
 
-    /// How many events a recording has of this peer; of the run as a whole for 0.
+    /// Returns the number of trace events of a peer, or of the run as a whole for 0.
     #[must_use]
     pub fn recorded(&self, peerid: u32) -> u64 {
         self.machine.recorded(peerid)
     }
 
-    /// The time up to which everything has happened.
+    /// Returns the current virtual time. All events up to it have occurred.
     #[must_use]
     pub fn now(&self) -> Instant {
         self.machine.now()
     }
 
-    /// The earliest time at which a fault that is injected here can happen: see
+    /// Returns the earliest time at which a fault injected now can apply: see
     /// [`Simulation::inject`](crate::Simulation::inject).
     #[must_use]
     pub fn next_fault_at(&self) -> Instant {
         self.machine.next_fault_at()
     }
 
-    /// How far the run is.
+    /// Returns the progress of the run.
     #[must_use]
     pub fn status(&self) -> Status {
         self.machine.status()
     }
 
-    /// What the run did; see [`Simulation::report`](crate::Simulation::report).
+    /// Returns the report: see [`Simulation::report`](crate::Simulation::report).
     #[must_use]
     pub fn report(&self) -> Report {
         self.machine.report()

@@ -1,4 +1,4 @@
-//! What a run needs besides its protocol's configuration.
+//! The settings of a run, apart from the protocol's configuration.
 
 use std::time::Duration;
 
@@ -8,54 +8,53 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits;
 
-pub(crate) mod meaning;
+pub(crate) mod protocol;
 mod validate;
 
-/// What a run needs besides its protocol's configuration.
+/// The settings of a run, apart from the protocol's configuration.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Settings {
-    /// Decides every draw of the run.
+    /// The seed of all randomness in the run.
     pub seed: u64,
-    /// How many peers take part, 1 to [`MAX_PEERS`].
+    /// The number of peers, 1 to [`MAX_PEERS`].
     pub peers: u32,
-    /// Who knows whom at the start.
+    /// The initial neighbor graph.
     pub topology: Topology,
-    /// Network, disk, faults and churn.
+    /// The network, disk, faults and churn.
     pub plan: Plan,
-    /// The parameters that the protocol's configuration was made from: needed only where the plan changes
-    /// some of them ([`Fault::Set`](rumormill_core::plan::Fault::Set)).
+    /// The parameters from which the protocol's configuration is built. [`Simulation`](crate::Simulation) needs them
+    /// only if the plan changes some ([`Fault::Set`](rumormill_core::plan::Fault::Set)).
     pub parameters: Parameters,
-    /// How many threads work, each on a shard of the peers; at most one per peer is used. The result is
-    /// the same for any number.
+    /// The number of threads, each with one shard of the peers. At most one for each peer is used. The result is the
+    /// same for any number.
     pub threads: u32,
-    /// Virtual time after which the run ends in any case.
+    /// The virtual time at which the run ends at the latest.
     pub time_limit: Duration,
-    /// When the run ends before that.
+    /// The condition that ends the run.
     pub stop: StopRule,
-    /// The protocol's own community in a trace.
+    /// The name of the protocol's default community in a trace.
     pub community: &'static str,
-    /// Encodes and decodes every message on its way and hands over the decoded one, so that faults of a
-    /// codec show. Costs time: for tests.
+    /// Encodes and decodes every message and delivers the decoded copy, which exposes codec bugs. This is slower and
+    /// meant for tests.
     pub check_codec: bool,
 }
 
-/// When a run ends.
+/// The condition that ends a run.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum StopRule {
-    /// When every peer is done and every target that it reported is met, all at one time. Peers that are
-    /// down for good do not count; those that the plan brings (back) later do. A run in which no peer is
-    /// left has failed.
+    /// The run completes when every peer is done and meets all its reported targets at the same time. Peers that are
+    /// permanently down do not count; peers that the plan starts or restarts later do. A run with no peers left fails.
     #[default]
     TargetsMet,
-    /// At the time limit, which then completes the run.
+    /// The run completes at the time limit.
     TimeLimit,
 }
 
 impl Settings {
-    /// A run of this many peers in a random graph of degree 8, with the default network, without faults,
-    /// on one thread, for at most a minute.
+    /// Returns the settings for this many peers in a random graph of degree 8, with the default network, no faults, one
+    /// thread and a time limit of one minute.
     #[must_use]
     pub fn new(seed: u64, peers: u32) -> Self {
         Self {
@@ -73,45 +72,45 @@ impl Settings {
     }
 }
 
-/// Why settings make no run. `field` is a path, for example `plan.faults[2].conditions.loss`.
+/// The reason why settings are invalid. `field` is a path, for example `plan.faults[2].conditions.loss`.
 #[derive(Clone, Debug, PartialEq, thiserror::Error)]
 #[non_exhaustive]
 pub enum SettingsError {
-    /// No peer, or more than a run can have.
+    /// The number of peers is zero or too large.
     #[error("peers: {peers} is not between 1 and {MAX_PEERS}")]
     Peers {
-        /// What was asked for.
+        /// The requested number.
         peers: u32,
     },
-    /// No thread, or more than a run can have.
+    /// The number of threads is zero or too large.
     #[error("threads: {threads} is not between 1 and {}", limits::THREADS)]
     Threads {
-        /// What was asked for.
+        /// The requested number.
         threads: u32,
     },
-    /// The topology has more neighbors than fit.
+    /// The topology has too many edges.
     #[error("topology: {peers} peers with up to {degree} neighbors each are too many; take fewer of either")]
     Topology {
-        /// Number of peers.
+        /// The number of peers.
         peers: u32,
-        /// Neighbors of one peer.
+        /// The number of neighbors of one peer.
         degree: u64,
     },
     /// A probability is not between 0 and 1.
     #[error("{field}: {value} is not between 0 and 1")]
     Probability {
-        /// Where.
+        /// The path of the field.
         field: String,
-        /// What stands there.
+        /// The invalid value.
         value: f64,
     },
-    /// Nothing can happen to a run that has ended.
+    /// The run has ended, so no fault can be injected.
     #[error("the run has ended")]
     Ended,
-    /// A value is not one that the simulator can work with.
+    /// A value is outside the range that the simulator supports.
     #[error("{field}: {why}")]
     Value {
-        /// Where.
+        /// The path of the field.
         field: String,
         /// What is wrong and what is allowed.
         why: String,
@@ -119,7 +118,7 @@ pub enum SettingsError {
 }
 
 impl SettingsError {
-    /// The path of the field at fault.
+    /// Returns the path of the invalid field.
     #[must_use]
     pub fn field(&self) -> &str {
         match self {

@@ -1,4 +1,4 @@
-//! A shard: some of a run's peers, their future, and everything that one thread needs to move them on.
+//! A shard: a range of the peers, their event queue, and everything else that one thread needs to advance them.
 
 use std::sync::Arc;
 
@@ -9,27 +9,27 @@ use crate::calendar::{BUCKET_BITS, Calendar};
 use crate::digest::Digest;
 use crate::event::{Event, EventOf, Form, Input};
 use crate::faults::Moment;
-use crate::guard::Guard;
 use crate::machine::Simulable;
+use crate::monitor::InvariantMonitor;
 use crate::network::Network;
+use crate::peers::backlog::Backlog;
 use crate::peers::clock::Clock;
 use crate::peers::disk::Disk;
-use crate::peers::gate::Gate;
 use crate::peers::keys::Keys;
 use crate::peers::neighbors::Neighbors;
 use crate::peers::targets::Targets;
 use crate::peers::{Book, Cell, Sparse};
 use crate::recording::Recording;
 use crate::report::Messages;
-use crate::{Settings, shard::desk::Wish, shard::probe::Probe};
+use crate::{Settings, shard::buffer::Effect, shard::probe::Probe};
 
 pub(crate) mod activate;
+pub(crate) mod buffer;
 mod churn;
-pub(crate) mod desk;
 mod effects;
 mod faults;
 mod input;
-mod life;
+mod lifecycle;
 pub(crate) mod probe;
 
 /// What all shards of a run share.
@@ -45,10 +45,10 @@ pub(crate) struct Shared {
 }
 
 /// What causes an event of this form.
-pub(crate) type CauseOf<P, F> = <<F as Form<P>>::Tape as Recording>::Cause;
+pub(crate) type CauseOf<P, F> = <<F as Form<P>>::Recorder as Recording>::Cause;
 
 /// An effect that waits for a disk, and what caused it.
-pub(crate) type HeldWish<P, F> = (Wish<P>, CauseOf<P, F>);
+pub(crate) type HeldEffect<P, F> = (Effect<P>, CauseOf<P, F>);
 
 /// Some of a run's peers and their future.
 pub(crate) struct Shard<P: Protocol, F: Form<P>> {
@@ -72,19 +72,19 @@ pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     /// Have the peers booted that are there from the start?
     pub(crate) begun: bool,
     /// What the activation under way asked for.
-    wishes: Vec<Wish<P>>,
-    pub(crate) disks: Sparse<Disk<HeldWish<P, F>>>,
-    pub(crate) gates: Sparse<Gate<EventOf<P, F>>>,
+    effects: Vec<Effect<P>>,
+    pub(crate) disks: Sparse<Disk<HeldEffect<P, F>>>,
+    pub(crate) backlogs: Sparse<Backlog<EventOf<P, F>>>,
     pub(crate) clocks: Sparse<Clock>,
     pub(crate) targets: Targets,
-    pub(crate) tape: F::Tape,
+    pub(crate) recorder: F::Recorder,
     pub(crate) tally: Tally,
     /// Why the run cannot go on.
     pub(crate) failure: Option<String>,
     /// Who looks at this run.
     pub(crate) probe: Option<Box<Probe<P>>>,
     /// What looks after its properties.
-    pub(crate) guard: Option<Box<Guard<P>>>,
+    pub(crate) monitor: Option<Box<InvariantMonitor<P>>>,
 }
 
 /// What a shard counts.
@@ -147,16 +147,16 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             happened: Vec::new(),
             faults: 0,
             begun: false,
-            wishes: Vec::new(),
+            effects: Vec::new(),
             disks: Sparse::default(),
-            gates: Sparse::default(),
+            backlogs: Sparse::default(),
             clocks: Sparse::default(),
             targets: Targets::new(count),
-            tape: F::Tape::new(first, count, settings.community),
+            recorder: F::Recorder::new(first, count, settings.community),
             tally: Tally { expected: count, ..Tally::default() },
             failure: None,
             probe: None,
-            guard: None,
+            monitor: None,
             parameters: settings.parameters.clone(),
             config,
             shared,
@@ -196,16 +196,16 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             happened: self.happened.clone(),
             faults: self.faults,
             begun: self.begun,
-            wishes: Vec::new(),
+            effects: Vec::new(),
             disks: self.disks.clone(),
-            gates: self.gates.clone(),
+            backlogs: self.backlogs.clone(),
             clocks: self.clocks.clone(),
             targets: self.targets.clone(),
-            tape: self.tape.clone(),
+            recorder: self.recorder.clone(),
             tally: self.tally,
             failure: self.failure.clone(),
             probe: None,
-            guard: None,
+            monitor: None,
         }
     }
 
@@ -246,13 +246,13 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                 return false;
             }
             if touched == 0 {
-                touched = self.touch_ahead();
+                touched = self.prefetch();
             }
             touched -= 1;
             if let Some(event) = self.calendar.take(next) {
                 self.handle(time, event);
             }
-            if F::Tape::ON && self.tape.found().is_some() {
+            if F::Recorder::ON && self.recorder.found().is_some() {
                 return false;
             }
         }
@@ -261,7 +261,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
 
     /// Reads a little of each peer that comes next, so that the waits for memory overlap instead of adding
     /// up. Returns for how many events that is enough.
-    fn touch_ahead(&self) -> usize {
+    fn prefetch(&self) -> usize {
         const AHEAD: usize = 32;
         let mut seen = 0;
         for event in self.calendar.ahead(AHEAD) {

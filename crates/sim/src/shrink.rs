@@ -1,23 +1,23 @@
-//! Makes a failing case smaller.
+//! Shrinks a failing case.
 
 use rumormill_core::plan::{Conditions, Latency, Plan};
 
-/// What shrinking arrived at.
+/// The result of [`shrink`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Shrunk<C> {
     /// The smallest case found that still fails.
     pub case: C,
-    /// How many times it became smaller.
+    /// The number of successful shrinking steps.
     pub steps: u32,
-    /// How many cases were tried.
+    /// The number of cases tried.
     pub tries: u32,
-    /// Is there no smaller candidate that fails? False when the tries ran out first.
+    /// Whether no smaller candidate fails. False if the limit on tries was reached first.
     pub minimal: bool,
 }
 
-/// Makes a failing case smaller: takes the first of its `candidates` that still `fails`, and goes on from
-/// there, until none does or `tries_max` cases were tried (after delta debugging; Zeller and Hildebrandt,
-/// TSE 2002). List the boldest candidates first: they save the most tries.
+/// Shrinks a failing case greedily: moves to the first of its `candidates` that still `fails`, and repeats until none
+/// fails or `tries_max` cases have been tried (after delta debugging; Zeller and Hildebrandt, TSE 2002). List the
+/// largest reductions first, because they save the most tries.
 pub fn shrink<C>(
     case: C,
     mut candidates: impl FnMut(&C) -> Vec<C>,
@@ -42,7 +42,7 @@ pub fn shrink<C>(
     }
 }
 
-/// Plans with less going wrong, the boldest first: no faults, half of the faults, one fault less, no
+/// Returns shrinking candidates for a plan, largest reduction first: no faults, half of the faults, one fault fewer, no
 /// churn, a perfect link, a constant latency.
 #[must_use]
 pub fn lighter_plans(plan: &Plan) -> Vec<Plan> {

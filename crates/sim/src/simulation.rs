@@ -1,4 +1,4 @@
-//! The simulator's face.
+//! The public interface of a simulation.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use serde::Serialize;
 use serde::de::DeserializeOwned;
 
 use crate::machine::{self, Backend};
-use crate::recording::{Silent, Taping};
+use crate::recording::{Silent, Tracing};
 use crate::{Report, Settings, SettingsError, Status};
 
 mod checked;
@@ -19,13 +19,13 @@ pub(crate) mod saved;
 
 pub use saved::{LoadError, SaveError};
 
-/// A protocol that can be simulated on several threads: every [`Launch`] whose parts may move between
-/// them. Nothing needs to be written for it.
+/// A protocol that can be simulated on several threads. It is implemented automatically for every [`Launch`] whose
+/// types can move between threads.
 pub trait Simulate: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static {}
 
 impl<P: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static> Simulate for P {}
 
-/// One run, in virtual time. Nothing happens until it is moved on; dropping it stops it.
+/// One run in virtual time. It advances only when a `run` method is called, and dropping it ends it.
 ///
 /// ```no_run
 /// # use rumormill_sim::{Settings, Simulate, Simulation, SettingsError};
@@ -37,14 +37,14 @@ impl<P: Launch<Config: Send + Sync, Message: Send, Timer: Send> + Send + 'static
 /// # }
 /// ```
 ///
-/// A run that is recorded gives every trace event to a sink, in the order of (time, event id), and is the
-/// same run otherwise: it has the same digest. A run that is not recorded contains no code for it.
+/// A recorded run passes every trace event to a sink in (time, event id) order. Recording does not change the run or
+/// its digest, and an unrecorded run executes no recording code.
 pub struct Simulation<P: Simulate, S = Unrecorded> {
     backend: Backend<P>,
     sink: S,
 }
 
-/// The sink of a run that is not recorded.
+/// The sink of an unrecorded run.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Unrecorded;
 
@@ -53,10 +53,10 @@ impl Sink for Unrecorded {
 }
 
 impl<P: Simulate> Simulation<P> {
-    /// A run at its beginning.
+    /// Creates an unrecorded run.
     ///
     /// # Errors
-    /// When the settings are wrong: says which field and why.
+    /// When the settings are invalid; the error names the field.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
         Ok(Self { backend: Backend::Erased(machine::unrecorded(Config::new::<P>(config), settings)), sink: Unrecorded })
@@ -75,11 +75,11 @@ impl<P: Simulate> Simulation<P> {
         Ok(Self { backend: Backend::Monomorphized(machine), sink: Unrecorded })
     }
 
-    /// A run as [`Simulation::save`] stored it; goes on exactly as the stored one would have. The
-    /// configuration must be the same; the number of threads is the caller's choice.
+    /// Loads a run that [`Simulation::save`] stored. It continues exactly as the original would have. The configuration
+    /// must be the same; the number of threads may differ.
     ///
     /// # Errors
-    /// When the bytes are no stored run, or one of another version or another protocol.
+    /// When the bytes are not a saved run, or are from another format version or another protocol.
     pub fn load(config: P::Config, bytes: &[u8], threads: u32) -> Result<Self, LoadError>
     where
         P: DeserializeOwned,
@@ -90,10 +90,10 @@ impl<P: Simulate> Simulation<P> {
 }
 
 impl<P: Simulate, S: Sink> Simulation<P, S> {
-    /// A run at its beginning that gives every trace event to `sink`.
+    /// Creates a run that passes every trace event to `sink`.
     ///
     /// # Errors
-    /// When the settings are wrong: says which field and why.
+    /// When the settings are invalid; the error names the field.
     pub fn recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
         Ok(Self { backend: Backend::Erased(machine::recorded(Config::new::<P>(config), settings)), sink })
@@ -106,74 +106,73 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// When the settings are invalid; the error names the field.
     pub fn monomorphized_recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
-        Ok(Self { backend: Backend::Monomorphized(machine::monomorphized::<P, Taping>(config, settings)), sink })
+        Ok(Self { backend: Backend::Monomorphized(machine::monomorphized::<P, Tracing>(config, settings)), sink })
     }
 
-    /// Goes on to the end.
+    /// Runs to the end.
     pub fn run(&mut self) -> Report {
         while self.run_until(Instant::MAX).is_none() {}
         self.report()
     }
 
-    /// Goes on until exactly this time: whatever happens up to it has happened then, and nothing later.
-    /// Returns the outcome when the run has ended. Where and how often a run stops does not change what
-    /// happens.
+    /// Advances to exactly this time: every event up to it has occurred, and no later one. Returns the outcome if the
+    /// run has ended. Where and how often a run is paused does not affect it.
     pub fn run_until(&mut self, until: Instant) -> Option<Outcome> {
         self.backend.control_mut().advance(until, &mut |event| self.sink.event(event))
     }
 
-    /// Goes on for this long from [`Simulation::now`]: see [`Simulation::run_until`].
+    /// Advances by this duration from [`Simulation::now`]: see [`Simulation::run_until`].
     pub fn run_for(&mut self, span: Duration) -> Option<Outcome> {
         let until = self.now() + span;
         self.run_until(until)
     }
 
-    /// The time up to which everything has happened.
+    /// Returns the current virtual time. All events up to it have occurred.
     #[must_use]
     pub fn now(&self) -> Instant {
         self.backend.control().status().now
     }
 
-    /// A fault happens now. Returns its time: a run whose plan has the fault at that time, after all others
-    /// of that time, is the same run. It is the time of [`Simulation::now`], or a nanosecond later when
-    /// something happened to a peer at that very time.
+    /// Applies a fault now and returns its time. A run whose plan has the fault at that time, after all other faults of
+    /// that time, is identical. The time is [`Simulation::now`], or one nanosecond later if a peer had an event at
+    /// exactly that time.
     ///
     /// # Errors
-    /// When the fault is wrong: says which of its fields and why. When the run has ended.
+    /// When the fault is invalid (the error names the field), or the run has ended.
     pub fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError> {
         self.backend.control_mut().inject(fault)
     }
 
-    /// Asks something of a peer, now. A peer that is down or does not exist is not asked.
+    /// Submits a request to a peer now. Does nothing if the peer is down or does not exist.
     pub fn request(&mut self, peerid: u32, request: P::Request) {
         self.backend.request(peerid, request);
     }
 
-    /// The state of peer number `peerid`, 1 to N, also when it is down; none for other numbers.
+    /// Returns the state of peer `peerid` (1 to N), even if it is down, or `None` if there is no such peer.
     #[must_use]
     pub fn state(&self, peerid: u32) -> Option<&P> {
         self.backend.state(peerid)
     }
 
-    /// Is peer number `peerid` up?
+    /// Returns whether peer `peerid` is up.
     #[must_use]
     pub fn is_up(&self, peerid: u32) -> bool {
         self.backend.control().is_up(peerid)
     }
 
-    /// What the run did; [`Outcome::Stopped`] when it has not ended.
+    /// Returns the report. Its outcome is [`Outcome::Stopped`] if the run has not ended.
     #[must_use]
     pub fn report(&self) -> Report {
         self.backend.control().report()
     }
 
-    /// How far the run is, for a progress bar.
+    /// Returns the progress of the run, for example for a progress bar.
     #[must_use]
     pub fn status(&self) -> Status {
         self.backend.control().status()
     }
 
-    /// The run as it is now, to go on from as often as wanted.
+    /// Takes a snapshot, from which the run can be continued any number of times.
     #[must_use]
     pub fn snapshot(&self) -> Snapshot<P>
     where
@@ -182,8 +181,8 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         Snapshot { backend: self.backend.duplicate() }
     }
 
-    /// Goes back (or forth) to a snapshot of a run. Event ids are counted on from there, so a sink that
-    /// took later events sees ids again.
+    /// Restores an earlier or later snapshot. Event ids continue from the snapshot, so a sink that has received later
+    /// events sees ids again.
     pub fn restore(&mut self, snapshot: &Snapshot<P>)
     where
         P: Clone,
@@ -191,7 +190,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         self.backend = snapshot.backend.duplicate();
     }
 
-    /// The run as bytes, for a file. What is recorded is not part of it.
+    /// Serializes the run, without its trace.
     ///
     /// # Errors
     /// When the protocol's state cannot be encoded.
@@ -204,25 +203,26 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         Ok(postcard::to_extend(&body, head.encode()?)?)
     }
 
-    /// The sink.
+    /// Returns the sink.
     pub fn sink(&mut self) -> &mut S {
         &mut self.sink
     }
 
-    /// Ends the run where it is and returns the sink.
+    /// Ends the run at its current time and returns the sink.
     #[must_use]
     pub fn into_sink(self) -> S {
         self.sink
     }
 }
 
-/// A run at one moment, to go on from as often as wanted: with other faults or requests, runs branch.
+/// The state of a run at one time. It can be continued any number of times, and different faults or requests give
+/// different branches.
 pub struct Snapshot<P: Protocol> {
     backend: Backend<P>,
 }
 
 impl<P: Simulate + Clone> Snapshot<P> {
-    /// A run that goes on from here.
+    /// Creates a run that continues from this snapshot.
     #[must_use]
     pub fn branch(&self) -> Simulation<P> {
         Simulation { backend: self.backend.duplicate(), sink: Unrecorded }

@@ -11,7 +11,7 @@ use rumormill_core::{Instant, Outcome, ParameterError, Parameters, Value};
 
 use crate::explore::available_threads;
 use crate::machine::{self, Control};
-use crate::settings::meaning::Validators;
+use crate::settings::protocol::Validators;
 use crate::{Checks, Report, Settings, Simulate, Verdict, explore};
 
 /// Simulates `P` once for each seed and checks all of its [`properties`](rumormill_core::Launch::properties).

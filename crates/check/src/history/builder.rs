@@ -1,4 +1,4 @@
-//! Histories written down by hand.
+//! A builder for hand-written histories.
 
 use std::collections::BTreeMap;
 
@@ -6,8 +6,8 @@ use rumormill_core::Instant;
 
 use super::{History, Key, Kind, Label, Operation, OperationId, Order, Replica, Step, Value, Version};
 
-/// Writes a history down. An operation lasts a second, and the next begins a second after it ended, unless
-/// [`Session::during`] says otherwise.
+/// Builds a history. Each operation lasts one second and the next starts one second after it returns, unless
+/// [`Session::during`] sets other times.
 ///
 /// ```
 /// use rumormill_check::history::History;
@@ -27,19 +27,20 @@ pub struct Builder {
 }
 
 impl Builder {
-    /// Goes on with a session.
+    /// Starts or continues a session.
     pub fn session(&mut self, session: u64) -> Session<'_> {
         Session { build: self, session }
     }
 
-    /// Adds a replica that executed these calls, each (session, number), and ended in a state.
+    /// Adds a replica that executed these calls, each given as (session, number), and ended in this state.
     pub fn replica(&mut self, replica: u64, executed: &[(u64, u64)], digest: &str) -> &mut Self {
         let replica = Replica { digest: Some(digest.into()), ..Replica::executed(replica, ids(executed)) };
         self.history.replicas.push(replica);
         self
     }
 
-    /// The replica added last got a state in which these calls had been executed, and then executed those.
+    /// Adds a state transfer to the last replica: it received a state that contains `received`, and then executed
+    /// further calls.
     pub fn received(&mut self, received: &[(u64, u64)], executed: &[(u64, u64)]) -> &mut Self {
         if let Some(replica) = self.history.replicas.last_mut() {
             replica.steps.push(Step::Received(ids(received).collect()));
@@ -48,21 +49,20 @@ impl Builder {
         self
     }
 
-    /// From now on every replica has everything.
+    /// Marks the start of quiescence: from now on every replica has every update.
     pub fn quiet(&mut self) -> &mut Self {
         self.history.quiet = Some(seconds(self.clock));
         self
     }
 
-    /// The history so far.
+    /// Returns the history built so far.
     #[must_use]
     pub fn history(&self) -> History {
         self.history.clone()
     }
 }
 
-/// A session of a history that is being written down. Each call adds an operation, numbered from 0, or says
-/// more about the last one.
+/// A session of a history under construction. Each method adds an operation, numbered from 0, or amends the last one.
 #[derive(Debug)]
 pub struct Session<'a> {
     build: &'a mut Builder,
@@ -92,7 +92,7 @@ impl Session<'_> {
         self.does(Kind::Write { key: key.into(), value: None })
     }
 
-    /// Reads a key that holds this.
+    /// Reads a key and gets this value.
     pub fn read(&mut self, key: &str, value: impl Into<Value>) -> &mut Self {
         self.does(Kind::Read { key: key.into(), value: Some(value.into()), from: None })
     }
@@ -102,7 +102,7 @@ impl Session<'_> {
         self.does(Kind::Read { key: key.into(), value: None, from: None })
     }
 
-    /// Changes a counter.
+    /// Adds to a counter.
     pub fn add(&mut self, key: &str, by: i64) -> &mut Self {
         self.does(Kind::Add { key: key.into(), by })
     }
@@ -112,12 +112,12 @@ impl Session<'_> {
         self.does(Kind::Total { key: key.into(), total })
     }
 
-    /// Puts a member into a set.
+    /// Inserts a member into a set.
     pub fn insert(&mut self, key: &str, member: impl Into<Value>) -> &mut Self {
         self.does(Kind::Insert { key: key.into(), member: member.into() })
     }
 
-    /// Takes a member out of a set.
+    /// Removes a member from a set.
     pub fn remove(&mut self, key: &str, member: impl Into<Value>) -> &mut Self {
         self.does(Kind::Remove { key: key.into(), member: member.into() })
     }
@@ -128,23 +128,23 @@ impl Session<'_> {
         self.does(Kind::Members { key: key.into(), members })
     }
 
-    /// The last one lasted from this second to that.
+    /// Sets the invocation and return times of the last operation, in seconds.
     pub fn during(&mut self, invoked: u64, returned: u64) -> &mut Self {
         self.build.clock = self.build.clock.max(returned + 1);
         self.last(|last| (last.invoked, last.returned) = (seconds(invoked), Some(seconds(returned))))
     }
 
-    /// The last one, asked in this second, was never answered.
+    /// Marks the last operation as invoked at this second and never returned.
     pub fn unanswered(&mut self, invoked: u64) -> &mut Self {
         self.last(|last| (last.invoked, last.returned) = (seconds(invoked), None))
     }
 
-    /// The last one was never answered.
+    /// Marks the last operation as never returned.
     pub fn lost(&mut self) -> &mut Self {
         self.last(|last| last.returned = None)
     }
 
-    /// The last one read what this operation, (session, number), wrote.
+    /// Records that the last operation read the value written by operation (session, number).
     pub fn from(&mut self, session: u64, number: u64) -> &mut Self {
         self.last(|last| {
             if let Kind::Read { from, .. } = &mut last.kind {
@@ -153,22 +153,22 @@ impl Session<'_> {
         })
     }
 
-    /// Before the last one, the session was handed a token that covers this operation, (session, number).
+    /// Records that, before the last operation, the session received a token that covers operation (session, number).
     pub fn after(&mut self, session: u64, number: u64) -> &mut Self {
         self.last(|last| last.after = Some(OperationId { session, number }))
     }
 
-    /// The last one was promised this order.
+    /// Sets the ordering class of the last operation.
     pub fn order(&mut self, order: Order) -> &mut Self {
         self.last(|last| last.order = order)
     }
 
-    /// The last one was answered with this label.
+    /// Sets the vector timestamp that the last operation returned.
     pub fn label(&mut self, counters: &[u64]) -> &mut Self {
         self.last(|last| last.label = Some(Label(counters.to_vec())))
     }
 
-    /// The last one wrote this version.
+    /// Sets the version that the last operation wrote.
     pub fn version(&mut self, clock: u64) -> &mut Self {
         self.last(|last| last.version = Some(Version(clock, last.id.session, last.id.number)))
     }

@@ -1,18 +1,20 @@
-//! Causal consistency by bad patterns (Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency",
+//! Causal consistency, checked by bad patterns (Bouajjani, Enea, Guerraoui, Hamza, "On Verifying Causal Consistency",
 //! POPL 2017).
 //!
-//! When no value is written twice to a key, a history keeps a promise exactly when none of a few patterns
-//! occurs in it. The causal order is the order of the sessions and reads-from, closed. Causal consistency
-//! ([`consistency`]) is broken by a cycle in it, by a value that nobody wrote, and by a read of something that
-//! was overwritten before it. Causal convergence ([`convergence`]), in which all agree on who wins of concurrent
-//! writes, is broken further by a cycle with the conflict order; causal memory ([`memory`]), in which nobody
-//! changes their mind, by what a session can conclude from its reads.
+//! If no value is written twice to a key, a history satisfies a model exactly when it contains none of a few patterns.
+//! The causal order is the transitive closure of session order and reads-from. Causal consistency ([`consistency`]) is
+//! violated by a cycle in that order, by a read of a value that was never written, and by a read of a value that was
+//! overwritten in the read's causal past. Causal convergence ([`convergence`]), in which all sessions agree on the
+//! winner of concurrent writes, is also violated by a cycle with the conflict order. Causal memory ([`memory`]), in
+//! which no session revises an order that it has observed, is also violated by contradictions in the order that one
+//! session's reads imply.
 //!
-//! A set is a key for each of its members, which an update puts there or takes out. A read of it has all of these from
-//! the newest updates that it knows; where only one explains what it found, it knows that one.
+//! A set is modelled as one key for each member, which updates insert or remove. A read of the set reads each of these
+//! keys from the newest updates in its causal past. If only one update explains the result, that update is in its
+//! causal past.
 //!
-//! What was never answered counts when its value was read. A read that may have its value from several
-//! operations is given one that is possible; when none of those that were tried fits, nothing is decided.
+//! An operation that never returned counts if its value was read. A read with several possible sources is assigned one
+//! of them; if none of the assignments that were tried fits, the verdict is undecided.
 
 mod convergence;
 mod memory;
@@ -27,29 +29,29 @@ pub(super) use self::unclear::{resolve, undecided};
 use super::index::{Index, Node, Source};
 use super::{History, Verdict};
 
-/// Causal consistency: everything is seen after what was known when it was written. Patterns CyclicCO,
-/// ThinAirRead, WriteCOInitRead and WriteCORead.
+/// Checks causal consistency: a write is seen only after its causal past. The patterns are CyclicCO, ThinAirRead,
+/// WriteCOInitRead and WriteCORead.
 #[must_use]
 pub fn consistency(history: &History) -> Verdict {
-    judge(history, |_| Ok(()))
+    check(history, |_| Ok(()))
 }
 
-/// Causal convergence: causal consistency, and all sessions agree on an order of concurrent writes. Pattern
-/// CyclicCF besides.
+/// Checks causal convergence: causal consistency, and all sessions agree on an order of concurrent writes. Adds the
+/// pattern CyclicCF.
 #[must_use]
 pub fn convergence(history: &History) -> Verdict {
-    judge(history, convergence::find)
+    check(history, convergence::find)
 }
 
-/// Causal memory: causal consistency, and no session sees concurrent writes in one order and later in
-/// another. Patterns WriteHBInitRead and CyclicHB besides.
+/// Checks causal memory: causal consistency, and no session sees concurrent writes first in one order and then in
+/// another. Adds the patterns WriteHBInitRead and CyclicHB.
 #[must_use]
 pub fn memory(history: &History) -> Verdict {
-    judge(history, memory::find)
+    check(history, memory::find)
 }
 
 /// Looks for the patterns of causal consistency, and then for further ones.
-fn judge(history: &History, further: impl Fn(&Relation<'_, '_>) -> Result<(), Verdict>) -> Verdict {
+fn check(history: &History, further: impl Fn(&Relation<'_, '_>) -> Result<(), Verdict>) -> Verdict {
     let index = match Index::new(history) {
         Ok(index) => index,
         Err(malformed) => return malformed.into(),

@@ -1,13 +1,13 @@
-//! Convergence: when all is quiet, all replicas are the same.
+//! Convergence: in quiescence, all replicas have the same state.
 
 use std::collections::BTreeMap;
 
 use super::{History, Kind, Operation, OperationId, Replica, Step, Verdict};
 
-/// Once all is quiet, all replicas that are up have the same state, and all sessions read the same.
+/// Checks that in quiescence all live replicas have the same state and all sessions read the same values.
 ///
-/// Judged from the digests of the replicas' states, and from the reads that began when all was quiet
-/// ([`History::quiet`]), up to the first update after that.
+/// The check uses the digests of the replicas' states, and the reads that were invoked between the start of quiescence
+/// ([`History::quiet`]) and the next update.
 #[must_use]
 pub fn convergence(history: &History) -> Verdict {
     let operations = match history.sorted() {

@@ -1,4 +1,4 @@
-//! What each replica executed, against what it had to have executed before.
+//! Causal delivery: compares each replica's execution order with the dependencies of its updates.
 
 use std::collections::BTreeSet;
 
@@ -17,9 +17,9 @@ pub(super) enum Needs {
     Everything,
 }
 
-/// Causal delivery: no replica executes an update before those on which it depends.
+/// Checks causal delivery: no replica executes an update before its dependencies.
 ///
-/// It is stricter than what sessions can see ([`causal::consistency`]), and it judges every update, not only
+/// This is stricter than what sessions can observe ([`causal::consistency`]), and it covers every update, not only
 /// writes of keys.
 #[must_use]
 pub fn causal_delivery(history: &History) -> Verdict {
@@ -33,20 +33,20 @@ pub fn causal_delivery(history: &History) -> Verdict {
         let why = "of no replica it is known what it executed; record the calls that replicas execute".into();
         return Verdict::Undecided { why };
     }
-    judge(history, &index, Needs::Everything).err().unwrap_or(Verdict::Holds { judged })
+    check(history, &index, Needs::Everything).err().unwrap_or(Verdict::Holds { judged })
 }
 
 /// Looks for an update that some replica executed too early.
-pub(super) fn judge(history: &History, index: &Index<'_>, needs: Needs) -> Result<(), Verdict> {
+pub(super) fn check(history: &History, index: &Index<'_>, needs: Needs) -> Result<(), Verdict> {
     let order = match needs {
         Needs::Everything => Some(causal::order(index)?),
         _ => None,
     };
-    let judge = Judge { index, needs, order };
-    history.replicas.iter().try_for_each(|replica| judge.replica(replica))
+    let checker = Checker { index, needs, order };
+    history.replicas.iter().try_for_each(|replica| checker.replica(replica))
 }
 
-struct Judge<'i, 'a> {
+struct Checker<'i, 'a> {
     index: &'i Index<'a>,
     needs: Needs,
     order: Option<Relation<'i, 'a>>,
@@ -60,7 +60,7 @@ struct State {
     complete: Vec<u32>,
 }
 
-impl Judge<'_, '_> {
+impl Checker<'_, '_> {
     fn replica(&self, replica: &Replica) -> Result<(), Verdict> {
         let empty = || State { executed: BTreeSet::new(), complete: vec![0; self.index.chains.len()] };
         let mut state = empty();

@@ -1,15 +1,15 @@
-//! One order everywhere: what is forced happens at every replica in the same order, and that is a causal one.
+//! Total order: every replica executes forced updates in the same order, which respects causality.
 
 use std::collections::BTreeMap;
 
 use super::index::Index;
 use super::{History, Operation, OperationId, Order, Replica, Step, Verdict, Version, causal};
 
-/// Forced updates have one order: what any two replicas executed of them are beginnings of the same sequence, no
-/// update in it comes before one on which it depends, and of two the later one wins ([`Operation::version`]).
+/// Checks that forced updates are totally ordered: the sequences that any two replicas executed are prefixes of one
+/// sequence, no update in it precedes a dependency, and the later of two updates wins ([`Operation::version`]).
 ///
-/// Judged from what replicas executed. Immediate updates are in the sequence, too: they are ordered against
-/// everything.
+/// The check uses the replicas' executions. Immediate updates are part of the sequence, because they are ordered
+/// relative to all operations.
 #[must_use]
 pub fn one_order(history: &History) -> Verdict {
     let index = match Index::new(history) {

@@ -1,4 +1,4 @@
-//! A history with numbers in place of names: what the checkers of causal order compute with.
+//! An indexed form of a history, with integers in place of names, for the checkers of causal order.
 
 use std::collections::{BTreeMap, BTreeSet};
 

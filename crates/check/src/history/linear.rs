@@ -1,17 +1,17 @@
-//! Linearizability: could one copy of the store, doing one operation at a time, each between its question and its
-//! answer, have answered all that (Herlihy and Wing, "Linearizability: A Correctness Condition for Concurrent Objects",
-//! TOPLAS 12(3), 1990)?
+//! Linearizability: whether a single copy of the store could have produced the history, with each operation taking
+//! effect atomically between its invocation and its response (Herlihy and Wing, "Linearizability: A Correctness
+//! Condition for Concurrent Objects", TOPLAS 12(3), 1990).
 //!
 //! The search is that of Wing and Gong ("Testing and Verifying Concurrent Objects", JPDC 17, 1993) with Lowe's
-//! memory of what was tried ("Testing for Linearizability", CCPE 29(4), 2017), each key by itself (Horn and Kroening,
-//! "Faster Linearizability Checking via P-Compositionality", FORTE 2015). What it should behave like is a
-//! [`Model`]. Keys in which no value is written twice need no search (Gibbons and Korach, "Testing Shared Memories",
-//! SIAM J. Comput. 26(4), 1997). An operation that was never answered may have happened at any time after its
-//! question, or not. Two operations that touch, one answered in the moment in which the other is asked, count as concurrent unless
-//! they are of one session.
+//! memoization ("Testing for Linearizability", CCPE 29(4), 2017), applied to each key separately (Horn and Kroening,
+//! "Faster Linearizability Checking via P-Compositionality", FORTE 2015). A [`Model`] is the sequential specification.
+//! Keys to which no value is written twice need no search (Gibbons and Korach, "Testing Shared Memories", SIAM J.
+//! Comput. 26(4), 1997). An operation that never returned may have taken effect at any time after its invocation, or
+//! not at all. If one operation returns at the instant at which another is invoked, they are concurrent unless they
+//! belong to the same session.
 //!
-//! In general the question is NP-complete, so the search may need more than it may remember ([`REMEMBERED_MAX`]). Then
-//! nothing is decided, and the verdict says so.
+//! The general problem is NP-complete, so the search may exceed its memory limit ([`REMEMBERED_MAX`]). The verdict is
+//! then undecided.
 
 mod keys;
 mod model;
@@ -29,20 +29,20 @@ pub use self::search::REMEMBERED_MAX;
 use self::search::{Found, search};
 use super::{History, Kind, Operation, OperationId, Order, Value, Verdict};
 
-/// An operation on a model: when it was asked and answered, and what.
+/// An operation on a model, with its invocation and response times.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Timed<O> {
-    /// Which one; its session does one after the other.
+    /// The operation's id. The operations of a session are sequential.
     pub id: OperationId,
-    /// What was asked and answered.
+    /// The invocation and its result.
     pub operation: O,
-    /// When it was asked.
+    /// The invocation time.
     pub invoked: Instant,
-    /// When it was answered; none when it never was.
+    /// The response time, or `None` if the operation never returned.
     pub returned: Option<Instant>,
 }
 
-/// Linearizability of operations on any [`Model`].
+/// Checks the linearizability of operations on any [`Model`].
 pub fn linearizability_of<M: Model>(model: &M, operations: &[Timed<M::Operation>]) -> Verdict {
     let mut parts: BTreeMap<Option<&str>, Vec<Timed<&M::Operation>>> = BTreeMap::new();
     for timed in operations {
@@ -70,7 +70,7 @@ pub fn linearizability_of<M: Model>(model: &M, operations: &[Timed<M::Operation>
     }
 }
 
-/// Linearizability of a whole history: keys that are overwritten, counters and sets, each by itself.
+/// Checks the linearizability of a whole history, separately for each register, counter and set.
 #[must_use]
 pub fn linearizability(history: &History) -> Verdict {
     match history.sorted() {
@@ -79,7 +79,8 @@ pub fn linearizability(history: &History) -> Verdict {
     }
 }
 
-/// Linearizability of what was promised to be: the immediate operations on keys that nothing else changes.
+/// Checks the linearizability of the operations for which it is guaranteed: immediate operations on keys that no other
+/// operations change.
 #[must_use]
 pub fn immediate_linearizability(history: &History) -> Verdict {
     let operations = match history.sorted() {
@@ -113,7 +114,7 @@ fn of_keys(operations: &[&Operation]) -> Verdict {
     }
     let (mut judged, mut hard) = (0, Vec::new());
     for (_, part) in keys {
-        match zones::judge(&part) {
+        match zones::check(&part) {
             Some(Ok(())) => judged += part.len(),
             Some(Err(violated)) => return violated,
             None => hard.extend(part.into_iter().map(timed)),

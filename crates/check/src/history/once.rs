@@ -1,4 +1,4 @@
-//! Exactly once: no update happens twice, and none that was answered is lost.
+//! Exactly-once semantics: no update is applied twice, and no acknowledged update is lost.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,15 +7,16 @@ use rumormill_core::Instant;
 use super::sets::{Knowledge, Reason, Sets, Update};
 use super::{History, Kind, Operation, OperationId, Replica, Step, Value, Verdict};
 
-/// No update happens more than once, however often it was retried.
+/// Checks that no update is applied more than once, however often it was retried.
 ///
-/// No replica executes a call twice, or one that nobody asked for. A counter never stands higher than when all
-/// that was asked for before the answer had happened once, nor lower; and once all is quiet
-/// ([`History::quiet`]), it stands at the sum of what was answered, give or take what was not. A set has only
-/// members that somebody put there, and when all is quiet it has all of those which nobody took out later, and none
-/// that somebody did. (Twice into a set, or out of it, is as good as once, unless something came between.) A key that is
-/// overwritten holds then what the newest write put there, as far as the store tells which that is
-/// ([`Operation::version`]).
+/// - No replica executes a call twice, or a call that no client made.
+/// - A counter stays within the bounds given by applying once the updates that were invoked before the read returned.
+///   In quiescence ([`History::quiet`]) it equals the sum of the acknowledged updates, give or take the unacknowledged
+///   ones.
+/// - A set contains only members that were inserted. In quiescence it contains every member that was not removed later,
+///   and none that was. Repeating an insert or a removal has no effect unless another update came between.
+/// - In quiescence a register holds the value of the newest write, if the store reports which that is
+///   ([`Operation::version`]).
 #[must_use]
 pub fn exactly_once(history: &History) -> Verdict {
     let operations = match history.sorted() {
@@ -32,8 +33,8 @@ pub fn exactly_once(history: &History) -> Verdict {
     }
 }
 
-/// Nothing that was answered is lost: at the end, every replica that is up has executed every update that was
-/// answered before all was quiet ([`History::quiet`]), or it has it from others.
+/// Checks that no acknowledged update is lost: at the end, every live replica has executed, or received by state
+/// transfer, every update that was acknowledged before quiescence ([`History::quiet`]).
 #[must_use]
 pub fn nothing_lost(history: &History) -> Verdict {
     let Some(quiet) = history.quiet else {

@@ -1,152 +1,153 @@
-//! One operation of a session.
+//! The operations of a session.
 
 use std::fmt;
 
 use rumormill_core::Instant;
 use serde::{Deserialize, Serialize};
 
-/// The name of what is read and written.
+/// The name of a register, counter or set.
 pub type Key = String;
 
-/// Which operation, and which call: the session's number, and the operation's among those of its session.
-/// The retries of a call are one operation.
+/// Identifies an operation, or call, by its session and its number within the session. All retries of a call are one
+/// operation.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct OperationId {
-    /// Which session.
+    /// The session's number.
     pub session: u64,
-    /// Grows in a session; it may have gaps.
+    /// Increases within a session, possibly with gaps.
     pub number: u64,
 }
 
-/// What was written, as text. Checkers only compare them.
+/// A written value, as text. Checkers only compare values.
 ///
-/// A history in which no key gets the same value twice is judged best: a value then says who wrote it.
+/// Checking is most precise if no value is written twice to a key, because a value then identifies its write.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Value(pub String);
 
-/// Which of two writes of one key wins: the larger, compared from left to right, for instance
-/// (clock, session, number). The store's own rule, when it tells.
+/// The store's own order of the writes to one key, if it reports one. The lexicographically greater version wins, for
+/// example by (clock, session, number).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Version(pub u64, pub u64, pub u64);
 
-/// A vector timestamp: a counter for each replica. A missing counter is 0.
+/// A vector timestamp with one counter for each replica. A missing counter is 0.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 #[serde(transparent)]
 pub struct Label(pub Vec<u64>);
 
-/// In which order an operation is promised to take effect (Ladin, Liskov, Shrira, Ghemawat, "Providing High
-/// Availability Using Lazy Replication", TOCS 10(4), 1992).
+/// The ordering guarantee of an operation (Ladin, Liskov, Shrira, Ghemawat, "Providing High Availability Using Lazy
+/// Replication", TOCS 10(4), 1992).
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Order {
-    /// After everything that its session knew.
+    /// Takes effect after everything that its session has observed.
     #[default]
     Causal,
-    /// That, and in one order with all that are forced, the same at every replica.
+    /// Causal, and totally ordered with all other forced operations, identically at every replica.
     Forced,
-    /// Ordered against everything, as if there were one copy.
+    /// Ordered relative to all operations, as on a single copy.
     Immediate,
 }
 
-/// What was asked, and what was answered.
+/// An invocation and its result.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case", deny_unknown_fields)]
 #[non_exhaustive]
 pub enum Kind {
-    /// A key was overwritten, or deleted.
+    /// A key was written or deleted.
     Write {
-        /// Which key.
+        /// The key.
         key: Key,
-        /// Its new value; none deletes it.
+        /// The new value; `None` deletes the key.
         value: Option<Value>,
     },
     /// A key was read.
     Read {
-        /// Which key.
+        /// The key.
         key: Key,
-        /// What it held; none when it was absent.
+        /// The value that was read, or `None` if the key was absent.
         value: Option<Value>,
-        /// Who wrote what it held, if the store tells. Needed only where the value does not say it: it was
-        /// written more than once, or it is absent and could be so from the beginning or by a delete. Where
-        /// some reads of a history tell, a key that is absent without was so from the beginning.
+        /// The write that the read observed, if the store reports it. It is needed only if the value is ambiguous: it
+        /// was written more than once, or the key is absent either initially or because of a delete. If some reads of a
+        /// history name their source, an absent key without a source counts as initially absent.
         #[serde(default, skip_serializing_if = "Option::is_none")]
         from: Option<OperationId>,
     },
-    /// A counter was changed by an amount.
+    /// An amount was added to a counter.
     Add {
-        /// Which counter.
+        /// The counter.
         key: Key,
-        /// By how much.
+        /// The amount.
         by: i64,
     },
     /// A counter was read.
     Total {
-        /// Which counter.
+        /// The counter.
         key: Key,
-        /// What it stood at.
+        /// The total that was read.
         total: i64,
     },
-    /// A member was put into a set.
+    /// A member was inserted into a set.
     Insert {
-        /// Which set.
+        /// The set.
         key: Key,
         /// The member.
         member: Value,
     },
-    /// A member was taken out of a set.
+    /// A member was removed from a set.
     Remove {
-        /// Which set.
+        /// The set.
         key: Key,
         /// The member.
         member: Value,
     },
     /// A set was read.
     Members {
-        /// Which set.
+        /// The set.
         key: Key,
-        /// Its members, in any order.
+        /// The members that were read, in any order.
         members: Vec<Value>,
     },
 }
 
-/// One operation: who asked what and when, and what was answered.
+/// One operation: its session, invocation, result and times.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(deny_unknown_fields)]
 pub struct Operation {
-    /// Which one.
+    /// The operation's id.
     pub id: OperationId,
-    /// What was asked and answered. Of an operation whose outcome is unknown, the answer means nothing.
+    /// The invocation and its result. The result is meaningless if the operation's outcome is unknown.
     pub kind: Kind,
-    /// In which order it is promised to take effect.
+    /// The ordering guarantee.
     #[serde(default)]
     pub order: Order,
-    /// When its session asked.
+    /// The invocation time.
     pub invoked: Instant,
-    /// When its session was answered. None when it never was: it may have happened or not, or happen later.
+    /// The response time, or `None` if the operation never returned. Such an operation may have taken effect, may do so
+    /// later, or may never do so.
     pub returned: Option<Instant>,
-    /// An answered operation of another session that its session knew of before this one, because it was handed
-    /// a session token that covers it.
+    /// A completed operation of another session that precedes this one, because this session received a session token
+    /// that covers it.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub after: Option<OperationId>,
-    /// The vector timestamp that came with the answer, if known.
+    /// The vector timestamp of the response, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub label: Option<Label>,
-    /// Where the store puts this write among those of its key, if known.
+    /// The position of this write in the store's order for its key, if known.
     #[serde(default, skip_serializing_if = "Option::is_none")]
     pub version: Option<Version>,
 }
 
 impl Operation {
-    /// A causal operation, asked at a time and not yet answered.
+    /// Creates a causal operation that was invoked at this time and has not returned.
     #[must_use]
     pub fn new(session: u64, number: u64, kind: Kind, invoked: Instant) -> Self {
         let id = OperationId { session, number };
         Self { id, kind, order: Order::Causal, invoked, returned: None, after: None, label: None, version: None }
     }
 
-    /// The key that it is about.
+    /// Returns the key that the operation accesses.
     #[must_use]
     pub fn key(&self) -> &str {
         match &self.kind {
@@ -160,26 +161,26 @@ impl Operation {
         }
     }
 
-    /// Does it change something?
+    /// Returns whether the operation changes the store.
     #[must_use]
     pub fn is_update(&self) -> bool {
         matches!(self.kind, Kind::Write { .. } | Kind::Add { .. } | Kind::Insert { .. } | Kind::Remove { .. })
     }
 
-    /// Was it answered?
+    /// Returns whether the operation returned.
     #[must_use]
     pub fn is_answered(&self) -> bool {
         self.returned.is_some()
     }
 
-    /// What was done, as what follows a subject: `wrote x = 5`.
+    /// Describes the operation as a verb phrase: `wrote x = 5`.
     #[must_use]
     pub fn deed(&self) -> String {
         let tried = if self.is_answered() { "" } else { " (its outcome unknown)" };
         self.done() + tried
     }
 
-    /// What was done before something else: `had written x = 5`.
+    /// Describes the operation in the past perfect: `had written x = 5`.
     #[must_use]
     pub fn deed_before(&self) -> String {
         let deed = self.done();
@@ -212,7 +213,7 @@ impl fmt::Display for Operation {
     }
 }
 
-/// `3.7`: the seventh of session 3.
+/// `3.7`: operation 7 of session 3.
 impl fmt::Display for OperationId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}.{}", self.session, self.number)
@@ -257,7 +258,7 @@ impl From<u64> for Value {
 }
 
 impl Label {
-    /// Is it at most the other, in every counter?
+    /// Returns whether every counter is at most the corresponding counter of `other`.
     #[must_use]
     pub fn is_within(&self, other: &Self) -> bool {
         self.0.iter().enumerate().all(|(place, &count)| count <= other.0.get(place).copied().unwrap_or(0))

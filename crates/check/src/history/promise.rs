@@ -1,4 +1,4 @@
-//! The promises by their names.
+//! The consistency guarantees, by name.
 
 use std::fmt;
 use std::str::FromStr;
@@ -6,7 +6,7 @@ use std::str::FromStr;
 use super::{History, Verdict, causal, linear, session};
 use super::{causal_delivery, convergence, exactly_once, nothing_lost, one_order};
 
-/// A promise that a store makes, and that a history can be judged for.
+/// A guarantee of a store against which a history can be checked.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 #[non_exhaustive]
 pub enum Promise {
@@ -40,13 +40,13 @@ pub enum Promise {
     Convergence,
 }
 
-/// There is no promise of this name.
+/// No guarantee has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("no promise is called {0:?}; there are: {names}", names = Promise::ALL.map(Promise::name).join(", "))]
 pub struct NoSuchPromise(pub String);
 
 impl Promise {
-    /// All of them.
+    /// All guarantees.
     pub const ALL: [Self; 14] = [
         Self::ReadYourWrites,
         Self::MonotonicReads,
@@ -64,7 +64,7 @@ impl Promise {
         Self::Convergence,
     ];
 
-    /// How it is called where names are typed, and as a property: `read_your_writes`.
+    /// Returns the name used in commands and as a property: `read_your_writes`.
     #[must_use]
     pub fn name(self) -> &'static str {
         match self {
@@ -85,7 +85,7 @@ impl Promise {
         }
     }
 
-    /// What it says, as a sentence.
+    /// Returns a one-sentence description.
     #[must_use]
     pub fn about(self) -> &'static str {
         match self {
@@ -106,9 +106,16 @@ impl Promise {
         }
     }
 
-    /// Was it kept in this history?
+    /// The former name of [`Promise::check`].
+    #[deprecated(note = "renamed to `check`")]
     #[must_use]
     pub fn judge(self, history: &History) -> Verdict {
+        self.check(history)
+    }
+
+    /// Checks whether the history satisfies this guarantee.
+    #[must_use]
+    pub fn check(self, history: &History) -> Verdict {
         match self {
             Self::ReadYourWrites => session::read_your_writes(history),
             Self::MonotonicReads => session::monotonic_reads(history),

@@ -1,21 +1,21 @@
-//! The four guarantees of a session (Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for
-//! Weakly Consistent Replicated Data", PDIS 1994).
+//! The four session guarantees (Terry, Demers, Petersen, Spreitzer, Theimer, Welch, "Session Guarantees for Weakly
+//! Consistent Replicated Data", PDIS 1994).
 //!
-//! They are about which writes a session, and any server, may miss:
+//! They restrict which writes a session or a server may miss:
 //!
-//! | | whoever | must know |
+//! | Guarantee | Observer | Must reflect |
 //! |---|---|---|
-//! | read your writes | a session's reads | what the session wrote before |
-//! | monotonic reads | a session's reads | what the session read before |
-//! | monotonic writes | those that see a write of a session | what that session wrote before it |
-//! | writes follow reads | those that see a write of a session | what that session read before it |
+//! | read your writes | a session's reads | the session's earlier writes |
+//! | monotonic reads | a session's reads | the writes that the session read earlier |
+//! | monotonic writes | any observer of a session's write | that session's earlier writes |
+//! | writes follow reads | any observer of a session's write | the writes that that session read earlier |
 //!
-//! A read that must know a write shows that it did not when what it returned is older: the key was absent from
-//! the beginning, or what it returned was overwritten before that write. Which of two writes of a key is older,
-//! the store's own versions say, else (of causal writes) their labels, else the causal order. Where the answers carry labels, a
-//! read's must cover those of the session's writes (or reads); and where the calls are known that each replica
-//! executed, those must be in the order that the last two guarantees ask for. So of two writes that are
-//! concurrent as far as is known, a session may see either. The first two are also judged by the members of sets.
+//! A read misses a write if its result is older: the key is initially absent, or the value was overwritten before that
+//! write. The order of two writes to a key is given by the store's versions, or else by the labels of causal writes, or
+//! else by the causal order. If responses carry labels, a read's label must cover those of the session's earlier writes
+//! (or reads). If the replicas' executions are known, they must respect the order that the last two guarantees require.
+//! A session may see either of two writes that are not known to be ordered. The first two guarantees are also checked
+//! on the members of sets.
 
 use super::delivery::{self, Needs};
 use super::index::{Index, Node, Source};
@@ -33,31 +33,31 @@ enum Guarantee {
     WritesFollowReads,
 }
 
-/// A session's reads know what it wrote before.
+/// Checks that a session's reads reflect its earlier writes.
 #[must_use]
 pub fn read_your_writes(history: &History) -> Verdict {
-    judge(history, Guarantee::ReadYourWrites)
+    check(history, Guarantee::ReadYourWrites)
 }
 
-/// A session's reads know what it read before.
+/// Checks that a session's reads reflect everything that it read earlier.
 #[must_use]
 pub fn monotonic_reads(history: &History) -> Verdict {
-    judge(history, Guarantee::MonotonicReads)
+    check(history, Guarantee::MonotonicReads)
 }
 
-/// Who sees a write knows what its session wrote before it.
+/// Checks that an observer of a write also observes the earlier writes of the same session.
 #[must_use]
 pub fn monotonic_writes(history: &History) -> Verdict {
-    judge(history, Guarantee::MonotonicWrites)
+    check(history, Guarantee::MonotonicWrites)
 }
 
-/// Who sees a write knows what its session had read before it.
+/// Checks that an observer of a write also observes everything that the writer's session read before it.
 #[must_use]
 pub fn writes_follow_reads(history: &History) -> Verdict {
-    judge(history, Guarantee::WritesFollowReads)
+    check(history, Guarantee::WritesFollowReads)
 }
 
-fn judge(history: &History, guarantee: Guarantee) -> Verdict {
+fn check(history: &History, guarantee: Guarantee) -> Verdict {
     let index = match Index::new(history) {
         Ok(index) => index,
         Err(malformed) => return malformed.into(),
@@ -71,8 +71,8 @@ impl Guarantee {
     fn certain(self, history: &History, index: &Index<'_>) -> Result<(), Verdict> {
         match self {
             Self::ReadYourWrites | Self::MonotonicReads => self.labels(index)?,
-            Self::MonotonicWrites => delivery::judge(history, index, Needs::OwnUpdates)?,
-            Self::WritesFollowReads => delivery::judge(history, index, Needs::WhatWasRead)?,
+            Self::MonotonicWrites => delivery::check(history, index, Needs::OwnUpdates)?,
+            Self::WritesFollowReads => delivery::check(history, index, Needs::WhatWasRead)?,
         }
         let order = causal::order(index).map_err(cyclic)?;
         if self.is_own() {

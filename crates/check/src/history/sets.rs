@@ -1,8 +1,8 @@
-//! Sets, from which members are removed, too: what of a member's updates explains that it was found, or not found.
+//! Sets with insertion and removal: finds the updates that explain why a read did or did not return a member.
 //!
-//! A member is in a set when the newest of its updates that have happened there put it there. Of two, that one is
-//! newer which has the greater [`Version`], or else (for they are not always known) the one that comes
-//! after the other in the causal order. Of two that are concurrent as far as is known, either may be the newer one.
+//! A member is in a set if the newest of its applied updates is an insert. Of two updates, the newer one has the
+//! greater [`Version`] or, if versions are unknown, is later in the causal order. Of two updates that are not known to
+//! be ordered, either may be the newer.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! What the checkers find and what they let pass.
+//! Tests of the histories that the checkers accept and reject.
 
 mod causal;
 mod copy;

@@ -1,4 +1,4 @@
-//! What a checker says.
+//! The result of a checker.
 
 use std::fmt;
 
@@ -7,50 +7,51 @@ use serde::Serialize;
 
 use super::{Malformed, Operation, OperationId};
 
-/// Whether a promise was kept in a history.
+/// Whether a history satisfies a guarantee.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum Verdict {
-    /// It was kept.
+    /// The guarantee holds.
     Holds {
-        /// How much was judged: operations, or calls at replicas. A promise about nothing is kept, too.
+        /// The number of operations, or calls at replicas, that were checked. With zero, the guarantee holds vacuously.
+        #[doc(alias = "checked")]
         judged: usize,
     },
-    /// It was not.
+    /// The guarantee is violated.
     Violated(Witness),
-    /// The history does not say, or finding out would take too much.
+    /// The history has too little information, or the check would be too expensive.
     Undecided {
-        /// Why, and what to record or change to know more.
+        /// The reason, and what to record or change to get a decision.
         why: String,
     },
 }
 
-/// The part of a history that shows that a promise was not kept.
+/// The part of a history that demonstrates a violation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub struct Witness {
-    /// What it is called in the literature.
+    /// The anomaly's name in the literature.
     pub pattern: &'static str,
-    /// What happened, for a person.
+    /// A human-readable explanation.
     pub text: String,
-    /// The operations that show it.
+    /// The operations involved.
     pub operations: Vec<OperationId>,
 }
 
 impl Verdict {
-    /// Was the promise kept?
+    /// Returns whether the guarantee holds.
     #[must_use]
     pub fn holds(&self) -> bool {
         matches!(self, Self::Holds { .. })
     }
 
-    /// Was it not kept?
+    /// Returns whether the guarantee is violated.
     #[must_use]
     pub fn is_violated(&self) -> bool {
         self.witness().is_some()
     }
 
-    /// What shows that it was not kept.
+    /// Returns the witness of a violation.
     #[must_use]
     pub fn witness(&self) -> Option<&Witness> {
         match self {
@@ -89,7 +90,7 @@ impl fmt::Display for Witness {
     }
 }
 
-/// So that a property can return what a checker said. What is undecided does not hold.
+/// Lets a property return a checker's verdict. An undecided verdict counts as a violation.
 impl property::Verdict for Verdict {
     fn verdict(self) -> Result<(), String> {
         if self.holds() { Ok(()) } else { Err(self.to_string()) }

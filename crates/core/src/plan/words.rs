@@ -1,4 +1,4 @@
-//! A plan in words: what the trace, the form and the command line say of it, alike in every mode.
+//! Human-readable descriptions of a plan, shared by the trace, the lab's form and the command line in every mode.
 
 use std::fmt;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use super::{Conditions, DiskFate, Fault, Latency, Peers};
 /// Numbers of peers named one by one, at most.
 const SHOWN: usize = 8;
 
-/// A span as a person would write it, in the unit that leaves few digits: `250 ms`, `1.5 s`.
+/// Formats a duration in the unit that needs few digits: `250 ms`, `1.5 s`.
 #[must_use]
 pub fn span(span: Duration) -> String {
     let seconds = span.as_secs_f64();
@@ -22,7 +22,7 @@ pub fn span(span: Duration) -> String {
     }
 }
 
-/// A number with at most three decimals and no trailing zeros.
+/// Formats a number with at most three decimals and no trailing zeros.
 #[must_use]
 pub fn trimmed(number: f64) -> String {
     let text = format!("{number:.3}");
@@ -30,7 +30,7 @@ pub fn trimmed(number: f64) -> String {
 }
 
 impl Fault {
-    /// The name of this kind of fault, as experiments write it.
+    /// Returns the name of this kind of fault, as experiments write it.
     #[must_use]
     pub const fn name(&self) -> &'static str {
         match self {
@@ -52,7 +52,7 @@ impl Fault {
     }
 }
 
-/// What a fault does, in a line: `3 random peers crash`.
+/// A one-line description: `3 random peers crash`.
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -102,7 +102,7 @@ impl Peers {
     }
 }
 
-/// Some peers: `peers 1, 2, 3`.
+/// For example `peers 1, 2, 3`.
 impl fmt::Display for Peers {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -125,7 +125,7 @@ impl fmt::Display for Peers {
     }
 }
 
-/// What happens on a link besides latency: `30 % loss, 5 ms slower`; `good` when nothing does.
+/// For example `30 % loss, 5 ms slower`, or `good` for a link without adverse conditions.
 impl fmt::Display for Conditions {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let percent = |share: f64| trimmed(share * 100.0);
@@ -157,7 +157,7 @@ fn rate(bits: u64) -> String {
     }
 }
 
-/// How long a message travels: `5 ms to 50 ms`.
+/// For example `5 ms to 50 ms`.
 impl fmt::Display for Latency {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {

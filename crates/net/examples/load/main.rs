@@ -1,7 +1,7 @@
-//! How fast two nodes in two processes are: latency, messages a second, and with a write to the disk for each.
+//! Benchmarks two nodes in two processes: latency, throughput, and throughput with a disk write for each message.
 //!
-//! `cargo run --release -p rumormill-net --example load [-- ROW]`, with a part of a row's name to run only
-//! that. Processor time is that of both processes; beside other work it says more than the time on the wall.
+//! Run `cargo run --release -p rumormill-net --example load [-- ROW]`, where ROW selects rows by a part of their name.
+//! CPU time is the sum of both processes; on a busy machine it is more meaningful than wall time.
 #![allow(clippy::unwrap_used)]
 
 mod protocol;

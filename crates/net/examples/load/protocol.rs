@@ -1,4 +1,4 @@
-//! What the two nodes do: one sends, the other answers each message or acknowledges many at once.
+//! The benchmark's protocol: one node sends, and the other replies to each message or acknowledges batches.
 
 use std::time::Instant;
 

@@ -1,4 +1,4 @@
-//! What waits for the disk.
+//! Effects that wait for a write to become durable.
 
 use std::collections::VecDeque;
 

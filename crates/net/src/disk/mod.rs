@@ -1,14 +1,14 @@
-//! A peer's disk: an embedded database that appends commits to a log and syncs that once for each. Writes that come
-//! until a peer asks what is durable, or while a commit runs, go together into the next one (group commit).
+//! A peer's disk: an embedded database that appends commits to a log and syncs once for each commit. Writes that arrive
+//! before the peer next polls for durability, or during a commit, are batched into the next commit (group commit).
 //!
-//! Commits run on threads of their own, for those of many peers that share a thread can wait for the disk together, and
-//! a slow disk is in nobody's way. But two changes of threads take about as long as a good disk does. So where a thread
-//! serves few peers, it does a commit itself as long as they are [quick](Pace).
+//! Commits run on separate threads, so that many peers on one thread can wait for the disk concurrently and a slow disk
+//! blocks no peer. However, two thread switches take about as long as a sync on a fast disk. A thread that serves few
+//! peers therefore commits inline while commits are [fast](Pace).
 
-mod ahead;
 mod held;
 mod pace;
-mod shelf;
+mod preallocation;
+mod storage;
 
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
@@ -17,7 +17,7 @@ use tokio::task::JoinHandle;
 
 pub(crate) use held::Held;
 use pace::Pace;
-pub(crate) use shelf::{Shelf, wipe};
+pub(crate) use storage::{StorageEngine, wipe};
 
 /// The database's own cache, per peer of a run: small, because the system caches the files anyway.
 pub(crate) const CACHE_BYTES: usize = 1 << 20;
@@ -60,7 +60,7 @@ fn why(error: &fjall::Error) -> String {
 /// A peer's disk.
 #[derive(Debug)]
 pub(crate) struct Disk {
-    shelf: Shelf,
+    storage: StorageEngine,
     waiting: Vec<Write>,
     waiting_bytes: usize,
     /// The ticket of the newest write.
@@ -86,10 +86,10 @@ struct Running {
 impl Disk {
     /// The disk in `folder`, with what an earlier life wrote.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, DiskError> {
-        let shelf = Shelf::open(folder, cache_bytes)?;
+        let storage = StorageEngine::open(folder, cache_bytes)?;
         let (waiting, waiting_bytes, newest) = (Vec::new(), 0, 0);
         let (running, pace, is_awaited) = (None, None, false);
-        Ok(Self { shelf, waiting, waiting_bytes, newest, is_awaited, running, pace, commits: 0, writes: 0 })
+        Ok(Self { storage, waiting, waiting_bytes, newest, is_awaited, running, pace, commits: 0, writes: 0 })
     }
 
     /// The peer shares its thread with few others: it may wait for a quick commit.
@@ -98,8 +98,8 @@ impl Disk {
     }
 
     /// For reading.
-    pub fn shelf(&self) -> &Shelf {
-        &self.shelf
+    pub fn storage(&self) -> &StorageEngine {
+        &self.storage
     }
 
     /// Takes writes; they are durable once [`Disk::committed`] has returned this ticket or a later one.
@@ -138,13 +138,13 @@ impl Disk {
 
     /// What commits all that waits, and says how long that took.
     fn commit(&mut self) -> impl FnOnce() -> (Result<(), DiskError>, Duration) + use<> {
-        let (shelf, writes) = (self.shelf.clone(), std::mem::take(&mut self.waiting));
+        let (storage, writes) = (self.storage.clone(), std::mem::take(&mut self.waiting));
         (self.waiting_bytes, self.is_awaited) = (0, false);
         self.commits += 1;
         self.writes += writes.len() as u64;
         move || {
             let begun = Instant::now();
-            (shelf.commit(writes), begun.elapsed())
+            (storage.commit(writes), begun.elapsed())
         }
     }
 
@@ -162,7 +162,7 @@ impl Disk {
         let Some(Running { ticket, bytes, task }) = &mut self.running else { return std::future::pending().await };
         let (ticket, bytes, done) = (*ticket, *bytes, task.await);
         self.running = None;
-        let done = done.map_err(|panic| self.shelf.failed(std::io::Error::other(panic)))?;
+        let done = done.map_err(|panic| self.storage.failed(std::io::Error::other(panic)))?;
         self.ended(ticket, bytes, done)
     }
 
@@ -196,7 +196,7 @@ mod tests {
 
     fn all(disk: &Disk, prefix: &[u8]) -> Vec<(Vec<u8>, Vec<u8>)> {
         let mut found = Vec::new();
-        disk.shelf().scan(prefix, &mut |key, value| found.push((key.to_vec(), value.to_vec()))).unwrap();
+        disk.storage().scan(prefix, &mut |key, value| found.push((key.to_vec(), value.to_vec()))).unwrap();
         found
     }
 
@@ -205,7 +205,7 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap();
         assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0, "a peer that never writes needs no file");
-        assert_eq!(disk.shelf().get(b"a").unwrap(), None);
+        assert_eq!(disk.storage().get(b"a").unwrap(), None);
         let ticket = disk.write(vec![write(b"a1", b"x"), write(b"a2", b"y"), write(b"b", b"z")]);
         assert_eq!(disk.committed().await.unwrap(), ticket);
         disk.write(vec![(b"a1".to_vec(), None)]);
@@ -213,7 +213,7 @@ mod tests {
         drop(disk);
         let disk = Disk::open(folder.path(), CACHE_BYTES).unwrap();
         assert_eq!(all(&disk, b"a"), [(b"a2".to_vec(), b"y".to_vec())]);
-        assert_eq!(disk.shelf().get(b"b").unwrap(), Some(b"z".to_vec()));
+        assert_eq!(disk.storage().get(b"b").unwrap(), Some(b"z".to_vec()));
     }
 
     #[tokio::test]

@@ -1,4 +1,4 @@
-//! How long commits take.
+//! Tracks commit latency.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Cuts a stream into frames, however it arrives.
+//! Splits a byte stream into frames, independently of its chunk boundaries.
 
 use bytes::{Buf as _, Bytes, BytesMut};
 

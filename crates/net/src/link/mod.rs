@@ -1,10 +1,10 @@
-//! Links: one encrypted QUIC connection to each peer that this one talks to, made when there is something
-//! to send, closed when it rests, made again when it broke.
+//! Links: one encrypted QUIC connection to each peer that this peer communicates with. A link is opened on demand,
+//! closed when idle, and reopened after a failure.
 //!
-//! Each side has one stream, which begins with a hello, and sends datagrams for messages that may be
-//! lost. At most [`MAX_QUEUED`] messages wait for a link; newer ones are dropped ("too much waits before the link"), as a
-//! full router drops. A reader that finds the peer's inbox full stops reading, so that the sender's
-//! queue fills: that is the back-pressure.
+//! Each side has one stream, which starts with a hello, and sends datagrams for messages that may be lost. At most
+//! [`MAX_QUEUED`] messages are queued for a link; newer ones are dropped (tail drop, traced as "too much waits before
+//! the link"). A reader stops reading while the peer's inbox is full, so that the sender's queue fills: this is the
+//! back-pressure.
 
 mod endpoint;
 mod frames;
@@ -30,10 +30,10 @@ use tokio::task::AbortHandle;
 
 use crate::book::{AddressBook, Origin};
 use crate::clock::RunClock;
+use crate::emitter::TraceEmitter;
 use crate::frame::{Hello, encode_message};
 use crate::members::Trust;
 use crate::queue::Queue;
-use crate::scribe::Scribe;
 use crate::tls::Handshakes;
 use crate::{Identity, PeerRecord};
 
@@ -58,7 +58,7 @@ pub(crate) const INBOX_FULL: &str = "too much waits for the peer";
 pub const MAX_LINKS: usize = 4_096;
 
 /// How long a message waits for a link that cannot be made before it is dropped.
-pub(crate) const PATIENCE: Duration = Duration::from_secs(5);
+pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A connection over which nothing went for so long is closed.
 pub(crate) const REST: Duration = Duration::from_secs(20);
@@ -134,7 +134,7 @@ struct Inner {
     hello: Hello,
     body_limit: usize,
     inbox: Queue<Input>,
-    scribe: Scribe,
+    emitter: TraceEmitter,
     /// Dials of this process that may be under way at once.
     dials: Arc<Semaphore>,
     clock: RefCell<RunClock>,
@@ -167,7 +167,7 @@ pub(crate) struct Setup {
     pub body_limit: usize,
     pub listen: SocketAddr,
     pub inbox: Queue<Input>,
-    pub scribe: Scribe,
+    pub emitter: TraceEmitter,
     pub dials: Arc<Semaphore>,
 }
 
@@ -184,7 +184,7 @@ impl Links {
     /// Opens the peer's socket. Must run within a `LocalSet`. Nothing is accepted before
     /// [`Links::open`].
     pub fn bind(setup: Setup) -> Result<Self, LinkError> {
-        let Setup { identity, trust, book, hello, body_limit, listen, inbox, scribe, dials } = setup;
+        let Setup { identity, trust, book, hello, body_limit, listen, inbox, emitter, dials } = setup;
         let transport = Transport::new(&Handshakes::new(&identity, &trust)?);
         let bind = |source| LinkError::Bind { listen, source };
         let socket = std::net::UdpSocket::bind(listen).map_err(bind)?;
@@ -199,7 +199,7 @@ impl Links {
             hello,
             body_limit,
             inbox,
-            scribe,
+            emitter,
             dials,
             clock: RefCell::new(RunClock::new(crate::clock::monotonic_ns())),
             links: RefCell::default(),
@@ -291,7 +291,7 @@ impl Links {
         let links = self.0.links.borrow();
         let waiting = links.values().map(|entry| entry.queue.len()).sum();
         if self.0.waiting.replace(waiting) != waiting {
-            self.0.scribe.event(self.0.clock.borrow().now(), Kind::Measured, |event| {
+            self.0.emitter.event(self.0.clock.borrow().now(), Kind::Measured, |event| {
                 event.name = "queue".into();
                 event.value = waiting as u64;
             });
@@ -390,15 +390,15 @@ impl Inner {
 
     /// Counts and traces a message that is not delivered.
     fn dropped(&self, message: &Outgoing, why: &str) {
-        drop_message(&self.scribe, *self.clock.borrow(), message, why);
+        drop_message(&self.emitter, *self.clock.borrow(), message, why);
     }
 
     /// Counts and traces bytes that no correct peer sends, and disconnects who sent them.
     fn bad_frame(&self, from: PeerId, connection: &quinn::Connection, why: &str) {
-        self.scribe.count(|counts| counts.bad_frames += 1);
+        self.emitter.count(|counts| counts.bad_frames += 1);
         let now = self.clock.borrow().now();
-        self.scribe.event(now, Kind::Note, |event| {
-            event.other = self.scribe.number(from);
+        self.emitter.event(now, Kind::Note, |event| {
+            event.other = self.emitter.number(from);
             event.name = "misbehaved".into();
             event.text = format!("disconnected: {why}");
         });
@@ -407,10 +407,10 @@ impl Inner {
 }
 
 /// Counts and traces a message that is not delivered.
-pub(crate) fn drop_message(scribe: &Scribe, clock: RunClock, message: &Outgoing, why: &str) {
-    scribe.count(|counts| counts.dropped += 1);
-    scribe.event(clock.now(), Kind::Dropped, |event| {
-        event.other = scribe.number(message.to);
+pub(crate) fn drop_message(emitter: &TraceEmitter, clock: RunClock, message: &Outgoing, why: &str) {
+    emitter.count(|counts| counts.dropped += 1);
+    emitter.event(clock.now(), Kind::Dropped, |event| {
+        event.other = emitter.number(message.to);
         event.cause = message.sent;
         event.name = message.name.into();
         event.bytes = message.bytes as u64;

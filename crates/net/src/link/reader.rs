@@ -1,4 +1,4 @@
-//! The receiving half of links: accepting, the exchange of hellos, frames off the stream.
+//! The receiving half of a link: accepts connections, exchanges hellos and reads frames.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;
@@ -14,8 +14,8 @@ use super::frames::Frames;
 use super::slot::Established;
 use super::{Goodbye, HANDSHAKE, INBOX_FULL, Inner, Input, MAX_LINKS, REST};
 use crate::PeerKey;
-use crate::frame::{Frame, FrameError, Hello, encode_pass, limit};
-use crate::pass::{MAX_PASS_BYTES, PassError};
+use crate::capability::{CapabilityError, MAX_CHAIN_BYTES};
+use crate::frame::{Frame, FrameError, Hello, encode_chain, limit};
 use crate::tls::remote_key;
 
 /// How long a connection that another has replaced stays open for what is on its way.
@@ -43,7 +43,7 @@ pub(super) enum EstablishError {
     #[error("more than {MAX_LINKS} links")]
     TooMany,
     #[error("this network is closed: {0}")]
-    Pass(#[from] PassError),
+    Pass(#[from] CapabilityError),
 }
 
 /// Why reading a stream ended.
@@ -129,9 +129,9 @@ async fn exchange(
     connection: &Connection,
     key: PeerKey,
 ) -> Result<(quinn::SendStream, RecvStream, Hello, Option<Duration>), EstablishError> {
-    let (gate, mut hello) = (inner.trust.gate(), inner.hello.encode());
+    let (gate, mut hello) = (inner.trust.admission_policy(), inner.hello.encode());
     if let Some(gate) = gate {
-        hello.extend(encode_pass(&gate.own().encode()));
+        hello.extend(encode_chain(&gate.own().encode()));
     }
     let mut sender = connection.open_uni().await?;
     sender.write_all(&hello).await.map_err(|_| EstablishError::NoHello)?;
@@ -144,8 +144,8 @@ async fn exchange(
         _ => return Err(EstablishError::NoHello),
     };
     let Some(gate) = gate else { return Ok((sender, receiver, hello, None)) };
-    let bytes = read_frame(&mut receiver, MAX_PASS_BYTES + 2).await.ok().flatten().unwrap_or_default();
-    let Ok(Frame::Pass(pass)) = Frame::decode(&bytes, 0) else { return Err(PassError::Malformed.into()) };
+    let bytes = read_frame(&mut receiver, MAX_CHAIN_BYTES + 2).await.ok().flatten().unwrap_or_default();
+    let Ok(Frame::Pass(pass)) = Frame::decode(&bytes, 0) else { return Err(CapabilityError::Malformed.into()) };
     let stay = gate.admit(key, pass)?;
     Ok((sender, receiver, hello, Some(stay)))
 }
@@ -272,9 +272,9 @@ impl Inner {
     /// Counts and traces a datagram for which the inbox has no room.
     fn dropped_at_arrival(&self, from: PeerId, message: &Input) {
         let Input::Message { cause, body, .. } = message else { return };
-        self.scribe.count(|counts| counts.dropped += 1);
-        self.scribe.event(self.clock.borrow().now(), Kind::Dropped, |event| {
-            event.other = self.scribe.number(from);
+        self.emitter.count(|counts| counts.dropped += 1);
+        self.emitter.event(self.clock.borrow().now(), Kind::Dropped, |event| {
+            event.other = self.emitter.number(from);
             event.cause = *cause;
             event.bytes = body.len() as u64;
             event.text = INBOX_FULL.into();

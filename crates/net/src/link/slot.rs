@@ -1,4 +1,4 @@
-//! The place of a link's connection, and which of two connections is kept.
+//! Holds a link's connection, and decides which of two competing connections to keep.
 
 use std::cell::{Cell, RefCell};
 use std::rc::Rc;

@@ -1,9 +1,9 @@
 //! The UDP socket under the links.
 //!
-//! It differs from quinn's own for tokio in what it is woken for. With loopback and with every network card, a
-//! packet that has left makes room in the socket, and whoever waits for room is told each time: so it only waits
-//! when there was none. And when it received fewer packets than it could, it does not ask for more before it is
-//! told of some.
+//! It has fewer wake-ups than quinn's tokio socket. On loopback and on every network card, each transmitted packet
+//! frees buffer space and wakes a task that waits for writability, so this socket waits for writability only after it
+//! found the buffer full. After receiving a partial batch of packets, it does not read again until the socket is
+//! reported readable.
 
 use std::io::{self, IoSliceMut};
 use std::net::{SocketAddr, UdpSocket};

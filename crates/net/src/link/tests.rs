@@ -1,4 +1,4 @@
-//! Links between peers of one process, over real sockets.
+//! Tests of links between peers in one process, over real sockets.
 
 use std::cell::RefCell;
 use std::rc::Rc;
@@ -14,10 +14,10 @@ use super::endpoint::NEAR_PACKET;
 use super::{Goodbye, Input, Links, MAX_INBOX, MAX_QUEUED, Outgoing, Setup};
 use crate::book::{AddressBook, Origin};
 use crate::clock::{RunClock, monotonic_ns};
+use crate::emitter::{Outbox, TraceEmitter};
 use crate::frame::{Hello, encode_message, protocol_id};
 use crate::members::{Members, Trust};
 use crate::queue::Queue;
-use crate::scribe::{Outbox, Scribe};
 use crate::tls::server_name;
 use crate::{Identity, PeerRecord};
 
@@ -55,7 +55,7 @@ fn side_with(seed: u8, boot: u64, trust: Trust) -> Side {
         body_limit: BODY_LIMIT,
         listen: ([127, 0, 0, 1], 0).into(),
         inbox: inputs.clone(),
-        scribe: Scribe::new(Rc::clone(&outbox), members, seed.into(), 0),
+        emitter: TraceEmitter::new(Rc::clone(&outbox), members, seed.into(), 0),
         dials: Arc::new(Semaphore::new(4)),
     })
     .unwrap();

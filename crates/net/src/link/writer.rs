@@ -1,4 +1,4 @@
-//! The sending half of a link: dials when there is something to send, writes, backs off, rests.
+//! The sending half of a link: dials on demand, writes, backs off after failures and closes when idle.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 use super::reader::EstablishError;
 use super::slot::{Established, Slot};
-use super::{Goodbye, HANDSHAKE, Inner, Outgoing, PATIENCE, REST, reader};
+use super::{Goodbye, HANDSHAKE, Inner, Outgoing, REST, TIMEOUT, reader};
 use crate::book::Contact;
 use crate::queue::Queue;
 use crate::tls::server_name;
@@ -58,14 +58,14 @@ struct Writer {
 }
 
 impl Writer {
-    /// Sends what waits, or drops what has waited for [`PATIENCE`] because the peer cannot be reached.
+    /// Sends what waits, or drops what has waited for [`TIMEOUT`] because the peer cannot be reached.
     async fn deliver(&mut self) {
         if self.connected() {
             return self.write().await;
         }
         // Only messages that are still fresh are worth a dial.
         let now = self.inner.clock.borrow().now();
-        let stale = |message: &Outgoing| now.since(message.at) >= PATIENCE;
+        let stale = |message: &Outgoing| now.since(message.at) >= TIMEOUT;
         while self.failures > 0
             && let Some(message) = self.queue.take_if(stale)
         {
@@ -214,4 +214,4 @@ async fn dial(inner: Rc<Inner>, contact: Contact) {
 }
 
 /// So that a dial that is given up is not mistaken for one that hangs.
-const _: () = assert!(HANDSHAKE.as_millis() < PATIENCE.as_millis());
+const _: () = assert!(HANDSHAKE.as_millis() < TIMEOUT.as_millis());

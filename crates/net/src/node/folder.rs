@@ -1,4 +1,4 @@
-//! A node's folder: a lock, and a number that grows with each boot.
+//! A node's directory: a lock, and a counter that increases with each start.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Write as _};

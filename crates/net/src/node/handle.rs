@@ -1,4 +1,4 @@
-//! The layer above a node: requests, members, the end.
+//! The application's handle to a node: requests, membership changes and shutdown.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

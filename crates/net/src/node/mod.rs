@@ -1,10 +1,10 @@
-//! A node: one real peer that stands by itself, for services that live long.
+//! A node: a standalone real peer for long-running services.
 //!
-//! A run's peers are started by a supervisor, meet by a tracker and end together. A node has a folder
-//! instead, which holds who it is and what it knows, and a list of members whom it talks to. It dials them
-//! for as long as it lives: one that cannot be reached is no error, and comes back by itself.
+//! The peers of a run are started by a supervisor, discover each other through a tracker and stop together. A node
+//! instead has a directory with its identity and data, and a list of members. It redials its members for as long as it
+//! runs, so an unreachable member is not an error and reconnects automatically.
 //!
-//! The layer above asks by a [`NodeHandle`] and hears the protocol's indications:
+//! The application submits requests through a [`NodeHandle`] and receives the protocol's indications:
 //!
 //! ```no_run
 //! # use rumormill_net::{Member, Node, NodeError, NodeSettings};
@@ -22,9 +22,9 @@
 //! # }
 //! ```
 //!
-//! A protocol on a node reads the time of day ([`Context::now`](rumormill_core::Context::now) is nanoseconds since
-//! the Unix epoch), so that times of different nodes can be compared as far as their machines' clocks agree. It
-//! never goes backwards while the node lives; from one life to the next as little as the machine's clock.
+//! A protocol on a node reads the time of day ([`Context::now`](rumormill_core::Context::now) is nanoseconds since the
+//! Unix epoch), so times of different nodes are comparable to the extent that their machines' clocks agree. The time is
+//! monotonic within an incarnation; across incarnations it goes backwards only if the machine's clock does.
 
 mod folder;
 mod handle;
@@ -46,7 +46,7 @@ use crate::book::AddressBook;
 use crate::clock::{Face, RunClock, monotonic_ns};
 use crate::frame::{Hello, protocol_id};
 use crate::members::{Members, Trust};
-use crate::peer::{Command, Desk, Handle, Outfit, Peer, World, open_disk};
+use crate::peer::{Command, Handle, Peer, PeerSetup, RequestChannel, World, open_disk};
 use crate::process::words_of;
 use crate::{Identity, Loopback, PeerKey, PeerRecord};
 
@@ -107,7 +107,7 @@ impl<P: Launch + 'static> Node<P> {
             seed: settings.seed.map_or_else(random, Ok)?,
             config,
             members: Arc::clone(&members),
-            weather: None,
+            injector: None,
             outbox: Rc::default(),
             dials: Arc::new(Semaphore::new(MAX_DIALS)),
         };
@@ -117,7 +117,7 @@ impl<P: Launch + 'static> Node<P> {
             (None, Some(keys)) => Trust::Listed(Arc::new(keys.clone())),
             (None, None) => Trust::Anyone,
         };
-        let outfit = Outfit {
+        let setup = PeerSetup {
             world: Rc::new(world),
             identity: identity.clone(),
             seat: Seat { peerid: settings.number, peers: members.highest().max(members.count()) },
@@ -129,10 +129,10 @@ impl<P: Launch + 'static> Node<P> {
             listen: settings.listen,
             neighbors: members.ids().into_iter().filter(|&id| id != me).collect(),
             face: Face::epoch(),
-            desk: Some(Desk { requests: asked, indications }),
+            channel: Some(RequestChannel { requests: asked, indications }),
             loopback: if settings.open { Loopback::default() } else { loopback.clone() },
         };
-        let (peer, inner) = Peer::assemble(outfit)?;
+        let (peer, inner) = Peer::assemble(setup)?;
         let address = inner.links.address().map_err(crate::peer::PeerFailure::Address)?;
         inner.links.introduce(PeerRecord::new(&identity, boot, &settings.advertised(address)));
         for member in settings.members.iter().filter(|member| member.key != identity.key()) {

@@ -1,4 +1,4 @@
-//! What a node is started with, and why it does not start or cannot go on.
+//! The settings of a node, and the errors that prevent it from starting or continuing.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -12,7 +12,7 @@ use crate::book::Contact;
 use crate::disk::DiskError;
 use crate::link::LinkError;
 use crate::peer::PeerFailure;
-use crate::{Gate, IdentityError, PeerKey};
+use crate::{AdmissionPolicy, IdentityError, PeerKey};
 
 /// The most members that a node starts with.
 pub const MAX_MEMBERS: usize = 4_096;
@@ -56,8 +56,9 @@ pub struct NodeSettings {
     pub open: bool,
     /// Of an open node: talks only to the owners of these keys.
     pub allow: Option<BTreeSet<PeerKey>>,
-    /// Of an open node: talks only to who shows a pass of its network.
-    pub gate: Option<Gate>,
+    /// Admission policy of an open node: it accepts only peers with a capability chain of its network.
+    #[doc(alias = "admission_policy")]
+    pub gate: Option<AdmissionPolicy>,
     /// Of its random numbers; without, the system's randomness.
     pub seed: Option<u64>,
     /// Indications that wait for the layer above, at most. When there are as many, the node takes no more messages, timers and

@@ -1,4 +1,4 @@
-//! How a node is, for whoever looks after it.
+//! The status of a node, for monitoring.
 
 use rumormill_core::PeerId;
 

@@ -1,4 +1,4 @@
-//! What one activation asked for, in order, until it is carried out.
+//! The effect buffer, which holds the effects of one activation in order until they are applied.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use crate::disk::Write;
 
 /// One thing that leaves the peer.
 #[derive(Debug)]
-pub(super) enum Wish<P: Protocol> {
+pub(super) enum Effect<P: Protocol> {
     Send { to: PeerId, message: P::Message },
     Indicate(P::Indication),
     Progress { target: &'static str, current: u64, goal: u64 },
@@ -32,24 +32,24 @@ pub(super) enum Observed {
 
 /// All that one activation asked for.
 #[derive(Debug)]
-pub(super) struct Wishes<P: Protocol> {
+pub(super) struct EffectBuffer<P: Protocol> {
     pub timers: Vec<(Duration, P::Timer)>,
     pub writes: Vec<Write>,
     /// Does the rest wait for the writes? Not when all were written behind.
     pub is_awaited: bool,
-    pub rest: Vec<Wish<P>>,
+    pub rest: Vec<Effect<P>>,
     recording: bool,
 }
 
-impl<P: Protocol> Wishes<P> {
+impl<P: Protocol> EffectBuffer<P> {
     pub fn new(recording: bool) -> Self {
         Self { timers: Vec::new(), writes: Vec::new(), is_awaited: false, rest: Vec::new(), recording }
     }
 }
 
-impl<P: Protocol> Effects<P> for Wishes<P> {
+impl<P: Protocol> Effects<P> for EffectBuffer<P> {
     fn send(&mut self, to: PeerId, message: P::Message) {
-        self.rest.push(Wish::Send { to, message });
+        self.rest.push(Effect::Send { to, message });
     }
 
     fn set_timer(&mut self, after: Duration, timer: P::Timer) {
@@ -57,7 +57,7 @@ impl<P: Protocol> Effects<P> for Wishes<P> {
     }
 
     fn indicate(&mut self, indication: P::Indication) {
-        self.rest.push(Wish::Indicate(indication));
+        self.rest.push(Effect::Indicate(indication));
     }
 
     fn persist(&mut self, key: &[u8], value: Option<&[u8]>) {
@@ -74,15 +74,15 @@ impl<P: Protocol> Effects<P> for Wishes<P> {
     }
 
     fn progress(&mut self, target: &'static str, current: u64, goal: u64) {
-        self.rest.push(Wish::Progress { target, current, goal });
+        self.rest.push(Effect::Progress { target, current, goal });
     }
 
     fn done(&mut self) {
-        self.rest.push(Wish::Done);
+        self.rest.push(Effect::Done);
     }
 
     fn observe(&mut self, observation: Observation<'_>) {
-        self.rest.push(Wish::Observed(match observation {
+        self.rest.push(Effect::Observed(match observation {
             Observation::Joined(community) => Observed::Joined(community),
             Observation::Entered(state) => Observed::Entered(state.to_string()),
             Observation::Exited(state) => Observed::Exited(state.to_string()),

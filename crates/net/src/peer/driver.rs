@@ -1,10 +1,11 @@
-//! The loop that drives one peer: one input at a time into the protocol, its wishes out.
+//! The event loop of one peer: passes one input at a time to the protocol and applies its effects.
 //!
-//! Wishes of an activation that wrote to the disk leave when the write is durable, and all later ones of
-//! the peer wait behind them. Timers are set at once: they die with the process, so nobody can tell.
+//! The effects of an activation that wrote to the disk are held until the write is durable, and all later effects of
+//! the peer queue behind them. Timers are set immediately: they do not survive the process, so no other peer can
+//! observe the difference.
 //!
-//! Where a layer above listens, its indications wait for it: as long as one finds no room, the driver takes
-//! no further input, and so in the end whoever sends too much to this peer is slowed.
+//! If an application receives indications and its channel is full, the driver takes no further input. This
+//! back-pressure eventually slows the peers that send too much.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::future::pending;
@@ -16,19 +17,19 @@ use rumormill_core::trace::{EventId, Kind};
 use rumormill_core::{Activation, Context, Instant, PeerId, Rng, Wire as _, WireError};
 use tokio::sync::mpsc;
 
-use super::activation::{Wish, Wishes};
+use super::activation::{Effect, EffectBuffer};
 use super::host::NodeHost;
-use super::{Command, Desk, PeerFailure, World};
+use super::{Command, PeerFailure, RequestChannel, World};
 use crate::PeerKey;
 use crate::alarm::{Alarm, Sleeper};
 use crate::book::{AddressBook, Contact};
 use crate::clock::{Face, RunClock};
 use crate::disk::{Disk, Held};
+use crate::emitter::{TraceEmitter, brief, name_of};
 use crate::link::{Input, Links, Outgoing};
 use crate::loopback::{Handed, Port};
 use crate::node::{LinkStatus, NodeStatus};
 use crate::queue::{Queue, give_way};
-use crate::scribe::{Scribe, brief, name_of};
 use crate::waiting::Waiting;
 
 /// What a driver is made of.
@@ -43,12 +44,12 @@ pub(super) struct Parts<P: Hosted> {
     pub book: AddressBook,
     pub disk: Disk,
     pub links: Links,
-    pub scribe: Scribe,
+    pub emitter: TraceEmitter,
     pub inbox: Queue<Input>,
     pub port: Port<P>,
     pub orders: mpsc::Receiver<Command>,
     pub face: Face,
-    pub desk: Option<Desk<P>>,
+    pub channel: Option<RequestChannel<P>>,
 }
 
 /// Messages or requests that are handled before the links have their turn, at most: far fewer than wait for a
@@ -63,16 +64,16 @@ pub(super) struct Driver<P: Hosted> {
     timers: Waiting<(P::Timer, Option<EventId>)>,
     /// Wakes when the next of them is due.
     sleeper: Sleeper,
-    /// Messages that the weather holds back.
+    /// Messages that the fault injector holds back.
     pub(super) travelling: Waiting<Outgoing>,
     /// Rings when the next of them leaves.
     departures: Alarm,
     /// When the last message to each peer leaves, so that none overtakes it.
     pub(super) last_departure: BTreeMap<PeerId, Instant>,
-    pub(super) held: Held<(Option<EventId>, Vec<Wish<P>>)>,
+    pub(super) held: Held<(Option<EventId>, Vec<Effect<P>>)>,
     /// Indications for which the layer above has no room yet; at most those of the activations that were
     /// granted at once.
-    pub(super) unheard: VecDeque<P::Indication>,
+    pub(super) undelivered: VecDeque<P::Indication>,
     slow_by: Duration,
     /// What a slow peer works on until then.
     working: Option<(Instant, Work<P>)>,
@@ -80,7 +81,7 @@ pub(super) struct Driver<P: Hosted> {
     /// If there are messages, is it their turn?
     inbox_is_next: bool,
     /// Buffers that are empty between two uses.
-    wishes: Wishes<P>,
+    effects: EffectBuffer<P>,
     pub(super) body: Vec<u8>,
     pub(super) mentions: Vec<PeerId>,
 }
@@ -121,7 +122,7 @@ async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &
 impl<P: Hosted> Driver<P> {
     pub fn new(parts: Parts<P>) -> Self {
         let activations = parts.incarnation << 40;
-        let wishes = Wishes::new(parts.scribe.recording());
+        let effects = EffectBuffer::new(parts.emitter.recording());
         Self {
             parts,
             clock: RunClock::new(0),
@@ -132,12 +133,12 @@ impl<P: Hosted> Driver<P> {
             departures: Alarm::default(),
             last_departure: BTreeMap::new(),
             held: Held::default(),
-            unheard: VecDeque::new(),
+            undelivered: VecDeque::new(),
             slow_by: Duration::ZERO,
             working: None,
             paused: false,
             inbox_is_next: false,
-            wishes,
+            effects,
             body: Vec::new(),
             mentions: Vec::new(),
         }
@@ -187,7 +188,7 @@ impl<P: Hosted> Driver<P> {
             let ticket = self.parts.disk.committed().await?;
             self.release(ticket).await;
         }
-        self.parts.scribe.event(self.clock.now(), Kind::Stopped, |_| {});
+        self.parts.emitter.event(self.clock.now(), Kind::Stopped, |_| {});
         self.parts.links.close();
         Ok(())
     }
@@ -204,7 +205,7 @@ impl<P: Hosted> Driver<P> {
                 return Ok(Wake::Inbox);
             }
         }
-        let (awake, heard) = (!self.paused, self.unheard.is_empty());
+        let (awake, heard) = (!self.paused, self.undelivered.is_empty());
         let now = self.clock.now();
         let (clock, mut slow) = (self.clock, Sleeper::default());
         let worked = sleep(clock, now, self.working.as_ref().map(|(until, _)| *until), &mut slow);
@@ -217,8 +218,9 @@ impl<P: Hosted> Driver<P> {
             }
         };
         let timer = sleep(clock, now, self.timers.next(), &mut self.sleeper);
-        let Parts { orders, inbox, port, disk, desk, .. } = &mut self.parts;
-        let (requests, indications) = desk.as_mut().map(|desk| (&mut desk.requests, &desk.indications)).unzip();
+        let Parts { orders, inbox, port, disk, channel, .. } = &mut self.parts;
+        let (requests, indications) =
+            channel.as_mut().map(|channel| (&mut channel.requests, &channel.indications)).unzip();
         let request = async {
             match requests {
                 Some(requests) => requests.recv().await,
@@ -251,7 +253,7 @@ impl<P: Hosted> Driver<P> {
     /// Does the peer take input?
     fn idle(&self) -> bool {
         let awake = !self.paused && self.working.is_none();
-        awake && self.unheard.is_empty() && !self.held.full() && !self.parts.disk.full()
+        awake && self.undelivered.is_empty() && !self.held.full() && !self.parts.disk.full()
     }
 
     /// Handles what is in the inbox.
@@ -278,8 +280,8 @@ impl<P: Hosted> Driver<P> {
             if !self.idle() {
                 break;
             }
-            let waiting = self.parts.desk.as_mut().filter(|desk| !desk.requests.is_empty());
-            match waiting.and_then(|desk| desk.requests.try_recv().ok()) {
+            let waiting = self.parts.channel.as_mut().filter(|channel| !channel.requests.is_empty());
+            match waiting.and_then(|channel| channel.requests.try_recv().ok()) {
                 Some(request) => self.begin(Work::Request(request))?,
                 None => break,
             }
@@ -350,7 +352,7 @@ impl<P: Hosted> Driver<P> {
             connected,
             waiting,
         };
-        let counts = parts.scribe.counts();
+        let counts = parts.emitter.counts();
         let (commits, writes) = parts.disk.counts();
         NodeStatus {
             sent: counts.sent,
@@ -367,10 +369,10 @@ impl<P: Hosted> Driver<P> {
 
     fn boot(&mut self) -> Result<(), PeerFailure> {
         let kind = if self.parts.incarnation == 0 { Kind::Started } else { Kind::Restarted };
-        let started = self.parts.scribe.event(self.clock.now(), kind, |event| {
+        let started = self.parts.emitter.event(self.clock.now(), kind, |event| {
             event.text = format!("process {}", std::process::id());
         });
-        self.parts.scribe.event(self.clock.now(), Kind::Joined, |event| {
+        self.parts.emitter.event(self.clock.now(), Kind::Joined, |event| {
             event.cause = started;
             event.name = event.community.clone();
         });
@@ -387,7 +389,7 @@ impl<P: Hosted> Driver<P> {
     fn handle(&mut self, work: Work<P>) -> Result<(), PeerFailure> {
         match work {
             Work::Timer(timer, set_by) => {
-                let fired = self.parts.scribe.event(self.clock.now(), Kind::Timer, |event| {
+                let fired = self.parts.emitter.event(self.clock.now(), Kind::Timer, |event| {
                     event.cause = set_by;
                     event.text = brief(&timer);
                     event.name = name_of(&event.text);
@@ -419,10 +421,10 @@ impl<P: Hosted> Driver<P> {
         message: P::Message,
         bytes: usize,
     ) -> Result<(), PeerFailure> {
-        let scribe = &self.parts.scribe;
-        scribe.count(|counts| counts.delivered += 1);
-        let delivered = scribe.event(self.clock.now(), Kind::Delivered, |event| {
-            event.other = scribe.number(from);
+        let emitter = &self.parts.emitter;
+        emitter.count(|counts| counts.delivered += 1);
+        let delivered = emitter.event(self.clock.now(), Kind::Delivered, |event| {
+            event.other = emitter.number(from);
             event.cause = cause;
             if !message.community().is_empty() {
                 event.community = message.community().into();
@@ -442,9 +444,9 @@ impl<P: Hosted> Driver<P> {
         let now = self.clock.now();
         let parts = &mut self.parts;
         self.activations += 1;
-        parts.scribe.count(|counts| counts.activations += 1);
-        let fresh = Wishes::new(parts.scribe.recording());
-        let mut wishes = std::mem::replace(&mut self.wishes, fresh);
+        parts.emitter.count(|counts| counts.activations += 1);
+        let fresh = EffectBuffer::new(parts.emitter.recording());
+        let mut effects = std::mem::replace(&mut self.effects, fresh);
         let activation = Activation {
             me: parts.me,
             now: parts.face.show(now),
@@ -453,31 +455,31 @@ impl<P: Hosted> Driver<P> {
             config: &parts.world.config,
             host: &parts.host,
         };
-        run(&mut parts.state, &mut Context::new(activation, &mut wishes));
+        run(&mut parts.state, &mut Context::new(activation, &mut effects));
         if let Some(failure) = parts.host.failure() {
             return Err(failure.into());
         }
-        for (after, timer) in wishes.timers.drain(..) {
+        for (after, timer) in effects.timers.drain(..) {
             if let Some((timer, _)) = self.timers.push(now + self.parts.face.real(after), (timer, cause)) {
                 self.note("timer queue full", || brief(&timer));
             }
         }
-        let ticket = std::mem::take(&mut wishes.is_awaited).then(|| self.parts.disk.write(wishes.writes.drain(..)));
-        if !wishes.writes.is_empty() {
-            self.parts.disk.write_behind(wishes.writes.drain(..));
+        let ticket = std::mem::take(&mut effects.is_awaited).then(|| self.parts.disk.write(effects.writes.drain(..)));
+        if !effects.writes.is_empty() {
+            self.parts.disk.write_behind(effects.writes.drain(..));
         }
         if ticket.is_none() && self.held.is_empty() {
-            self.grant(now, cause, wishes.rest.drain(..));
-        } else if ticket.is_some() || !wishes.rest.is_empty() {
-            let back = self.held.hold(ticket, (cause, wishes.rest.drain(..).collect()));
+            self.grant(now, cause, effects.rest.drain(..));
+        } else if ticket.is_some() || !effects.rest.is_empty() {
+            let back = self.held.hold(ticket, (cause, effects.rest.drain(..).collect()));
             debug_assert!(back.is_none(), "nothing holds what an activation asked for");
         }
-        self.wishes = wishes;
+        self.effects = effects;
         Ok(())
     }
 
     pub(super) fn note(&self, name: &'static str, text: impl FnOnce() -> String) {
-        self.parts.scribe.event(self.clock.now(), Kind::Note, |event| {
+        self.parts.emitter.event(self.clock.now(), Kind::Note, |event| {
             event.name = name.into();
             event.text = text();
         });

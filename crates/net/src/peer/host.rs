@@ -1,4 +1,4 @@
-//! Signatures with real keys, and the disk's content.
+//! The host of a real peer: signatures with real keys, and disk reads.
 
 use std::cell::RefCell;
 use std::sync::Arc;
@@ -6,7 +6,7 @@ use std::sync::Arc;
 use rumormill_core::{Host, PeerId, Signature};
 
 use crate::book::AddressBook;
-use crate::disk::{DiskError, Shelf};
+use crate::disk::{DiskError, StorageEngine};
 use crate::members::Members;
 use crate::{Identity, PeerKey};
 
@@ -15,14 +15,14 @@ pub(super) struct NodeHost {
     identity: Identity,
     members: Arc<Members>,
     book: AddressBook,
-    shelf: Shelf,
+    storage: StorageEngine,
     /// A handler cannot be told that a read failed: the driver looks here after each activation.
     failure: RefCell<Option<DiskError>>,
 }
 
 impl NodeHost {
-    pub fn new(identity: Identity, members: Arc<Members>, book: AddressBook, shelf: Shelf) -> Self {
-        Self { identity, members, book, shelf, failure: RefCell::default() }
+    pub fn new(identity: Identity, members: Arc<Members>, book: AddressBook, storage: StorageEngine) -> Self {
+        Self { identity, members, book, storage, failure: RefCell::default() }
     }
 
     /// What went wrong since the last time.
@@ -53,14 +53,14 @@ impl Host for NodeHost {
     }
 
     fn stored(&self, _me: PeerId, key: &[u8]) -> Option<Vec<u8>> {
-        self.shelf.get(key).unwrap_or_else(|error| {
+        self.storage.get(key).unwrap_or_else(|error| {
             *self.failure.borrow_mut() = Some(error);
             None
         })
     }
 
     fn scan(&self, _me: PeerId, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8])) {
-        if let Err(error) = self.shelf.scan(prefix, visit) {
+        if let Err(error) = self.storage.scan(prefix, visit) {
             *self.failure.borrow_mut() = Some(error);
         }
     }

@@ -1,8 +1,8 @@
 //! One real peer: a protocol driven by sockets, timers and a disk.
 
 mod activation;
-mod carry;
 mod driver;
+mod effects;
 mod host;
 mod track;
 
@@ -22,15 +22,15 @@ use crate::assignment::{AssignedSeat, Assignment};
 use crate::book::{AddressBook, Contact};
 use crate::clock::{Face, RunClock, Skew};
 use crate::disk::{CACHE_BYTES, Disk, DiskError};
+use crate::emitter::{Outbox, TraceEmitter};
 use crate::frame::{Hello, protocol_id};
+use crate::injector::FaultInjector;
 use crate::link::{LinkError, Links, MAX_INBOX, Setup};
 use crate::loopback::{Loopback, Port};
 use crate::members::{Members, Trust};
 use crate::node::NodeStatus;
 use crate::queue::Queue;
-use crate::record::Notary;
-use crate::scribe::{Outbox, Scribe};
-use crate::weather::Weather;
+use crate::record::RecordVerifier;
 use crate::{Identity, IdentityError, PeerKey, PeerRecord};
 
 use driver::Driver;
@@ -45,7 +45,7 @@ pub(crate) struct World<P: Hosted> {
     pub config: P::Config,
     pub members: Arc<Members>,
     /// The network that the link layer makes; without, it is as it is.
-    pub weather: Option<Rc<RefCell<Weather>>>,
+    pub injector: Option<Rc<RefCell<FaultInjector>>>,
     pub outbox: Rc<RefCell<Outbox>>,
     /// Dials that may be under way at once.
     pub dials: Arc<Semaphore>,
@@ -55,8 +55,8 @@ pub(crate) struct World<P: Hosted> {
 pub(crate) struct Shared<P: Hosted> {
     pub assignment: Assignment,
     pub world: Rc<World<P>>,
-    pub weather: Rc<RefCell<Weather>>,
-    pub notary: Rc<Notary>,
+    pub injector: Rc<RefCell<FaultInjector>>,
+    pub verifier: Rc<RecordVerifier>,
     /// Peers that may be meeting the tracker at once.
     pub meetings: Semaphore,
 }
@@ -114,13 +114,13 @@ pub(crate) struct Handle {
 }
 
 /// The layer above a peer: where requests come from and indications go.
-pub(crate) struct Desk<P: Protocol> {
+pub(crate) struct RequestChannel<P: Protocol> {
     pub requests: mpsc::Receiver<P::Request>,
     pub indications: mpsc::Sender<P::Indication>,
 }
 
 /// What a peer starts with, in a run or by itself.
-pub(crate) struct Outfit<P: Hosted> {
+pub(crate) struct PeerSetup<P: Hosted> {
     pub world: Rc<World<P>>,
     pub identity: Identity,
     pub seat: Seat,
@@ -133,7 +133,7 @@ pub(crate) struct Outfit<P: Hosted> {
     pub listen: SocketAddr,
     pub neighbors: Vec<PeerId>,
     pub face: Face,
-    pub desk: Option<Desk<P>>,
+    pub channel: Option<RequestChannel<P>>,
     /// Those of its thread to whom it need not send messages over links.
     pub loopback: Loopback<P>,
 }
@@ -148,7 +148,7 @@ impl<P: Hosted + 'static> Peer<P> {
         }
         let sequence = u64::from(seat.incarnation) + 1;
         let book = AddressBook::default();
-        let (peer, handle) = Self::assemble(Outfit {
+        let (peer, handle) = Self::assemble(PeerSetup {
             world: Rc::clone(world),
             identity: identity.clone(),
             seat: Seat { peerid: seat.peerid, peers: world.members.count() },
@@ -160,23 +160,24 @@ impl<P: Hosted + 'static> Peer<P> {
             listen: (shared.assignment.listen, 0).into(),
             neighbors: neighbors(&shared, seat.peerid),
             face: Face::Run(Skew::default()),
-            desk: None,
+            channel: None,
             loopback: Loopback::default(),
         })?;
         let address = handle.links.address().map_err(PeerFailure::Address)?;
         let record = PeerRecord::new(&identity, sequence, &[address]);
         let turn = shared.meetings.acquire().await;
-        track::meet(&handle.links, tracker.clone(), record, book, Rc::clone(&shared.notary)).await;
+        track::meet(&handle.links, tracker.clone(), record, book, Rc::clone(&shared.verifier)).await;
         drop(turn);
         Ok((peer, handle))
     }
 
     /// Opens the socket and puts all parts together.
-    pub fn assemble(outfit: Outfit<P>) -> Result<(Self, Handle), PeerFailure> {
-        let Outfit { world, identity, seat, incarnation, disk, hello, trust, book, listen, neighbors, .. } = outfit;
-        let (face, desk, port) = (outfit.face, outfit.desk, Port::open(identity.id(), outfit.loopback));
+    pub fn assemble(setup: PeerSetup<P>) -> Result<(Self, Handle), PeerFailure> {
+        let PeerSetup { world, identity, seat, incarnation, disk, hello, trust, book, listen, neighbors, .. } = setup;
+        let (face, channel, port) = (setup.face, setup.channel, Port::open(identity.id(), setup.loopback));
         // Of a node's count only the lowest bits: they tell its lives apart in a trace.
-        let scribe = Scribe::new(Rc::clone(&world.outbox), Arc::clone(&world.members), seat.peerid, incarnation as u32);
+        let emitter =
+            TraceEmitter::new(Rc::clone(&world.outbox), Arc::clone(&world.members), seat.peerid, incarnation as u32);
         let inbox = Queue::new(MAX_INBOX);
         let (commands, orders) = mpsc::channel(MAX_COMMANDS);
         let links = Links::bind(Setup {
@@ -187,7 +188,7 @@ impl<P: Hosted + 'static> Peer<P> {
             body_limit: P::max_message_bytes(&world.config),
             listen,
             inbox: inbox.clone(),
-            scribe: scribe.clone(),
+            emitter: emitter.clone(),
             dials: Arc::clone(&world.dials),
         })?;
         let driver = Driver::new(driver::Parts {
@@ -196,17 +197,17 @@ impl<P: Hosted + 'static> Peer<P> {
             peerid: seat.peerid,
             incarnation,
             neighbors,
-            host: host::NodeHost::new(identity, Arc::clone(&world.members), book.clone(), disk.shelf().clone()),
+            host: host::NodeHost::new(identity, Arc::clone(&world.members), book.clone(), disk.storage().clone()),
             world,
             book,
             disk,
             links: links.clone(),
-            scribe,
+            emitter,
             inbox,
             port,
             orders,
             face,
-            desk,
+            channel,
         });
         Ok((Self { driver }, Handle { commands, links }))
     }

@@ -1,4 +1,4 @@
-//! A peer's side of the tracker: registers its record, and learns those of others as they come.
+//! The tracker client: registers the peer's record and receives the records of other peers as they register.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -9,7 +9,7 @@ use crate::PeerRecord;
 use crate::assignment::TrackerAddress;
 use crate::book::{AddressBook, Origin};
 use crate::link::Links;
-use crate::record::Notary;
+use crate::record::RecordVerifier;
 use crate::tls::server_name;
 use crate::tracker::{self, TalkError};
 
@@ -23,12 +23,12 @@ pub(super) async fn meet(
     tracker: TrackerAddress,
     record: PeerRecord,
     book: AddressBook,
-    notary: Rc<Notary>,
+    verifier: Rc<RecordVerifier>,
 ) {
     let (met, mut has_met) = watch::channel(false);
     let links = links.clone();
     tokio::task::spawn_local(async move {
-        while let Err(error) = follow(&links, &tracker, &record, (&book, &notary), &met).await {
+        while let Err(error) = follow(&links, &tracker, &record, (&book, &verifier), &met).await {
             if links.are_closed() {
                 return;
             }
@@ -44,7 +44,7 @@ async fn follow(
     links: &Links,
     tracker: &TrackerAddress,
     record: &PeerRecord,
-    (book, notary): (&AddressBook, &Notary),
+    (book, verifier): (&AddressBook, &RecordVerifier),
     met: &watch::Sender<bool>,
 ) -> Result<(), TalkError> {
     let (endpoint, transport) = links.endpoint();
@@ -53,7 +53,7 @@ async fn follow(
     let (mut sender, mut receiver) = connection.open_bi().await?;
     tracker::write_records(&mut sender, std::slice::from_ref(record)).await?;
     loop {
-        for record in tracker::read_records(&mut receiver, |bytes| notary.decode(bytes)).await? {
+        for record in tracker::read_records(&mut receiver, |bytes| verifier.decode(bytes)).await? {
             book.learn(record, Origin::Tracker);
         }
         met.send_replace(true);

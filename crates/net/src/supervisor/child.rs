@@ -1,4 +1,4 @@
-//! Child processes: started from a thread of their own, signalled and reaped by one guardian each.
+//! Child processes. A dedicated thread spawns them, and one task for each child signals and reaps it.
 
 use std::collections::VecDeque;
 use std::io;
@@ -43,11 +43,11 @@ pub(super) struct Running {
 /// Starts children. The system kills them when the *thread* that started them ends, so that is a thread
 /// which lives as long as the run, not one of the runtime's.
 #[derive(Debug)]
-pub(super) struct Nursery {
+pub(super) struct Spawner {
     births: mpsc::Sender<(Command, oneshot::Sender<io::Result<Child>>)>,
 }
 
-impl Nursery {
+impl Spawner {
     /// Starts the thread.
     pub fn open() -> io::Result<Self> {
         let (births, mut waiting) = mpsc::channel::<(Command, oneshot::Sender<io::Result<Child>>)>(1);

@@ -11,7 +11,7 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
 
-use super::Board;
+use super::SharedStatus;
 use crate::control::{Down, MAX_DOCUMENT_BYTES, MAX_HELLO_BYTES, PeerStatus, Up, read, write};
 
 /// How long a connection may take to say who it is.
@@ -25,12 +25,12 @@ pub(super) const MAX_COMMANDS: usize = 1_024;
 
 /// Which life of which process.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) struct Life {
+pub(super) struct ProcessIncarnation {
     pub unit: u32,
     pub generation: u32,
 }
 
-/// What the conductor hears from a process.
+/// What the coordinator hears from a process.
 #[derive(Debug)]
 pub(super) enum News {
     /// It has proved who it is; commands go here.
@@ -49,14 +49,14 @@ pub(super) enum News {
 
 /// Where what comes in goes to.
 #[derive(Clone, Debug)]
-pub(super) struct Switchboard {
+pub(super) struct Router {
     pub token: [u8; 32],
-    pub news: mpsc::Sender<(Life, News)>,
+    pub news: mpsc::Sender<(ProcessIncarnation, News)>,
     pub events: mpsc::Sender<Vec<Event>>,
-    pub board: Arc<Board>,
+    pub board: Arc<SharedStatus>,
 }
 
-impl Switchboard {
+impl Router {
     /// Hands events out, or drops and counts them when nobody takes them.
     pub fn trace(&self, events: Vec<Event>, dropped: u64) {
         let count = events.len() as u64;
@@ -74,30 +74,33 @@ impl Switchboard {
                 continue;
             };
             let Ok(permit) = Arc::clone(&strangers).try_acquire_owned() else { continue };
-            let switchboard = self.clone();
+            let router = self.clone();
             tokio::spawn(async move {
-                let greeted = timeout(HELLO, switchboard.greet(stream)).await;
+                let greeted = timeout(HELLO, router.greet(stream)).await;
                 drop(permit);
                 if let Ok(Ok(Some((life, from, to)))) = greeted {
-                    switchboard.attend(life, from, to).await;
+                    router.attend(life, from, to).await;
                 }
             });
         }
     }
 
     /// Waits for the hello; `None` when it is not from one of ours.
-    async fn greet(&self, stream: TcpStream) -> io::Result<Option<(Life, OwnedReadHalf, OwnedWriteHalf)>> {
+    async fn greet(
+        &self,
+        stream: TcpStream,
+    ) -> io::Result<Option<(ProcessIncarnation, OwnedReadHalf, OwnedWriteHalf)>> {
         stream.set_nodelay(true)?;
         let (mut from, to) = stream.into_split();
         let hello = read::<Up>(&mut from, MAX_HELLO_BYTES).await?;
         let Some(Up::Hello { token, unit, generation }) = hello else { return Ok(None) };
         // Hashes compare in constant time.
         let ours = blake3::Hash::from_bytes(self.token) == blake3::Hash::from_bytes(token);
-        Ok(ours.then_some((Life { unit, generation }, from, to)))
+        Ok(ours.then_some((ProcessIncarnation { unit, generation }, from, to)))
     }
 
     /// Passes on what a process says until it says no more.
-    async fn attend(&self, life: Life, mut from: OwnedReadHalf, mut to: OwnedWriteHalf) {
+    async fn attend(&self, life: ProcessIncarnation, mut from: OwnedReadHalf, mut to: OwnedWriteHalf) {
         let (commands, mut waiting) = mpsc::channel::<Down>(MAX_COMMANDS);
         if self.news.send((life, News::Connected(commands))).await.is_err() {
             return;
@@ -108,7 +111,7 @@ impl Switchboard {
                     break;
                 }
             }
-            // The conductor has no more to say; the process ends when it sees that.
+            // The coordinator has no more to say; the process ends when it sees that.
             std::future::pending::<()>().await;
         };
         let listen = async {

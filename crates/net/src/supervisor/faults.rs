@@ -1,17 +1,17 @@
-//! How the faults of a plan are carried out on real processes.
+//! Applies the faults of a plan to real processes.
 
 use rumormill_core::Instant;
 use rumormill_core::plan::{DiskFate, Fault, Peers};
 use rustix::process::Signal;
 
-use super::conductor::{Condition, Conductor};
+use super::coordinator::{Condition, Coordinator};
 use super::timeline::Action;
 use crate::control::{Down, Happened};
 
 /// Faults that later processes are told, at most; the oldest of the network's own are forgotten after a heal.
 const MAX_PAST: usize = 4_096;
 
-impl Conductor {
+impl Coordinator {
     /// Does what the timeline has in store for now.
     pub(super) async fn act(&mut self, action: Action) {
         match action {
@@ -33,14 +33,14 @@ impl Conductor {
             Fault::Crash { peers } => self.resolve(peers).into_iter().for_each(|peerid| self.crash(peerid)),
             Fault::Restart { peers, disk } => {
                 for peerid in self.resolve(peers) {
-                    if self.peer(peerid).life != Condition::Unborn {
+                    if self.peer(peerid).condition != Condition::Unborn {
                         self.restart(peerid, *disk).await;
                     }
                 }
             }
             Fault::Join { peers } => {
                 for peerid in self.resolve(peers) {
-                    if self.peer(peerid).life == Condition::Unborn {
+                    if self.peer(peerid).condition == Condition::Unborn {
                         self.boot(&[peerid], DiskFate::Kept).await;
                     }
                 }
@@ -57,7 +57,7 @@ impl Conductor {
     }
 
     fn resolve(&self, peers: &Peers) -> Vec<u32> {
-        peers.resolve(self.launchpad.seed, self.launchpad.peers)
+        peers.resolve(self.launch.seed, self.launch.peers)
     }
 
     /// A fault that the processes carry out themselves, also those that start later.
@@ -77,16 +77,16 @@ impl Conductor {
     /// Kills a peer, with its process if it has one of its own.
     fn crash(&mut self, peerid: u32) {
         let index = self.peer(peerid).unit;
-        if self.peer(peerid).life != Condition::Up {
+        if self.peer(peerid).condition != Condition::Up {
             return;
         }
         if self.units[index].lone() {
-            self.peer_mut(peerid).life = Condition::Dying;
+            self.peer_mut(peerid).condition = Condition::Dying;
             self.signal(index, Signal::KILL);
         } else {
             self.units[index].tell(Down::Crash { peerid });
             let peer = self.peer_mut(peerid);
-            peer.life = Condition::Down;
+            peer.condition = Condition::Down;
             peer.paused = false;
             self.crashed(peerid, "dropped within its process");
         }
@@ -94,7 +94,7 @@ impl Conductor {
 
     /// Boots a crashed peer again, as soon as its process has ended.
     async fn restart(&mut self, peerid: u32, disk: DiskFate) {
-        match self.peer(peerid).life {
+        match self.peer(peerid).condition {
             Condition::Dying => self.peer_mut(peerid).again = Some(disk),
             Condition::Down => self.boot(&[peerid], disk).await,
             Condition::Up | Condition::Unborn => {}
@@ -104,7 +104,7 @@ impl Conductor {
     /// Freezes a peer or lets it go on.
     fn pause(&mut self, peerid: u32, paused: bool) {
         let index = self.peer(peerid).unit;
-        if self.peer(peerid).life != Condition::Up || self.peer(peerid).paused == paused {
+        if self.peer(peerid).condition != Condition::Up || self.peer(peerid).paused == paused {
             return;
         }
         self.peer_mut(peerid).paused = paused;
@@ -116,7 +116,7 @@ impl Conductor {
     }
 }
 
-impl super::conductor::Unit {
+impl super::coordinator::Unit {
     /// Tells a process that has heard of the past; the others will hear of all of it.
     fn tell_running(&mut self, happened: &Happened) {
         if self.ready {

@@ -1,5 +1,5 @@
-//! The peers' folders: their keys, made before the run so that everybody knows everybody's id, and their
-//! disks.
+//! The peers' directories, with their disks and keys. Keys are generated before the run, so that every peer knows all
+//! ids.
 
 use std::fs::{self, File, Permissions};
 use std::io;

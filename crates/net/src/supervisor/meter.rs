@@ -1,4 +1,4 @@
-//! Reads once a second what each process takes of the machine, into the trace.
+//! Samples each process's resource usage into the trace once a second.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, EventId, Kind};
 use tokio::time::Instant;
 
-use super::conductor::{Conductor, named};
+use super::coordinator::{Coordinator, named};
 use crate::usage::{Usage, usage};
 
 /// How often.
@@ -21,12 +21,12 @@ pub(super) struct Meter {
     processes: BTreeMap<u32, (u32, Usage)>,
 }
 
-impl Conductor {
+impl Coordinator {
     /// Reads all processes, if it is time.
     pub(super) fn measure(&mut self) {
         let now = Instant::now();
         let since = self.meter.last.map(|last| now - last);
-        if !self.launchpad.recording || since.is_some_and(|since| since < EVERY) {
+        if !self.launch.recording || since.is_some_and(|since| since < EVERY) {
             return;
         }
         self.meter.last = Some(now);

@@ -1,18 +1,18 @@
-//! Starts the processes of a run, does to them what the plan says, gathers their trace and progress, and
-//! ends them all together.
+//! The supervisor: starts the processes of a run, applies the plan's faults, collects trace and progress, and stops all
+//! processes together.
 //!
-//! Who runs where: peers that the plan crashes, pauses or lets join later, or that churn, have a process
-//! of their own, so that a crash is a kill -9, a pause a SIGSTOP and a join a new process; the others share
-//! processes, `peers_per_process` in each. When that would make more than [`MAX_LONE`] processes of
-//! their own, and for faults by hand, peers of a shared process crash, freeze and boot inside it: a crash
-//! drops the peer with all that it has not committed, though its links close with a goodbye.
+//! Placement: a peer that the plan crashes, pauses, starts late or churns gets its own process, so that a crash is a
+//! kill -9, a pause is a SIGSTOP and a join is a new process. The other peers share processes, `peers_per_process` in
+//! each. If that would need more than [`MAX_LONE`] dedicated processes, and for manually injected faults, peers crash,
+//! pause and start inside their shared process. Such a crash drops the peer and its uncommitted writes, but its links
+//! close gracefully.
 
 mod child;
-mod conductor;
 mod control;
+mod coordinator;
 mod faults;
 mod folder;
-mod lives;
+mod incarnations;
 mod meter;
 mod seats;
 mod start;
@@ -46,9 +46,13 @@ const MAX_BATCHES: usize = 4_096;
 /// Orders from outside that wait, at most.
 const MAX_ORDERS: usize = 64;
 
-/// A run of real processes, as asked for.
+/// The former name of [`LaunchConfig`].
+#[deprecated(note = "renamed to `LaunchConfig`")]
+pub type Launchpad = LaunchConfig;
+
+/// The configuration of a run of real processes.
 #[derive(Clone, Debug)]
-pub struct Launchpad {
+pub struct LaunchConfig {
     /// The program to start for each process.
     pub binary: PathBuf,
     /// Its arguments; it must read an [`Assignment`](crate::Assignment) and call
@@ -83,7 +87,7 @@ pub struct Launchpad {
     pub listen: IpAddr,
 }
 
-impl Launchpad {
+impl LaunchConfig {
     /// A run of this protocol with all else as usual: `peer` as the only argument, one peer a process,
     /// everybody knows everybody, nothing goes wrong, a minute.
     #[must_use]
@@ -250,7 +254,7 @@ pub struct NetReport {
 pub struct Supervisor {
     remote: Remote,
     events: mpsc::Receiver<Vec<Event>>,
-    conductor: JoinHandle<()>,
+    coordinator: JoinHandle<()>,
     report: watch::Receiver<Option<NetReport>>,
 }
 
@@ -258,12 +262,12 @@ pub struct Supervisor {
 #[derive(Clone, Debug)]
 pub struct Remote {
     orders: mpsc::Sender<Order>,
-    board: Arc<Board>,
+    board: Arc<SharedStatus>,
 }
 
 /// What anybody may read about a run.
 #[derive(Debug)]
-struct Board {
+struct SharedStatus {
     /// Living processes: (process id, its peers).
     processes: Mutex<Vec<(u32, Vec<u32>)>>,
     report: Mutex<NetReport>,
@@ -288,18 +292,18 @@ impl Supervisor {
     ///
     /// # Errors
     /// When something cannot be made or opened, a process ends at once, or they take too long.
-    pub async fn start(launchpad: Launchpad) -> Result<Self, StartError> {
+    pub async fn start(launch: LaunchConfig) -> Result<Self, StartError> {
         let (orders, inbox) = mpsc::channel(MAX_ORDERS);
         let (sink, events) = mpsc::channel(MAX_BATCHES);
         let (tell, report) = watch::channel(None);
-        let board = Arc::new(Board::default());
+        let board = Arc::new(SharedStatus::default());
         let remote = Remote { orders, board: Arc::clone(&board) };
-        let conductor = conductor::Conductor::start(launchpad, board, inbox, sink).await?;
-        let conductor = tokio::spawn(async move {
-            let report = conductor.run().await;
+        let coordinator = coordinator::Coordinator::start(launch, board, inbox, sink).await?;
+        let coordinator = tokio::spawn(async move {
+            let report = coordinator.run().await;
             tell.send_replace(Some(report));
         });
-        Ok(Self { remote, events, conductor, report })
+        Ok(Self { remote, events, coordinator, report })
     }
 
     /// The next events of the run, some at a time: in order within each peer, peers already as numbers.
@@ -337,7 +341,7 @@ impl Supervisor {
         {
             return report;
         }
-        // The conductor is gone without a report: it panicked.
+        // The coordinator is gone without a report: it panicked.
         let mut report = self.remote.report();
         report.outcome = Some(Outcome::Failed);
         report.error = Some("the run's conductor ended without a report".into());
@@ -347,8 +351,8 @@ impl Supervisor {
 
 impl Drop for Supervisor {
     fn drop(&mut self) {
-        // The conductor owns the processes, which are killed as it is dropped.
-        self.conductor.abort();
+        // The coordinator owns the processes, which are killed as it is dropped.
+        self.coordinator.abort();
     }
 }
 
@@ -390,7 +394,7 @@ impl Remote {
     }
 }
 
-impl Default for Board {
+impl Default for SharedStatus {
     fn default() -> Self {
         let report = NetReport {
             outcome: None,

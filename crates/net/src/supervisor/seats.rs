@@ -1,10 +1,10 @@
-//! Which peers share a process.
+//! Assigns peers to processes.
 
 use std::collections::BTreeSet;
 
 use rumormill_core::plan::{Churn, Fault, Plan};
 
-use super::{Launchpad, StartError};
+use super::{LaunchConfig, StartError};
 
 /// Processes of one run, at most.
 pub const MAX_PROCESSES: usize = 1_024;
@@ -13,12 +13,12 @@ pub const MAX_PROCESSES: usize = 1_024;
 pub const MAX_LONE: usize = 128;
 
 /// The peers of each process.
-pub(super) fn assign(launchpad: &Launchpad) -> Result<Vec<Vec<u32>>, StartError> {
-    let (peers, each) = (launchpad.peers, launchpad.peers_per_process.max(1));
+pub(super) fn assign(launch: &LaunchConfig) -> Result<Vec<Vec<u32>>, StartError> {
+    let (peers, each) = (launch.peers, launch.peers_per_process.max(1));
     if peers == 0 {
         return Err(StartError::NoPeers);
     }
-    let mut lone = lone(&launchpad.plan, launchpad.seed, peers);
+    let mut lone = lone(&launch.plan, launch.seed, peers);
     if lone.len() > MAX_LONE {
         lone.clear();
     }
@@ -61,9 +61,9 @@ mod tests {
     use rumormill_core::Duration;
     use rumormill_core::plan::{Peers, Timed};
 
-    fn launchpad(peers: u32, peers_per_process: u32) -> Launchpad {
+    fn launch(peers: u32, peers_per_process: u32) -> LaunchConfig {
         let parameters = rumormill_core::Parameters::default();
-        Launchpad { peers_per_process, ..Launchpad::new("peer".into(), "test", parameters, peers) }
+        LaunchConfig { peers_per_process, ..LaunchConfig::new("peer".into(), "test", parameters, peers) }
     }
 
     fn crash(peers: Peers) -> Plan {
@@ -73,22 +73,22 @@ mod tests {
     #[test]
     fn every_peer_has_one_process_and_crashing_ones_have_their_own() {
         let plan = crash(Peers::Numbers(vec![2, 5]));
-        let seats = assign(&Launchpad { plan, ..launchpad(7, 3) }).unwrap();
+        let seats = assign(&LaunchConfig { plan, ..launch(7, 3) }).unwrap();
         assert_eq!(seats, [vec![1, 3, 4], vec![6, 7], vec![2], vec![5]]);
     }
 
     #[test]
     fn when_all_of_many_crash_they_still_share() {
-        let seats = assign(&Launchpad { plan: crash(Peers::All), ..launchpad(200, 20) }).unwrap();
+        let seats = assign(&LaunchConfig { plan: crash(Peers::All), ..launch(200, 20) }).unwrap();
         assert_eq!(seats.len(), 10);
-        let seats = assign(&Launchpad { plan: crash(Peers::All), ..launchpad(20, 20) }).unwrap();
+        let seats = assign(&LaunchConfig { plan: crash(Peers::All), ..launch(20, 20) }).unwrap();
         assert_eq!(seats.len(), 20);
     }
 
     #[test]
     fn impossible_numbers_are_refused() {
-        assert!(matches!(assign(&launchpad(0, 1)), Err(StartError::NoPeers)));
-        let error = assign(&launchpad(1_000_000, 10)).unwrap_err();
+        assert!(matches!(assign(&launch(0, 1)), Err(StartError::NoPeers)));
+        let error = assign(&launch(1_000_000, 10)).unwrap_err();
         assert!(matches!(error, StartError::TooMany { processes: 100_000, .. }), "{error}");
     }
 }

@@ -1,4 +1,4 @@
-//! How a run comes about: keys, tracker, processes, and a start for all at once.
+//! Sets up a run: generates keys, starts the tracker and the processes, and starts all peers at once.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,51 +9,51 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::timeout_at;
 
-use super::child::{Exit, Nursery};
-use super::conductor::{Condition, Conductor, PeerState, Unit, named};
-use super::control::{Life, News, Switchboard};
+use super::child::{Exit, Spawner};
+use super::control::{News, ProcessIncarnation, Router};
+use super::coordinator::{Condition, Coordinator, PeerState, Unit, named};
 use super::folder::PeersFolder;
 use super::tally::Tally;
-use super::{Board, Launchpad, Order, StartError, seats, timeline};
+use super::{LaunchConfig, Order, SharedStatus, StartError, seats, timeline};
 use crate::assignment::TrackerAddress;
 use crate::clock::{RunClock, monotonic_ns};
 use crate::members::{Members, Trust};
 use crate::tracker::Tracker;
 use crate::{Identity, IdentityError, PeerKey};
 
-/// News that waits for the conductor, at most; processes wait then.
+/// News that waits for the coordinator, at most; processes wait then.
 const MAX_NEWS: usize = 1_024;
 
-impl Conductor {
+impl Coordinator {
     /// Starts all processes and returns when all peers have met and the run's clock runs.
     pub async fn start(
-        launchpad: Launchpad,
-        board: Arc<Board>,
+        launch: LaunchConfig,
+        board: Arc<SharedStatus>,
         orders: mpsc::Receiver<Order>,
         events: mpsc::Sender<Vec<Event>>,
     ) -> Result<Self, StartError> {
-        let seats = seats::assign(&launchpad)?;
-        let folder = PeersFolder::create(launchpad.folder.as_deref())?;
-        let keys = folder.keys(launchpad.peers)?;
-        let tracker = tracker(&launchpad, &keys)?;
-        let nursery = Nursery::open().map_err(StartError::Thread)?;
-        let listen = launchpad.listen;
+        let seats = seats::assign(&launch)?;
+        let folder = PeersFolder::create(launch.folder.as_deref())?;
+        let keys = folder.keys(launch.peers)?;
+        let tracker = tracker(&launch, &keys)?;
+        let spawner = Spawner::open().map_err(StartError::Thread)?;
+        let listen = launch.listen;
         let bind = |source| StartError::Bind { listen, source };
         let listener = TcpListener::bind((listen, 0)).await.map_err(bind)?;
         let control = listener.local_addr().map_err(bind)?;
         let mut token = [0; 32];
         getrandom::fill(&mut token).map_err(IdentityError::Randomness)?;
         let (tell, news) = mpsc::channel(MAX_NEWS);
-        let switchboard = Switchboard { token, news: tell, events, board: Arc::clone(&board) };
+        let router = Router { token, news: tell, events, board: Arc::clone(&board) };
         let mut tasks = JoinSet::new();
-        tasks.spawn(switchboard.clone().serve(listener));
+        tasks.spawn(router.clone().serve(listener));
 
-        let (seed, peers) = (launchpad.seed, launchpad.peers);
-        let mut conductor = Self {
-            peers: states(&seats, &timeline::joiners(&launchpad.plan, seed, peers), peers),
+        let (seed, peers) = (launch.seed, launch.peers);
+        let mut coordinator = Self {
+            peers: states(&seats, &timeline::joiners(&launch.plan, seed, peers), peers),
             units: seats.into_iter().map(|peers| Unit { peers, ..Unit::default() }).collect(),
             tally: Tally::new(peers),
-            timeline: timeline::of(&launchpad.plan, seed, peers),
+            timeline: timeline::of(&launch.plan, seed, peers),
             clock: RunClock::new(0),
             start_ns: 0,
             past: Vec::new(),
@@ -61,30 +61,30 @@ impl Conductor {
             events: 0,
             meter: super::meter::Meter::default(),
             connections: 0,
-            launchpad,
+            launch,
             board,
             folder,
-            switchboard,
+            router,
             control,
             keys,
             tracker,
-            nursery,
+            spawner,
             news,
             orders,
             tasks,
         };
-        conductor.gather().await?;
-        Ok(conductor)
+        coordinator.gather().await?;
+        Ok(coordinator)
     }
 
     /// Starts the processes of all peers that boot at the start, and the run when all are ready.
     async fn gather(&mut self) -> Result<(), StartError> {
-        let patience = Duration::from_secs(15) + Duration::from_millis(200) * self.launchpad.peers.min(1_000);
-        let deadline = tokio::time::Instant::now() + patience;
+        let time_limit = Duration::from_secs(15) + Duration::from_millis(200) * self.launch.peers.min(1_000);
+        let deadline = tokio::time::Instant::now() + time_limit;
         for unit in 0..self.units.len() {
-            if self.units[unit].peers.iter().any(|&peerid| self.peer(peerid).life == Condition::Up) {
+            if self.units[unit].peers.iter().any(|&peerid| self.peer(peerid).condition == Condition::Up) {
                 let spawned = self.spawn(unit).await;
-                let binary = self.launchpad.binary.clone();
+                let binary = self.launch.binary.clone();
                 spawned.map_err(|source| StartError::Spawn { binary, source })?;
             }
         }
@@ -102,7 +102,7 @@ impl Conductor {
                     let ready = self.units.iter().filter(|unit| unit.ready).count();
                     let processes = self.units.iter().filter(|unit| unit.running.is_some()).count();
                     tracing::debug!(unit = waiting, "still waiting");
-                    return Err(StartError::Slow { ready, processes, seconds: patience.as_secs() });
+                    return Err(StartError::Slow { ready, processes, seconds: time_limit.as_secs() });
                 }
             }
         }
@@ -115,7 +115,7 @@ impl Conductor {
     }
 
     /// News before the run has begun.
-    fn greet(&mut self, life: Life, news: News) -> Result<(), StartError> {
+    fn greet(&mut self, life: ProcessIncarnation, news: News) -> Result<(), StartError> {
         let Some(unit) = self.units.get_mut(life.unit as usize) else { return Ok(()) };
         match news {
             News::Connected(commands) => {
@@ -135,11 +135,11 @@ impl Conductor {
 }
 
 /// The tracker of a run whose peers have these keys.
-fn tracker(launchpad: &Launchpad, keys: &[PeerKey]) -> Result<(Tracker, TrackerAddress), StartError> {
+fn tracker(launch: &LaunchConfig, keys: &[PeerKey]) -> Result<(Tracker, TrackerAddress), StartError> {
     let identity = Identity::random()?;
     let trust = Trust::Members { members: Arc::new(Members::new(keys.to_vec())), tracker: Some(identity.key()) };
-    let tracker = Tracker::start(&identity, &trust, launchpad.listen)?;
-    let listen = launchpad.listen;
+    let tracker = Tracker::start(&identity, &trust, launch.listen)?;
+    let listen = launch.listen;
     let address = tracker.address().map_err(|source| StartError::Bind { listen, source })?;
     Ok((tracker, TrackerAddress { address, key: identity.key() }))
 }
@@ -151,8 +151,8 @@ fn states(seats: &[Vec<u32>], joiners: &[u32], peers: u32) -> Vec<PeerState> {
     }
     let state = |(unit, peerid): (usize, u32)| {
         let unborn = joiners.binary_search(&peerid).is_ok();
-        let life = if unborn { Condition::Unborn } else { Condition::Up };
-        PeerState { unit, incarnation: 0, life, paused: false, again: None, killed: false }
+        let condition = if unborn { Condition::Unborn } else { Condition::Up };
+        PeerState { unit, incarnation: 0, condition, paused: false, again: None, killed: false }
     };
     units.into_iter().zip(1..).map(state).collect()
 }

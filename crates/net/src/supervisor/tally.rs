@@ -1,4 +1,4 @@
-//! How far all peers are, life by life.
+//! Aggregates the progress of all peers, by incarnation.
 
 use std::collections::BTreeMap;
 
@@ -111,7 +111,7 @@ mod tests {
         assert!(!tally.complete(1), "done, but with a target not met");
         tally.update(status(1, true, 5, 4));
         assert!(tally.complete(1));
-        let mut report = super::super::Board::default().report.into_inner().unwrap();
+        let mut report = super::super::SharedStatus::default().report.into_inner().unwrap();
         tally.fill(&mut report);
         assert_eq!(report.messages.sent, 14);
         assert_eq!(report.targets["messages"], TargetReport { met: 1, peers: 1 });

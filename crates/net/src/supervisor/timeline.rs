@@ -1,4 +1,4 @@
-//! When what happens to which peer.
+//! The schedule of actions on peers.
 
 use std::time::Duration;
 
@@ -9,7 +9,7 @@ use rumormill_core::{Instant, Rng};
 use crate::waiting::Waiting;
 
 /// Lives of one churning peer, at most.
-const MAX_LIVES: usize = 1_000;
+const MAX_INCARNATIONS: usize = 1_000;
 
 /// What is going to happen.
 #[derive(Clone, Debug, PartialEq)]
@@ -49,7 +49,7 @@ pub(super) fn of(plan: &Plan, seed: u64, peers: u32) -> Waiting<Action> {
             for peer in some.resolve(seed, peers) {
                 let mut rng = Rng::new(mix(seed ^ 0x6368_7572_6e00) ^ u64::from(peer));
                 let mut at = Duration::ZERO;
-                for _ in 0..MAX_LIVES {
+                for _ in 0..MAX_INCARNATIONS {
                     at = at.saturating_add(exponential(&mut rng, *mean_up));
                     if at >= *until {
                         break;

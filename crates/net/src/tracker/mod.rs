@@ -1,12 +1,13 @@
-//! The tracker: where peers meet. Each registers its signed record and is told those of all others, now
-//! and as they come. Who is there is decided by the rules of every tracker, [`rumormill_core::roll`].
+//! The tracker, through which peers discover each other. Each peer registers its signed record and receives the records
+//! of all current and future peers. Membership follows the rules of [`rumormill_core::membership`].
 //!
 //! ```text
 //! batch   count u16, count times (length u16, signed peer record); at most 256 records
 //! peer    one batch with its own record
 //! tracker batches for as long as the connection lasts; the first may be empty
 //! ```
-//! All numbers are big-endian. At most [`MAX_REGISTERED`] peers are registered; more are refused.
+//!
+//! All numbers are big-endian. At most [`MAX_REGISTERED`] peers are registered; further peers are refused.
 
 mod registry;
 mod wire;
@@ -87,14 +88,14 @@ impl Drop for Tracker {
 }
 
 /// What all connections share.
-struct Hall {
+struct Shared {
     registry: Mutex<Registry>,
     /// Counts registrations: whoever follows it hears of the next one.
     grew: watch::Sender<u64>,
     began: tokio::time::Instant,
 }
 
-impl Hall {
+impl Shared {
     fn registry(&self) -> MutexGuard<'_, Registry> {
         self.registry.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -106,14 +107,14 @@ impl Hall {
 
 async fn serve(endpoint: Endpoint) {
     let (grew, began) = (watch::Sender::new(0), tokio::time::Instant::now());
-    let hall = Arc::new(Hall { registry: Mutex::default(), grew, began });
+    let shared = Arc::new(Shared { registry: Mutex::default(), grew, began });
     let mut turns = interval(SWEEP_EVERY);
     turns.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
         let incoming = tokio::select! {
             incoming = endpoint.accept() => incoming,
             _ = turns.tick() => {
-                hall.registry().sweep(hall.now());
+                shared.registry().sweep(shared.now());
                 continue;
             }
         };
@@ -122,9 +123,9 @@ async fn serve(endpoint: Endpoint) {
             incoming.refuse();
             continue;
         }
-        let hall = Arc::clone(&hall);
+        let shared = Arc::clone(&shared);
         tokio::spawn(async move {
-            if let Err(error) = attend(incoming, &hall).await {
+            if let Err(error) = attend(incoming, &shared).await {
                 tracing::debug!(%error, "a peer left the tracker");
             }
         });
@@ -132,7 +133,7 @@ async fn serve(endpoint: Endpoint) {
 }
 
 /// Registers one peer and tells it all records until it leaves.
-async fn attend(incoming: quinn::Incoming, hall: &Hall) -> Result<(), TalkError> {
+async fn attend(incoming: quinn::Incoming, shared: &Shared) -> Result<(), TalkError> {
     let registration = async {
         let connection = incoming.await?;
         let (sender, mut receiver) = connection.accept_bi().await?;
@@ -146,22 +147,22 @@ async fn attend(incoming: quinn::Incoming, hall: &Hall) -> Result<(), TalkError>
         return Err(TalkError::NotItsRecord);
     }
     let (id, line) = (record.id(), connection.stable_id());
-    if !hall.registry().register(record, line, hall.now()) {
+    if !shared.registry().register(record, line, shared.now()) {
         return Err(TalkError::TooMany);
     }
-    hall.grew.send_modify(|count| *count += 1);
-    let left = tell(&connection, sender, hall).await;
-    hall.registry().lost(id, line, hall.now());
+    shared.grew.send_modify(|count| *count += 1);
+    let left = tell(&connection, sender, shared).await;
+    shared.registry().lost(id, line, shared.now());
     left
 }
 
 /// Tells a peer all records, as they come, for as long as its connection lasts.
-async fn tell(connection: &Connection, mut sender: SendStream, hall: &Hall) -> Result<(), TalkError> {
-    let mut growth = hall.grew.subscribe();
+async fn tell(connection: &Connection, mut sender: SendStream, shared: &Shared) -> Result<(), TalkError> {
+    let mut growth = shared.grew.subscribe();
     let mut told = None;
     loop {
         growth.mark_unchanged();
-        let (batch, last) = hall.registry().after(told.unwrap_or(0));
+        let (batch, last) = shared.registry().after(told.unwrap_or(0));
         if batch.is_empty() && told.is_some() {
             tokio::select! {
                 // The sender lives as long as the tracker: there is always a next change.

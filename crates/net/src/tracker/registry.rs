@@ -1,9 +1,9 @@
-//! Who of a run's peers is there, by the rules of [`rumormill_core::roll`], and the records that they are told.
+//! The tracker's membership table ([`rumormill_core::membership`]) and the records that it distributes.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
 
-use rumormill_core::roll::{Roll, Rules};
+use rumormill_core::membership::{MembershipTable, Rules};
 use rumormill_core::{Instant, PeerId};
 
 use crate::PeerRecord;
@@ -42,14 +42,14 @@ struct Seat {
 /// Who is there, and their records by when they were registered, the latest of each only.
 #[derive(Debug)]
 pub(super) struct Registry {
-    roll: Roll<PeerId, Seat>,
+    table: MembershipTable<PeerId, Seat>,
     records: BTreeMap<u64, PeerRecord>,
     last: u64,
 }
 
 impl Default for Registry {
     fn default() -> Self {
-        Self { roll: Roll::new(RULES), records: BTreeMap::new(), last: 0 }
+        Self { table: MembershipTable::new(RULES), records: BTreeMap::new(), last: 0 }
     }
 }
 
@@ -58,12 +58,12 @@ impl Registry {
     /// nothing. False when there are too many peers.
     pub fn register(&mut self, record: PeerRecord, connection: usize, now: Instant) -> bool {
         let id = record.id();
-        let before = self.roll.members().get(&id).map(|member| member.about.place);
+        let before = self.table.members().get(&id).map(|member| member.about.place);
         let known = before.and_then(|place| self.records.get(&place)).map(PeerRecord::sequence);
         if known.is_some_and(|known| known > record.sequence()) {
             return true;
         }
-        let Some(member) = self.roll.register(&id, now) else { return false };
+        let Some(member) = self.table.register(&id, now) else { return false };
         member.about.connection = Some(connection);
         if known == Some(record.sequence()) {
             return true;
@@ -79,19 +79,22 @@ impl Registry {
 
     /// A connection broke: if it was the one by which its peer showed that it lives, the peer may be gone.
     pub fn lost(&mut self, id: PeerId, connection: usize, now: Instant) {
-        let Some(member) = self.roll.member_mut(&id) else { return };
+        let Some(member) = self.table.member_mut(&id) else { return };
         if member.about.connection == Some(connection) {
             member.about.connection = None;
             member.heard(now);
-            self.roll.report(&id, REPORTER.into(), now);
+            self.table.report(&id, REPORTER.into(), now);
         }
     }
 
     /// Forgets peers that have not come back: newcomers are not sent to them.
     pub fn sweep(&mut self, now: Instant) {
-        self.roll.members_mut().filter(|member| member.about.connection.is_some()).for_each(|member| member.heard(now));
-        for id in self.roll.sweep(now) {
-            if let Some(Seat { place, .. }) = self.roll.probed(&id, false, now) {
+        self.table
+            .members_mut()
+            .filter(|member| member.about.connection.is_some())
+            .for_each(|member| member.heard(now));
+        for id in self.table.sweep(now) {
+            if let Some(Seat { place, .. }) = self.table.probed(&id, false, now) {
                 self.records.remove(&place);
             }
         }
@@ -111,7 +114,7 @@ impl Registry {
 
 #[cfg(test)]
 mod tests {
-    use rumormill_core::roll::Standing;
+    use rumormill_core::membership::MemberState;
 
     use super::*;
     use crate::Identity;
@@ -152,15 +155,15 @@ mod tests {
         assert_eq!(registry.after(0).0.len(), 5, "whoever is connected stays, also in silence");
         let dead = record(3, 1).id();
         registry.lost(dead, 3, at(1_000));
-        assert_eq!(registry.roll.members()[&dead].standing, Standing::Suspect);
+        assert_eq!(registry.table.members()[&dead].standing, MemberState::Suspect);
         pass(&mut registry, 1_000..1_004);
         assert_eq!(registry.after(0).0.len(), 5, "it may come back");
         pass(&mut registry, 1_004..1_010);
-        assert!(!registry.after(0).0.contains(&record(3, 1)) && registry.roll.gone().contains_key(&dead));
+        assert!(!registry.after(0).0.contains(&record(3, 1)) && registry.table.gone().contains_key(&dead));
         let (_, place) = registry.after(0);
         assert!(registry.register(record(3, 2), 6, at(1_020)));
         assert_eq!(registry.after(place).0, [record(3, 2)], "others hear that it is back");
-        assert!(registry.roll.gone().is_empty());
+        assert!(registry.table.gone().is_empty());
     }
 
     #[test]
@@ -172,6 +175,9 @@ mod tests {
         registry.register(record(1, 2), 2, at(1));
         registry.lost(id, 1, at(15));
         assert!(registry.register(record(1, 1), 3, at(16)));
-        assert_eq!((registry.roll.members()[&id].standing, registry.after(0).0), (Standing::Alive, vec![record(1, 2)]));
+        assert_eq!(
+            (registry.table.members()[&id].standing, registry.after(0).0),
+            (MemberState::Alive, vec![record(1, 2)])
+        );
     }
 }

@@ -1,4 +1,4 @@
-//! Batches of signed records, as peers and tracker send them to each other.
+//! The encoding of batches of signed records between peers and the tracker.
 
 use quinn::{RecvStream, SendStream};
 

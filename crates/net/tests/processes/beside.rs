@@ -1,4 +1,4 @@
-//! Nodes of one thread, which hand each other messages without a link.
+//! Nodes on one thread, which exchange messages in memory.
 
 use std::process::Command;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Starts runs and gathers what they tell.
+//! Starts runs and collects their reports and traces.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -6,36 +6,35 @@ use std::time::Duration;
 use rumormill_core::plan::{Conditions, Latency, Network};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Outcome, Parameters, Value};
-use rumormill_net::{Launchpad, NetReport, Supervisor};
+use rumormill_net::{LaunchConfig, NetReport, Supervisor};
 
 /// The arguments that make this test binary a peer process.
 pub fn peer_args() -> Vec<String> {
     ["peer_process", "--exact", "--ignored", "--nocapture"].map(String::from).to_vec()
 }
 
-/// A launchpad for this test binary, on a network without latency.
-pub fn launchpad(protocol: &str, parameters: Parameters, peers: u32) -> Launchpad {
-    let mut launchpad = Launchpad::new(std::env::current_exe().unwrap(), protocol, parameters, peers);
-    launchpad.args = peer_args();
-    launchpad.seed = 7;
-    launchpad.plan.network = Network { latency: Latency::Constant(Duration::ZERO), conditions: Conditions::default() };
-    launchpad
+/// A launch config for this test binary, on a network without latency.
+pub fn launch(protocol: &str, parameters: Parameters, peers: u32) -> LaunchConfig {
+    let mut launch = LaunchConfig::new(std::env::current_exe().unwrap(), protocol, parameters, peers);
+    launch.args = peer_args();
+    launch.seed = 7;
+    launch.plan.network = Network { latency: Latency::Constant(Duration::ZERO), conditions: Conditions::default() };
+    launch
 }
 
 /// A flood in which peer 1 creates `messages` and the others none.
-pub fn flood(peers: u32, messages: u64, adjust: impl FnOnce(&mut Launchpad)) -> Launchpad {
+pub fn flood(peers: u32, messages: u64, adjust: impl FnOnce(&mut LaunchConfig)) -> LaunchConfig {
     let shares: Arc<[u64]> = (1..=peers).map(|peer| if peer == 1 { messages } else { 0 }).collect();
     let parameters =
         [("peers", Value::Count(peers.into())), ("messages", Value::PerPeer(shares)), ("durable", Value::Flag(true))];
-    let mut launchpad =
-        launchpad("flood", Parameters(parameters.map(|(name, value)| (name.into(), value)).into()), peers);
-    adjust(&mut launchpad);
-    launchpad
+    let mut launch = launch("flood", Parameters(parameters.map(|(name, value)| (name.into(), value)).into()), peers);
+    adjust(&mut launch);
+    launch
 }
 
 /// Runs to the end and returns how it went, and the whole trace.
-pub async fn run(launchpad: Launchpad) -> (NetReport, Vec<Event>) {
-    finish(Supervisor::start(launchpad).await.unwrap()).await
+pub async fn run(launch: LaunchConfig) -> (NetReport, Vec<Event>) {
+    finish(Supervisor::start(launch).await.unwrap()).await
 }
 
 /// Waits until events that fulfil all these conditions have come, and returns the trace up to then.

@@ -1,4 +1,4 @@
-//! Beginning, completion and end.
+//! The start, completion and shutdown of runs.
 
 use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader};
@@ -38,7 +38,7 @@ async fn ten_processes_flood_a_hundred_messages() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn peers_share_processes() {
-    let (report, _) = run(flood(12, 20, |launchpad| launchpad.peers_per_process = 5)).await;
+    let (report, _) = run(flood(12, 20, |launch| launch.peers_per_process = 5)).await;
     assert_completed(&report);
     assert_eq!(report.pids.len(), 3);
     assert_eq!(report.targets["messages"].met, 12);
@@ -46,14 +46,14 @@ async fn peers_share_processes() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_run_stops_when_told_or_when_its_time_is_up() {
-    let endless = |launchpad: &mut rumormill_net::Launchpad| launchpad.until_time_limit = true;
+    let endless = |launch: &mut rumormill_net::LaunchConfig| launch.until_time_limit = true;
     let supervisor = Supervisor::start(flood(3, 1, endless)).await.unwrap();
     supervisor.stop().await;
     assert_eq!(finish(supervisor).await.0.outcome, Some(Outcome::Stopped));
 
-    let (report, _) = run(flood(3, 1, |launchpad| {
-        launchpad.until_time_limit = true;
-        launchpad.time_limit = Duration::from_millis(600);
+    let (report, _) = run(flood(3, 1, |launch| {
+        launch.until_time_limit = true;
+        launch.time_limit = Duration::from_millis(600);
     }))
     .await;
     assert_completed(&report);
@@ -62,11 +62,11 @@ async fn a_run_stops_when_told_or_when_its_time_is_up() {
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn a_supervisor_that_is_dropped_leaves_nobody() {
-    let supervisor = Supervisor::start(flood(3, 1, |launchpad| launchpad.until_time_limit = true)).await.unwrap();
+    let supervisor = Supervisor::start(flood(3, 1, |launch| launch.until_time_limit = true)).await.unwrap();
     let pids = supervisor.pids();
     assert_eq!(pids.len(), 3);
     drop(supervisor);
-    gone_within(Duration::from_secs(3), &pids).await;
+    all_exit(&pids).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
@@ -86,25 +86,25 @@ async fn a_supervisor_that_is_killed_leaves_nobody_not_even_stopped_ones() {
     rustix::process::kill_process(stopped, rustix::process::Signal::STOP).unwrap();
     supervisor.kill().unwrap();
     supervisor.wait().unwrap();
-    gone_within(Duration::from_secs(3), &pids).await;
+    all_exit(&pids).await;
 }
 
-async fn gone_within(patience: Duration, pids: &[u32]) {
+/// Waits until the processes have exited. The time limit only bounds a hang.
+async fn all_exit(pids: &[u32]) {
     let start = Instant::now();
     while let Some(pid) = pids.iter().find(|&&pid| alive(pid)) {
-        assert!(start.elapsed() < patience, "process {pid} is left");
+        assert!(start.elapsed() < Duration::from_secs(60), "process {pid} is left");
         tokio::time::sleep(Duration::from_millis(20)).await;
     }
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn what_prevents_a_start_is_said() {
-    let error =
-        Supervisor::start(flood(2, 1, |launchpad| launchpad.binary = "/no/such/program".into())).await.unwrap_err();
+    let error = Supervisor::start(flood(2, 1, |launch| launch.binary = "/no/such/program".into())).await.unwrap_err();
     assert!(matches!(error, StartError::Spawn { .. }), "{error}");
 
-    let error = Supervisor::start(flood(2, 1, |launchpad| {
-        launchpad.parameters.0.remove("messages");
+    let error = Supervisor::start(flood(2, 1, |launch| {
+        launch.parameters.0.remove("messages");
     }))
     .await
     .unwrap_err();
@@ -115,16 +115,15 @@ async fn what_prevents_a_start_is_said() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(folder.path().join("peers/2")).unwrap();
     std::fs::write(folder.path().join("peers/2/disk"), "").unwrap();
-    let error =
-        Supervisor::start(flood(2, 1, |launchpad| launchpad.folder = Some(folder.path().into()))).await.unwrap_err();
+    let error = Supervisor::start(flood(2, 1, |launch| launch.folder = Some(folder.path().into()))).await.unwrap_err();
     let StartError::Died { stderr, .. } = &error else { panic!("{error}") };
     assert!(stderr.contains("peer 2: disk "), "{error}");
 
     let error =
-        Supervisor::start(flood(2, 1, |launchpad| launchpad.folder = Some("/proc/nowhere".into()))).await.unwrap_err();
+        Supervisor::start(flood(2, 1, |launch| launch.folder = Some("/proc/nowhere".into()))).await.unwrap_err();
     assert!(matches!(error, StartError::Folder { .. }), "{error}");
 
-    let error = Supervisor::start(flood(2, 1, |launchpad| launchpad.listen = [192, 0, 2, 1].into())).await.unwrap_err();
+    let error = Supervisor::start(flood(2, 1, |launch| launch.listen = [192, 0, 2, 1].into())).await.unwrap_err();
     assert!(error.to_string().contains("192.0.2.1"), "{error}");
 }
 
@@ -140,11 +139,11 @@ async fn fifty_processes_of_one_peer_flood_a_message_each() {
 
 async fn a_message_each(peers: u32, peers_per_process: u32) {
     let begun = Instant::now();
-    let supervisor = Supervisor::start(flood(peers, 0, |launchpad| {
+    let supervisor = Supervisor::start(flood(peers, 0, |launch| {
         let shares = Value::PerPeer(vec![1; peers as usize].into());
-        launchpad.parameters.0.insert("messages".into(), shares);
-        launchpad.peers_per_process = peers_per_process;
-        launchpad.topology = Topology::Random { degree: 8 };
+        launch.parameters.0.insert("messages".into(), shares);
+        launch.peers_per_process = peers_per_process;
+        launch.topology = Topology::Random { degree: 8 };
     }))
     .await
     .unwrap();

@@ -45,10 +45,10 @@ fn supervisor_process() {
     }
     let runtime = tokio::runtime::Runtime::new().unwrap();
     runtime.block_on(async {
-        let mut launchpad = flood(4, 0, |_| {});
-        launchpad.args = peer_args();
-        launchpad.until_time_limit = true;
-        let supervisor = Supervisor::start(launchpad).await.unwrap();
+        let mut launch = flood(4, 0, |_| {});
+        launch.args = peer_args();
+        launch.until_time_limit = true;
+        let supervisor = Supervisor::start(launch).await.unwrap();
         let pids: Vec<String> = supervisor.pids().iter().map(u32::to_string).collect();
         println!("pids {}", pids.join(" "));
         tokio::time::sleep(Duration::from_secs(60)).await;

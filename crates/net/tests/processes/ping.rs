@@ -1,4 +1,4 @@
-//! A protocol for nodes: answers pings, and counts them on its disk.
+//! A test protocol for nodes: answers pings and counts them on its disk.
 
 use rumormill_core::{Context, Instant, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! A protocol for tests: pings its neighbors and tells what it saw.
+//! A test protocol: pings its neighbors and reports what it observes.
 
 use std::time::Duration;
 

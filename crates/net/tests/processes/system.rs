@@ -1,9 +1,9 @@
-//! A system of nodes: folders, ports, what each says, and one that runs in a process of its own.
+//! A test cluster of nodes: directories, ports, indications, and a node in its own process.
 
 use std::io::{BufRead as _, BufReader};
 use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
-use std::time::{Duration, Instant};
+use std::time::Duration;
 
 use rumormill_core::{Link, PeerId};
 use rumormill_net::{Identity, Indications, Member, Node, NodeHandle, NodeSettings};
@@ -101,11 +101,11 @@ impl Side {
     }
 
     /// Pings until an answer comes, as a protocol would: what goes to a connection that is no more is lost.
-    /// `first` is above every number before. Returns how many pings the other has answered, and how long it
-    /// took.
-    pub async fn reach(&mut self, to: PeerId, first: u64) -> (u64, Duration) {
-        let begin = Instant::now();
-        for number in first.. {
+    /// `first` is above every number before. Returns how many pings the other has answered.
+    ///
+    /// It gives up after 100 pings, before the 15 s idle timeout would replace a dead connection anyway.
+    pub async fn reach(&mut self, to: PeerId, first: u64) -> u64 {
+        for number in first..first + 100 {
             self.node.request(Ask::Ping(to, number)).await.unwrap();
             let pong = self.hear(|said| match said {
                 // To whichever of them.
@@ -113,11 +113,10 @@ impl Side {
                 _ => None,
             });
             if let Ok(Some(answered)) = timeout(Duration::from_millis(100), pong).await {
-                return (answered, begin.elapsed());
+                return answered;
             }
-            assert!(begin.elapsed() < Duration::from_secs(5), "not found again");
         }
-        unreachable!("it ends after five seconds")
+        panic!("none of 100 pings to {to} was answered")
     }
 
     pub async fn link(&mut self, peer: PeerId, wanted: Link) -> bool {

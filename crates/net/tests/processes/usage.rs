@@ -1,4 +1,4 @@
-//! What a run tells of its processes and of the bytes on their links.
+//! The resource usage and link traffic that a run reports.
 
 use std::time::Duration;
 
@@ -9,11 +9,11 @@ use crate::harness::{flood, of, run};
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn processes_are_measured_once_a_second_until_they_end() {
-    let launchpad = flood(4, 20, |launchpad| {
-        launchpad.peers_per_process = 2;
-        (launchpad.until_time_limit, launchpad.time_limit) = (true, Duration::from_millis(2_500));
+    let launch = flood(4, 20, |launch| {
+        launch.peers_per_process = 2;
+        (launch.until_time_limit, launch.time_limit) = (true, Duration::from_millis(2_500));
     });
-    let (_, trace) = run(launchpad).await;
+    let (_, trace) = run(launch).await;
     let measured = of(&trace, Kind::Measured);
     for first in [1, 3] {
         let of_process = |name: &str| -> Vec<u64> {

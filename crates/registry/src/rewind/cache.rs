@@ -1,4 +1,4 @@
-//! A run with clones of it at moments of its past.
+//! A replayable run with checkpoints of its past.
 
 use std::any::Any;
 use std::marker::PhantomData;
@@ -140,9 +140,9 @@ impl Cache {
         let encoded = sample.map(|state| (self.encoded_bytes)(state).unwrap_or(0) as u64);
         let (count, sum) = encoded.fold((0, 0), |(count, sum), bytes| (count + 1, sum + bytes));
         let messages = self.front.status().messages;
-        let under_way = (messages.sent + messages.duplicated).saturating_sub(messages.delivered + messages.dropped);
+        let in_flight = (messages.sent + messages.duplicated).saturating_sub(messages.delivered + messages.dropped);
         let each = self.state_bytes as u64 + 64 + 2 * sum / u64::max(count, 1);
-        u64::from(self.peers) * (each + 96) + under_way * 64
+        u64::from(self.peers) * (each + 96) + in_flight * 64
     }
 
     fn thin_out(&mut self) {
@@ -233,8 +233,8 @@ impl Cache {
 
     fn message(&mut self, event: EventId, latest: Instant) -> Result<(Event, Body), RewindError> {
         let (_, found) = self.go(0, At::Event(event), latest)?;
-        let Found { event: told, message, .. } = found.ok_or(RewindError::Event { event })?;
-        Ok((told, message.ok_or(RewindError::NoMessage { event })?))
+        let Found { event: reported, message, .. } = found.ok_or(RewindError::Event { event })?;
+        Ok((reported, message.ok_or(RewindError::NoMessage { event })?))
     }
 
     fn fault_time(&mut self, at: At, latest: Instant) -> Result<Instant, RewindError> {

@@ -1,4 +1,4 @@
-//! Any value that serializes, as a tree of bounded size.
+//! Serializes any value as a tree of bounded size.
 
 use serde::ser::{self, Serialize};
 

@@ -1,8 +1,7 @@
-//! Going back in a simulated run: its state at any moment, and its messages as they travelled.
+//! Time travel in a simulated run: its state at any time, and its encoded messages.
 //!
-//! Nothing of this is recorded. A simulation happens twice the same, so it is run again, from what
-//! `run.json` says, and its clones on the way are kept: from the nearest one it is a short way to any
-//! moment.
+//! None of this is recorded. A simulation is deterministic, so it is replayed from `run.json`, and checkpoints are kept
+//! along the way. Any time is a short replay from the nearest checkpoint.
 
 mod cache;
 mod encode;

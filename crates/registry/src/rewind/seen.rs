@@ -1,4 +1,4 @@
-//! What a page is shown of a peer at a moment.
+//! The view of a peer at one time, as the lab shows it.
 
 use rumormill_core::Instant;
 use rumormill_core::trace::EventId;

@@ -1,4 +1,4 @@
-//! What is shown of the past is what was.
+//! Tests that a rewound state equals the state of the original run.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -101,8 +101,8 @@ fn messages_are_made_again() {
     let (_, events) = recorded(&run);
     let mut rewinder = rewinder(&run);
     for event in events.iter().filter(|event| event.kind == Kind::Sent).step_by(401) {
-        let (told, body) = rewinder.message(event.id, Instant::MAX).unwrap();
-        assert_eq!((&told, body.bytes.len() as u64), (event, event.bytes));
+        let (reported, body) = rewinder.message(event.id, Instant::MAX).unwrap();
+        assert_eq!((&reported, body.bytes.len() as u64), (event, event.bytes));
     }
     let note = events.iter().find(|event| event.kind == Kind::Progress).unwrap();
     let error = rewinder.message(note.id, Instant::MAX).unwrap_err();
@@ -180,11 +180,11 @@ fn everything() -> Everything {
 
 #[test]
 fn any_state_becomes_a_tree() {
-    let told = serde_json::to_value(tree(&everything())).unwrap();
+    let reported = serde_json::to_value(tree(&everything())).unwrap();
     let leaf = |text: &str| json!({ "type": "leaf", "text": text });
-    assert_eq!((&told["type"], &told["name"]), (&json!("struct"), &json!("Everything")));
+    assert_eq!((&reported["type"], &reported["name"]), (&json!("struct"), &json!("Everything")));
     let field = |name: &str| {
-        let fields = told["fields"].as_array().unwrap();
+        let fields = reported["fields"].as_array().unwrap();
         fields.iter().find(|field| field[0] == name).unwrap()[1].clone()
     };
     assert_eq!(field("count"), leaf("7"));

@@ -1,4 +1,4 @@
-//! A state as a tree that a page can show, and what differs between two of them.
+//! A state as a tree for display, and the differences between two trees.
 
 use serde::Serialize;
 

@@ -1,5 +1,5 @@
-//! Lists of entries in chunks from one pool, so that millions of short lists waste little and a list's
-//! entries lie together.
+//! Chunked lists allocated from one pool, so that millions of short lists waste little memory and the entries of a list
+//! are adjacent.
 
 /// Entries of a chunk.
 const CHUNK: usize = 32;

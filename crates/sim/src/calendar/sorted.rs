@@ -1,4 +1,4 @@
-//! The open bucket in order: keys that hold time, source and place in 64 bits.
+//! Sorts the open bucket by 64-bit keys that pack time, source and position.
 
 use super::pool::{ChunkAt, List, Place, Pool};
 use super::{BUCKET_BITS, Entry};

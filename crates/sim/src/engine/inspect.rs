@@ -1,4 +1,4 @@
-//! What a run keeps of one peer besides its state.
+//! Collects the runtime state of one peer: timers, queued input, clock and disk.
 
 use rumormill_core::{Instant, PeerId, Wire};
 
@@ -7,7 +7,7 @@ use crate::event::{EventOf, Form, Hold, Input};
 use crate::inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
 use crate::machine::Simulable;
 use crate::peers::disk::Held;
-use crate::peers::{AWAY, CRASHED, GATED, UP};
+use crate::peers::{AWAY, BACKLOGGED, CRASHED, UP};
 use crate::recording::{Recording, name_of, text_of};
 use crate::shard::Shard;
 
@@ -17,19 +17,19 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         let book = self.cell(peerid)?.book;
         let (shard, index) = self.place_of(peerid);
         let shard = &self.shards[shard];
-        let life = u32::from(book.life);
+        let incarnation = u32::from(book.incarnation);
         let mut coming: Vec<(u64, &EventOf<P, F>)> =
             shard.calendar.entries().into_iter().filter(|(_, event)| event.to == peerid).collect();
         coming.sort_by_key(|(time, event)| (*time, event.from));
-        let is_timer = |event: &EventOf<P, F>| matches!(event.input, Input::Timer(_)) && event.from == life;
+        let is_timer = |event: &EventOf<P, F>| matches!(event.input, Input::Timer(_)) && event.from == incarnation;
         let timers = coming.iter().filter(|(_, event)| is_timer(event) && book.is(UP));
         let inbox = coming.iter().filter(|(_, event)| matches!(event.input, Input::Message(_)));
-        let gate = shard.gates.get(&(index as u64));
-        let waiting = gate.into_iter().flat_map(|gate| gate.waiting());
+        let backlog = shard.backlogs.get(&(index as u64));
+        let waiting = backlog.into_iter().flat_map(|backlog| backlog.waiting());
         Some(Inspection {
-            status: status(book, gate.map(|gate| gate.paused)),
+            status: status(book, backlog.map(|backlog| backlog.paused)),
             activations: book.activations,
-            recorded: shard.tape.count(peerid),
+            recorded: shard.recorder.count(peerid),
             clock: self.clock(shard, index),
             timers: Listed::of(timers.map(|(time, event)| pending(shard, Some(*time), event)), limit),
             inbox: Listed::of(inbox.map(|(time, event)| pending(shard, Some(*time), event)), limit),
@@ -39,7 +39,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 
     fn clock(&self, shard: &Shard<P, F>, index: usize) -> Clock {
-        let now = self.course.now();
+        let now = self.scheduler.now();
         shard.clocks.get(&(index as u64)).map_or(Clock { offset_ns: 0, drift_ppm: 0 }, |clock| Clock {
             offset_ns: (i128::from(clock.shows(now)) - i128::from(now)).clamp(i64::MIN.into(), i64::MAX.into()) as i64,
             drift_ppm: clock.drift_ppm,
@@ -47,9 +47,9 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 }
 
-fn status(book: crate::peers::Book, gate: Option<bool>) -> PeerStatus {
-    match gate {
-        Some(paused) if book.is(UP) && book.is(GATED) => {
+fn status(book: crate::peers::Book, backlog: Option<bool>) -> PeerStatus {
+    match backlog {
+        Some(paused) if book.is(UP) && book.is(BACKLOGGED) => {
             if paused {
                 PeerStatus::Paused
             } else {
@@ -94,7 +94,7 @@ fn pending<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, time: Option<u64>, eve
 fn disk<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, index: usize, limit: usize) -> DiskView {
     let Some(disk) = shard.disks.get(&(index as u64)) else { return DiskView::default() };
     let (durable, outbox) = disk.store();
-    let under_way = outbox.filter_map(|held| match held {
+    let in_flight = outbox.filter_map(|held| match held {
         Held::Writes { durable_at, writes } => Some(writes.iter().map(move |(key, value)| DiskEntry {
             key: key.clone(),
             value: value.clone(),
@@ -110,6 +110,6 @@ fn disk<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, index: usize, limit: usiz
     DiskView {
         bytes: durable.iter().map(|(key, value)| (key.len() + value.len()) as u64).sum(),
         // What is being written is news, and stands first.
-        entries: Listed::of(under_way.flatten().chain(durable.iter().map(entry)), limit),
+        entries: Listed::of(in_flight.flatten().chain(durable.iter().map(entry)), limit),
     }
 }

@@ -1,10 +1,10 @@
-//! Stopping right after one event.
+//! Advances a run to just after a given event.
 
 use rumormill_core::Outcome;
 use rumormill_core::trace::EventId;
 
 use super::Engine;
-use super::course::Step;
+use super::scheduler::Step;
 use crate::event::Form;
 use crate::machine::Simulable;
 use crate::recording::Recording;
@@ -17,20 +17,20 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         let owner = if event.peerid() == 0 { 0 } else { self.place_of(event.peerid()).0 };
         self.look_for(Some(event));
         loop {
-            let standings: Vec<_> = self.shards.iter().map(|shard| shard.standing()).collect();
-            let step = self.course.step(&standings, until);
+            let statuses: Vec<_> = self.shards.iter().map(|shard| shard.shard_status()).collect();
+            let step = self.scheduler.step(&statuses, until);
             let (Step::Window { end, time_max } | Step::Part { end, time_max }) = step else { return false };
             self.shards[owner].run(end, time_max);
-            let found_at = self.shards[owner].tape.found().map(|event| event.time.as_nanos());
+            let found_at = self.shards[owner].recorder.found().map(|event| event.time.as_nanos());
             let time_max = found_at.map_or(time_max, |time| time.min(time_max));
             let others = self.shards.iter_mut().enumerate().filter(|(index, _)| *index != owner);
             others.for_each(|(_, shard)| {
-                shard.tape.seek(None);
+                shard.recorder.seek(None);
                 shard.run(end, time_max);
             });
             self.settle();
             if let Some(time) = found_at {
-                self.course.stopped(end, time);
+                self.scheduler.stopped(end, time);
                 return true;
             }
             if matches!(step, Step::Part { .. }) {
@@ -45,8 +45,8 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         self.look_for(None);
         let enough = self.tally().events.saturating_add(activations);
         loop {
-            let standings: Vec<_> = self.shards.iter().map(|shard| shard.standing()).collect();
-            let step = self.course.step(&standings, until);
+            let statuses: Vec<_> = self.shards.iter().map(|shard| shard.shard_status()).collect();
+            let step = self.scheduler.step(&statuses, until);
             let (Step::Window { end, time_max } | Step::Part { end, time_max }) = step else { break };
             self.shards.iter_mut().for_each(|shard| shard.run(end, time_max));
             self.settle();
@@ -54,13 +54,13 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
                 break;
             }
         }
-        self.course.ended
+        self.scheduler.ended
     }
 
     /// Looks for this event from now on, and for no other.
     pub(super) fn look_for(&mut self, event: Option<EventId>) {
         for shard in &mut self.shards {
-            shard.tape.seek(event);
+            shard.recorder.seek(event);
             if let Some(probe) = &mut shard.probe {
                 probe.message = None;
                 if probe.after.take().is_some() {
@@ -74,7 +74,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     pub(super) fn put_probe(&mut self, peerid: u32, clone: fn(&P) -> P) {
         let watched = (1..=self.settings.peers).contains(&peerid).then(|| self.place_of(peerid));
         for (number, shard) in self.shards.iter_mut().enumerate() {
-            shard.tape.seek(None);
+            shard.recorder.seek(None);
             let index = watched.filter(|(shard, _)| *shard == number).map(|(_, index)| index);
             shard.probe = Some(Box::new(Probe { index, clone, before: None, after: None, message: None }));
         }

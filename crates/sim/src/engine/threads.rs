@@ -1,12 +1,12 @@
-//! Shards on threads of their own.
+//! Runs each shard on its own thread.
 
 use std::sync::Mutex;
 
 use rumormill_core::trace::Event as TraceEvent;
 
-use super::board::Board;
-use super::course::{Course, Step};
 use super::emit;
+use super::exchange::Exchange;
+use super::scheduler::{Scheduler, Step};
 use crate::event::{EventOf, Form};
 use crate::machine::Simulable;
 use crate::recording::Recording;
@@ -32,54 +32,54 @@ pub(super) fn in_parallel<I: Send, T: Send>(inputs: Vec<I>, make: impl Fn(I) -> 
 /// Moves a run on, each shard by a thread of its own; the calling thread takes the first.
 pub(super) fn advance<P: Simulable, F: Form<P>>(
     shards: &mut [Shard<P, F>],
-    course: &mut Course,
+    scheduler: &mut Scheduler,
     until: u64,
-    tape: &mut dyn FnMut(&TraceEvent),
+    sink: &mut dyn FnMut(&TraceEvent),
 ) {
-    let board = Board::new(shards.len());
-    let start = *course;
+    let exchange = Exchange::new(shards.len());
+    let start = *scheduler;
     let Some((leader, others)) = shards.split_first_mut() else { return };
     std::thread::scope(|scope| {
         for (index, shard) in others.iter_mut().enumerate() {
-            let board = &board;
-            scope.spawn(move || follow(board, shard, index + 1, start, until, &mut |_| {}));
+            let exchange = &exchange;
+            scope.spawn(move || follow(exchange, shard, index + 1, start, until, &mut |_| {}));
         }
-        *course = follow(&board, leader, 0, start, until, &mut |events| emit(events, tape));
+        *scheduler = follow(&exchange, leader, 0, start, until, &mut |events| emit(events, sink));
     });
 }
 
 /// What each thread does: the decision about the next window is made by all of them, from the same facts.
 fn follow<P: Simulable, F: Form<P>>(
-    board: &Board<EventOf<P, F>>,
+    exchange: &Exchange<EventOf<P, F>>,
     shard: &mut Shard<P, F>,
     index: usize,
-    mut course: Course,
+    mut scheduler: Scheduler,
     until: u64,
     recorded: &mut dyn FnMut(&mut Vec<TraceEvent>),
-) -> Course {
-    let watch = board.watch();
+) -> Scheduler {
+    let watch = exchange.watch();
     let mut is_enough = false;
     for window in 0.. {
         let record = shard.take_record();
-        board.post(window, index, shard.standing(), &mut shard.outgoing, record);
+        exchange.post(window, index, shard.shard_status(), &mut shard.outgoing, record);
         // The thread that panicked tells why: the scope passes its panic on.
-        let Ok(()) = board.meet() else { break };
-        board.collect(window, index, |letters| shard.accept(letters));
-        if F::Tape::ON && index == 0 {
-            let mut record = board.record(window);
+        let Ok(()) = exchange.meet() else { break };
+        exchange.collect(window, index, |letters| shard.accept(letters));
+        if F::Recorder::ON && index == 0 {
+            let mut record = exchange.record(window);
             shard.read(&mut record);
             recorded(&mut record);
         }
-        if F::Tape::ON && shard.guard.is_some() {
+        if F::Recorder::ON && shard.monitor.is_some() {
             // What the first shard read may end the run, and all must know before they decide.
-            board.correct(window, index, shard.standing());
-            let Ok(()) = board.meet() else { break };
+            exchange.correct(window, index, shard.shard_status());
+            let Ok(()) = exchange.meet() else { break };
         }
         // What a part of a window sent and recorded has been handed over.
         if is_enough {
             break;
         }
-        match course.step(&board.standings(window), until) {
+        match scheduler.step(&exchange.statuses(window), until) {
             Step::Window { end, time_max } => shard.run(end, time_max),
             Step::Part { end, time_max } => {
                 shard.run(end, time_max);
@@ -89,5 +89,5 @@ fn follow<P: Simulable, F: Form<P>>(
         }
     }
     watch.end();
-    course
+    scheduler
 }

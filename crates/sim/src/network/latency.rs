@@ -1,4 +1,4 @@
-//! How long a message travels.
+//! Samples message latencies.
 
 use std::f64::consts::TAU;
 use std::sync::Arc;
@@ -7,7 +7,7 @@ use std::time::Duration;
 use rumormill_core::plan::{Latency, Matrix};
 use rumormill_core::{Rng, time::nanos};
 
-/// The least latency of the simulated network, 100 µs: shorter ones are lifted to it.
+/// The minimum latency of the simulated network, 100 µs. Shorter latencies are raised to it.
 pub const LATENCY_MIN: Duration = Duration::from_micros(100);
 
 /// The longest latency drawn: an hour. Lognormal spans have no end of their own.

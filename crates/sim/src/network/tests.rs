@@ -1,4 +1,4 @@
-//! Tests of what the network does to messages.
+//! Tests of the network model.
 
 use std::time::Duration;
 
@@ -11,13 +11,13 @@ fn network(conditions: Conditions) -> Network {
     Network::new(3, &plan::Network { latency, conditions })
 }
 
-fn parcel(from: u32, to: u32, sequence: u32) -> Parcel {
-    Parcel { time: 1_000, from, to, sequence, bytes: 100 }
+fn packet(from: u32, to: u32, sequence: u32) -> Packet {
+    Packet { time: 1_000, from, to, sequence, bytes: 100 }
 }
 
 /// What becomes of ten thousand messages.
 fn fates(network: &mut Network) -> Vec<Fate> {
-    (0..10_000).map(|sequence| network.fate(parcel(1, 2, sequence))).collect()
+    (0..10_000).map(|sequence| network.fate(packet(1, 2, sequence))).collect()
 }
 
 fn apply(network: &mut Network, fault: Fault) {
@@ -57,45 +57,45 @@ fn reordering_holds_some_messages_back() {
 fn a_link_of_limited_bandwidth_queues_and_overflows() {
     // 100 bytes at 8 Mbit/s take 100 µs.
     let mut network = network(Conditions { bandwidth: Some(8_000_000), ..Conditions::default() });
-    let all: Vec<Fate> = (0..20_000).map(|sequence| network.fate(parcel(1, 2, sequence))).collect();
+    let all: Vec<Fate> = (0..20_000).map(|sequence| network.fate(packet(1, 2, sequence))).collect();
     assert_eq!(all[0], Fate::Arrives(ON_TIME + 100_000));
     assert_eq!(all[9], Fate::Arrives(ON_TIME + 1_000_000));
     let taken = all.iter().take_while(|fate| matches!(fate, Fate::Arrives(_))).count() as u64;
     assert_eq!(taken, QUEUED_BYTES_PER_LINK / 100 + 1);
     assert_eq!(all[19_999], Fate::Lost(Loss::Full));
-    assert_eq!(network.fate(parcel(2, 1, 0)), Fate::Arrives(ON_TIME + 100_000), "the other way is another link");
+    assert_eq!(network.fate(packet(2, 1, 0)), Fate::Arrives(ON_TIME + 100_000), "the other way is another link");
 }
 
 #[test]
 fn all_links_of_a_peer_share_its_line() {
     // 100 bytes at 8 Mbit/s take 100 µs, and as long again on a link that is no faster.
     let mut shared = network(Conditions { upload: Some(8_000_000), ..Conditions::default() });
-    let arrivals = [2, 3, 4].map(|to| shared.fate(parcel(1, to, to)));
+    let arrivals = [2, 3, 4].map(|to| shared.fate(packet(1, to, to)));
     assert_eq!(arrivals, [1, 2, 3].map(|before| Fate::Arrives(ON_TIME + before * 100_000)));
-    assert_eq!(shared.fate(parcel(2, 3, 0)), Fate::Arrives(ON_TIME + 100_000), "another peer has its own");
+    assert_eq!(shared.fate(packet(2, 3, 0)), Fate::Arrives(ON_TIME + 100_000), "another peer has its own");
     let narrow = Conditions { bandwidth: Some(8_000_000), upload: Some(8_000_000), ..Conditions::default() };
-    assert_eq!(network(narrow).fate(parcel(1, 2, 0)), Fate::Arrives(ON_TIME + 200_000));
+    assert_eq!(network(narrow).fate(packet(1, 2, 0)), Fate::Arrives(ON_TIME + 200_000));
 }
 
 #[test]
 fn conditions_add_delay() {
     let mut network = network(Conditions { delay: Duration::from_millis(7), ..Conditions::default() });
-    assert_eq!(network.fate(parcel(1, 2, 0)), Fate::Arrives(ON_TIME + 7_000_000));
+    assert_eq!(network.fate(packet(1, 2, 0)), Fate::Arrives(ON_TIME + 7_000_000));
     apply(&mut network, Fault::Conditions(Conditions::default()));
-    assert_eq!(network.fate(parcel(1, 2, 1)), Fate::Arrives(ON_TIME));
+    assert_eq!(network.fate(packet(1, 2, 1)), Fate::Arrives(ON_TIME));
 }
 
 #[test]
 fn a_partition_separates_groups_and_the_rest() {
     let mut network = network(Conditions::default());
     apply(&mut network, Fault::Partition { groups: vec![numbers([1, 2]), numbers([2, 3])] });
-    let mut passes = |from, to| matches!(network.fate(parcel(from, to, 0)), Fate::Arrives(_));
+    let mut passes = |from, to| matches!(network.fate(packet(from, to, 0)), Fate::Arrives(_));
     assert!(passes(1, 2) && passes(2, 1) && passes(4, 5) && passes(3, 3));
     assert!(!passes(1, 3) && !passes(3, 1) && !passes(1, 4) && !passes(4, 3) && !passes(2, 3));
     apply(&mut network, Fault::Partition { groups: vec![numbers([1])] });
-    assert!(matches!(network.fate(parcel(3, 4, 0)), Fate::Arrives(_)), "replaced");
+    assert!(matches!(network.fate(packet(3, 4, 0)), Fate::Arrives(_)), "replaced");
     apply(&mut network, Fault::Heal);
-    assert!(matches!(network.fate(parcel(1, 4, 0)), Fate::Arrives(_)), "healed");
+    assert!(matches!(network.fate(packet(1, 4, 0)), Fate::Arrives(_)), "healed");
 }
 
 #[test]
@@ -103,7 +103,7 @@ fn a_cut_is_one_way_unless_asked() {
     let mut network = network(Conditions::default());
     apply(&mut network, Fault::Cut { from: numbers([1]), to: numbers([2, 3]), both: false });
     apply(&mut network, Fault::Cut { from: numbers([4]), to: numbers([5]), both: true });
-    let mut cut = |from, to| network.fate(parcel(from, to, 0)) == Fate::Lost(Loss::Cut);
+    let mut cut = |from, to| network.fate(packet(from, to, 0)) == Fate::Lost(Loss::Cut);
     assert!(cut(1, 2) && cut(1, 3) && cut(4, 5) && cut(5, 4));
     assert!(!cut(2, 1) && !cut(1, 4) && !cut(2, 3));
 }
@@ -114,14 +114,14 @@ fn the_last_conditions_of_a_link_hold() {
     let lossy = Conditions { loss: 1.0, ..Conditions::default() };
     let link = |conditions| Fault::Link { from: numbers([1]), to: Peers::All, conditions };
     apply(&mut network, link(Some(lossy)));
-    assert_eq!(network.fate(parcel(1, 2, 0)), Fate::Lost(Loss::Link));
-    assert_eq!(network.fate(parcel(2, 1, 0)), Fate::Arrives(ON_TIME));
+    assert_eq!(network.fate(packet(1, 2, 0)), Fate::Lost(Loss::Link));
+    assert_eq!(network.fate(packet(2, 1, 0)), Fate::Arrives(ON_TIME));
     let slow = Conditions { delay: Duration::from_millis(1), ..Conditions::default() };
     apply(&mut network, Fault::Link { from: Peers::All, to: numbers([2]), conditions: Some(slow) });
-    assert_eq!(network.fate(parcel(1, 2, 1)), Fate::Arrives(ON_TIME + 1_000_000));
-    assert_eq!(network.fate(parcel(1, 3, 0)), Fate::Lost(Loss::Link));
+    assert_eq!(network.fate(packet(1, 2, 1)), Fate::Arrives(ON_TIME + 1_000_000));
+    assert_eq!(network.fate(packet(1, 3, 0)), Fate::Lost(Loss::Link));
     apply(&mut network, link(None));
-    assert_eq!((network.fate(parcel(1, 3, 1)), network.links.len()), (Fate::Arrives(ON_TIME), 2));
+    assert_eq!((network.fate(packet(1, 3, 1)), network.links.len()), (Fate::Arrives(ON_TIME), 2));
 }
 
 #[test]

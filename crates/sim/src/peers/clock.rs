@@ -1,4 +1,4 @@
-//! Clocks that show another time than the run's, and go faster or slower.
+//! Skewed clocks, with an offset and a drift relative to the run's clock.
 
 use serde::{Deserialize, Serialize};
 

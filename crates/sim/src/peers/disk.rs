@@ -1,4 +1,4 @@
-//! A peer's disk: what is durable, what is still being written, and what waits for that.
+//! A simulated disk: durable entries, pending writes, and the effects that wait for them.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -100,10 +100,10 @@ impl<W> Disk<W> {
             Held::Writes { writes, .. } => Some(writes),
             Held::Effect(_) => None,
         });
-        let under_way: Vec<Write> = written.flatten().collect();
+        let in_flight: Vec<Write> = written.flatten().collect();
         if draw.chance(plan.keeps_unsynced) {
-            let kept = draw.below(under_way.len() as u64 + 1) as usize;
-            self.apply(under_way.into_iter().take(kept));
+            let kept = draw.below(in_flight.len() as u64 + 1) as usize;
+            self.apply(in_flight.into_iter().take(kept));
         }
     }
 

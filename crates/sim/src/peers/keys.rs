@@ -1,4 +1,4 @@
-//! Keys of simulated peers: real Ed25519, derived from the run's seed.
+//! The keys of simulated peers: real Ed25519 keys, derived from the run's seed.
 
 use std::sync::{Mutex, OnceLock, PoisonError};
 

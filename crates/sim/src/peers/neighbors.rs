@@ -1,4 +1,4 @@
-//! Who knows whom, as slices that a context can lend.
+//! The neighbor lists, stored so that a context can borrow them as slices.
 
 use std::sync::Arc;
 

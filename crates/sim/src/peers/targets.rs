@@ -1,4 +1,4 @@
-//! The targets that peers report, and who meets them.
+//! The targets that peers report, and which peers meet them.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -19,17 +19,17 @@ pub(crate) struct Targets {
 struct Target {
     name: Cow<'static, str>,
     hash: u64,
-    standings: Vec<Standing>,
+    target_states: Vec<TargetState>,
     met: u32,
     reported: u32,
 }
 
 /// Where a peer stands with a target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) enum Standing {
+pub(crate) enum TargetState {
     /// Never reported.
     Unknown,
-    /// Reported in an earlier life only.
+    /// Reported in an earlier incarnation only.
     Past,
     /// Reported and not met.
     Unmet,
@@ -54,7 +54,13 @@ impl Targets {
     fn add(&mut self, name: Cow<'static, str>) -> u16 {
         assert!(self.all.len() < usize::from(u16::MAX), "a protocol with 65,535 targets");
         let hash = hash_bytes(name.as_bytes());
-        self.all.push(Target { name, hash, standings: vec![Standing::Unknown; self.peers], met: 0, reported: 0 });
+        self.all.push(Target {
+            name,
+            hash,
+            target_states: vec![TargetState::Unknown; self.peers],
+            met: 0,
+            reported: 0,
+        });
         self.all.len() as u16 - 1
     }
 
@@ -69,23 +75,23 @@ impl Targets {
 
     /// Notes where a peer stands; returns where it stood.
     #[inline]
-    pub(crate) fn report(&mut self, number: u16, index: usize, met: bool) -> Standing {
+    pub(crate) fn report(&mut self, number: u16, index: usize, met: bool) -> TargetState {
         let target = &mut self.all[usize::from(number)];
-        let now = if met { Standing::Met } else { Standing::Unmet };
-        let before = std::mem::replace(&mut target.standings[index], now);
-        target.reported += u32::from(before == Standing::Unknown);
+        let now = if met { TargetState::Met } else { TargetState::Unmet };
+        let before = std::mem::replace(&mut target.target_states[index], now);
+        target.reported += u32::from(before == TargetState::Unknown);
         target.met += u32::from(met);
-        target.met -= u32::from(before == Standing::Met);
+        target.met -= u32::from(before == TargetState::Met);
         before
     }
 
     /// A peer crashed: what it reported no longer holds.
     pub(crate) fn forget(&mut self, index: usize) {
         for target in &mut self.all {
-            let standing = &mut target.standings[index];
-            target.met -= u32::from(*standing == Standing::Met);
-            if *standing != Standing::Unknown {
-                *standing = Standing::Past;
+            let target_state = &mut target.target_states[index];
+            target.met -= u32::from(*target_state == TargetState::Met);
+            if *target_state != TargetState::Unknown {
+                *target_state = TargetState::Past;
             }
         }
     }
@@ -100,8 +106,8 @@ impl Targets {
     }
 
     /// Name and standings of each target, for a snapshot.
-    pub(crate) fn store(&self) -> impl Iterator<Item = (&str, &[Standing])> {
-        self.all.iter().map(|target| (target.name.as_ref(), target.standings.as_slice()))
+    pub(crate) fn store(&self) -> impl Iterator<Item = (&str, &[TargetState])> {
+        self.all.iter().map(|target| (target.name.as_ref(), target.target_states.as_slice()))
     }
 
     /// The number of a target whose name was stored.
@@ -113,11 +119,11 @@ impl Targets {
     }
 
     /// Puts back where a peer stood.
-    pub(crate) fn put_back(&mut self, number: u16, index: usize, standing: Standing) {
+    pub(crate) fn put_back(&mut self, number: u16, index: usize, target_state: TargetState) {
         let target = &mut self.all[usize::from(number)];
-        target.standings[index] = standing;
-        target.reported += u32::from(standing != Standing::Unknown);
-        target.met += u32::from(standing == Standing::Met);
+        target.target_states[index] = target_state;
+        target.reported += u32::from(target_state != TargetState::Unknown);
+        target.met += u32::from(target_state == TargetState::Met);
     }
 }
 
@@ -130,15 +136,15 @@ mod tests {
         let mut targets = Targets::new(3);
         let heard = targets.number("heard");
         assert_eq!((heard, targets.number("seen"), targets.number("heard")), (0, 1, 0));
-        assert_eq!(targets.report(heard, 0, false), Standing::Unknown);
-        assert_eq!(targets.report(heard, 0, true), Standing::Unmet);
-        assert_eq!(targets.report(heard, 0, true), Standing::Met);
-        assert_eq!(targets.report(heard, 2, true), Standing::Unknown);
+        assert_eq!(targets.report(heard, 0, false), TargetState::Unknown);
+        assert_eq!(targets.report(heard, 0, true), TargetState::Unmet);
+        assert_eq!(targets.report(heard, 0, true), TargetState::Met);
+        assert_eq!(targets.report(heard, 2, true), TargetState::Unknown);
         targets.forget(0);
         let mut total = BTreeMap::new();
         targets.sum_into(&mut total);
         assert_eq!(total["heard"], TargetReport { met: 1, peers: 2 });
         assert_eq!(total["seen"], TargetReport::default());
-        assert_eq!(targets.report(heard, 0, false), Standing::Past);
+        assert_eq!(targets.report(heard, 0, false), TargetState::Past);
     }
 }

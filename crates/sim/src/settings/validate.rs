@@ -1,4 +1,4 @@
-//! Finds what is wrong with settings before a run begins.
+//! Validates settings before a run starts.
 
 use std::time::Duration;
 
@@ -13,10 +13,10 @@ use crate::peers::clock::DRIFT_PPM_MAX;
 const SPAN_MAX: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
 impl Settings {
-    /// Checks every value.
+    /// Validates every value.
     ///
     /// # Errors
-    /// The first value that is wrong, by the path of its field.
+    /// The first invalid value, with the path of its field.
     pub fn validate(&self) -> Result<(), SettingsError> {
         if !(1..=MAX_PEERS).contains(&self.peers) {
             return Err(SettingsError::Peers { peers: self.peers });

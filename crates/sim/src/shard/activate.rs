@@ -1,8 +1,8 @@
-//! One activation: a handler is called, and what it asked for is carried out or held back.
+//! One activation: calls a handler, then applies its effects or holds them until its writes are durable.
 
 use rumormill_core::{Activation, Context, Instant, PeerId, Rng};
 
-use super::desk::{Desk, ShardHost, Wish};
+use super::buffer::{Effect, EffectBuffer, ShardHost};
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::{Event, Form, Hold, Input};
@@ -12,7 +12,7 @@ use crate::peers::{HELD, SKEWED};
 use crate::recording::Recording;
 
 /// Which peer is activated when, and what led to it.
-pub(crate) struct Occasion<C> {
+pub(crate) struct Trigger<C> {
     pub(crate) time: u64,
     pub(crate) index: usize,
     pub(crate) cause: C,
@@ -23,12 +23,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     #[inline]
     pub(super) fn activate(
         &mut self,
-        occasion: Occasion<CauseOf<P, F>>,
+        trigger: Trigger<CauseOf<P, F>>,
         entry: Entry,
         content: u64,
         run: impl FnOnce(&mut P, &mut Context<'_, P>),
     ) {
-        let Occasion { time, index, cause } = occasion;
+        let Trigger { time, index, cause } = trigger;
         self.probe_state(index, cause);
         let number = self.first + index as u32;
         let cell = &mut self.cells[index];
@@ -46,65 +46,67 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             config: &*self.config,
             host: &ShardHost { keys: &self.shared.keys, disks: &self.disks, first: self.first },
         };
-        let wrote = if F::Tape::ON {
-            let mut desk = Desk::<P, true> { wishes: &mut self.wishes, targets: &mut self.targets, wrote: false };
-            run(&mut cell.state, &mut Context::new(parts, &mut desk));
-            desk.wrote
+        let wrote = if F::Recorder::ON {
+            let mut buffer =
+                EffectBuffer::<P, true> { effects: &mut self.effects, targets: &mut self.targets, wrote: false };
+            run(&mut cell.state, &mut Context::new(parts, &mut buffer));
+            buffer.wrote
         } else {
-            let mut desk = Desk::<P, false> { wishes: &mut self.wishes, targets: &mut self.targets, wrote: false };
-            run(&mut cell.state, &mut Context::new(parts, &mut desk));
-            desk.wrote
+            let mut buffer =
+                EffectBuffer::<P, false> { effects: &mut self.effects, targets: &mut self.targets, wrote: false };
+            run(&mut cell.state, &mut Context::new(parts, &mut buffer));
+            buffer.wrote
         };
-        if F::Tape::ON && self.guard.is_some() {
-            self.look(&occasion);
+        if F::Recorder::ON && self.monitor.is_some() {
+            self.look(&trigger);
         }
-        if self.wishes.is_empty() {
+        if self.effects.is_empty() {
             return;
         }
-        let mut wishes = std::mem::take(&mut self.wishes);
+        let mut effects = std::mem::take(&mut self.effects);
         if wrote || self.cells[index].book.is(HELD) {
-            self.settle_with_disk(&occasion, &mut wishes);
+            self.apply_after_writes(&trigger, &mut effects);
         } else {
-            for wish in wishes.drain(..) {
-                self.carry_out(&occasion, wish);
+            for effect in effects.drain(..) {
+                self.apply_effect(&trigger, effect);
             }
         }
-        self.wishes = wishes;
+        self.effects = effects;
     }
 
     /// What was asked for by an activation that wrote to its disk, or whose peer still waits for it.
-    fn settle_with_disk(&mut self, occasion: &Occasion<CauseOf<P, F>>, wishes: &mut Vec<Wish<P>>) {
-        let &Occasion { time, index, cause } = occasion;
+    fn apply_after_writes(&mut self, trigger: &Trigger<CauseOf<P, F>>, effects: &mut Vec<Effect<P>>) {
+        let &Trigger { time, index, cause } = trigger;
         let place = self.place(index);
-        let (mut writes, mut effects) = (Vec::new(), Vec::new());
-        for wish in wishes.drain(..) {
-            match wish {
-                Wish::Persist(write) => {
+        let (mut writes, mut deferred) = (Vec::new(), Vec::new());
+        for effect in effects.drain(..) {
+            match effect {
+                Effect::Persist(write) => {
                     let content = crate::digest::hash_write(&write);
                     self.tally.digest.add(Entry::Write, time, place, content);
                     writes.push(*write);
                 }
                 // A timer is the peer's own business: nobody else sees when it was set.
-                Wish::SetTimer { .. } => self.carry_out(occasion, wish),
-                effect => effects.push(effect),
+                Effect::SetTimer { .. } => self.apply_effect(trigger, effect),
+                effect => deferred.push(effect),
             }
         }
         let latency = rumormill_core::time::nanos(self.shared.disk.latency);
         let disk = self.disks.entry(index as u64).or_default();
         if latency == 0 && disk.is_idle() {
             disk.apply(writes);
-            effects.into_iter().for_each(|effect| self.carry_out(occasion, effect));
+            deferred.into_iter().for_each(|effect| self.apply_effect(trigger, effect));
             return;
         }
-        let mut held = Vec::with_capacity(1 + effects.len());
+        let mut held = Vec::with_capacity(1 + deferred.len());
         if !writes.is_empty() {
             let durable_at = time + latency;
             held.push(Held::Writes { durable_at, writes });
-            let life = u32::from(self.cells[index].book.life);
-            let flush = Event { to: self.first + index as u32, from: life, cause, input: Input::Flush };
+            let incarnation = u32::from(self.cells[index].book.incarnation);
+            let flush = Event { to: self.first + index as u32, from: incarnation, cause, input: Input::Flush };
             self.calendar.push(durable_at, flush);
         }
-        held.extend(effects.into_iter().map(|effect| Held::Effect((effect, cause))));
+        held.extend(deferred.into_iter().map(|effect| Held::Effect((effect, cause))));
         let full = held.into_iter().try_for_each(|held| disk.hold(held)).is_err();
         self.cells[index].book.set(HELD, true);
         if full {
@@ -114,8 +116,8 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
 
     /// Writes became durable: what waited for them leaves.
     pub(super) fn flush(&mut self, time: u64, index: usize) {
-        while let Some((wish, cause)) = self.disks.get_mut(&(index as u64)).and_then(|disk| disk.release(time)) {
-            self.carry_out(&Occasion { time, index, cause }, wish);
+        while let Some((effect, cause)) = self.disks.get_mut(&(index as u64)).and_then(|disk| disk.release(time)) {
+            self.apply_effect(&Trigger { time, index, cause }, effect);
         }
         let idle = self.disks.get(&(index as u64)).is_none_or(|disk| disk.is_idle());
         self.cells[index].book.set(HELD, !idle);
@@ -123,23 +125,23 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
 
     /// A message is handed over.
     #[inline]
-    pub(super) fn deliver(&mut self, occasion: Occasion<CauseOf<P, F>>, from: u32, message: P::Message) {
+    pub(super) fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
         self.tally.messages.delivered += 1;
-        let occasion = self.tape_delivery(occasion, from, &message);
+        let trigger = self.record_delivery(trigger, from, &message);
         let sender = PeerId(u64::from(from));
-        self.activate(occasion, Entry::Message, u64::from(from), |state, cx| state.on_message(cx, sender, message));
+        self.activate(trigger, Entry::Message, u64::from(from), |state, cx| state.on_message(cx, sender, message));
     }
 
     /// A timer runs out.
     #[inline]
-    pub(super) fn fire(&mut self, occasion: Occasion<CauseOf<P, F>>, timer: F::Timer) {
-        let occasion = self.tape_timer(occasion, timer.value());
-        self.activate(occasion, Entry::Timer, 0, |state, cx| state.on_timer(cx, timer.release()));
+    pub(super) fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
+        let trigger = self.record_timer(trigger, timer.value());
+        self.activate(trigger, Entry::Timer, 0, |state, cx| state.on_timer(cx, timer.release()));
     }
 
     /// The layer above asks for something.
-    pub(crate) fn request(&mut self, occasion: Occasion<CauseOf<P, F>>, request: P::Request) {
-        self.activate(occasion, Entry::Request, 0, |state, cx| state.on_request(cx, request));
+    pub(crate) fn request(&mut self, trigger: Trigger<CauseOf<P, F>>, request: P::Request) {
+        self.activate(trigger, Entry::Request, 0, |state, cx| state.on_request(cx, request));
     }
 
     /// The peer and its count of activations, as the digest wants them.

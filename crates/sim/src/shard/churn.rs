@@ -1,4 +1,4 @@
-//! Peers that come and go by themselves.
+//! Churn: peers that leave and rejoin on their own schedules.
 
 use std::time::Duration;
 
@@ -69,11 +69,11 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// A memoryless span, by inversion; `which` of a life's two.
+    /// A memoryless span, by inversion; `which` of an incarnation's two.
     fn exponential(&self, mean: Duration, number: u32, which: u64) -> u64 {
         let book = self.cells[(number - self.first) as usize].book;
-        let life = u64::from(number) << 32 | u64::from(book.activations);
-        let mut draw = Rng::new(mix(self.shared.seed ^ 0x0063_6875_726e ^ which << 60) ^ life);
+        let incarnation = u64::from(number) << 32 | u64::from(book.activations);
+        let mut draw = Rng::new(mix(self.shared.seed ^ 0x0063_6875_726e ^ which << 60) ^ incarnation);
         (-libm::log(1.0 - draw.unit()) * nanos(mean) as f64) as u64
     }
 

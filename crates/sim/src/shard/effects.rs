@@ -1,33 +1,33 @@
-//! Carries out what activations asked for.
+//! Applies the effects of activations.
 
 use std::borrow::Cow;
 
 use rumormill_core::trace::Kind;
 use rumormill_core::{PeerId, Wire, time::nanos};
 
-use super::activate::Occasion;
-use super::desk::Wish;
+use super::activate::Trigger;
+use super::buffer::Effect;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::{Event, Form, Hold, Input};
 use crate::machine::Simulable;
-use crate::network::{Fate, Loss, Parcel};
-use crate::peers::targets::Standing;
+use crate::network::{Fate, Loss, Packet};
+use crate::peers::targets::TargetState;
 use crate::peers::{DONE, FINISHED, SKEWED, UP};
 use crate::recording::{Recording, name_of, text_of};
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// Carries out one wish, now.
+    /// Carries out one effect, now.
     #[inline]
-    pub(super) fn carry_out(&mut self, occasion: &Occasion<CauseOf<P, F>>, wish: Wish<P>) {
-        match wish {
-            Wish::Send { to, message } => self.send(occasion, to, message),
-            Wish::SetTimer { after, timer } => self.set_timer(occasion, nanos(after), timer),
-            Wish::Progress { target, current, goal } => self.progress(occasion, target, current, goal),
-            Wish::Done => self.done(occasion),
-            Wish::Observe(observed) => {
-                let number = self.first + occasion.index as u32;
-                self.tape.write(occasion.time, number, observed.kind, occasion.cause, |event| {
+    pub(super) fn apply_effect(&mut self, trigger: &Trigger<CauseOf<P, F>>, effect: Effect<P>) {
+        match effect {
+            Effect::Send { to, message } => self.send(trigger, to, message),
+            Effect::SetTimer { after, timer } => self.set_timer(trigger, nanos(after), timer),
+            Effect::Progress { target, current, goal } => self.progress(trigger, target, current, goal),
+            Effect::Done => self.done(trigger),
+            Effect::Observe(observed) => {
+                let number = self.first + trigger.index as u32;
+                self.recorder.write(trigger.time, number, observed.kind, trigger.cause, |event| {
                     event.name = Cow::Owned(observed.name);
                     event.text = observed.text;
                     event.value = observed.value;
@@ -36,13 +36,13 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                     }
                 });
             }
-            Wish::Persist(_) => unreachable!("writes go to the disk"),
+            Effect::Persist(_) => unreachable!("writes go to the disk"),
         }
     }
 
     #[inline]
-    fn send(&mut self, occasion: &Occasion<CauseOf<P, F>>, to: PeerId, message: P::Message) {
-        let &Occasion { time, index, .. } = occasion;
+    fn send(&mut self, trigger: &Trigger<CauseOf<P, F>>, to: PeerId, message: P::Message) {
+        let &Trigger { time, index, .. } = trigger;
         let from = self.first + index as u32;
         let book = &mut self.cells[index].book;
         let sequence = book.sends;
@@ -52,13 +52,13 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.tally.messages.bytes += u64::from(measure.bytes);
         let place = u64::from(from) << 32 | u64::from(sequence);
         self.tally.digest.add(Entry::Send, time, place, measure.hash ^ to.0.rotate_left(32));
-        let cause = self.tape_sending(occasion, to, measure.bytes, &message);
+        let cause = self.record_send(trigger, to, measure.bytes, &message);
         let fate = if to.0.wrapping_sub(1) >= u64::from(self.shared.peers) {
             Fate::Lost(Loss::Nobody)
         } else if measure.bytes as usize > P::max_message_bytes(&self.config) {
             Fate::Lost(Loss::TooLong)
         } else {
-            self.network.fate(Parcel { time, from, to: to.0 as u32, sequence, bytes: measure.bytes })
+            self.network.fate(Packet { time, from, to: to.0 as u32, sequence, bytes: measure.bytes })
         };
         let message = if self.shared.check_codec { self.through_codec(message) } else { message };
         match fate {
@@ -70,7 +70,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             }
             Fate::Lost(loss) => {
                 self.tally.messages.dropped += 1;
-                self.tape_loss(time, from, to, cause, &message, loss);
+                self.record_loss(time, from, to, cause, &message, loss);
             }
         }
     }
@@ -100,40 +100,40 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     #[inline]
-    fn set_timer(&mut self, occasion: &Occasion<CauseOf<P, F>>, after: u64, timer: P::Timer) {
-        let &Occasion { time, index, cause } = occasion;
+    fn set_timer(&mut self, trigger: &Trigger<CauseOf<P, F>>, after: u64, timer: P::Timer) {
+        let &Trigger { time, index, cause } = trigger;
         let book = self.cells[index].book;
         let after = if book.is(SKEWED) { self.clocks[&(index as u64)].takes(after) } else { after };
         let input = Input::Timer(F::Timer::hold(timer));
-        let event = Event { to: self.first + index as u32, from: u32::from(book.life), cause, input };
+        let event = Event { to: self.first + index as u32, from: u32::from(book.incarnation), cause, input };
         self.calendar.push(time.saturating_add(after), event);
     }
 
-    fn progress(&mut self, occasion: &Occasion<CauseOf<P, F>>, target: u16, current: u64, goal: u64) {
-        let &Occasion { time, index, cause } = occasion;
+    fn progress(&mut self, trigger: &Trigger<CauseOf<P, F>>, target: u16, current: u64, goal: u64) {
+        let &Trigger { time, index, cause } = trigger;
         let content = self.targets.hash(target) ^ current.rotate_left(17) ^ goal.rotate_left(43);
         self.tally.digest.add(Entry::Progress, time, self.place(index), content);
         let met = current >= goal;
         let before = self.targets.report(target, index, met);
         let book = &mut self.cells[index].book;
-        book.unmet += u16::from(!met && before != Standing::Unmet);
-        book.unmet -= u16::from(met && before == Standing::Unmet);
+        book.unmet += u16::from(!met && before != TargetState::Unmet);
+        book.unmet -= u16::from(met && before == TargetState::Unmet);
         self.recount(time, index);
         let targets = &self.targets;
-        self.tape.write(time, self.first + index as u32, Kind::Progress, cause, |event| {
+        self.recorder.write(time, self.first + index as u32, Kind::Progress, cause, |event| {
             event.name = targets.name(target);
             (event.value, event.goal) = (current, goal);
         });
     }
 
-    fn done(&mut self, occasion: &Occasion<CauseOf<P, F>>) {
-        let &Occasion { time, index, cause } = occasion;
+    fn done(&mut self, trigger: &Trigger<CauseOf<P, F>>) {
+        let &Trigger { time, index, cause } = trigger;
         if self.cells[index].book.is(DONE) {
             return;
         }
         self.cells[index].book.set(DONE, true);
         self.tally.digest.add(Entry::Done, time, self.place(index), 0);
-        self.tape.write(time, self.first + index as u32, Kind::Done, cause, |_| {});
+        self.recorder.write(time, self.first + index as u32, Kind::Done, cause, |_| {});
         self.recount(time, index);
     }
 
@@ -155,15 +155,15 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     #[inline]
-    fn tape_sending(
+    fn record_send(
         &mut self,
-        occasion: &Occasion<CauseOf<P, F>>,
+        trigger: &Trigger<CauseOf<P, F>>,
         to: PeerId,
         bytes: u32,
         message: &P::Message,
     ) -> CauseOf<P, F> {
-        let from = self.first + occasion.index as u32;
-        let sent = self.tape.write(occasion.time, from, Kind::Sent, occasion.cause, |event| {
+        let from = self.first + trigger.index as u32;
+        let sent = self.recorder.write(trigger.time, from, Kind::Sent, trigger.cause, |event| {
             describe(event, to, message);
             event.bytes = u64::from(bytes);
             event.text = text_of(message);
@@ -173,23 +173,23 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     #[inline]
-    pub(super) fn tape_delivery(
+    pub(super) fn record_delivery(
         &mut self,
-        occasion: Occasion<CauseOf<P, F>>,
+        trigger: Trigger<CauseOf<P, F>>,
         from: u32,
         message: &P::Message,
-    ) -> Occasion<CauseOf<P, F>> {
-        let Occasion { time, index, cause } = occasion;
-        let cause = self.tape.write(time, self.first + index as u32, Kind::Delivered, cause, |event| {
+    ) -> Trigger<CauseOf<P, F>> {
+        let Trigger { time, index, cause } = trigger;
+        let cause = self.recorder.write(time, self.first + index as u32, Kind::Delivered, cause, |event| {
             describe(event, PeerId(u64::from(from)), message);
             event.bytes = u64::from(message.measure().bytes);
         });
         self.probe_message(message);
-        Occasion { time, index, cause }
+        Trigger { time, index, cause }
     }
 
     /// A message is lost at peer `at`: its sender, or its receiver.
-    pub(super) fn tape_loss(
+    pub(super) fn record_loss(
         &mut self,
         time: u64,
         at: u32,
@@ -198,7 +198,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         message: &P::Message,
         loss: Loss,
     ) {
-        self.tape.write(time, at, Kind::Dropped, cause, |event| {
+        self.recorder.write(time, at, Kind::Dropped, cause, |event| {
             describe(event, other, message);
             event.bytes = u64::from(message.measure().bytes);
             event.text = loss.text().into();
@@ -207,17 +207,13 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     #[inline]
-    pub(super) fn tape_timer(
-        &mut self,
-        occasion: Occasion<CauseOf<P, F>>,
-        timer: &P::Timer,
-    ) -> Occasion<CauseOf<P, F>> {
-        let Occasion { time, index, cause } = occasion;
-        let cause = self.tape.write(time, self.first + index as u32, Kind::Timer, cause, |event| {
+    pub(super) fn record_timer(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: &P::Timer) -> Trigger<CauseOf<P, F>> {
+        let Trigger { time, index, cause } = trigger;
+        let cause = self.recorder.write(time, self.first + index as u32, Kind::Timer, cause, |event| {
             event.text = text_of(timer);
             event.name = Cow::Owned(name_of(&event.text));
         });
-        Occasion { time, index, cause }
+        Trigger { time, index, cause }
     }
 }
 

@@ -1,4 +1,4 @@
-//! What the plan's faults do to the peers of a shard.
+//! Applies the plan's faults to the peers of a shard.
 
 use std::sync::Arc;
 
@@ -7,13 +7,13 @@ use rumormill_core::plan::Fault;
 use rumormill_core::time::nanos;
 use rumormill_core::trace::Kind;
 
-use super::activate::Occasion;
+use super::activate::Trigger;
 use super::{CauseOf, Shard};
 use crate::digest::{Entry, hash_bytes};
 use crate::event::{Event, Form, Input};
 use crate::machine::Simulable;
 use crate::peers::clock::Clock;
-use crate::peers::{CRASHED, GATED, SKEWED, UP};
+use crate::peers::{BACKLOGGED, CRASHED, SKEWED, UP};
 use crate::recording::Recording;
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
@@ -26,7 +26,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             self.tally.digest.add(Entry::Fault, time, self.faults, content(&moment.fault));
         }
         self.faults += 1;
-        let cause = self.tape.write(time, 0, Kind::Fault, CauseOf::<P, F>::default(), |event| {
+        let cause = self.recorder.write(time, 0, Kind::Fault, CauseOf::<P, F>::default(), |event| {
             event.name = moment.fault.name().into();
             event.text = moment.fault.to_string();
         });
@@ -38,7 +38,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             self.tally.acted_at = time;
             for index in 0..self.cells.len() {
                 if moment.names(self.first + index as u32) {
-                    self.fault_at(Occasion { time, index, cause }, place, &moment.fault);
+                    self.fault_at(Trigger { time, index, cause }, place, &moment.fault);
                 }
             }
         }
@@ -55,24 +55,24 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     /// What a fault does to one of the peers that it names.
-    fn fault_at(&mut self, occasion: Occasion<CauseOf<P, F>>, place: usize, fault: &Fault) {
-        let Occasion { time, index, cause } = occasion;
+    fn fault_at(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize, fault: &Fault) {
+        let Trigger { time, index, cause } = trigger;
         let book = self.cells[index].book;
         match fault {
             Fault::Crash { .. } => self.crash(time, index, "crashed by the plan"),
             Fault::Restart { disk, .. } if book.is(CRASHED) => self.reboot(time, index, *disk),
             Fault::Join { .. } if !book.is(UP | CRASHED) => self.boot(time, index, Kind::Started),
             Fault::Pause { .. } if book.is(UP) || !self.begun => {
-                self.gates.entry(index as u64).or_default().paused = true;
-                self.cells[index].book.set(GATED, true);
+                self.backlogs.entry(index as u64).or_default().paused = true;
+                self.cells[index].book.set(BACKLOGGED, true);
             }
-            Fault::Resume { .. } if book.is(GATED) => {
-                self.gates.entry(index as u64).or_default().paused = false;
+            Fault::Resume { .. } if book.is(BACKLOGGED) => {
+                self.backlogs.entry(index as u64).or_default().paused = false;
                 self.work_off(time, index);
             }
             Fault::Slow { by, .. } => {
-                self.gates.entry(index as u64).or_default().by = nanos(*by);
-                self.cells[index].book.set(GATED, true);
+                self.backlogs.entry(index as u64).or_default().by = nanos(*by);
+                self.cells[index].book.set(BACKLOGGED, true);
                 self.work_off(time, index);
             }
             Fault::Clock { offset_ns, drift_ppm, .. } => {
@@ -81,21 +81,21 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                 self.cells[index].book.set(SKEWED, true);
             }
             Fault::Request { .. } if book.is(UP) => {
-                let (to, from) = (self.first + index as u32, u32::from(book.life));
+                let (to, from) = (self.first + index as u32, u32::from(book.incarnation));
                 let event = Event { to, from, cause, input: Input::Fault(place as u32) };
-                if book.is(GATED) { self.obstructed(time, event) } else { self.let_in(time, event) }
+                if book.is(BACKLOGGED) { self.obstructed(time, event) } else { self.let_in(time, event) }
             }
             _ => {}
         }
     }
 
     /// A peer is asked what the fault at this place of the timeline asks.
-    pub(super) fn ask(&mut self, occasion: Occasion<CauseOf<P, F>>, place: usize) {
+    pub(super) fn ask(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize) {
         let moment = Arc::clone(&self.timeline[place]);
         if let Fault::Request { text, .. } = &moment.fault
             && let Some(request) = P::parse_request(&self.config, text)
         {
-            self.request(occasion, request);
+            self.request(trigger, request);
         }
     }
 }

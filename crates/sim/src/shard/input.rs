@@ -1,13 +1,13 @@
-//! What happens to a peer: its input, and the gate that holds it back while it is paused or slow.
+//! Dispatches input to a peer, or to its backlog while it is paused or slow.
 
 use rumormill_core::PeerId;
 
-use super::activate::Occasion;
+use super::activate::Trigger;
 use super::{CauseOf, Shard};
 use crate::event::{Event, EventOf, Form, Hold, Input};
 use crate::machine::Simulable;
 use crate::network::Loss;
-use crate::peers::{GATED, UP};
+use crate::peers::{BACKLOGGED, UP};
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Lets an event happen.
@@ -20,23 +20,23 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
         match input {
             Input::Message(message) => {
-                if self.cells[index].book.flags & (UP | GATED) == UP {
-                    self.deliver(Occasion { time, index, cause }, from, message.release());
+                if self.cells[index].book.flags & (UP | BACKLOGGED) == UP {
+                    self.deliver(Trigger { time, index, cause }, from, message.release());
                 } else {
                     self.obstructed(time, Event { to, from, cause, input: Input::Message(message) });
                 }
             }
             Input::Timer(timer) => {
-                if self.cells[index].book.flags & (UP | GATED) == UP {
-                    if self.is_of_this_life(index, from) {
-                        self.fire(Occasion { time, index, cause }, timer);
+                if self.cells[index].book.flags & (UP | BACKLOGGED) == UP {
+                    if self.is_current_incarnation(index, from) {
+                        self.fire(Trigger { time, index, cause }, timer);
                     }
                 } else {
                     self.obstructed(time, Event { to, from, cause, input: Input::Timer(timer) });
                 }
             }
-            Input::Flush if self.is_of_this_life(index, from) => self.flush(time, index),
-            Input::Wake if self.is_of_this_life(index, from) => self.wake(time, index),
+            Input::Flush if self.is_current_incarnation(index, from) => self.flush(time, index),
+            Input::Wake if self.is_current_incarnation(index, from) => self.wake(time, index),
             Input::Flush | Input::Wake => {}
             Input::Leave => self.leave(time, index),
             Input::Return(disk) => self.come_back(time, index, disk),
@@ -45,26 +45,26 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// Hands over what waited before a gate, or did not have to.
+    /// Hands over what waited before a backlog, or did not have to.
     pub(super) fn let_in(&mut self, time: u64, event: EventOf<P, F>) {
         let Event { to, from, cause, input } = event;
         let index = to.wrapping_sub(self.first) as usize;
         match input {
-            Input::Message(message) => self.deliver(Occasion { time, index, cause }, from, message.release()),
-            Input::Timer(timer) if self.is_of_this_life(index, from) => {
-                self.fire(Occasion { time, index, cause }, timer);
+            Input::Message(message) => self.deliver(Trigger { time, index, cause }, from, message.release()),
+            Input::Timer(timer) if self.is_current_incarnation(index, from) => {
+                self.fire(Trigger { time, index, cause }, timer);
             }
-            Input::Fault(place) if self.is_of_this_life(index, from) => {
-                self.ask(Occasion { time, index, cause }, place as usize);
+            Input::Fault(place) if self.is_current_incarnation(index, from) => {
+                self.ask(Trigger { time, index, cause }, place as usize);
             }
             _ => {}
         }
     }
 
-    /// A timer or a flush of an earlier life means nothing.
+    /// A timer or a flush of an earlier incarnation means nothing.
     #[inline]
-    fn is_of_this_life(&self, index: usize, life: u32) -> bool {
-        u32::from(self.cells[index].book.life) == life
+    fn is_current_incarnation(&self, index: usize, incarnation: u32) -> bool {
+        u32::from(self.cells[index].book.incarnation) == incarnation
     }
 
     /// A message, timer or request for a peer that is down, paused or slow.
@@ -76,11 +76,11 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             self.lose(time, &event, Loss::Down);
             return;
         }
-        if !is_message && !self.is_of_this_life(index, event.from) {
+        if !is_message && !self.is_current_incarnation(index, event.from) {
             return;
         }
-        let gate = self.gates.entry(index as u64).or_default();
-        if let Some(refused) = gate.push(event, is_message) {
+        let backlog = self.backlogs.entry(index as u64).or_default();
+        if let Some(refused) = backlog.push(event, is_message) {
             self.lose(time, &refused, Loss::Waiting);
         }
         self.work_off(time, index);
@@ -91,47 +91,47 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         if let Input::Message(message) = &event.input {
             self.tally.messages.dropped += 1;
             let sender = PeerId(u64::from(event.from));
-            self.tape_loss(time, event.to, sender, event.cause, message.value(), loss);
+            self.record_loss(time, event.to, sender, event.cause, message.value(), loss);
         }
     }
 
     /// Lets in what waits: all of it, or for a slow peer one after the other.
     pub(super) fn work_off(&mut self, time: u64, index: usize) {
         loop {
-            let Some(gate) = self.gates.get_mut(&(index as u64)) else { return };
-            if gate.paused || gate.waking || gate.is_empty() {
+            let Some(backlog) = self.backlogs.get_mut(&(index as u64)) else { return };
+            if backlog.paused || backlog.waking || backlog.is_empty() {
                 break;
             }
-            if gate.by > 0 {
-                gate.waking = true;
-                let at = time.saturating_add(gate.by);
+            if backlog.by > 0 {
+                backlog.waking = true;
+                let at = time.saturating_add(backlog.by);
                 self.push_wake(at, index);
                 break;
             }
-            if let Some(event) = gate.pop(|event| matches!(event.input, Input::Message(_))) {
+            if let Some(event) = backlog.pop(|event| matches!(event.input, Input::Message(_))) {
                 self.let_in(time, event);
             }
         }
-        if self.gates.get(&(index as u64)).is_some_and(|gate| gate.is_open() && !gate.waking) {
-            self.gates.remove(&(index as u64));
-            self.cells[index].book.set(GATED, false);
+        if self.backlogs.get(&(index as u64)).is_some_and(|backlog| backlog.is_open() && !backlog.waking) {
+            self.backlogs.remove(&(index as u64));
+            self.cells[index].book.set(BACKLOGGED, false);
         }
     }
 
     fn push_wake(&mut self, at: u64, index: usize) {
-        let life = u32::from(self.cells[index].book.life);
+        let incarnation = u32::from(self.cells[index].book.incarnation);
         let cause = CauseOf::<P, F>::default();
-        self.calendar.push(at, Event { to: self.first + index as u32, from: life, cause, input: Input::Wake });
+        self.calendar.push(at, Event { to: self.first + index as u32, from: incarnation, cause, input: Input::Wake });
     }
 
     /// A slow peer has worked off an input: its handler is called.
     fn wake(&mut self, time: u64, index: usize) {
-        let Some(gate) = self.gates.get_mut(&(index as u64)) else { return };
-        gate.waking = false;
-        if gate.paused {
+        let Some(backlog) = self.backlogs.get_mut(&(index as u64)) else { return };
+        backlog.waking = false;
+        if backlog.paused {
             return;
         }
-        if let Some(event) = gate.pop(|event| matches!(event.input, Input::Message(_))) {
+        if let Some(event) = backlog.pop(|event| matches!(event.input, Input::Message(_))) {
             self.let_in(time, event);
         }
         self.work_off(time, index);

@@ -1,5 +1,5 @@
-//! Looking at one peer of a run that is run again: its state before its last activation, and the message of
-//! the event that is looked for.
+//! Captures data during a replay: the watched peer's state before its last activation, and the message of the event
+//! that is sought.
 
 use rumormill_core::Wire;
 use rumormill_core::trace::{Event, Kind};
@@ -22,12 +22,12 @@ pub(crate) struct Probe<P> {
     pub(crate) message: Option<Body>,
 }
 
-/// A message as it travels, and in words.
+/// A message in encoded and in human-readable form.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Body {
     /// The encoded message.
     pub bytes: Vec<u8>,
-    /// All of it as text, one field a line.
+    /// The complete message as text, one field on each line.
     pub text: String,
 }
 
@@ -35,15 +35,15 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// A peer is about to be activated, by this cause.
     #[inline]
     pub(super) fn probe_state(&mut self, index: usize, cause: CauseOf<P, F>) {
-        if !F::Tape::ON {
+        if !F::Recorder::ON {
             return;
         }
         let Some(probe) = self.probe.as_deref_mut().filter(|probe| probe.index == Some(index)) else { return };
         let state = (probe.clone)(&self.cells[index].state);
         // What opens an activation is written before it: then this is the one that is looked for.
-        let opening = F::Tape::id(cause);
+        let opening = F::Recorder::id(cause);
         let opens = |event: &Event| opening == Some(event.id) || opening.is_some() && opening == event.cause;
-        if self.tape.found().is_some_and(|event| !opens(event)) {
+        if self.recorder.found().is_some_and(|event| !opens(event)) {
             probe.after.get_or_insert(state);
         } else {
             probe.before = Some(state);
@@ -54,7 +54,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     #[inline]
     pub(super) fn probe_message(&mut self, message: &P::Message) {
         let is_about_one = |event: &Event| matches!(event.kind, Kind::Sent | Kind::Delivered | Kind::Dropped);
-        if !F::Tape::ON || !self.tape.found().is_some_and(is_about_one) {
+        if !F::Recorder::ON || !self.recorder.found().is_some_and(is_about_one) {
             return;
         }
         if let Some(probe) = self.probe.as_deref_mut().filter(|probe| probe.message.is_none()) {

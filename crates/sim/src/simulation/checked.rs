@@ -1,22 +1,22 @@
-//! Runs whose properties are checked.
+//! Constructors for runs that check properties.
 
 use rumormill_core::dynamic::Config;
 use rumormill_core::trace::Sink;
 
 use super::{Simulate, Simulation, Unrecorded};
-use crate::guard::Checks;
 use crate::machine::{self, Backend};
+use crate::monitor::Checks;
 use crate::{Settings, SettingsError};
 
 impl<P: Simulate, S: Sink> Simulation<P, S> {
-    /// A run at its beginning that gives every trace event to `sink`, and whose properties are checked as it
-    /// goes on. It ends with [`Outcome::Violated`](rumormill_core::Outcome::Violated) soon after one does not
-    /// hold ([`Report::violations`](crate::Report::violations)); until then it is the same run, with the same
-    /// digest, as without. A property over all peers makes it run on one thread. A [snapshot](Self::snapshot)
-    /// of it is not checked.
+    /// Creates a run that checks properties as it advances and passes every trace event to `sink`. It ends with
+    /// [`Outcome::Violated`](rumormill_core::Outcome::Violated) soon after a violation
+    /// ([`Report::violations`](crate::Report::violations)); until then the run and its digest are the same as without
+    /// checks. A global invariant restricts the run to one thread. A [snapshot](Self::snapshot) of the run is not
+    /// checked.
     ///
     /// # Errors
-    /// When the settings are wrong: says which field and why.
+    /// When the settings are invalid; the error names the field.
     pub fn checked(config: P::Config, settings: Settings, checks: &Checks<P>, sink: S) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
         let machine = machine::checked(Config::new::<P>(config), settings, &checks.erase(), true);
@@ -25,10 +25,10 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
 }
 
 impl<P: Simulate> Simulation<P> {
-    /// The same without a sink: faster, unless one of the properties is over the trace.
+    /// Like [`Simulation::checked`], without a sink. This is faster unless a property reads the trace.
     ///
     /// # Errors
-    /// When the settings are wrong: says which field and why.
+    /// When the settings are invalid; the error names the field.
     pub fn checked_only(config: P::Config, settings: Settings, checks: &Checks<P>) -> Result<Self, SettingsError> {
         settings.validate_for::<P>()?;
         let machine = machine::checked(Config::new::<P>(config), settings, &checks.erase(), false);

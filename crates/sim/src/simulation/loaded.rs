@@ -1,4 +1,4 @@
-//! A run from bytes: nothing in them is believed before it was checked.
+//! Loads a saved run. The input is untrusted and is validated before use.
 
 use std::sync::Arc;
 
@@ -8,19 +8,19 @@ use rumormill_core::{MAX_PEERS, Parameters};
 use serde::de::DeserializeOwned;
 
 use super::Simulate;
-use super::saved::{BodyRead, Head, LoadError, StoredDisk, StoredEvent, StoredGate, StoredWish, VERSION};
+use super::saved::{BodyRead, Head, LoadError, StoredBacklog, StoredDisk, StoredEffect, StoredEvent, VERSION};
 use crate::engine::Engine;
 use crate::event::{Event, Form, Hold, Input};
 use crate::faults::Moment;
 use crate::machine::{ErasedForm, Machine, Simulable};
+use crate::peers::backlog::Backlog;
 use crate::peers::disk::{Disk, Held};
-use crate::peers::gate::Gate;
-use crate::peers::targets::Standing;
-use crate::peers::{FINISHED, GATED, GONE, HELD, SKEWED, UP};
+use crate::peers::targets::TargetState;
+use crate::peers::{BACKLOGGED, FINISHED, GONE, HELD, SKEWED, UP};
 use crate::recording::Silent;
 use crate::settings::Settings;
-use crate::settings::meaning::Validators;
-use crate::shard::desk::Wish;
+use crate::settings::protocol::Validators;
+use crate::shard::buffer::Effect;
 use crate::shard::{Shard, Tally};
 
 /// More targets than this are not believed: each costs memory for every peer.
@@ -62,7 +62,7 @@ fn restore(
     let changed = (parameters != head.parameters).then(|| Dynamic::reconfigure(&config, &parameters).ok()).flatten();
     check::<Dynamic>(&head, &body, &settings)?;
     let mut engine = Engine::<Dynamic, ErasedForm<Silent>>::without_plan(changed.unwrap_or(config), settings);
-    engine.course = head.course;
+    engine.scheduler = head.scheduler;
     put_back_head(&mut engine, head, &parameters);
     put_back_body(&mut engine, body);
     Ok(Box::new(engine))
@@ -100,7 +100,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     let peers = head.peers;
     let exists = |peer: u32| (1..=peers).contains(&peer);
     ensure(body.states.len() == peers as usize && head.books.len() == peers as usize, "peers are missing")?;
-    ensure(head.course.is_of(settings), "its windows are not those of its settings")?;
+    ensure(head.scheduler.is_of(settings), "its windows are not those of its settings")?;
     ensure(head.network.iter().all(|&place| (place as usize) < head.timeline.len()), "a fault is missing")?;
     ensure(head.clocks.keys().all(|&peer| exists(peer)), "a clock belongs to nobody")?;
     let skewed = (1..).zip(&head.books).filter(|(_, book)| book.is(SKEWED));
@@ -109,7 +109,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     ensure(head.targets.len() <= TARGETS_MAX, "there are too many targets")?;
     ensure(head.targets.values().flatten().all(|&(peer, _)| exists(peer)), "a target belongs to nobody")?;
     ensure(body.disks.iter().all(|disk| exists(disk.peer)), "a disk belongs to nobody")?;
-    ensure(body.gates.iter().all(|gate| exists(gate.peer)), "a gate belongs to nobody")?;
+    ensure(body.backlogs.iter().all(|backlog| exists(backlog.peer)), "a backlog belongs to no peer")?;
     let fits = |(to, from, input): &StoredEvent<P::Message, P::Timer>| match input {
         Input::Begin => *to == 0,
         Input::Fault(place) => *to == 0 && (*place as usize) < head.timeline.len(),
@@ -117,7 +117,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
         _ => exists(*to) && *from <= MAX_PEERS,
     };
     ensure(
-        body.events.iter().all(|(time, event)| *time >= head.course.now() && fits(event)),
+        body.events.iter().all(|(time, event)| *time >= head.scheduler.now() && fits(event)),
         "an event is impossible",
     )?;
     let is_request = |place: u32| matches!(head.timeline.get(place as usize), Some((_, Fault::Request { .. }, _)));
@@ -127,7 +127,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
         _ => false,
     };
     ensure(
-        body.gates.iter().all(|gate| gate.waiting.iter().all(|event| waits(event, gate.peer))),
+        body.backlogs.iter().all(|backlog| backlog.waiting.iter().all(|event| waits(event, backlog.peer))),
         "an event waits that cannot",
     )
 }
@@ -153,7 +153,7 @@ fn put_back_head<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, head: Head
             *book = crate::peers::Book { row, degree, ..head.books[peer as usize - 1] };
             // Derived from what follows; a stored one is not believed.
             book.unmet = 0;
-            book.set(HELD | GATED | FINISHED, false);
+            book.set(HELD | BACKLOGGED | FINISHED, false);
             book.set(GONE, book.is(GONE) && !book.is(UP));
         }
         shard.tally = Tally::default();
@@ -164,10 +164,10 @@ fn put_back_head<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, head: Head
         let (shard, index) = engine.place_of(peer);
         engine.shards[shard].clocks.insert(index as u64, clock);
     }
-    for (name, standings) in head.targets {
-        for (peer, standing) in standings {
+    for (name, target_states) in head.targets {
+        for (peer, target_state) in target_states {
             let (shard, index) = engine.place_of(peer);
-            engine.shards[shard].put_back_target(&name, index, standing);
+            engine.shards[shard].put_back_target(&name, index, target_state);
         }
     }
     for shard in &mut engine.shards {
@@ -176,7 +176,7 @@ fn put_back_head<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, head: Head
     }
     let leader = &mut engine.shards[0];
     leader.failure = head.failure;
-    leader.tally.acted_at = head.tally.acted_at.min(engine.course.now());
+    leader.tally.acted_at = head.tally.acted_at.min(engine.scheduler.now());
     (leader.tally.digest, leader.tally.messages, leader.tally.events) =
         (head.tally.digest, head.tally.messages, head.tally.events);
 }
@@ -206,17 +206,17 @@ fn put_back_body<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, body: Body
         let (shard, index) = engine.place_of(peer);
         engine.shards[shard].put_back_disk(index, durable, outbox);
     }
-    for StoredGate { peer, paused, by, waking, waiting } in body.gates {
+    for StoredBacklog { peer, paused, by, waking, waiting } in body.backlogs {
         let (shard, index) = engine.place_of(peer);
         let shard = &mut engine.shards[shard];
-        let mut gate = Gate::default();
-        (gate.paused, gate.by, gate.waking) = (paused, by, waking);
+        let mut backlog = Backlog::default();
+        (backlog.paused, backlog.by, backlog.waking) = (paused, by, waking);
         for event in waiting {
             let is_message = matches!(event.2, Input::Message(_));
-            gate.push(laid_out::<P, F>(event), is_message);
+            backlog.push(laid_out::<P, F>(event), is_message);
         }
-        shard.cells[index].book.set(GATED, true);
-        shard.gates.insert(index as u64, gate);
+        shard.cells[index].book.set(BACKLOGGED, true);
+        shard.backlogs.insert(index as u64, backlog);
     }
 }
 
@@ -238,29 +238,29 @@ fn laid_out<P: Simulable, F: Form<P>>(
 }
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    fn put_back_target(&mut self, name: &str, index: usize, standing: Standing) {
+    fn put_back_target(&mut self, name: &str, index: usize, target_state: TargetState) {
         let number = self.targets.number_of_stored(name);
-        self.targets.put_back(number, index, standing);
-        self.cells[index].book.unmet += u16::from(standing == Standing::Unmet);
+        self.targets.put_back(number, index, target_state);
+        self.cells[index].book.unmet += u16::from(target_state == TargetState::Unmet);
     }
 
     fn put_back_disk(
         &mut self,
         index: usize,
         durable: super::saved::Durable,
-        outbox: Vec<Held<StoredWish<P::Message>>>,
+        outbox: Vec<Held<StoredEffect<P::Message>>>,
     ) {
         let held = outbox.into_iter().map(|held| match held {
             Held::Writes { durable_at, writes } => Held::Writes { durable_at, writes },
-            Held::Effect(wish) => {
-                let wish = match wish {
-                    StoredWish::Send(to, message) => Wish::Send { to, message },
-                    StoredWish::Progress(name, current, goal) => {
-                        Wish::Progress { target: self.targets.number_of_stored(&name), current, goal }
+            Held::Effect(effect) => {
+                let effect = match effect {
+                    StoredEffect::Send(to, message) => Effect::Send { to, message },
+                    StoredEffect::Progress(name, current, goal) => {
+                        Effect::Progress { target: self.targets.number_of_stored(&name), current, goal }
                     }
-                    StoredWish::Done => Wish::Done,
+                    StoredEffect::Done => Effect::Done,
                 };
-                Held::Effect((wish, Default::default()))
+                Held::Effect((effect, Default::default()))
             }
         });
         let disk = Disk::put_back(durable, held);

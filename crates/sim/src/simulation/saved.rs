@@ -1,4 +1,4 @@
-//! A run as bytes: a version, then everything in postcard, in a layout that knows no shards.
+//! The format of a saved run: a version byte, then postcard data in a layout that is independent of shards.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -8,44 +8,44 @@ use rumormill_core::plan::{Conditions, Fault, Plan};
 use rumormill_core::{Parameters, PeerId, Protocol, Topology};
 use serde::{Deserialize, Serialize};
 
-use crate::engine::{Course, Engine};
+use crate::engine::{Engine, Scheduler};
 use crate::event::{EventOf, Form, Hold, Input};
 use crate::faults::Moment;
 use crate::machine::Simulable;
 use crate::peers::Book;
+use crate::peers::backlog::Backlog;
 use crate::peers::clock::Clock;
 use crate::peers::disk::{Disk, Held};
-use crate::peers::gate::Gate;
-use crate::peers::targets::Standing;
+use crate::peers::targets::TargetState;
 use crate::settings::{SettingsError, StopRule};
-use crate::shard::desk::Wish;
-use crate::shard::{HeldWish, Shard, Tally};
+use crate::shard::buffer::Effect;
+use crate::shard::{HeldEffect, Shard, Tally};
 
 /// The first byte of a stored run.
 pub(super) const VERSION: u8 = 2;
 
-/// A run cannot be stored.
+/// A run could not be saved.
 #[derive(Debug, thiserror::Error)]
 #[error("the run cannot be encoded: {0}")]
 pub struct SaveError(#[from] postcard::Error);
 
-/// Why bytes are not a stored run of this protocol.
+/// The reason why a saved run could not be loaded.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum LoadError {
-    /// It was stored by another version.
+    /// The run was saved in another format version.
     #[error("stored by version {found}; this is version {VERSION}")]
     Version {
-        /// The version that stored it.
+        /// The version of the input.
         found: u8,
     },
-    /// Not an encoding of a run of this protocol.
+    /// The input is not an encoded run of this protocol.
     #[error("not a stored run of this protocol: {0}")]
     Malformed(#[from] postcard::Error),
-    /// An encoding whose parts contradict each other.
+    /// The parts of the input contradict each other.
     #[error("not a stored run: {0}")]
     Inconsistent(&'static str),
-    /// The settings inside are wrong.
+    /// The saved settings are invalid.
     #[error("not a stored run: {0}")]
     Settings(#[from] SettingsError),
 }
@@ -61,7 +61,7 @@ pub(crate) struct Head {
     pub(super) time_limit: Duration,
     pub(super) stop: StopRule,
     pub(super) check_codec: bool,
-    pub(super) course: Course,
+    pub(super) scheduler: Scheduler,
     pub(super) tally: Tally,
     pub(super) begun: bool,
     /// Time, fault, and whether it has happened.
@@ -72,7 +72,7 @@ pub(crate) struct Head {
     pub(super) link_queues: Vec<(u64, u64)>,
     pub(super) books: Vec<Book>,
     pub(super) clocks: BTreeMap<u32, Clock>,
-    pub(super) targets: BTreeMap<String, Vec<(u32, Standing)>>,
+    pub(super) targets: BTreeMap<String, Vec<(u32, TargetState)>>,
     pub(super) failure: Option<String>,
 }
 
@@ -82,21 +82,21 @@ pub(crate) struct Body<S, M, T, D> {
     pub(super) states: Vec<S>,
     pub(super) events: Vec<(u64, StoredEvent<M, T>)>,
     pub(super) disks: Vec<StoredDisk<M, D>>,
-    pub(super) gates: Vec<StoredGate<M, T>>,
+    pub(super) backlogs: Vec<StoredBacklog<M, T>>,
 }
 
-/// An event: receiver, sender or life, and what will happen.
+/// An event: receiver, sender or incarnation, and what will happen.
 pub(super) type StoredEvent<M, T> = (u32, u32, Input<M, T>);
 
 #[derive(Serialize, Deserialize)]
 pub(super) struct StoredDisk<M, D> {
     pub(super) peer: u32,
     pub(super) durable: D,
-    pub(super) outbox: Vec<Held<StoredWish<M>>>,
+    pub(super) outbox: Vec<Held<StoredEffect<M>>>,
 }
 
 #[derive(Serialize, Deserialize)]
-pub(super) struct StoredGate<M, T> {
+pub(super) struct StoredBacklog<M, T> {
     pub(super) peer: u32,
     pub(super) paused: bool,
     pub(super) by: u64,
@@ -106,7 +106,7 @@ pub(super) struct StoredGate<M, T> {
 
 /// An effect that waits for a disk. Timers and writes never do; what only a trace would see is left out.
 #[derive(Serialize, Deserialize)]
-pub(super) enum StoredWish<M> {
+pub(super) enum StoredEffect<M> {
     Send(PeerId, M),
     Progress(String, u64, u64),
     Done,
@@ -133,9 +133,9 @@ impl<S, M, T, D> Body<S, M, T, D> {
         let held = |held| match held {
             Held::Writes { durable_at, writes } => Held::Writes { durable_at, writes },
             Held::Effect(effect) => Held::Effect(match effect {
-                StoredWish::Send(to, sent) => StoredWish::Send(to, message(sent)),
-                StoredWish::Progress(name, current, goal) => StoredWish::Progress(name, current, goal),
-                StoredWish::Done => StoredWish::Done,
+                StoredEffect::Send(to, sent) => StoredEffect::Send(to, message(sent)),
+                StoredEffect::Progress(name, current, goal) => StoredEffect::Progress(name, current, goal),
+                StoredEffect::Done => StoredEffect::Done,
             }),
         };
         let disk = |StoredDisk { peer, durable, outbox }| StoredDisk {
@@ -143,7 +143,7 @@ impl<S, M, T, D> Body<S, M, T, D> {
             durable,
             outbox: outbox.into_iter().map(held).collect(),
         };
-        let gate = |StoredGate { peer, paused, by, waking, waiting }| StoredGate {
+        let backlog = |StoredBacklog { peer, paused, by, waking, waiting }| StoredBacklog {
             peer,
             paused,
             by,
@@ -154,21 +154,21 @@ impl<S, M, T, D> Body<S, M, T, D> {
             states: self.states.into_iter().map(state).collect(),
             events: self.events.into_iter().map(|(time, stored)| (time, event(stored))).collect(),
             disks: self.disks.into_iter().map(disk).collect(),
-            gates: self.gates.into_iter().map(gate).collect(),
+            backlogs: self.backlogs.into_iter().map(backlog).collect(),
         }
     }
 }
 
 /// The parts of a saved run.
 pub(crate) fn parts<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> (Head, BodyOf<'_, P>) {
-    let mut body = BodyOf::<P> { states: Vec::new(), events: Vec::new(), disks: Vec::new(), gates: Vec::new() };
+    let mut body = BodyOf::<P> { states: Vec::new(), events: Vec::new(), disks: Vec::new(), backlogs: Vec::new() };
     for shard in &engine.shards {
         body.states.extend(shard.cells.iter().map(|cell| &cell.state));
         // What happens to the run as a whole stands in every shard's calendar, and once in the file.
         let own = shard.calendar.entries().into_iter().filter(|(_, event)| event.to > 0 || shard.leads());
         body.events.extend(own.map(|(time, event)| (time, stored::<P, F>(event))));
         body.disks.extend(shard.stored_disks());
-        body.gates.extend(shard.stored_gates());
+        body.backlogs.extend(shard.stored_backlogs());
     }
     (head(engine), body)
 }
@@ -181,11 +181,12 @@ fn head<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> Head {
     let (settings, leader) = (&engine.settings, &engine.shards[0]);
     let happened = leader.timeline.iter().zip(&leader.happened);
     let place = |moment: &Arc<Moment>| leader.timeline.iter().position(|other| Arc::ptr_eq(moment, other));
-    let mut targets: BTreeMap<String, Vec<(u32, Standing)>> = BTreeMap::new();
+    let mut targets: BTreeMap<String, Vec<(u32, TargetState)>> = BTreeMap::new();
     for shard in &engine.shards {
-        for (name, standings) in shard.targets.store() {
-            let reported = (shard.first..).zip(standings).filter(|(_, standing)| **standing != Standing::Unknown);
-            targets.entry(name.into()).or_default().extend(reported.map(|(peer, standing)| (peer, *standing)));
+        for (name, target_states) in shard.targets.store() {
+            let reported =
+                (shard.first..).zip(target_states).filter(|(_, target_state)| **target_state != TargetState::Unknown);
+            targets.entry(name.into()).or_default().extend(reported.map(|(peer, target_state)| (peer, *target_state)));
         }
     }
     let mut link_queues: Vec<(u64, u64)> = engine.shards.iter().flat_map(|shard| shard.network.queues()).collect();
@@ -199,7 +200,7 @@ fn head<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> Head {
         time_limit: settings.time_limit,
         stop: settings.stop,
         check_codec: settings.check_codec,
-        course: engine.course,
+        scheduler: engine.scheduler,
         tally: engine.shards.iter().fold(Tally::default(), |sum, shard| sum.join(shard.tally)),
         begun: leader.begun,
         timeline: happened.map(|(moment, happened)| (moment.at, moment.fault.clone(), *happened)).collect(),
@@ -231,32 +232,32 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     fn stored_disk<'a>(
         &'a self,
         index: u64,
-        disk: &'a Disk<HeldWish<P, F>>,
+        disk: &'a Disk<HeldEffect<P, F>>,
     ) -> StoredDisk<&'a P::Message, &'a Durable> {
         let (durable, outbox) = disk.store();
-        let stored = |held: &'a Held<HeldWish<P, F>>| match held {
+        let stored = |held: &'a Held<HeldEffect<P, F>>| match held {
             Held::Writes { durable_at, writes } => {
                 Some(Held::Writes { durable_at: *durable_at, writes: writes.clone() })
             }
-            Held::Effect((Wish::Send { to, message }, _)) => Some(Held::Effect(StoredWish::Send(*to, message))),
-            Held::Effect((Wish::Progress { target, current, goal }, _)) => {
+            Held::Effect((Effect::Send { to, message }, _)) => Some(Held::Effect(StoredEffect::Send(*to, message))),
+            Held::Effect((Effect::Progress { target, current, goal }, _)) => {
                 let name = self.targets.name(*target).into_owned();
-                Some(Held::Effect(StoredWish::Progress(name, *current, *goal)))
+                Some(Held::Effect(StoredEffect::Progress(name, *current, *goal)))
             }
-            Held::Effect((Wish::Done, _)) => Some(Held::Effect(StoredWish::Done)),
+            Held::Effect((Effect::Done, _)) => Some(Held::Effect(StoredEffect::Done)),
             Held::Effect(_) => None,
         };
         StoredDisk { peer: self.number(index), durable, outbox: outbox.filter_map(stored).collect() }
     }
 
-    fn stored_gates(&self) -> Vec<StoredGate<&P::Message, &P::Timer>> {
-        let mut gates = Vec::with_capacity(self.gates.len());
-        for (&index, gate) in &self.gates {
-            let &Gate { paused, by, waking, .. } = gate;
-            let waiting = gate.waiting().map(stored::<P, F>).collect();
-            gates.push(StoredGate { peer: self.number(index), paused, by, waking, waiting });
+    fn stored_backlogs(&self) -> Vec<StoredBacklog<&P::Message, &P::Timer>> {
+        let mut backlogs = Vec::with_capacity(self.backlogs.len());
+        for (&index, backlog) in &self.backlogs {
+            let &Backlog { paused, by, waking, .. } = backlog;
+            let waiting = backlog.waiting().map(stored::<P, F>).collect();
+            backlogs.push(StoredBacklog { peer: self.number(index), paused, by, waking, waiting });
         }
-        gates.sort_unstable_by_key(|gate| gate.peer);
-        gates
+        backlogs.sort_unstable_by_key(|backlog| backlog.peer);
+        backlogs
     }
 }

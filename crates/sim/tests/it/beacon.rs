@@ -1,4 +1,4 @@
-//! Every peer tells all others every 100 ms how many times it has done so; all write down what they hear.
+//! A test protocol: every peer broadcasts a counter every 100 ms and logs what it receives.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Peers that come and go.
+//! Churn: peers that leave and rejoin.
 
 use std::time::Duration;
 

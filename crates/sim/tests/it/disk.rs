@@ -1,4 +1,4 @@
-//! What a disk keeps over a crash, over many seeds.
+//! Disk durability across crashes, over many seeds.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! How runs end, and what is refused.
+//! The outcomes of runs, and the rejection of invalid settings.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Each kind of fault does what the plan says, seen through what peers hear.
+//! Each kind of fault has its specified effect on what peers receive.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! A small gossip with timers, signatures and a disk: something that uses everything.
+//! A small gossip protocol that uses timers, signatures and the disk.
 
 use std::time::Duration;
 

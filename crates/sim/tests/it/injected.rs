@@ -1,4 +1,4 @@
-//! What is done to a run by hand is the same as what its plan does at the same time.
+//! An injected fault has the same effect as a planned fault at the same time.
 
 use std::time::Duration;
 

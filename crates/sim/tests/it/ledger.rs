@@ -1,4 +1,4 @@
-//! A server that writes down what a client tells it before it says so.
+//! A test protocol: a server persists a client's writes before it acknowledges them.
 
 use std::collections::BTreeSet;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! The simulator as its users see it: every promise of it, through small protocols.
+//! Integration tests of the simulator's guarantees, using small protocols.
 #![allow(clippy::unwrap_used)]
 
 mod beacon;

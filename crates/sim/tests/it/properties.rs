@@ -1,5 +1,4 @@
-//! Properties: a planted violation is found where it happens, however the run goes, and a run that is checked
-//! is the same run.
+//! An injected violation is found at the right event however the run is paced, and checking does not change a run.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Runs that are run again to be looked at.
+//! Replaying and inspecting runs.
 
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Rng, Wire};

@@ -1,4 +1,4 @@
-//! Runs that are stored and gone on with.
+//! Snapshots, and saving and loading runs.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Runs that stop at any time.
+//! Pausing a run at arbitrary times.
 
 use rumormill_core::trace::Event;
 use rumormill_core::{Instant, Rng};

@@ -1,4 +1,4 @@
-//! What is recorded.
+//! The contents of a recorded trace.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Do all sessions agree on an order of concurrent writes?
+//! Causal convergence: checks that all sessions agree on an order of concurrent writes.
 
 use super::super::Verdict;
 use super::super::index::{Node, Source};

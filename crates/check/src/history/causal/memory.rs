@@ -1,4 +1,4 @@
-//! Does every session keep to what it once saw?
+//! Causal memory: checks that no session contradicts an order that it has observed.
 
 use super::super::Verdict;
 use super::super::index::{Node, Source};

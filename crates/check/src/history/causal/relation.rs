@@ -1,4 +1,4 @@
-//! An order of a history's operations, closed under "before what is before".
+//! A transitively closed order on the operations of a history.
 
 use std::collections::VecDeque;
 

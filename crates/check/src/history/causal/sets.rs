@@ -1,4 +1,4 @@
-//! Do reads of sets know what is before them?
+//! Checks that reads of sets reflect their causal past.
 
 use super::super::index::{Index, Node};
 use super::super::sets::{Knowledge, Reason, Update};

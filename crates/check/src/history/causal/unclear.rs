@@ -1,5 +1,5 @@
-//! Reads that may have their value from several operations: it was written more than once, or the key is
-//! absent and could be so from the beginning or by a delete.
+//! Ambiguous reads, which have several possible sources: the value was written more than once, or the key is absent
+//! either initially or because of a delete.
 
 use std::cmp::Reverse;
 use std::collections::BTreeMap;

@@ -1,4 +1,4 @@
-//! Violations of causal order, told to a person.
+//! Human-readable explanations of violations of causal order.
 
 use super::super::index::{Index, Node, Source};
 use super::super::{Value, Verdict};

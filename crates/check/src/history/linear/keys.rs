@@ -1,16 +1,16 @@
-//! The model of a key-value store.
+//! The sequential specification of a key-value store.
 
 use std::collections::BTreeSet;
 
 use super::super::{Kind, Operation, Value};
 use super::Model;
 
-/// A store of keys, each of which has a value, a counter and a set: a history may use a name for all three.
-/// Each key is a part by itself.
+/// A key-value store in which each key has a value, a counter and a set; a history may use one name for all three. Each
+/// key is checked independently.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Keys;
 
-/// What a store remembers of one key.
+/// The state of one key.
 #[derive(Clone, Debug, Default, PartialEq, Eq, PartialOrd, Ord)]
 pub struct Cell {
     value: Option<Value>,

@@ -1,55 +1,55 @@
-//! What a store should behave like when it does one operation at a time.
+//! Sequential specifications for the linearizability checker.
 
 use super::super::Value;
 
-/// A sequential machine, and which answers it may give.
+/// A sequential specification: a state machine and the results that it allows.
 pub trait Model {
-    /// A question and its answer.
+    /// An invocation and its result.
     type Operation;
-    /// What the machine remembers.
+    /// The state of the machine.
     type State: Clone + Ord;
 
-    /// Its state at the beginning.
+    /// Returns the initial state.
     fn start(&self) -> Self::State;
 
-    /// Its state after an operation; none when the machine would not have given this answer. An operation that
-    /// was not answered is always possible, and what it has as an answer means nothing.
+    /// Returns the state after an operation, or `None` if the specification does not allow its result. An operation
+    /// that never returned is always allowed, and its result is ignored.
     fn step(&self, state: &Self::State, operation: &Self::Operation, answered: bool) -> Option<Self::State>;
 
-    /// The part of the state that the operation is about, by its name. Operations on different parts must not
-    /// depend on each other: each part is judged by itself.
+    /// Returns the name of the partition of the state that the operation accesses. Operations on different partitions
+    /// must be independent, because each partition is checked separately.
     fn part<'o>(&self, operation: &'o Self::Operation) -> Option<&'o str> {
         let _ = operation;
         None
     }
 
-    /// Does such an operation never change the state? If that is not known, no: it costs time only.
+    /// Returns whether the operation never changes the state. If unsure, return false, which only costs time.
     fn is_read(&self, operation: &Self::Operation) -> bool {
         let _ = operation;
         false
     }
 
-    /// Do two operations change every state alike, and have the same answer? Then one can stand for the other. If
-    /// that is not known, no: it costs time only.
+    /// Returns whether two operations have the same effect on every state and the same result, so that they are
+    /// interchangeable. If unsure, return false, which only costs time.
     fn is_alike(&self, one: &Self::Operation, other: &Self::Operation) -> bool {
         let _ = (one, other);
         false
     }
 
-    /// What was done, as what follows a subject: `read x = 5`.
+    /// Describes the operation as a verb phrase: `read x = 5`.
     fn deed(&self, operation: &Self::Operation) -> String;
 }
 
-/// One place that is overwritten and read.
+/// A read/write register.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Register;
 
 /// An operation on a [`Register`].
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum RegisterOperation {
-    /// It was given this value; none empties it.
+    /// Wrote this value; `None` clears the register.
     Write(Option<Value>),
-    /// It held this value; none when it was empty.
+    /// Read this value; `None` if the register was empty.
     Read(Option<Value>),
 }
 
@@ -86,16 +86,16 @@ impl Model for Register {
     }
 }
 
-/// A number that is changed by amounts and read. It wraps at the ends of its range.
+/// A counter that can be added to and read. It wraps on overflow.
 #[derive(Clone, Copy, Debug, Default)]
 pub struct Counter;
 
 /// An operation on a [`Counter`].
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum CounterOperation {
-    /// It was changed by this.
+    /// Added this amount.
     Add(i64),
-    /// It stood at this.
+    /// Read this total.
     Total(i64),
 }
 

@@ -1,4 +1,4 @@
-//! The search for an order.
+//! The search for a linearization.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -7,8 +7,8 @@ use rumormill_core::Instant;
 use super::super::OperationId;
 use super::{Model, Timed};
 
-/// Words of eight bytes that one search may remember, beside the model's states: 64 MiB. An attempt that is
-/// remembered takes a dozen or more, so this is about half a million attempts.
+/// The memory limit of one search in 8-byte words (64 MiB), excluding the model's states. A memoized configuration
+/// takes a dozen words or more, so the limit is about half a million configurations.
 pub const REMEMBERED_MAX: usize = 1 << 23;
 
 /// What an attempt takes besides its lists.

@@ -1,4 +1,4 @@
-//! Why there is no order, told to a person.
+//! Human-readable explanations of why a history is not linearizable.
 
 use std::collections::BTreeSet;
 

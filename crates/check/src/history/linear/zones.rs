@@ -1,9 +1,9 @@
-//! Keys in which no value is written twice: whoever reads a value says whose it is, and then linearizability can
-//! be judged without a search (Gibbons and Korach, "Testing Shared Memories", SIAM J. Comput. 26(4), 1997).
+//! Linearizability without a search, for keys to which no value is written twice, so that each read identifies its
+//! write (Gibbons and Korach, "Testing Shared Memories", SIAM J. Comput. 26(4), 1997).
 //!
-//! A write and the reads of its value are a cluster, and come in a row. A cluster is before another when one of its
-//! operations was answered before one of the other was asked. There is an order exactly when no two clusters are
-//! each before the other, and nothing is read before it is written.
+//! A write and the reads of its value form a cluster, which is contiguous in any linearization. One cluster precedes
+//! another if one of its operations returned before an operation of the other was invoked. A linearization exists
+//! exactly when no two clusters precede each other and no value is read before it is written.
 
 use std::collections::BTreeMap;
 
@@ -25,7 +25,7 @@ struct Cluster<'a> {
 /// Judges the operations on one key, in the order of sessions. None when this is not a case for it: there is
 /// something else than reads and writes, a value is written twice, the key is deleted, or what says that one
 /// operation is before another is only that they are of one session.
-pub(super) fn judge(operations: &[&Operation]) -> Option<Result<(), Verdict>> {
+pub(super) fn check(operations: &[&Operation]) -> Option<Result<(), Verdict>> {
     let mut clusters: BTreeMap<Option<&Value>, Cluster<'_>> = BTreeMap::new();
     for &write in operations {
         let Kind::Write { value, .. } = &write.kind else { continue };

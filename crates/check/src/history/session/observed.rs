@@ -1,4 +1,4 @@
-//! The guarantees of a session, by what its reads returned.
+//! Checks the session guarantees against the values that reads returned.
 
 use std::collections::BTreeMap;
 
@@ -8,13 +8,13 @@ use super::super::{Order, Verdict};
 use super::Guarantee;
 
 /// What each chain did with each key, in its order: (key, chain).
-type Told = BTreeMap<(u32, u32), Vec<(Node, Node)>>;
+type Accesses = BTreeMap<(u32, u32), Vec<(Node, Node)>>;
 
 struct Search<'o, 'i, 'a> {
     guarantee: Guarantee,
     order: &'o Relation<'i, 'a>,
     /// The operations that tell of a write, each with that write.
-    told: Told,
+    told: Accesses,
 }
 
 /// Looks for a read that returned something older than what it must know, and for writes in a wrong order.
@@ -23,8 +23,8 @@ pub(super) fn find(guarantee: Guarantee, order: &Relation<'_, '_>) -> Result<(),
     order.index.chains.iter().try_for_each(|chain| search.session(chain))
 }
 
-fn told(guarantee: Guarantee, index: &Index<'_>) -> Told {
-    let mut told = Told::new();
+fn told(guarantee: Guarantee, index: &Index<'_>) -> Accesses {
+    let mut told = Accesses::new();
     for node in index.nodes() {
         if let Some(write) = guarantee.told_by(index, node) {
             let list = told.entry((index.key[node as usize], index.place[node as usize].0)).or_default();

@@ -1,4 +1,4 @@
-//! The guarantees of a session about its own past, by the members that it found in sets.
+//! Checks read-your-writes and monotonic reads against the members that a session read from sets.
 
 use std::collections::BTreeSet;
 

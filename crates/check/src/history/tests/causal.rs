@@ -1,4 +1,4 @@
-//! The litmus histories of the paper, each pattern by itself, and many small histories judged twice.
+//! The paper's litmus histories, each bad pattern in isolation, and differential tests on many small histories.
 
 use proptest::prelude::*;
 

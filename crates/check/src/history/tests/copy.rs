@@ -1,4 +1,4 @@
-//! One copy of a store that does one operation at a time, asked by many at once: what a linearizable store is.
+//! A linearizable reference store: one sequential copy with concurrent clients.
 
 use proptest::prelude::*;
 use rumormill_core::{Instant, Rng};
@@ -94,7 +94,7 @@ proptest! {
             prop_assert!(verdict.holds(), "{}", verdict);
         }
         for promise in [Promise::ReadYourWrites, Promise::MonotonicReads, Promise::ExactlyOnce] {
-            prop_assert!(promise.judge(&history).holds());
+            prop_assert!(promise.check(&history).holds());
         }
     }
 }

@@ -1,4 +1,4 @@
-//! Linearizability: by hand, and many small histories also judged by another tester.
+//! Linearizability: hand-written histories, and differential tests against another checker on many small histories.
 
 use proptest::prelude::*;
 use proptest::sample::Index;

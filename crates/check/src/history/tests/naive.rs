@@ -1,6 +1,6 @@
-//! The definitions of Bouajjani, Enea, Guerraoui and Hamza (POPL 2017, tables 2 and 3) word for word, with matrices,
-//! for small histories in which every value is written once and everything is answered. Where the store tells who wins
-//! of two writes, that is part of the conflict order.
+//! A literal matrix implementation of the definitions of Bouajjani, Enea, Guerraoui and Hamza (POPL 2017, tables 2 and
+//! 3), for small histories in which every value is written once and every operation returns. If the store reports the
+//! winner of two writes, that is part of the conflict order.
 
 use crate::history::{History, Kind, Operation};
 

@@ -1,4 +1,4 @@
-//! Small histories, good and bad, in which no value is written twice.
+//! Generates small valid and invalid histories in which no value is written twice.
 
 use proptest::prelude::*;
 use proptest::sample::Index;

@@ -1,11 +1,11 @@
-//! One order, exactly once, nothing lost, convergence: each broken by itself.
+//! Total order, exactly-once, no lost updates and convergence, each violated in isolation.
 
 use crate::history::{Builder, History, Order, Promise, Verdict};
 
 fn judged(promise: Promise, write: impl FnOnce(&mut Builder)) -> Verdict {
     let mut build = History::build();
     write(&mut build);
-    promise.judge(&build.history())
+    promise.check(&build.history())
 }
 
 /// What it says, from its pattern on; `""` when it holds.
@@ -270,7 +270,7 @@ fn what_concerns_one_order_can_be_judged_alone() {
     let only = build.history().only(Order::Forced);
     assert_eq!((only.operations.len(), only.sessions()), (3, 3));
     assert_eq!(only.replicas[0].has().len(), 2);
-    assert!(Promise::ExactlyOnce.judge(&only).holds());
+    assert!(Promise::ExactlyOnce.check(&only).holds());
 }
 
 #[test]
@@ -279,7 +279,7 @@ fn promises_have_names() {
         assert_eq!(promise.name().parse(), Ok(promise));
         assert!(promise.about().ends_with('.'));
         assert!(
-            promise.judge(&History::default()).holds()
+            promise.check(&History::default()).holds()
                 || promise == Promise::NothingLost
                 || promise == Promise::Convergence
         );

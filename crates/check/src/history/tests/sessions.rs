@@ -1,4 +1,4 @@
-//! The four guarantees of a session, each broken by itself.
+//! The four session guarantees, each violated in isolation.
 
 use crate::history::{Builder, History, Promise, Verdict};
 
@@ -9,7 +9,7 @@ const FOUR: [Promise; 4] =
 fn broken(write: impl FnOnce(&mut Builder)) -> (Vec<&'static str>, String) {
     let mut build = History::build();
     write(&mut build);
-    let verdicts = FOUR.map(|promise| promise.judge(&build.history()));
+    let verdicts = FOUR.map(|promise| promise.check(&build.history()));
     assert!(!verdicts.iter().any(|verdict| matches!(verdict, Verdict::Undecided { .. })), "{verdicts:?}");
     let found: Vec<_> = verdicts.iter().filter_map(Verdict::witness).collect();
     (
@@ -147,6 +147,6 @@ fn replicas_that_execute_too_early() {
 fn without_a_causal_order_nothing_says_which_write_is_older() {
     let mut build = History::build();
     build.session(1).read("x", 1).write("x", 1);
-    let verdict = Promise::ReadYourWrites.judge(&build.history());
+    let verdict = Promise::ReadYourWrites.check(&build.history());
     assert!(matches!(&verdict, Verdict::Undecided { why } if why.contains("CyclicCO")), "{verdict}");
 }

@@ -1,4 +1,4 @@
-//! Sets from which members are removed: against every explanation that there may be, for small histories.
+//! Sets with removal, compared with an exhaustive search over small histories.
 
 use proptest::prelude::*;
 use rumormill_core::Rng;
@@ -148,7 +148,7 @@ proptest! {
         let history = small(seed);
         if is_explained(&history) {
             for promise in PROMISES {
-                let verdict = promise.judge(&history);
+                let verdict = promise.check(&history);
                 prop_assert!(!verdict.is_violated(), "{promise}: {verdict}: {history:?}");
             }
         }
@@ -175,7 +175,7 @@ fn a_removal_that_is_lost_is_found_and_told() {
     let mut build = History::build();
     build.session(1).insert("s", "a").remove("s", "a").members("s", &["a"]);
     for promise in [Promise::ReadYourWrites, Promise::CausalConsistency] {
-        let verdict = promise.judge(&build.history());
+        let verdict = promise.check(&build.history());
         assert!(verdict.is_violated(), "{promise}: {verdict}");
         assert!(verdict.to_string().contains("taken a out of s") || verdict.to_string().contains("took a out of s"));
     }
@@ -183,11 +183,11 @@ fn a_removal_that_is_lost_is_found_and_told() {
     let mut build = History::build();
     build.session(1).insert("s", "a").version(1).remove("s", "a").version(5).members("s", &["a"]);
     build.session(2).insert("s", "a").version(7);
-    assert!(Promise::CausalConvergence.judge(&build.history()).holds());
+    assert!(Promise::CausalConvergence.check(&build.history()).holds());
     let mut build = History::build();
     build.session(1).insert("s", "a").version(1).remove("s", "a").version(5).members("s", &["a"]);
     build.session(2).insert("s", "a").version(4);
-    assert!(Promise::ReadYourWrites.judge(&build.history()).is_violated());
+    assert!(Promise::ReadYourWrites.check(&build.history()).is_violated());
 }
 
 #[test]
@@ -197,10 +197,10 @@ fn a_removal_that_takes_a_later_addition_along_is_found() {
     build.session(2).remove("s", "a").version(2);
     build.session(1).members("s", &[]);
     for promise in [Promise::ReadYourWrites, Promise::CausalConsistency] {
-        assert!(promise.judge(&build.history()).is_violated(), "{promise}");
+        assert!(promise.check(&build.history()).is_violated(), "{promise}");
     }
     build.quiet().session(3).members("s", &[]);
-    assert!(Promise::ExactlyOnce.judge(&build.history()).is_violated());
+    assert!(Promise::ExactlyOnce.check(&build.history()).is_violated());
 }
 
 /// Whoever finds a member gone knows of its removal, and of what was before that.
@@ -228,7 +228,7 @@ fn at_the_end_a_set_is_what_its_updates_make() {
         build.session(2).remove("s", "a").version(5).remove("s", "b").version(2);
         build.session(2).insert("s", "c").version(6).lost();
         build.quiet().session(3).members("s", members);
-        Promise::ExactlyOnce.judge(&build.history())
+        Promise::ExactlyOnce.check(&build.history())
     };
     assert!(history(&["b"]).holds() && history(&["b", "c"]).holds(), "nobody knows about c");
     assert!(history(&["a", "b"]).is_violated(), "a was taken out");

@@ -1,5 +1,4 @@
-//! A small causal store, with every mistake that one can make in it. The checkers let its histories pass, and
-//! find each mistake.
+//! A small causal store with injectable bugs. The checkers accept its correct histories and detect each bug.
 
 use std::collections::BTreeMap;
 
@@ -333,7 +332,7 @@ fn broken(mistake: Mistake, recording: Recording) -> BTreeMap<Promise, usize> {
     for seed in 0..40 {
         let history = Store::history(mistake, recording, seed, 120, 5);
         for promise in promised() {
-            *broken.entry(promise).or_default() += usize::from(promise.judge(&history).is_violated());
+            *broken.entry(promise).or_default() += usize::from(promise.check(&history).is_violated());
         }
     }
     broken
@@ -402,7 +401,7 @@ proptest! {
     fn a_causal_store_keeps_its_promises(seed in any::<u64>(), sessions in 1..8_usize, operations in 0..150_usize) {
         let history = Store::history(Mistake::None, ALL, seed, operations, sessions);
         for promise in promised() {
-            let verdict = promise.judge(&history);
+            let verdict = promise.check(&history);
             prop_assert!(verdict.holds(), "{}: {}", promise, verdict);
         }
     }
@@ -417,7 +416,7 @@ fn what_is_not_recorded_makes_no_violation() {
         let history = Store::history(Mistake::None, recording, seed, 100, 1 + (seed % 7) as usize);
         let needs_replicas = [Promise::CausalDelivery, Promise::OneOrder, Promise::NothingLost];
         for promise in promised().filter(|promise| !needs_replicas.contains(promise)) {
-            let verdict = promise.judge(&history);
+            let verdict = promise.check(&history);
             assert!(!verdict.is_violated(), "{seed}: {promise}: {verdict}");
             judged += 1;
             decided += usize::from(verdict.holds());
@@ -431,7 +430,7 @@ fn what_is_not_recorded_makes_no_violation() {
 fn a_large_history_is_judged() {
     let history = Store::history(Mistake::None, ALL, 1, 10_000, 50);
     for promise in promised().chain([Promise::CausalMemory]) {
-        let verdict = promise.judge(&history);
+        let verdict = promise.check(&history);
         let may_break = promise == Promise::CausalMemory;
         assert!(verdict.holds() || may_break && matches!(verdict, Verdict::Violated(_)), "{promise}: {verdict}");
     }

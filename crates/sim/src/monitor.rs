@@ -1,8 +1,8 @@
-//! Looks after a run's properties while it goes on.
+//! The invariant monitor, which checks properties during a run.
 //!
-//! A shard looks at each peer that it activates. What it finds it lays among what is recorded. The first
-//! shard reads the record of all shards in order, between windows, and decides what came first: so a
-//! violation is the same for any number of threads. The run ends with the window in which it was found.
+//! A shard checks each peer that it activates and adds violations to its trace events. Between windows, the first shard
+//! reads the events of all shards in order and selects the earliest violation, so the result is independent of the
+//! number of threads. The run ends with the window in which the violation was found.
 
 use std::borrow::Cow;
 
@@ -15,14 +15,14 @@ use crate::event::Form;
 use crate::machine::Simulable;
 use crate::peers::{Cell, UP};
 use crate::recording::Recording;
-use crate::shard::activate::Occasion;
+use crate::shard::activate::Trigger;
 use crate::shard::{CauseOf, Shard};
 
-/// In runs of up to this many peers, a property over all peers is looked at after every activation.
+/// In runs of up to this many peers, global invariants are checked after every activation.
 pub const EXACT_PEERS: u32 = 256;
 
-/// In larger runs, it is looked at once so many activations: a look then costs so many peers' states for
-/// each activation since the last.
+/// In larger runs, global invariants are checked every `peers / LOOK_PEERS` activations, at an amortized cost of this
+/// many peer states for each activation.
 pub const LOOK_PEERS: u32 = 16;
 
 /// The properties to check in a run.
@@ -30,25 +30,25 @@ pub const LOOK_PEERS: u32 = 16;
 pub struct Checks<P: Protocol> {
     /// The properties.
     pub properties: Vec<Property<P>>,
-    /// Look at properties over all peers after every activation from this one on, and not before; none looks
-    /// as often as the number of peers allows ([`EXACT_PEERS`], [`LOOK_PEERS`]).
+    /// If set, global invariants are checked after every activation from this one on, and not before. Otherwise the
+    /// number of peers determines how often they are checked ([`EXACT_PEERS`], [`LOOK_PEERS`]).
     pub exactly_from: Option<u64>,
 }
 
 impl<P: Protocol> Checks<P> {
-    /// These properties, looked at as often as the number of peers allows.
+    /// Checks these properties as often as the number of peers allows.
     #[must_use]
     pub fn new(properties: Vec<Property<P>>) -> Self {
         Self { properties, exactly_from: None }
     }
 
-    /// Is one of them over the trace? Then there must be one.
+    /// Returns whether a property reads the trace, which must then be generated.
     #[must_use]
     pub fn need_trace(&self) -> bool {
         self.properties.iter().any(|property| matches!(property.rule, Rule::Trace(_)))
     }
 
-    /// Is one of them over all peers at any moment? Then all must be in one shard.
+    /// Returns whether a property is a global invariant, which requires all peers to be in one shard.
     #[must_use]
     pub fn need_one_thread(&self) -> bool {
         self.properties.iter().any(|property| matches!(property.rule, Rule::Always(_)))
@@ -64,10 +64,10 @@ impl<P: Protocol> Checks<P> {
 }
 
 /// What a shard checks, and what was found.
-pub(crate) struct Guard<P: Protocol> {
+pub(crate) struct InvariantMonitor<P: Protocol> {
     properties: Vec<Property<P>>,
     /// Of the first shard only: it reads the trace.
-    monitors: Vec<(&'static str, Box<dyn Monitor + Send>)>,
+    trace_monitors: Vec<(&'static str, Box<dyn Monitor + Send>)>,
     /// When to look at all peers: at every so many activations, from this one on.
     every: u64,
     from: u64,
@@ -80,20 +80,20 @@ pub(crate) struct Guard<P: Protocol> {
     pub(crate) violations: Vec<Violation>,
     /// The time of the last event that was read.
     read_to: Instant,
-    is_judged: bool,
+    is_end_checked: bool,
 }
 
-impl<P: Protocol> Guard<P> {
-    /// The guard of a shard of a run of so many peers.
+impl<P: Protocol> InvariantMonitor<P> {
+    /// The monitor of a shard of a run of so many peers.
     pub(crate) fn new(checks: &Checks<P>, peers: u32, leads: bool) -> Self {
-        let monitor = |property: &Property<P>| match &property.rule {
-            Rule::Trace(monitor) if leads => Some((property.name, monitor())),
+        let trace_monitor = |property: &Property<P>| match &property.rule {
+            Rule::Trace(trace_monitor) if leads => Some((property.name, trace_monitor())),
             _ => None,
         };
         let every = if peers <= EXACT_PEERS { 1 } else { u64::from(peers / LOOK_PEERS) };
         Self {
             properties: checks.properties.clone(),
-            monitors: checks.properties.iter().filter_map(monitor).collect(),
+            trace_monitors: checks.properties.iter().filter_map(trace_monitor).collect(),
             every: if checks.exactly_from.is_some() { 1 } else { every },
             from: checks.exactly_from.unwrap_or(0),
             well_at: 0,
@@ -101,7 +101,7 @@ impl<P: Protocol> Guard<P> {
             found_at: None,
             violations: Vec::new(),
             read_to: Instant::ZERO,
-            is_judged: false,
+            is_end_checked: false,
         }
     }
 
@@ -145,8 +145,8 @@ impl<P: Protocol> Guard<P> {
                 let (property, text) = (event.name.clone().into_owned(), event.text.clone());
                 return Some(Violation { property, time: event.time, event: event.cause, peer, text });
             }
-            for (property, monitor) in &mut self.monitors {
-                if let Err(text) = monitor.event(event) {
+            for (property, trace_monitor) in &mut self.trace_monitors {
+                if let Err(text) = trace_monitor.event(event) {
                     let (property, peer) = ((*property).to_string(), event.peer.0 as u32);
                     return Some(Violation { property, time: event.time, event: Some(event.id), peer, text });
                 }
@@ -157,8 +157,8 @@ impl<P: Protocol> Guard<P> {
 
     /// Judges the end of a run that came to its end by itself. `Always` is asked once more: the last look may
     /// have been a while ago.
-    pub(crate) fn judge_end(&mut self, world: &World<'_, P>) {
-        if std::mem::replace(&mut self.is_judged, true) || !self.violations.is_empty() {
+    pub(crate) fn check_end(&mut self, world: &World<'_, P>) {
+        if std::mem::replace(&mut self.is_end_checked, true) || !self.violations.is_empty() {
             return;
         }
         let mut wrong = |property: &str, text| {
@@ -172,8 +172,8 @@ impl<P: Protocol> Guard<P> {
                 wrong(property.name, text);
             }
         }
-        for (property, monitor) in &mut self.monitors {
-            if let Err(text) = monitor.end() {
+        for (property, trace_monitor) in &mut self.trace_monitors {
+            if let Err(text) = trace_monitor.end() {
                 wrong(property, text);
             }
         }
@@ -187,28 +187,28 @@ impl<P: Protocol> Guard<P> {
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Looks at what an activation made of its peer, and of all peers.
-    pub(crate) fn look(&mut self, occasion: &Occasion<CauseOf<P, F>>) {
-        let Some(mut guard) = self.guard.take() else { return };
-        let &Occasion { time, index, cause } = occasion;
-        if guard.found_at.is_none_or(|found_at| time <= found_at)
-            && let Some((property, text)) = self.wrong(&mut guard, time, index)
+    pub(crate) fn look(&mut self, trigger: &Trigger<CauseOf<P, F>>) {
+        let Some(mut monitor) = self.monitor.take() else { return };
+        let &Trigger { time, index, cause } = trigger;
+        if monitor.found_at.is_none_or(|found_at| time <= found_at)
+            && let Some((property, text)) = self.wrong(&mut monitor, time, index)
         {
             let number = self.first + index as u32;
-            guard.note(time, F::Tape::id(cause), number, property, text);
+            monitor.note(time, F::Recorder::id(cause), number, property, text);
         }
-        self.guard = Some(guard);
+        self.monitor = Some(monitor);
     }
 
     /// The first property that does not hold after an activation of this peer, and why.
-    fn wrong(&self, guard: &mut Guard<P>, time: u64, index: usize) -> Option<(&'static str, String)> {
+    fn wrong(&self, monitor: &mut InvariantMonitor<P>, time: u64, index: usize) -> Option<(&'static str, String)> {
         let time = Instant::from_nanos(time);
         let seat = Seat { peerid: self.first + index as u32, peers: self.shared.peers };
         let peer = Peer { seat, is_up: true, state: &self.cells[index].state, config: &*self.config, time };
         let activations = self.tally.events;
-        let is_due = activations >= guard.from && activations.is_multiple_of(guard.every);
+        let is_due = activations >= monitor.from && activations.is_multiple_of(monitor.every);
         let cells = Cells(&self.cells);
         let world = World::new(time, self.shared.seed, &*self.config, &cells);
-        for property in &guard.properties {
+        for property in &monitor.properties {
             let checked = match &property.rule {
                 Rule::Each(check) => check(&peer),
                 Rule::Always(check) if is_due => check(&world),
@@ -219,16 +219,16 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             }
         }
         if is_due {
-            guard.well_at = activations;
+            monitor.well_at = activations;
         }
         None
     }
 
     /// Takes what was recorded and found since the last time.
     pub(crate) fn take_record(&mut self) -> Vec<TraceEvent> {
-        let mut record = self.tape.take();
-        if let Some(guard) = &mut self.guard {
-            record.append(&mut guard.take());
+        let mut record = self.recorder.take();
+        if let Some(monitor) = &mut self.monitor {
+            record.append(&mut monitor.take());
         }
         record
     }
@@ -236,26 +236,26 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Reads what all shards recorded; of the first shard only. Of what was found, the first stays: a
     /// nanosecond after what showed it, so that it stands behind it.
     pub(crate) fn read(&mut self, record: &mut Vec<TraceEvent>) {
-        let Some(guard) = &mut self.guard else { return };
+        let Some(monitor) = &mut self.monitor else { return };
         record.sort_by_key(|event| (event.time, event.id));
-        let violation = if guard.violations.is_empty() { guard.first(record) } else { None };
+        let violation = if monitor.violations.is_empty() { monitor.first(record) } else { None };
         record.retain(|event| event.kind != Kind::Violated);
-        guard.read_to = record.last().map_or(guard.read_to, |event| event.time.max(guard.read_to));
+        monitor.read_to = record.last().map_or(monitor.read_to, |event| event.time.max(monitor.read_to));
         if let Some(violation) = violation {
-            guard.violations.push(violation.clone());
-            record.append(&mut self.tape_violation(violation.time.as_nanos() + 1, &violation));
+            monitor.violations.push(violation.clone());
+            record.append(&mut self.record_violation(violation.time.as_nanos() + 1, &violation));
         }
     }
 
     /// The event of a violation.
-    pub(crate) fn tape_violation(&mut self, time: u64, violation: &Violation) -> Vec<TraceEvent> {
-        self.tape.write(time, 0, Kind::Violated, CauseOf::<P, F>::default(), |event| {
+    pub(crate) fn record_violation(&mut self, time: u64, violation: &Violation) -> Vec<TraceEvent> {
+        self.recorder.write(time, 0, Kind::Violated, CauseOf::<P, F>::default(), |event| {
             event.other = (violation.peer > 0).then(|| PeerId(violation.peer.into()));
             event.cause = violation.event;
             event.name = Cow::Owned(violation.property.clone());
             event.text.clone_from(&violation.text);
         });
-        self.tape.take()
+        self.recorder.take()
     }
 }
 

@@ -1,10 +1,10 @@
-//! Takes blocks for the database's log before it needs them.
+//! Journal preallocation: allocates blocks for the database's log before they are needed.
 //!
-//! The database makes its log as a long file without blocks. A sync after a write into new blocks records them as well,
-//! and takes half as long again as one after a write into blocks that something was written to before. So zeros are
-//! written there, ahead of the log's end: whoever reads the file sees no difference.
+//! The database creates its log as a large sparse file. A sync after a write to new blocks must also persist their
+//! allocation, and takes 1.5 times as long as a sync after a write to allocated blocks. This module therefore writes
+//! zeros ahead of the end of the log, which readers of the file cannot distinguish from a hole.
 //!
-//! A database that is opened again goes on at the end of the file that it has, without a hole, until it begins a new log.
+//! A reopened database appends at the end of its existing file, without a hole, until it starts a new log.
 
 use std::fs::{File, OpenOptions};
 use std::io;
@@ -23,18 +23,18 @@ const FRAMING: usize = 64;
 
 /// What is known of the blocks ahead.
 #[derive(Debug)]
-pub(super) struct Ahead {
+pub(super) struct Preallocation {
     /// Bytes that can be written before it is time to look again.
     room: u64,
 }
 
-impl Default for Ahead {
+impl Default for Preallocation {
     fn default() -> Self {
         Self { room: SHORT }
     }
 }
 
-impl Ahead {
+impl Preallocation {
     /// The next commit writes this to the log in `folder`. Nobody else may write there until it has.
     pub fn expect(&mut self, folder: &Path, writes: &[Write]) {
         let bytes = (FRAMING + writes.iter().map(|write| length(write) + FRAMING).sum::<usize>()) as u64;
@@ -120,13 +120,13 @@ mod tests {
         let content = vec![7; 100_000];
         let (log, older) = (make("10.jnl", &content), make("9.jnl", &content));
         make("11.txt", &content);
-        let mut ahead = Ahead::default();
+        let mut preallocation = Preallocation::default();
         let writes = vec![(vec![1], Some(vec![7; 100])); 10];
-        ahead.expect(folder.path(), &writes);
+        preallocation.expect(folder.path(), &writes);
         log.sync_all().unwrap();
         assert!(taken(&log) < AT_ONCE as u64, "short logs get none");
         for _ in 0..100 {
-            ahead.expect(folder.path(), &writes);
+            preallocation.expect(folder.path(), &writes);
         }
         log.sync_all().unwrap();
         let least = content.len() + AT_ONCE;

@@ -1,4 +1,4 @@
-//! What a protocol asks for during one activation, and what it can look up.
+//! The effect buffer of one activation, and the host that serves its signatures and disk reads.
 
 use std::time::Duration;
 
@@ -15,7 +15,7 @@ use crate::recording::{name_of, text_of, text_of_arguments};
 ///
 /// Effects are listed while the activation runs and carried out after it: only then it is known whether
 /// it wrote to its disk, in which case all of them have to wait.
-pub(crate) enum Wish<P: Protocol> {
+pub(crate) enum Effect<P: Protocol> {
     Send {
         to: PeerId,
         message: P::Message,
@@ -47,7 +47,7 @@ pub(crate) struct Observed {
     pub(crate) community: &'static str,
 }
 
-impl<P: Protocol> Clone for Wish<P> {
+impl<P: Protocol> Clone for Effect<P> {
     fn clone(&self) -> Self {
         match self {
             Self::Send { to, message } => Self::Send { to: *to, message: message.clone() },
@@ -63,32 +63,32 @@ impl<P: Protocol> Clone for Wish<P> {
 }
 
 /// Where the effects of one activation are listed.
-pub(crate) struct Desk<'a, P: Protocol, const RECORDING: bool> {
-    pub(crate) wishes: &'a mut Vec<Wish<P>>,
+pub(crate) struct EffectBuffer<'a, P: Protocol, const RECORDING: bool> {
+    pub(crate) effects: &'a mut Vec<Effect<P>>,
     pub(crate) targets: &'a mut Targets,
     /// Did it write to its disk?
     pub(crate) wrote: bool,
 }
 
-impl<P: Protocol, const RECORDING: bool> Desk<'_, P, RECORDING> {
+impl<P: Protocol, const RECORDING: bool> EffectBuffer<'_, P, RECORDING> {
     fn observed(&mut self, kind: Kind, name: String, text: String) {
-        self.wishes.push(Wish::Observe(Box::new(Observed { kind, name, text, value: 0, community: "" })));
+        self.effects.push(Effect::Observe(Box::new(Observed { kind, name, text, value: 0, community: "" })));
     }
 
     fn counted(&mut self, kind: Kind, name: &str, value: u64, text: String) {
-        self.wishes.push(Wish::Observe(Box::new(Observed { kind, name: name.into(), text, value, community: "" })));
+        self.effects.push(Effect::Observe(Box::new(Observed { kind, name: name.into(), text, value, community: "" })));
     }
 }
 
-impl<P: Protocol, const RECORDING: bool> Effects<P> for Desk<'_, P, RECORDING> {
+impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECORDING> {
     #[inline]
     fn send(&mut self, to: PeerId, message: P::Message) {
-        self.wishes.push(Wish::Send { to, message });
+        self.effects.push(Effect::Send { to, message });
     }
 
     #[inline]
     fn set_timer(&mut self, after: Duration, timer: P::Timer) {
-        self.wishes.push(Wish::SetTimer { after, timer });
+        self.effects.push(Effect::SetTimer { after, timer });
     }
 
     fn indicate(&mut self, indication: P::Indication) {
@@ -100,18 +100,18 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for Desk<'_, P, RECORDING> {
 
     fn persist(&mut self, key: &[u8], value: Option<&[u8]>) {
         self.wrote = true;
-        self.wishes.push(Wish::Persist(Box::new((key.to_vec(), value.map(<[u8]>::to_vec)))));
+        self.effects.push(Effect::Persist(Box::new((key.to_vec(), value.map(<[u8]>::to_vec)))));
     }
 
     #[inline]
     fn progress(&mut self, target: &'static str, current: u64, goal: u64) {
         let target = self.targets.number(target);
-        self.wishes.push(Wish::Progress { target, current, goal });
+        self.effects.push(Effect::Progress { target, current, goal });
     }
 
     #[inline]
     fn done(&mut self) {
-        self.wishes.push(Wish::Done);
+        self.effects.push(Effect::Done);
     }
 
     fn observe(&mut self, observation: Observation<'_>) {
@@ -119,7 +119,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for Desk<'_, P, RECORDING> {
             Observation::Joined(community) => {
                 let (name, text) = (String::new(), String::new());
                 let observed = Observed { kind: Kind::Joined, name, text, value: 0, community };
-                self.wishes.push(Wish::Observe(Box::new(observed)));
+                self.effects.push(Effect::Observe(Box::new(observed)));
             }
             Observation::Entered(state) => self.observed(Kind::Entered, state.into(), String::new()),
             Observation::Exited(state) => self.observed(Kind::Exited, state.into(), String::new()),

@@ -1,4 +1,4 @@
-//! The properties of a run: who looks after them, and what the end of the run says about them.
+//! Installs the invariant monitors and runs the final property checks of a run.
 
 use rumormill_core::property::{Peers, Violation, World};
 use rumormill_core::trace::Event as TraceEvent;
@@ -6,42 +6,42 @@ use rumormill_core::{Instant, Outcome, Protocol};
 
 use super::Engine;
 use crate::event::Form;
-use crate::guard::{Checks, Guard};
 use crate::machine::Simulable;
+use crate::monitor::{Checks, InvariantMonitor};
 use crate::peers::UP;
 use crate::shard::Shard;
 
 impl<P: Simulable, F: Form<P>> Engine<P, F> {
     /// Checks these properties from now on.
-    pub(super) fn put_guard(&mut self, checks: &Checks<P>) {
+    pub(super) fn install_monitors(&mut self, checks: &Checks<P>) {
         let peers = self.settings.peers;
         for shard in &mut self.shards {
-            shard.guard = Some(Box::new(Guard::new(checks, peers, shard.leads())));
+            shard.monitor = Some(Box::new(InvariantMonitor::new(checks, peers, shard.leads())));
         }
     }
 
     /// What did not hold.
     pub(super) fn violations(&self) -> Vec<Violation> {
-        self.shards[0].guard.as_ref().map(|guard| guard.violations.clone()).unwrap_or_default()
+        self.shards[0].monitor.as_ref().map(|monitor| monitor.violations.clone()).unwrap_or_default()
     }
 
     /// The run has ended: was it all right? A violation that its last window showed outweighs how it ended.
-    pub(super) fn judge_end(&mut self, tape: &mut dyn FnMut(&TraceEvent)) {
-        let Some(mut guard) = self.shards[0].guard.take() else { return };
-        let known = guard.violations.len();
-        if let Some(Outcome::Completed | Outcome::TimeLimit) = self.course.ended {
-            let time = Instant::from_nanos(self.course.ended_at.unwrap_or_else(|| self.course.now()));
+    pub(super) fn check_end(&mut self, sink: &mut dyn FnMut(&TraceEvent)) {
+        let Some(mut monitor) = self.shards[0].monitor.take() else { return };
+        let known = monitor.violations.len();
+        if let Some(Outcome::Completed | Outcome::TimeLimit) = self.scheduler.ended {
+            let time = Instant::from_nanos(self.scheduler.ended_at.unwrap_or_else(|| self.scheduler.now()));
             let everyone = Everyone(&self.shards);
-            guard.judge_end(&World::new(time, self.settings.seed, &*self.shards[0].config, &everyone));
-            if !guard.violations.is_empty() {
-                self.course.ended = Some(Outcome::Violated);
-                let at = guard.end_of_trace(time);
-                for violation in &guard.violations[known..] {
-                    self.shards[0].tape_violation(at, violation).iter().for_each(&mut *tape);
+            monitor.check_end(&World::new(time, self.settings.seed, &*self.shards[0].config, &everyone));
+            if !monitor.violations.is_empty() {
+                self.scheduler.ended = Some(Outcome::Violated);
+                let at = monitor.end_of_trace(time);
+                for violation in &monitor.violations[known..] {
+                    self.shards[0].record_violation(at, violation).iter().for_each(&mut *sink);
                 }
             }
         }
-        self.shards[0].guard = Some(guard);
+        self.shards[0].monitor = Some(monitor);
     }
 }
 

@@ -1,18 +1,18 @@
-//! Reads a trace for properties.
+//! Checks trace properties against a stream of events.
 
 use rumormill_core::property::{Monitor, Property, Rule, Violation};
 use rumormill_core::trace::{Event, Sink};
 use rumormill_core::{Instant, Protocol};
 
-/// Reads a trace for the properties that are about one. Each is found violated once at most.
-pub struct Judge {
+/// Checks trace properties against a stream of events. Reports at most one violation of each property.
+pub struct TraceChecker {
     monitors: Vec<(&'static str, Option<Box<dyn Monitor + Send>>)>,
     violations: Vec<Violation>,
     last: Instant,
 }
 
-impl Judge {
-    /// A judge of those properties that are about the trace.
+impl TraceChecker {
+    /// Creates a checker for the trace properties among `properties`.
     #[must_use]
     pub fn new<P: Protocol>(properties: &[Property<P>]) -> Self {
         let monitor = |property: &Property<P>| match &property.rule {
@@ -23,12 +23,12 @@ impl Judge {
         Self { monitors, violations: Vec::new(), last: Instant::ZERO }
     }
 
-    /// The names of what is checked.
+    /// Returns the names of the properties that are checked.
     pub fn names(&self) -> impl Iterator<Item = &'static str> {
         self.monitors.iter().map(|(name, _)| *name)
     }
 
-    /// Reads the next event; what it violates.
+    /// Processes the next event and returns the violations that it reveals.
     pub fn read(&mut self, event: &Event) -> &[Violation] {
         self.last = self.last.max(event.time);
         let known = self.violations.len();
@@ -44,7 +44,7 @@ impl Judge {
         &self.violations[known..]
     }
 
-    /// Judges the end of a run that came to its end by itself.
+    /// Runs the final checks of a run that completed or reached its time limit.
     pub fn end(&mut self) {
         for (name, place) in &mut self.monitors {
             if let Some(Err(text)) = place.take().map(|mut monitor| monitor.end()) {
@@ -54,14 +54,14 @@ impl Judge {
         }
     }
 
-    /// What did not hold, in the order in which it was seen.
+    /// Returns the violations in the order in which they were found.
     #[must_use]
     pub fn violations(&self) -> &[Violation] {
         &self.violations
     }
 }
 
-impl Sink for Judge {
+impl Sink for TraceChecker {
     fn event(&mut self, event: &Event) {
         self.read(event);
     }

@@ -1,5 +1,5 @@
-//! The network that the link layer makes of the loopback interface: latency, loss, duplication,
-//! reordering, partitions and cuts. Judged once for each message, where it leaves.
+//! The fault injector, which emulates latency, loss, duplication, reordering, partitions and cuts on the loopback
+//! interface. It decides each message's fate once, at the sender.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -15,7 +15,7 @@ const LOST: &str = "lost on the way";
 
 /// The network's state in one process.
 #[derive(Debug)]
-pub(crate) struct Weather {
+pub(crate) struct FaultInjector {
     seed: u64,
     peers: u32,
     network: Network,
@@ -53,7 +53,7 @@ pub(crate) struct Journey {
 /// A set of peers, by number.
 type Set = Vec<bool>;
 
-impl Weather {
+impl FaultInjector {
     /// The network of a run of so many peers when nothing is wrong. `salt` makes the draws of each process
     /// its own.
     pub fn new(network: Network, seed: u64, peers: u32, salt: u64) -> Self {
@@ -69,7 +69,7 @@ impl Weather {
         }
     }
 
-    /// Carries out a fault of the network; others are none of the weather's business.
+    /// Carries out a fault of the network; others are none of the fault injector's business.
     pub fn apply(&mut self, fault: &Fault) {
         match fault {
             Fault::Partition { groups } => {
@@ -112,7 +112,7 @@ impl Weather {
     }
 
     /// What becomes of a message of this length that peer number `from` sends to number `to` now.
-    pub fn judge(&mut self, from: u32, to: u32, bytes: usize, now: Instant) -> Fate {
+    pub fn decide(&mut self, from: u32, to: u32, bytes: usize, now: Instant) -> Fate {
         let on_link = |(senders, receivers): (&Set, &Set)| senders[from as usize] && receivers[to as usize];
         if self.partition.as_ref().is_some_and(|group_of| group_of[from as usize] != group_of[to as usize]) {
             return Fate::Lost(CUT);
@@ -192,78 +192,78 @@ mod tests {
     use rumormill_core::plan::{Matrix, Regions};
     use std::sync::Arc;
 
-    fn calm(latency: Latency, conditions: Conditions) -> Weather {
-        Weather::new(Network { latency, conditions }, 7, 10, 1)
+    fn calm(latency: Latency, conditions: Conditions) -> FaultInjector {
+        FaultInjector::new(Network { latency, conditions }, 7, 10, 1)
     }
 
-    fn still() -> Weather {
+    fn still() -> FaultInjector {
         calm(Latency::Constant(Duration::ZERO), Conditions::default())
     }
 
-    fn judge(weather: &mut Weather, from: u32, to: u32) -> Fate {
-        weather.judge(from, to, 100, Instant::ZERO)
+    fn decide(injector: &mut FaultInjector, from: u32, to: u32) -> Fate {
+        injector.decide(from, to, 100, Instant::ZERO)
     }
 
-    fn arrives(weather: &mut Weather, from: u32, to: u32) -> bool {
-        matches!(judge(weather, from, to), Fate::Travels(_))
+    fn arrives(injector: &mut FaultInjector, from: u32, to: u32) -> bool {
+        matches!(decide(injector, from, to), Fate::Travels(_))
     }
 
     #[test]
     fn a_partition_parts_the_groups_and_the_rest_until_it_heals() {
-        let mut weather = still();
+        let mut injector = still();
         let groups = vec![Peers::Numbers(vec![1, 2]), Peers::Numbers(vec![2, 3])];
-        weather.apply(&Fault::Partition { groups });
-        assert!(arrives(&mut weather, 1, 2) && arrives(&mut weather, 4, 9));
-        assert_eq!(judge(&mut weather, 2, 3), Fate::Lost(CUT), "2 belongs to the first group");
-        assert_eq!(judge(&mut weather, 1, 4), Fate::Lost(CUT));
-        weather.apply(&Fault::Heal);
-        assert!(arrives(&mut weather, 2, 3) && arrives(&mut weather, 1, 4));
+        injector.apply(&Fault::Partition { groups });
+        assert!(arrives(&mut injector, 1, 2) && arrives(&mut injector, 4, 9));
+        assert_eq!(decide(&mut injector, 2, 3), Fate::Lost(CUT), "2 belongs to the first group");
+        assert_eq!(decide(&mut injector, 1, 4), Fate::Lost(CUT));
+        injector.apply(&Fault::Heal);
+        assert!(arrives(&mut injector, 2, 3) && arrives(&mut injector, 1, 4));
     }
 
     #[test]
     fn a_cut_is_one_way_unless_both() {
-        let mut weather = still();
+        let mut injector = still();
         let cut = |both| Fault::Cut { from: Peers::Numbers(vec![1]), to: Peers::Numbers(vec![2]), both };
-        weather.apply(&cut(false));
-        assert_eq!(judge(&mut weather, 1, 2), Fate::Lost(CUT));
-        assert!(arrives(&mut weather, 2, 1));
-        weather.apply(&cut(true));
-        assert_eq!(judge(&mut weather, 2, 1), Fate::Lost(CUT));
+        injector.apply(&cut(false));
+        assert_eq!(decide(&mut injector, 1, 2), Fate::Lost(CUT));
+        assert!(arrives(&mut injector, 2, 1));
+        injector.apply(&cut(true));
+        assert_eq!(decide(&mut injector, 2, 1), Fate::Lost(CUT));
     }
 
     #[test]
     fn conditions_of_a_link_replace_the_networks() {
         let lossy = Conditions { loss: 1.0, ..Conditions::default() };
-        let mut weather = calm(Latency::Constant(Duration::ZERO), lossy);
+        let mut injector = calm(Latency::Constant(Duration::ZERO), lossy);
         let (from, to) = (Peers::Numbers(vec![1]), Peers::All);
         let clear = Some(Conditions::default());
-        weather.apply(&Fault::Link { from: from.clone(), to: to.clone(), conditions: clear });
-        assert!(arrives(&mut weather, 1, 2));
-        assert_eq!(judge(&mut weather, 2, 1), Fate::Lost(LOST));
-        weather.apply(&Fault::Link { from, to, conditions: None });
-        assert_eq!(judge(&mut weather, 1, 2), Fate::Lost(LOST));
-        weather.apply(&Fault::Conditions(Conditions::default()));
-        assert!(arrives(&mut weather, 1, 2));
+        injector.apply(&Fault::Link { from: from.clone(), to: to.clone(), conditions: clear });
+        assert!(arrives(&mut injector, 1, 2));
+        assert_eq!(decide(&mut injector, 2, 1), Fate::Lost(LOST));
+        injector.apply(&Fault::Link { from, to, conditions: None });
+        assert_eq!(decide(&mut injector, 1, 2), Fate::Lost(LOST));
+        injector.apply(&Fault::Conditions(Conditions::default()));
+        assert!(arrives(&mut injector, 1, 2));
     }
 
     #[test]
     fn one_link_of_many_gets_the_networks_conditions_back() {
         let lossy = Some(Conditions { loss: 1.0, ..Conditions::default() });
-        let mut weather = still();
-        weather.apply(&Fault::Link { from: Peers::All, to: Peers::All, conditions: lossy });
+        let mut injector = still();
+        injector.apply(&Fault::Link { from: Peers::All, to: Peers::All, conditions: lossy });
         let (from, to) = (Peers::Numbers(vec![1]), Peers::Numbers(vec![2]));
-        weather.apply(&Fault::Link { from, to, conditions: None });
-        assert!(arrives(&mut weather, 1, 2));
-        assert_eq!(judge(&mut weather, 2, 1), Fate::Lost(LOST));
+        injector.apply(&Fault::Link { from, to, conditions: None });
+        assert!(arrives(&mut injector, 1, 2));
+        assert_eq!(decide(&mut injector, 2, 1), Fate::Lost(LOST));
     }
 
     #[test]
     fn loss_and_duplication_come_as_often_as_asked_for() {
         let conditions = Conditions { loss: 0.3, duplication: 0.2, ..Conditions::default() };
-        let mut weather = calm(Latency::Constant(Duration::ZERO), conditions);
+        let mut injector = calm(Latency::Constant(Duration::ZERO), conditions);
         let (mut lost, mut doubled) = (0, 0);
         for _ in 0..20_000 {
-            match judge(&mut weather, 1, 2) {
+            match decide(&mut injector, 1, 2) {
                 Fate::Lost(_) => lost += 1,
                 Fate::Travels(journey) => doubled += u32::from(journey.duplicate.is_some()),
             }
@@ -275,21 +275,21 @@ mod tests {
     #[test]
     fn a_narrow_link_makes_messages_wait_for_each_other() {
         let conditions = Conditions { bandwidth: Some(8_000), ..Conditions::default() };
-        let mut weather = calm(Latency::Constant(Duration::ZERO), conditions);
+        let mut injector = calm(Latency::Constant(Duration::ZERO), conditions);
         for expected_ms in [100, 200, 300] {
-            let Fate::Travels(journey) = judge(&mut weather, 1, 2) else { panic!("lost") };
+            let Fate::Travels(journey) = decide(&mut injector, 1, 2) else { panic!("lost") };
             assert_eq!(journey.delay, Duration::from_millis(expected_ms));
         }
-        let Fate::Travels(journey) = judge(&mut weather, 2, 1) else { panic!("lost") };
+        let Fate::Travels(journey) = decide(&mut injector, 2, 1) else { panic!("lost") };
         assert_eq!(journey.delay, Duration::from_millis(100), "the other way is another link");
     }
 
     #[test]
     fn all_links_of_a_peer_share_its_line() {
         let conditions = Conditions { upload: Some(8_000), ..Conditions::default() };
-        let mut weather = calm(Latency::Constant(Duration::ZERO), conditions);
+        let mut injector = calm(Latency::Constant(Duration::ZERO), conditions);
         for (from, to, expected_ms) in [(1, 2, 100), (1, 3, 200), (1, 4, 300), (2, 3, 100)] {
-            let Fate::Travels(journey) = judge(&mut weather, from, to) else { panic!("lost") };
+            let Fate::Travels(journey) = decide(&mut injector, from, to) else { panic!("lost") };
             assert_eq!(journey.delay, Duration::from_millis(expected_ms));
         }
     }
@@ -297,18 +297,18 @@ mod tests {
     #[test]
     fn latencies_follow_their_model() {
         let matrix = Matrix { sites: 2, round_trip_us: vec![2, 20, 40, 4] };
-        let mut weather = calm(Latency::Matrix(Arc::new(matrix)), Conditions::default());
-        assert_eq!(weather.latency(1, 2), Duration::from_micros(10));
-        assert_eq!(weather.latency(2, 3), Duration::from_micros(20));
-        assert_eq!(weather.latency(1, 3), Duration::from_micros(1));
+        let mut injector = calm(Latency::Matrix(Arc::new(matrix)), Conditions::default());
+        assert_eq!(injector.latency(1, 2), Duration::from_micros(10));
+        assert_eq!(injector.latency(2, 3), Duration::from_micros(20));
+        assert_eq!(injector.latency(1, 3), Duration::from_micros(1));
         let milliseconds = [1, 80, 80, 1].map(Duration::from_millis).to_vec();
         let regions = Regions { names: vec!["a".into(), "b".into()], latency: milliseconds, jitter: 0.1 };
-        let mut weather = calm(Latency::Regions(Arc::new(regions)), Conditions::default());
-        assert!((80..=88).contains(&weather.latency(1, 2).as_millis()));
+        let mut injector = calm(Latency::Regions(Arc::new(regions)), Conditions::default());
+        assert!((80..=88).contains(&injector.latency(1, 2).as_millis()));
         let median = Duration::from_millis(50);
         let model = Latency::LogNormal { min: Duration::from_millis(5), median, sigma: 0.5 };
-        let mut weather = calm(model, Conditions::default());
-        let mut drawn: Vec<Duration> = (0..2_001).map(|_| weather.latency(1, 2)).collect();
+        let mut injector = calm(model, Conditions::default());
+        let mut drawn: Vec<Duration> = (0..2_001).map(|_| injector.latency(1, 2)).collect();
         drawn.sort();
         assert!((51..=59).contains(&drawn[1_000].as_millis()), "{:?}", drawn[1_000]);
     }

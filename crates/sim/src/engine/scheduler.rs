@@ -1,16 +1,16 @@
-//! Where a run is in time, and what comes next: a decision that every thread makes alike.
+//! The window scheduler: tracks virtual time and decides the next step. Every thread computes the same decision.
 
 use rumormill_core::{Outcome, time::nanos};
 use serde::{Deserialize, Serialize};
 
-use super::Standing;
+use super::ShardStatus;
 use crate::calendar::BUCKET_BITS;
 use crate::network::Model;
 use crate::settings::{Settings, StopRule};
 
 /// Where a run is.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub(crate) struct Course {
+pub(crate) struct Scheduler {
     /// Buckets of a window.
     width: u64,
     time_limit: u64,
@@ -41,7 +41,7 @@ pub(crate) enum Step {
     End,
 }
 
-impl Course {
+impl Scheduler {
     pub(crate) fn new(settings: &Settings, latency_least: u64) -> Self {
         Self {
             width: (latency_least >> BUCKET_BITS).max(1),
@@ -77,7 +77,7 @@ impl Course {
     }
 
     /// Decides what comes next, without passing `until`, from what all shards say.
-    pub(crate) fn step(&mut self, shards: &[Standing], until: u64) -> Step {
+    pub(crate) fn step(&mut self, shards: &[ShardStatus], until: u64) -> Step {
         if self.ended.is_some() {
             return Step::End;
         }

@@ -1,5 +1,5 @@
-//! What a process tells its supervisor: the trace and how far its peers are. Nothing here ever waits:
-//! what does not fit is dropped and counted.
+//! The trace emitter, which buffers a process's trace events and progress for its supervisor. It never blocks: events
+//! that do not fit are dropped and counted.
 
 use std::borrow::Cow;
 use std::cell::{Cell, RefCell};
@@ -24,7 +24,7 @@ const MAX_TEXT_BYTES: usize = 8 << 10;
 const PART_BYTES: usize = 2 << 20;
 
 /// Bits of an event's count for one life of a peer; the other ten number its lives.
-const LIFE_BITS: u32 = 30;
+const INCARNATION_BITS: u32 = 30;
 
 /// The most letters of a message's or an indication's content in the trace.
 const MAX_TEXT: usize = 160;
@@ -32,7 +32,7 @@ const MAX_TEXT: usize = 160;
 /// The id of an event that the supervisor tells of a life of a peer: at the end of that life's range,
 /// where the peer itself never comes.
 pub(crate) fn closing_event(peerid: u32, incarnation: u32) -> EventId {
-    EventId::new(peerid, (u64::from(incarnation + 1) << LIFE_BITS) - 1)
+    EventId::new(peerid, (u64::from(incarnation + 1) << INCARNATION_BITS) - 1)
 }
 
 /// What waits to be sent to the supervisor, for all peers of a process.
@@ -78,7 +78,7 @@ impl Outbox {
 
 /// The pen of one life of a peer.
 #[derive(Clone, Debug)]
-pub(crate) struct Scribe {
+pub(crate) struct TraceEmitter {
     outbox: Rc<RefCell<Outbox>>,
     recording: bool,
     status: Rc<RefCell<PeerStatus>>,
@@ -88,7 +88,7 @@ pub(crate) struct Scribe {
     peerid: u32,
 }
 
-impl Scribe {
+impl TraceEmitter {
     pub fn new(outbox: Rc<RefCell<Outbox>>, members: Arc<Members>, peerid: u32, incarnation: u32) -> Self {
         let status = Rc::new(RefCell::new(PeerStatus { peerid, incarnation, ..PeerStatus::default() }));
         let (recording, changed) = {
@@ -97,7 +97,7 @@ impl Scribe {
             outbox.changed.set(true);
             (outbox.recording, Rc::clone(&outbox.changed))
         };
-        let first = u64::from(incarnation) << LIFE_BITS;
+        let first = u64::from(incarnation) << INCARNATION_BITS;
         Self { outbox, recording, status, changed, members, next: Rc::new(Cell::new(first)), peerid }
     }
 
@@ -124,7 +124,7 @@ impl Scribe {
         })
     }
 
-    /// Apart from [`Scribe::event`], which is compiled anew wherever it is called.
+    /// Apart from [`TraceEmitter::event`], which is compiled anew wherever it is called.
     fn write(&self, time: Instant, kind: Kind, fill: &mut dyn FnMut(&mut Event)) -> Option<EventId> {
         let mut outbox = self.outbox.borrow_mut();
         let id = EventId::new(self.peerid, self.next.replace(self.next.get() + 1));
@@ -211,16 +211,16 @@ pub(crate) fn name_of(brief: &str) -> Cow<'static, str> {
 mod tests {
     use super::*;
 
-    fn scribe(outbox: &Rc<RefCell<Outbox>>, peerid: u32, incarnation: u32) -> Scribe {
-        Scribe::new(Rc::clone(outbox), Arc::new(Members::new(Vec::new())), peerid, incarnation)
+    fn emitter(outbox: &Rc<RefCell<Outbox>>, peerid: u32, incarnation: u32) -> TraceEmitter {
+        TraceEmitter::new(Rc::clone(outbox), Arc::new(Members::new(Vec::new())), peerid, incarnation)
     }
 
     #[test]
     fn a_full_trace_drops_and_counts_and_keeps_the_rest() {
         let outbox = Rc::new(RefCell::new(Outbox::new(true, "flood")));
-        let scribe = scribe(&outbox, 3, 0);
+        let emitter = emitter(&outbox, 3, 0);
         for _ in 0..MAX_WAITING_EVENTS + 5 {
-            scribe.event(Instant::ZERO, Kind::Note, |_| {});
+            emitter.event(Instant::ZERO, Kind::Note, |_| {});
         }
         let (events, dropped) = outbox.borrow_mut().take_events(1_000).unwrap();
         assert_eq!((events.len(), dropped), (1_000, 5));
@@ -237,9 +237,9 @@ mod tests {
     #[test]
     fn what_is_sent_at_once_fits_into_a_document() {
         let outbox = Rc::new(RefCell::new(Outbox::new(true, "flood")));
-        let scribe = scribe(&outbox, 3, 0);
+        let emitter = emitter(&outbox, 3, 0);
         for _ in 0..1_000 {
-            scribe.event(Instant::ZERO, Kind::Note, |event| event.text = "é".repeat(10_000));
+            emitter.event(Instant::ZERO, Kind::Note, |event| event.text = "é".repeat(10_000));
         }
         let mut taken = 0;
         while let Some((events, dropped)) = outbox.borrow_mut().take_events(usize::MAX) {
@@ -253,17 +253,19 @@ mod tests {
     #[test]
     fn lives_of_a_peer_never_share_an_event_id() {
         let outbox = Rc::new(RefCell::new(Outbox::new(true, "flood")));
-        let first = scribe(&outbox, 3, 0).event(Instant::ZERO, Kind::Started, |_| {}).unwrap();
-        let second = scribe(&outbox, 3, 1).event(Instant::ZERO, Kind::Restarted, |_| {}).unwrap();
+        let first = emitter(&outbox, 3, 0).event(Instant::ZERO, Kind::Started, |_| {}).unwrap();
+        let second = emitter(&outbox, 3, 1).event(Instant::ZERO, Kind::Restarted, |_| {}).unwrap();
         assert!(first < closing_event(3, 0) && closing_event(3, 0) < second);
     }
 
     #[test]
     fn only_news_is_news() {
         let outbox = Rc::new(RefCell::new(Outbox::new(false, "flood")));
-        let scribe = scribe(&outbox, 1, 0);
-        assert!(scribe.target("messages", 1, 2) && !scribe.target("messages", 1, 2) && scribe.target("messages", 2, 2));
-        assert!(scribe.done() && !scribe.done());
+        let emitter = emitter(&outbox, 1, 0);
+        assert!(
+            emitter.target("messages", 1, 2) && !emitter.target("messages", 1, 2) && emitter.target("messages", 2, 2)
+        );
+        assert!(emitter.done() && !emitter.done());
         let statuses = outbox.borrow_mut().take_statuses().unwrap();
         assert!(statuses[0].done && statuses[0].targets == [("messages".to_string(), 2, 2)]);
         assert!(outbox.borrow_mut().take_statuses().is_none());

@@ -1,22 +1,22 @@
-//! Where shards meet between windows: a barrier, and letter boxes for what they sent each other.
+//! Synchronizes shards between windows: a barrier, and mailboxes for cross-shard events.
 
 use std::sync::atomic::{AtomicBool, AtomicUsize, Ordering};
 use std::sync::{Condvar, Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::trace::Event as TraceEvent;
 
-use super::Standing;
+use super::ShardStatus;
 
 /// Where shards meet. Everything is there twice, for even and odd windows: what was posted in one window
 /// is read while the next one posts.
-pub(super) struct Board<E> {
+pub(super) struct Exchange<E> {
     shards: usize,
     sides: [Side<E>; 2],
     barrier: Barrier,
 }
 
 struct Side<E> {
-    standings: Vec<Mutex<Standing>>,
+    statuses: Vec<Mutex<ShardStatus>>,
     /// From each shard to each.
     letters: Vec<Mutex<Vec<(u64, E)>>>,
     records: Vec<Mutex<Vec<TraceEvent>>>,
@@ -26,10 +26,10 @@ struct Side<E> {
 #[derive(Debug)]
 pub(super) struct Broken;
 
-impl<E> Board<E> {
+impl<E> Exchange<E> {
     pub(super) fn new(shards: usize) -> Self {
         let side = || Side {
-            standings: (0..shards).map(|_| Mutex::default()).collect(),
+            statuses: (0..shards).map(|_| Mutex::default()).collect(),
             letters: (0..shards * shards).map(|_| Mutex::default()).collect(),
             records: (0..shards).map(|_| Mutex::default()).collect(),
         };
@@ -41,12 +41,12 @@ impl<E> Board<E> {
         &self,
         window: usize,
         shard: usize,
-        standing: Standing,
+        shard_status: ShardStatus,
         outgoing: &mut [Vec<(u64, E)>],
         record: Vec<TraceEvent>,
     ) {
         let side = &self.sides[window % 2];
-        *lock(&side.standings[shard]) = standing;
+        *lock(&side.statuses[shard]) = shard_status;
         for (to, letters) in outgoing.iter_mut().enumerate().filter(|(_, letters)| !letters.is_empty()) {
             std::mem::swap(&mut *lock(&side.letters[shard * self.shards + to]), letters);
         }
@@ -54,8 +54,8 @@ impl<E> Board<E> {
     }
 
     /// Posts a standing anew.
-    pub(super) fn correct(&self, window: usize, shard: usize, standing: Standing) {
-        *lock(&self.sides[window % 2].standings[shard]) = standing;
+    pub(super) fn correct(&self, window: usize, shard: usize, shard_status: ShardStatus) {
+        *lock(&self.sides[window % 2].statuses[shard]) = shard_status;
     }
 
     /// Waits until every shard has posted.
@@ -64,8 +64,8 @@ impl<E> Board<E> {
     }
 
     /// What all shards posted.
-    pub(super) fn standings(&self, window: usize) -> Vec<Standing> {
-        self.sides[window % 2].standings.iter().map(|standing| *lock(standing)).collect()
+    pub(super) fn statuses(&self, window: usize) -> Vec<ShardStatus> {
+        self.sides[window % 2].statuses.iter().map(|shard_status| *lock(shard_status)).collect()
     }
 
     /// Hands a shard its letters, sender by sender.

@@ -1,4 +1,5 @@
-//! The one task that knows the state of a run: who is up, what happens next, and when it is over.
+//! The coordinator: the single task that tracks which peers are up, schedules the next action and detects the end of a
+//! run.
 
 use std::sync::Arc;
 use std::sync::atomic::Ordering;
@@ -12,18 +13,18 @@ use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep_until, timeout_at};
 
-use super::child::{Exit, Nursery, Running};
-use super::control::{Life, News, Switchboard};
+use super::child::{Exit, Running, Spawner};
+use super::control::{News, ProcessIncarnation, Router};
 use super::folder::PeersFolder;
 use super::meter::Meter;
 use super::tally::Tally;
 use super::timeline::Action;
-use super::{Board, Launchpad, NetReport, Order, lock};
+use super::{LaunchConfig, NetReport, Order, SharedStatus, lock};
 use crate::PeerKey;
 use crate::assignment::{AssignedSeat, Assignment, ControlAddress, TrackerAddress};
 use crate::clock::RunClock;
 use crate::control::{Down, Happened};
-use crate::scribe::closing_event;
+use crate::emitter::closing_event;
 use crate::tracker::Tracker;
 use crate::waiting::Waiting;
 
@@ -37,9 +38,9 @@ const LEAVING: Duration = Duration::from_secs(2);
 const REFRESH: Duration = Duration::from_millis(100);
 
 /// A run.
-pub(super) struct Conductor {
-    pub(super) launchpad: Launchpad,
-    pub(super) board: Arc<Board>,
+pub(super) struct Coordinator {
+    pub(super) launch: LaunchConfig,
+    pub(super) board: Arc<SharedStatus>,
     pub(super) units: Vec<Unit>,
     /// Peer 1 first.
     pub(super) peers: Vec<PeerState>,
@@ -51,12 +52,12 @@ pub(super) struct Conductor {
     pub(super) past: Vec<Happened>,
     pub(super) folder: PeersFolder,
     pub(super) failure: Option<String>,
-    pub(super) switchboard: Switchboard,
+    pub(super) router: Router,
     pub(super) control: std::net::SocketAddr,
     pub(super) keys: Vec<PeerKey>,
     pub(super) tracker: (Tracker, TrackerAddress),
-    pub(super) nursery: Nursery,
-    pub(super) news: mpsc::Receiver<(Life, News)>,
+    pub(super) spawner: Spawner,
+    pub(super) news: mpsc::Receiver<(ProcessIncarnation, News)>,
     pub(super) orders: mpsc::Receiver<Order>,
     pub(super) events: u64,
     pub(super) meter: Meter,
@@ -89,7 +90,7 @@ pub(super) struct Unit {
 pub(super) struct PeerState {
     pub unit: usize,
     pub incarnation: u32,
-    pub life: Condition,
+    pub condition: Condition,
     pub paused: bool,
     /// It is to boot again as soon as it has ended.
     pub again: Option<DiskFate>,
@@ -110,12 +111,12 @@ pub(super) enum Condition {
     Down,
 }
 
-impl Conductor {
+impl Coordinator {
     /// Conducts the run to its end. No process is left then.
     pub async fn run(mut self) -> NetReport {
         let mut refresh = interval(REFRESH);
         refresh.set_missed_tick_behavior(MissedTickBehavior::Delay);
-        let limit = Instant::ZERO + self.launchpad.time_limit;
+        let limit = Instant::ZERO + self.launch.time_limit;
         let (outcome, error) = loop {
             if let Some(verdict) = self.verdict(limit) {
                 break verdict;
@@ -161,13 +162,13 @@ impl Conductor {
             return Some((Outcome::Failed, Some(failure.clone())));
         }
         if self.clock.now() >= limit {
-            let asked_for = self.launchpad.until_time_limit;
+            let asked_for = self.launch.until_time_limit;
             return Some((if asked_for { Outcome::Completed } else { Outcome::TimeLimit }, None));
         }
         let mut someone = false;
-        for peerid in 1..=self.launchpad.peers {
-            match self.peer(peerid).life {
-                Condition::Up if !self.launchpad.until_time_limit && self.tally.complete(peerid) => someone = true,
+        for peerid in 1..=self.launch.peers {
+            match self.peer(peerid).condition {
+                Condition::Up if !self.launch.until_time_limit && self.tally.complete(peerid) => someone = true,
                 Condition::Down if self.gone_for_good(peerid) => {}
                 _ => return None,
             }
@@ -180,11 +181,11 @@ impl Conductor {
     }
 
     fn gone_for_good(&self, peerid: u32) -> bool {
-        let (seed, peers) = (self.launchpad.seed, self.launchpad.peers);
+        let (seed, peers) = (self.launch.seed, self.launch.peers);
         !self.peer(peerid).killed && !self.timeline.iter().any(|action| action.boots(peerid, seed, peers))
     }
 
-    async fn hear(&mut self, life: Life, news: News) {
+    async fn hear(&mut self, life: ProcessIncarnation, news: News) {
         let index = life.unit as usize;
         let Some(unit) = self.units.get_mut(index) else { return };
         let present = unit.generation == life.generation;
@@ -239,7 +240,7 @@ impl Conductor {
     }
 
     pub(super) fn request(&mut self, peerid: u32, text: String) {
-        if (1..=self.launchpad.peers).contains(&peerid) {
+        if (1..=self.launch.peers).contains(&peerid) {
             let unit = self.peer(peerid).unit;
             self.units[unit].tell(Down::Request { peerid, text });
         }
@@ -248,14 +249,14 @@ impl Conductor {
     /// Starts the process of a unit, with those of its peers that are up.
     pub(super) async fn spawn(&mut self, index: usize) -> std::io::Result<()> {
         let assignment = self.assignment(index);
-        let started = self.nursery.start(&self.launchpad.binary, &self.launchpad.args, assignment.to_bytes()).await;
+        let started = self.spawner.start(&self.launch.binary, &self.launch.args, assignment.to_bytes()).await;
         let (running, guard) = started?;
         let unit = &mut self.units[index];
         lock(&self.board.processes).push((running.pid, unit.peers.clone()));
         lock(&self.board.report).pids.push(running.pid);
         unit.running = Some(running);
-        let life = Life { unit: index as u32, generation: unit.generation };
-        let tell = self.switchboard.news.clone();
+        let life = ProcessIncarnation { unit: index as u32, generation: unit.generation };
+        let tell = self.router.news.clone();
         self.tasks.spawn(async move {
             let exit = guard.await;
             let _ = tell.send((life, News::Exited(exit))).await;
@@ -265,29 +266,29 @@ impl Conductor {
 
     fn assignment(&self, index: usize) -> Assignment {
         let unit = &self.units[index];
-        let up = unit.peers.iter().filter(|&&peerid| self.peer(peerid).life == Condition::Up);
+        let up = unit.peers.iter().filter(|&&peerid| self.peer(peerid).condition == Condition::Up);
         let seats = up.map(|&peerid| AssignedSeat {
             peerid,
             incarnation: self.peer(peerid).incarnation,
             folder: self.folder.of(peerid),
         });
         Assignment {
-            protocol: self.launchpad.protocol.clone(),
-            parameters: self.launchpad.parameters.clone(),
-            seed: self.launchpad.seed,
-            topology: self.launchpad.topology,
-            network: self.launchpad.plan.network.clone(),
+            protocol: self.launch.protocol.clone(),
+            parameters: self.launch.parameters.clone(),
+            seed: self.launch.seed,
+            topology: self.launch.topology,
+            network: self.launch.plan.network.clone(),
             members: self.keys.clone(),
             seats: seats.collect(),
-            listen: self.launchpad.listen,
+            listen: self.launch.listen,
             tracker: self.tracker.1.clone(),
             control: ControlAddress {
                 address: self.control,
-                token: self.switchboard.token,
+                token: self.router.token,
                 unit: index as u32,
                 generation: unit.generation,
             },
-            recording: self.launchpad.recording,
+            recording: self.launch.recording,
             parent: std::process::id(),
         }
     }
@@ -317,8 +318,8 @@ impl Conductor {
     }
 
     pub(super) fn trace(&self, event: Event) {
-        if self.launchpad.recording {
-            self.switchboard.trace(vec![event], 0);
+        if self.launch.recording {
+            self.router.trace(vec![event], 0);
         }
     }
 
@@ -328,7 +329,7 @@ impl Conductor {
         self.tally.fill(&mut report);
         report.wall = self.clock.now().since(Instant::ZERO);
         report.trace_dropped = self.board.trace_dropped.load(Ordering::Relaxed);
-        report.up = self.peers.iter().filter(|peer| peer.life == Condition::Up).count() as u32;
+        report.up = self.peers.iter().filter(|peer| peer.condition == Condition::Up).count() as u32;
         report.restarts = self.units.iter().map(|unit| unit.respawns).sum();
         (report.outcome, report.error) = (outcome, error);
     }
@@ -344,8 +345,8 @@ impl Conductor {
                 self.signal(index, Signal::KILL);
             }
         }
-        for patience in [LEAVING, LEAVING] {
-            let deadline = tokio::time::Instant::now() + patience;
+        for grace in [LEAVING, LEAVING] {
+            let deadline = tokio::time::Instant::now() + grace;
             while self.connections > 0 || self.units.iter().any(|unit| unit.running.is_some()) {
                 let Ok(Some((life, news))) = timeout_at(deadline, self.news.recv()).await else { break };
                 match news {

@@ -1,11 +1,11 @@
-//! How peers' lives begin and end while the run goes on.
+//! Starts and ends the incarnations of peers during a run.
 
 use std::time::Duration;
 
 use rumormill_core::plan::DiskFate;
 
 use super::child::Exit;
-use super::conductor::{Condition, Conductor, named};
+use super::coordinator::{Condition, Coordinator, named};
 use super::lock;
 use super::timeline::Action;
 use crate::control::Down;
@@ -17,9 +17,9 @@ const RESPAWN: Duration = Duration::from_secs(1);
 const MAX_RESPAWNS: u32 = 10;
 
 /// Lives of one peer, at most: their events' ids have room for no more.
-const MAX_LIVES: u32 = 1_000;
+const MAX_INCARNATIONS: u32 = 1_000;
 
-impl Conductor {
+impl Coordinator {
     /// A process has ended: as planned, or because somebody killed it, or because it failed.
     pub(super) async fn exited(&mut self, index: usize, exit: Exit) {
         self.forget_process(index);
@@ -29,12 +29,12 @@ impl Conductor {
         for &peerid in &peers {
             let peer = self.peer_mut(peerid);
             peer.paused = false;
-            match peer.life {
+            match peer.condition {
                 Condition::Up => surprised.push(peerid),
                 Condition::Dying => again.extend(peer.again.take().map(|fate| (peerid, fate))),
                 Condition::Unborn | Condition::Down => continue,
             }
-            peer.life = Condition::Down;
+            peer.condition = Condition::Down;
             self.crashed(peerid, &exit.how);
         }
         for (peerid, fate) in again {
@@ -51,7 +51,7 @@ impl Conductor {
         if !exit.signalled {
             let words = super::last_words(&exit.stderr);
             self.failure = Some(format!("the process of {} ended ({}){words}", named(peers), exit.how));
-        } else if self.launchpad.restart_killed && unit.respawns < MAX_RESPAWNS {
+        } else if self.launch.restart_killed && unit.respawns < MAX_RESPAWNS {
             unit.respawns += 1;
             let refused = self.timeline.push(self.clock.now() + RESPAWN, Action::Respawn(index));
             debug_assert!(refused.is_none(), "the timeline has room for every process");
@@ -82,13 +82,13 @@ impl Conductor {
                 return;
             }
             let peer = self.peer_mut(peerid);
-            match peer.life {
+            match peer.condition {
                 Condition::Up | Condition::Dying => continue,
-                Condition::Down if peer.incarnation + 1 >= MAX_LIVES => continue,
+                Condition::Down if peer.incarnation + 1 >= MAX_INCARNATIONS => continue,
                 Condition::Down => peer.incarnation += 1,
                 Condition::Unborn => {}
             }
-            peer.life = Condition::Up;
+            peer.condition = Condition::Up;
             peer.killed = false;
             let incarnation = peer.incarnation;
             self.tally.begin(peerid, incarnation);
@@ -101,7 +101,7 @@ impl Conductor {
                 self.units[index].tell(Down::Boot { peerid, incarnation });
             }
         } else if let Err(error) = self.spawn(index).await {
-            let binary = self.launchpad.binary.display();
+            let binary = self.launch.binary.display();
             self.failure = Some(format!("cannot start {binary} again for peer {first}: {error}"));
         }
     }

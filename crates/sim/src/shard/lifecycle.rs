@@ -1,17 +1,17 @@
-//! Boots and crashes.
+//! Starts, crashes and restarts of peers.
 
 use rumormill_core::plan::{DiskFate, Fault};
 use rumormill_core::rng::mix;
 use rumormill_core::trace::Kind;
 use rumormill_core::{Rng, Seat};
 
-use super::activate::Occasion;
+use super::activate::Trigger;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::Form;
 use crate::machine::Simulable;
 use crate::network::Loss;
-use crate::peers::{AWAY, CRASHED, DONE, FINISHED, GATED, GONE, HELD, UP};
+use crate::peers::{AWAY, BACKLOGGED, CRASHED, DONE, FINISHED, GONE, HELD, UP};
 use crate::recording::Recording;
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
@@ -39,9 +39,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         book.set(GONE | CRASHED | AWAY, false);
         book.set(UP, true);
         self.tally.up += 1;
-        let cause = self.tape.write(time, number, kind, CauseOf::<P, F>::default(), |_| {});
-        self.tape.write(time, number, Kind::Joined, cause, |event| event.name = event.community.clone());
-        self.activate(Occasion { time, index, cause }, Entry::Boot, 0, P::on_start);
+        let cause = self.recorder.write(time, number, kind, CauseOf::<P, F>::default(), |_| {});
+        self.recorder.write(time, number, Kind::Joined, cause, |event| event.name = event.community.clone());
+        self.activate(Trigger { time, index, cause }, Entry::Boot, 0, P::on_start);
     }
 
     /// Boots a crashed peer again.
@@ -71,34 +71,34 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         let book = &mut self.cells[index].book;
         book.set(UP | DONE | HELD, false);
         book.set(CRASHED, true);
-        (book.unmet, book.life) = (0, book.life.wrapping_add(1));
+        (book.unmet, book.incarnation) = (0, book.incarnation.wrapping_add(1));
         self.tally.up -= 1;
         self.tally.done -= u32::from(book.is(FINISHED));
         book.set(FINISHED, false);
-        self.tape.write(time, self.first + index as u32, Kind::Crashed, CauseOf::<P, F>::default(), |event| {
+        self.recorder.write(time, self.first + index as u32, Kind::Crashed, CauseOf::<P, F>::default(), |event| {
             event.text = why.into();
         });
         self.crash_disk(index);
-        self.crash_gate(time, index);
+        self.crash_backlog(time, index);
         self.targets.forget(index);
         self.count_out(index);
     }
 
     fn crash_disk(&mut self, index: usize) {
         let number = u64::from(self.first + index as u32);
-        let life = u64::from(self.cells[index].book.life);
-        let draw = Rng::new(mix(self.shared.seed ^ 0x6469_736b) ^ (number << 16 | life));
+        let incarnation = u64::from(self.cells[index].book.incarnation);
+        let draw = Rng::new(mix(self.shared.seed ^ 0x6469_736b) ^ (number << 16 | incarnation));
         if let Some(disk) = self.disks.get_mut(&(index as u64)) {
             disk.crash(self.shared.disk, draw);
         }
     }
 
-    fn crash_gate(&mut self, time: u64, index: usize) {
-        let Some(gate) = self.gates.get_mut(&(index as u64)) else { return };
-        let waited = gate.crash();
-        if gate.is_open() {
-            self.gates.remove(&(index as u64));
-            self.cells[index].book.set(GATED, false);
+    fn crash_backlog(&mut self, time: u64, index: usize) {
+        let Some(backlog) = self.backlogs.get_mut(&(index as u64)) else { return };
+        let waited = backlog.crash();
+        if backlog.is_open() {
+            self.backlogs.remove(&(index as u64));
+            self.cells[index].book.set(BACKLOGGED, false);
         }
         for event in waited {
             self.lose(time, &event, Loss::Down);

@@ -1,12 +1,12 @@
-//! The gate before a paused or slow peer, where its input waits.
+//! The input backlog of a paused or slow peer.
 
 use std::collections::VecDeque;
 
 use crate::limits::WAITING_PER_PEER;
 
-/// A gate and what waits before it.
+/// A backlog and what waits before it.
 #[derive(Clone)]
-pub(crate) struct Gate<E> {
+pub(crate) struct Backlog<E> {
     pub(crate) paused: bool,
     /// Nanoseconds that each input takes.
     pub(crate) by: u64,
@@ -17,13 +17,13 @@ pub(crate) struct Gate<E> {
     messages: usize,
 }
 
-impl<E> Default for Gate<E> {
+impl<E> Default for Backlog<E> {
     fn default() -> Self {
         Self { paused: false, by: 0, waking: false, waiting: VecDeque::new(), messages: 0 }
     }
 }
 
-impl<E> Gate<E> {
+impl<E> Backlog<E> {
     /// Lets an input wait; a message beyond the bound comes back.
     pub(crate) fn push(&mut self, input: E, is_message: bool) -> Option<E> {
         if is_message && self.messages == WAITING_PER_PEER {
@@ -68,15 +68,15 @@ mod tests {
 
     #[test]
     fn messages_beyond_the_bound_come_back_and_timers_wait() {
-        let mut gate = Gate::default();
+        let mut backlog = Backlog::default();
         for number in 0..WAITING_PER_PEER {
-            assert_eq!(gate.push(number, true), None);
+            assert_eq!(backlog.push(number, true), None);
         }
-        assert_eq!(gate.push(7, true), Some(7));
-        assert_eq!(gate.push(8, false), None);
-        assert_eq!(gate.pop(|_| true), Some(0));
-        assert_eq!(gate.push(9, true), None);
-        assert_eq!(gate.crash().len(), WAITING_PER_PEER + 1);
-        assert!(gate.is_open());
+        assert_eq!(backlog.push(7, true), Some(7));
+        assert_eq!(backlog.push(8, false), None);
+        assert_eq!(backlog.pop(|_| true), Some(0));
+        assert_eq!(backlog.push(9, true), None);
+        assert_eq!(backlog.crash().len(), WAITING_PER_PEER + 1);
+        assert!(backlog.is_open());
     }
 }

@@ -1,4 +1,4 @@
-//! Finds what is wrong with requests and changed parameters: only the protocol knows what they mean.
+//! Validates requests and parameter changes, which only the protocol can interpret.
 
 use rumormill_core::dynamic::Hosted;
 use rumormill_core::plan::Fault;
@@ -7,10 +7,10 @@ use rumormill_core::{Launch, ParameterError, Parameters};
 use super::{Settings, SettingsError};
 
 impl Settings {
-    /// Checks every value, also those that only the protocol understands.
+    /// Validates every value, including those that only the protocol can interpret.
     ///
     /// # Errors
-    /// The first value that is wrong, by the path of its field.
+    /// The first invalid value, with the path of its field.
     pub fn validate_for<P: Launch>(&self) -> Result<(), SettingsError> {
         self.validate_with(Validators {
             is_request: &|text| P::request(text).is_some(),

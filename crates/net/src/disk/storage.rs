@@ -1,4 +1,4 @@
-//! What a disk holds, for reading and for the thread that commits.
+//! The storage engine, shared by readers and the committing thread.
 
 use std::io;
 use std::path::{Path, PathBuf};
@@ -6,7 +6,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 
-use super::ahead::Ahead;
+use super::preallocation::Preallocation;
 use super::{DiskError, Write};
 
 /// The name of the database's folder in a peer's folder.
@@ -26,10 +26,10 @@ const JOURNAL_BYTES: u64 = 64 << 20;
 
 /// A peer's database, which is made at the first write.
 #[derive(Clone)]
-pub(crate) struct Shelf {
+pub(crate) struct StorageEngine {
     path: Arc<Path>,
     open: Arc<Mutex<Option<Open>>>,
-    ahead: Arc<Mutex<Ahead>>,
+    preallocation: Arc<Mutex<Preallocation>>,
     cache_bytes: usize,
 }
 
@@ -39,18 +39,18 @@ struct Open {
     keys: Keyspace,
 }
 
-impl Shelf {
+impl StorageEngine {
     /// The database in `folder`, with what an earlier life wrote.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, DiskError> {
         let path: PathBuf = folder.join(FOLDER);
-        let shelf = Self { path: path.into(), open: Arc::default(), ahead: Arc::default(), cache_bytes };
+        let storage = Self { path: path.into(), open: Arc::default(), preallocation: Arc::default(), cache_bytes };
         if folder.join(HALF).exists() {
-            wipe(folder).map_err(|error| shelf.failed(error))?;
+            wipe(folder).map_err(|error| storage.failed(error))?;
         }
-        if shelf.path.exists() {
-            shelf.opened()?;
+        if storage.path.exists() {
+            storage.opened()?;
         }
-        Ok(shelf)
+        Ok(storage)
     }
 
     /// An error of this disk.
@@ -96,8 +96,8 @@ impl Shelf {
     pub fn commit(&self, writes: Vec<Write>) -> Result<(), DiskError> {
         let Open { database, keys } = self.opened()?;
         // Until the end, for whoever wrote to the log meanwhile would be overwritten.
-        let mut ahead = self.ahead.lock().unwrap_or_else(PoisonError::into_inner);
-        ahead.expect(&self.path, &writes);
+        let mut preallocation = self.preallocation.lock().unwrap_or_else(PoisonError::into_inner);
+        preallocation.expect(&self.path, &writes);
         let mut batch = database.batch().durability(Some(PersistMode::SyncData));
         for (key, value) in last_of_each(writes) {
             match value {
@@ -132,7 +132,7 @@ impl Shelf {
     }
 }
 
-impl std::fmt::Debug for Shelf {
+impl std::fmt::Debug for StorageEngine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         f.debug_tuple("Shelf").field(&self.path).finish()
     }
@@ -188,12 +188,12 @@ mod tests {
 
     type Content = BTreeMap<Vec<u8>, Vec<u8>>;
 
-    /// All that a shelf holds, and what single reads say of it.
-    fn content(shelf: &Shelf) -> Content {
+    /// All that a storage engine holds, and what single reads say of it.
+    fn content(storage: &StorageEngine) -> Content {
         let mut content = Content::new();
-        shelf.scan(b"", &mut |key, value| assert!(content.insert(key.to_vec(), value.to_vec()).is_none())).unwrap();
+        storage.scan(b"", &mut |key, value| assert!(content.insert(key.to_vec(), value.to_vec()).is_none())).unwrap();
         for key in [&[][..], &[0], &[1], &[2], &[1, 1]] {
-            assert_eq!(shelf.get(key).unwrap().as_ref(), content.get(key));
+            assert_eq!(storage.get(key).unwrap().as_ref(), content.get(key));
         }
         content
     }
@@ -219,8 +219,8 @@ mod tests {
                 1..12),
         ) {
             let folder = tempfile::tempdir().unwrap();
-            let open = |folder: &Path| Shelf::open(folder, 1 << 20).unwrap();
-            let (mut shelf, mut expected) = (open(folder.path()), Content::new());
+            let open = |folder: &Path| StorageEngine::open(folder, 1 << 20).unwrap();
+            let (mut storage, mut expected) = (open(folder.path()), Content::new());
             for (writes, then) in commits {
                 let writes: Vec<Write> =
                     writes.into_iter().map(|(key, value)| (key, value.map(|value| vec![value; 7]))).collect();
@@ -230,13 +230,13 @@ mod tests {
                         None => drop(expected.remove(&key)),
                     }
                 }
-                shelf.commit(writes).unwrap();
-                prop_assert_eq!(&content(&shelf), &expected);
+                storage.commit(writes).unwrap();
+                prop_assert_eq!(&content(&storage), &expected);
                 match then {
                     0 => {}
                     1 => {
-                        drop(shelf);
-                        shelf = open(folder.path());
+                        drop(storage);
+                        storage = open(folder.path());
                     }
                     _ => {
                         // As after a kill: its files as they are, and nobody has closed them.
@@ -245,7 +245,7 @@ mod tests {
                         prop_assert_eq!(&content(&open(killed.path())), &expected);
                     }
                 }
-                prop_assert_eq!(&content(&shelf), &expected);
+                prop_assert_eq!(&content(&storage), &expected);
             }
         }
     }
@@ -254,8 +254,8 @@ mod tests {
     fn a_commit_that_was_cut_short_never_was() {
         let folder = tempfile::tempdir().unwrap();
         let write = |key: u8| vec![(vec![key], Some(vec![7; 300]))];
-        let shelf = Shelf::open(folder.path(), 1 << 20).unwrap();
-        (0..3).for_each(|key| shelf.commit(write(key)).unwrap());
+        let storage = StorageEngine::open(folder.path(), 1 << 20).unwrap();
+        (0..3).for_each(|key| storage.commit(write(key)).unwrap());
         let killed = tempfile::tempdir().unwrap();
         copy(folder.path(), killed.path());
         let journals = std::fs::read_dir(killed.path().join(FOLDER)).unwrap().map(|file| file.unwrap().path());
@@ -264,12 +264,12 @@ mod tests {
         let bytes = std::fs::read(&journal).unwrap();
         let end = bytes.iter().rposition(|&byte| byte != 0).unwrap();
         std::fs::write(&journal, &bytes[..end - 100]).unwrap();
-        let after = Shelf::open(killed.path(), 1 << 20).unwrap();
+        let after = StorageEngine::open(killed.path(), 1 << 20).unwrap();
         let found = (0..3).map(|key| after.get(&[key]).unwrap().is_some()).collect::<Vec<_>>();
         assert_eq!(found, [true, true, false]);
         after.commit(write(9)).unwrap();
         drop(after);
-        assert!(Shelf::open(killed.path(), 1 << 20).unwrap().get(&[9]).unwrap().is_some());
+        assert!(StorageEngine::open(killed.path(), 1 << 20).unwrap().get(&[9]).unwrap().is_some());
     }
 
     /// Each file of a new database in turn is the last that a kill let through, when it was made and when it was wiped.
@@ -277,7 +277,7 @@ mod tests {
     fn a_disk_that_was_half_made_or_half_wiped_is_made_anew() {
         let made = tempfile::tempdir().unwrap();
         let write = || vec![(b"a".to_vec(), Some(vec![1]))];
-        Shelf::open(made.path(), 1 << 20).unwrap().commit(write()).unwrap();
+        StorageEngine::open(made.path(), 1 << 20).unwrap().commit(write()).unwrap();
         let mut files: Vec<_> = std::fs::read_dir(made.path().join(FOLDER)).unwrap().map(Result::unwrap).collect();
         files.sort_by_key(std::fs::DirEntry::file_name);
         assert!(files.len() > 2);
@@ -289,10 +289,10 @@ mod tests {
             }
             let missing = killed.path().join(left).join(missing.file_name());
             std::fs::remove_file(&missing).or_else(|_| std::fs::remove_dir_all(&missing)).unwrap();
-            let shelf = Shelf::open(killed.path(), 1 << 20).unwrap();
-            assert_eq!(shelf.get(b"a").unwrap(), None);
-            shelf.commit(write()).unwrap();
-            assert_eq!(shelf.get(b"a").unwrap(), Some(vec![1]));
+            let storage = StorageEngine::open(killed.path(), 1 << 20).unwrap();
+            assert_eq!(storage.get(b"a").unwrap(), None);
+            storage.commit(write()).unwrap();
+            assert_eq!(storage.get(b"a").unwrap(), Some(vec![1]));
             let left: Vec<_> = std::fs::read_dir(killed.path()).unwrap().map(|it| it.unwrap().file_name()).collect();
             assert_eq!(left, [FOLDER]);
         }
@@ -302,22 +302,22 @@ mod tests {
     #[test]
     fn what_is_committed_where_blocks_were_taken_ahead_is_there_after_a_kill() {
         let folder = tempfile::tempdir().unwrap();
-        let shelf = Shelf::open(folder.path(), 1 << 20).unwrap();
+        let storage = StorageEngine::open(folder.path(), 1 << 20).unwrap();
         let content = |thread: u8, number: u32| (format!("{thread} {number}").into_bytes(), vec![number as u8; 600]);
         std::thread::scope(|threads| {
             for thread in 0..4 {
-                let shelf = shelf.clone();
+                let storage = storage.clone();
                 threads.spawn(move || {
                     for number in 0..700 {
                         let (key, value) = content(thread, number);
-                        shelf.commit(vec![(key, Some(value))]).unwrap();
+                        storage.commit(vec![(key, Some(value))]).unwrap();
                     }
                 });
             }
         });
         let killed = tempfile::tempdir().unwrap();
         copy(folder.path(), killed.path());
-        let after = Shelf::open(killed.path(), 1 << 20).unwrap();
+        let after = StorageEngine::open(killed.path(), 1 << 20).unwrap();
         for (key, value) in (0..4).flat_map(|thread| (0..700).map(move |number| content(thread, number))) {
             assert_eq!(after.get(&key).unwrap(), Some(value), "{}", key.escape_ascii());
         }
@@ -326,11 +326,11 @@ mod tests {
     #[test]
     fn a_disk_has_one_owner_and_can_be_wiped() {
         let folder = tempfile::tempdir().unwrap();
-        let shelf = Shelf::open(folder.path(), 1 << 20).unwrap();
+        let storage = StorageEngine::open(folder.path(), 1 << 20).unwrap();
         wipe(folder.path()).unwrap();
-        shelf.commit(vec![(b"a".to_vec(), Some(vec![1]))]).unwrap();
-        assert!(Shelf::open(folder.path(), 1 << 20).unwrap_err().in_use());
-        drop(shelf);
+        storage.commit(vec![(b"a".to_vec(), Some(vec![1]))]).unwrap();
+        assert!(StorageEngine::open(folder.path(), 1 << 20).unwrap_err().in_use());
+        drop(storage);
         wipe(folder.path()).unwrap();
         assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0);
     }

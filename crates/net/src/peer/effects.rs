@@ -1,5 +1,5 @@
-//! Carries out what an activation asked for: messages to their links, indications to the layer above, and
-//! all of it into the trace.
+//! Applies the effects of an activation: sends messages to their links, passes indications to the application, and
+//! traces both.
 
 use bytes::Bytes;
 use rumormill_core::dynamic::Hosted;
@@ -7,13 +7,13 @@ use rumormill_core::trace::{BODY_BYTES_MAX, EventId, Kind, POSITION, RANGES, rel
 use rumormill_core::{Instant, PeerId, Wire as _};
 use tokio::sync::mpsc::error::TrySendError;
 
-use super::activation::{Observed, Wish};
+use super::activation::{Effect, Observed};
 use super::driver::{AT_ONCE, Driver};
+use crate::emitter::{brief, name_of};
+use crate::injector::Fate;
 use crate::link::{INBOX_FULL, Input, Outgoing, QUEUE_FULL, drop_message};
 use crate::loopback::Handed;
 use crate::queue::{Queue, give_way};
-use crate::scribe::{brief, name_of};
-use crate::weather::Fate;
 
 /// What the buffer for encoding messages may hold on to.
 const KEPT_BYTES: usize = 64 << 10;
@@ -24,8 +24,8 @@ impl<P: Hosted> Driver<P> {
     pub(super) async fn release(&mut self, durable: u64) {
         let now = self.clock.now();
         for count in 1.. {
-            let Some((cause, wishes)) = self.held.release(durable) else { return };
-            self.grant(now, cause, wishes);
+            let Some((cause, effects)) = self.held.release(durable) else { return };
+            self.grant(now, cause, effects);
             if count % AT_ONCE == 0 {
                 give_way().await;
             }
@@ -33,53 +33,53 @@ impl<P: Hosted> Driver<P> {
     }
 
     /// Carries out what an activation asked for.
-    pub(super) fn grant(&mut self, now: Instant, cause: Option<EventId>, wishes: impl IntoIterator<Item = Wish<P>>) {
-        for wish in wishes {
-            let scribe = &self.parts.scribe;
-            match wish {
-                Wish::Send { to, message } => match self.beside(to) {
+    pub(super) fn grant(&mut self, now: Instant, cause: Option<EventId>, effects: impl IntoIterator<Item = Effect<P>>) {
+        for effect in effects {
+            let emitter = &self.parts.emitter;
+            match effect {
+                Effect::Send { to, message } => match self.beside(to) {
                     Some(inbox) => self.hand_over(now, cause, to, &inbox, message),
                     None => self.send(now, cause, to, &message),
                 },
-                Wish::Indicate(indication) => {
-                    scribe.event(now, Kind::Indicated, |event| {
+                Effect::Indicate(indication) => {
+                    emitter.event(now, Kind::Indicated, |event| {
                         event.cause = cause;
                         event.text = brief(&indication);
                         event.name = name_of(&event.text);
                     });
-                    if self.parts.desk.is_some() {
-                        self.unheard.push_back(indication);
+                    if self.parts.channel.is_some() {
+                        self.undelivered.push_back(indication);
                         self.tell();
                     }
                 }
-                Wish::Progress { target, current, goal } => {
-                    if scribe.target(target, current, goal) {
-                        scribe.event(now, Kind::Progress, |event| {
+                Effect::Progress { target, current, goal } => {
+                    if emitter.target(target, current, goal) {
+                        emitter.event(now, Kind::Progress, |event| {
                             event.cause = cause;
                             event.name = target.into();
                             (event.value, event.goal) = (current, goal);
                         });
                     }
                 }
-                Wish::Done => {
-                    if scribe.done() {
-                        scribe.event(now, Kind::Done, |event| event.cause = cause);
+                Effect::Done => {
+                    if emitter.done() {
+                        emitter.event(now, Kind::Done, |event| event.cause = cause);
                     }
                 }
-                Wish::Observed(observed) => self.observe(now, cause, observed),
+                Effect::Observed(observed) => self.observe(now, cause, observed),
             }
         }
     }
 
     /// Tells the layer above what it has room for.
     pub(super) fn tell(&mut self) {
-        let Some(desk) = &self.parts.desk else { return };
-        while let Some(indication) = self.unheard.pop_front() {
-            match desk.indications.try_send(indication) {
+        let Some(channel) = &self.parts.channel else { return };
+        while let Some(indication) = self.undelivered.pop_front() {
+            match channel.indications.try_send(indication) {
                 Ok(()) => {}
-                Err(TrySendError::Full(indication)) => return self.unheard.push_front(indication),
+                Err(TrySendError::Full(indication)) => return self.undelivered.push_front(indication),
                 // Nobody listens any more.
-                Err(TrySendError::Closed(_)) => self.unheard.clear(),
+                Err(TrySendError::Closed(_)) => self.undelivered.clear(),
             }
         }
     }
@@ -93,8 +93,8 @@ impl<P: Hosted> Driver<P> {
             Observed::Measured { name, .. } => (Kind::Measured, name.clone()),
             Observed::Related { name, .. } => (Kind::Related, name.clone()),
         };
-        let scribe = &self.parts.scribe;
-        scribe.event(now, kind, |event| {
+        let emitter = &self.parts.emitter;
+        emitter.event(now, kind, |event| {
             event.cause = cause;
             match observed {
                 Observed::Joined(community) => {
@@ -107,7 +107,7 @@ impl<P: Hosted> Driver<P> {
                 Observed::Measured { value, .. } => (event.name, event.value) = (text.into(), value),
                 Observed::Related { peers, .. } => {
                     (event.name, event.value) = (text.into(), peers.len() as u64);
-                    event.text = related_text(peers.iter().filter_map(|&peer| scribe.number(peer)));
+                    event.text = related_text(peers.iter().filter_map(|&peer| emitter.number(peer)));
                 }
                 Observed::Note(_) => event.text = text,
             }
@@ -132,7 +132,7 @@ impl<P: Hosted> Driver<P> {
         if let Err(Handed { message, .. }) = inbox.try_put(Handed { from: self.parts.me, cause, message }) {
             let (frame, name) = (Bytes::new(), message.kind());
             let outgoing = Outgoing { to, frame, may_be_lost: false, sent: cause, name, bytes: 0, at: now };
-            drop_message(&self.parts.scribe, self.clock, &outgoing, INBOX_FULL);
+            drop_message(&self.parts.emitter, self.clock, &outgoing, INBOX_FULL);
         }
     }
 
@@ -148,7 +148,7 @@ impl<P: Hosted> Driver<P> {
         (self.body, self.mentions) = (body, mentions);
     }
 
-    /// Gives a message to the weather, and to its link when it is time.
+    /// Gives a message to the fault injector, and to its link when it is time.
     fn dispatch(
         &mut self,
         now: Instant,
@@ -168,7 +168,7 @@ impl<P: Hosted> Driver<P> {
             bytes: body.len(),
             at: now,
         };
-        let drop_for = |why| drop_message(&parts.scribe, self.clock, &outgoing(Bytes::new()), why);
+        let drop_for = |why| drop_message(&parts.emitter, self.clock, &outgoing(Bytes::new()), why);
         if body.len() > P::max_message_bytes(&parts.world.config) {
             return drop_for("longer than the protocol allows");
         }
@@ -176,11 +176,11 @@ impl<P: Hosted> Driver<P> {
             let input = Input::Message { from: to, cause: sent, body: Bytes::copy_from_slice(body) };
             return parts.inbox.try_put(input).unwrap_or_else(|_| drop_for(INBOX_FULL));
         }
-        let Some(weather) = &parts.world.weather else {
+        let Some(injector) = &parts.world.injector else {
             return parts.links.send(outgoing(parts.links.frame(to, sent, mentions, body)));
         };
         let receiver = parts.world.members.number(to).unwrap_or(0);
-        let fate = weather.borrow_mut().judge(parts.peerid, receiver, body.len(), now);
+        let fate = injector.borrow_mut().decide(parts.peerid, receiver, body.len(), now);
         let journey = match fate {
             Fate::Travels(journey) => journey,
             Fate::Lost(why) => return drop_for(why),
@@ -208,13 +208,13 @@ impl<P: Hosted> Driver<P> {
         message: &P::Message,
         body: &[u8],
     ) -> Option<EventId> {
-        let scribe = &self.parts.scribe;
-        scribe.count(|counts| {
+        let emitter = &self.parts.emitter;
+        emitter.count(|counts| {
             counts.sent += 1;
             counts.bytes += body.len() as u64;
         });
-        scribe.event(now, Kind::Sent, |event| {
-            event.other = scribe.number(to);
+        emitter.event(now, Kind::Sent, |event| {
+            event.other = emitter.number(to);
             event.cause = cause;
             if !message.community().is_empty() {
                 event.community = message.community().into();
@@ -228,11 +228,11 @@ impl<P: Hosted> Driver<P> {
 
     fn travel(&mut self, until: Instant, message: Outgoing) {
         if let Some(message) = self.travelling.push(until, message) {
-            drop_message(&self.parts.scribe, self.clock, &message, QUEUE_FULL);
+            drop_message(&self.parts.emitter, self.clock, &message, QUEUE_FULL);
         }
     }
 
-    /// Sends what the weather holds back no longer.
+    /// Sends what the fault injector holds back no longer.
     pub(super) fn depart(&mut self) {
         let now = self.clock.now();
         while let Some(message) = self.travelling.due(now) {

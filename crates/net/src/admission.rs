@@ -1,0 +1,167 @@
+//! The admission policy of a closed network: the capability chain that a node presents, and the peers that it admits.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use crate::PeerKey;
+use crate::capability::{CapabilityChain, CapabilityError, Granted, Right};
+use crate::clock::epoch_ns;
+
+/// Nodes whose chains are remembered, at most: beyond that, those who came first must be looked at again when they come
+/// again.
+const REMEMBERED_MAX: usize = 8_192;
+
+/// Keys that one who invites can revoke, at most.
+const REVOKED_MAX: usize = 1_024;
+
+/// What a node shows others, and whom it lets in. Clones are the same admission policy.
+#[derive(Clone, Debug)]
+pub struct AdmissionPolicy {
+    own: CapabilityChain,
+    state: Arc<Mutex<State>>,
+}
+
+#[derive(Debug, Default)]
+struct State {
+    /// Who revoked whom.
+    revoked: BTreeSet<(PeerKey, PeerKey)>,
+    /// Who was let in, and by which chain.
+    admitted: BTreeMap<PeerKey, CapabilityChain>,
+}
+
+impl State {
+    fn revoked_by(&self, who: PeerKey) -> impl Iterator<Item = PeerKey> {
+        let all = (who, PeerKey([0; 32]))..=(who, PeerKey([u8::MAX; 32]));
+        self.revoked.range(all).map(|(_, key)| *key)
+    }
+
+    fn check(&self, chain: &CapabilityChain, holder: &PeerKey, needs: Right) -> Result<Granted, CapabilityError> {
+        // Whoever let somebody in, or let in who did, may take that back.
+        let is_revoked =
+            |before: &[PeerKey], key: &PeerKey| before.iter().any(|by| self.revoked.contains(&(*by, *key)));
+        let given = chain.check(holder, now(), is_revoked)?;
+        if given.right < needs { Err(CapabilityError::Right { has: given.right, needs }) } else { Ok(given) }
+    }
+}
+
+impl AdmissionPolicy {
+    /// The admission policy of a node with this chain.
+    #[must_use]
+    pub fn new(own: CapabilityChain) -> Self {
+        Self { own, state: Arc::default() }
+    }
+
+    /// What the node shows others.
+    #[must_use]
+    pub const fn own(&self) -> &CapabilityChain {
+        &self.own
+    }
+
+    fn state(&self) -> MutexGuard<'_, State> {
+        self.state.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    /// Does this chain of this network give its holder a right, now?
+    ///
+    /// # Errors
+    /// When it does not: why.
+    pub fn check(&self, chain: &CapabilityChain, holder: &PeerKey, needs: Right) -> Result<Granted, CapabilityError> {
+        if chain.network() != self.own.network() {
+            return Err(CapabilityError::Network);
+        }
+        self.state().check(chain, holder, needs)
+    }
+
+    /// Lets a node in that has proved this key and shows this chain; returns for how long.
+    pub(crate) fn admit(&self, holder: PeerKey, chain: &[u8]) -> Result<Duration, CapabilityError> {
+        let chain = CapabilityChain::decode(chain)?;
+        let given = self.check(&chain, &holder, Right::Write)?;
+        let mut state = self.state();
+        if state.admitted.len() >= REMEMBERED_MAX {
+            state.admitted.clear();
+        }
+        state.admitted.insert(holder, chain);
+        Ok(Duration::from_secs(given.until.saturating_sub(now())))
+    }
+
+    /// Those whose word counts when they revoke somebody: who let this node in, or another one that it has met.
+    #[must_use]
+    pub fn inviters(&self) -> BTreeSet<PeerKey> {
+        let state = self.state();
+        let passes = state.admitted.values().chain([&self.own]);
+        let mut keys: BTreeSet<PeerKey> = passes.flat_map(|chain| chain.keys().rev().skip(1)).collect();
+        keys.insert(self.own.network());
+        keys
+    }
+
+    /// Whom somebody has revoked, as far as this admission policy has heard.
+    #[must_use]
+    pub fn revoked_by(&self, who: PeerKey) -> Vec<PeerKey> {
+        self.state().revoked_by(who).collect()
+    }
+
+    /// Somebody revokes these keys, for good. Returns who was let in and is not wanted any more.
+    pub fn revoke(&self, by: PeerKey, keys: impl IntoIterator<Item = PeerKey>) -> Vec<PeerKey> {
+        let mut state = self.state();
+        let room = REVOKED_MAX.saturating_sub(state.revoked_by(by).count());
+        state.revoked.extend(keys.into_iter().map(|key| (by, key)).take(room));
+        let out =
+            |(key, chain): (&PeerKey, &CapabilityChain)| state.check(chain, key, Right::Write).is_err().then_some(*key);
+        let unwanted: Vec<PeerKey> = state.admitted.iter().filter_map(out).collect();
+        unwanted.iter().for_each(|key| _ = state.admitted.remove(key));
+        unwanted
+    }
+}
+
+/// Seconds since the Unix epoch.
+fn now() -> u64 {
+    epoch_ns() / 1_000_000_000
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::{Identity, Invitation};
+
+    #[test]
+    fn whoever_invited_can_take_it_back() {
+        let [founder, admin, guest] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
+        let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
+        let given = |right| Granted { right, until: now() + 1_000 };
+        let invite = |chain: &CapabilityChain, by: &Identity, right, key| {
+            Invitation::new(chain, by, given(right), now()).unwrap().accept(key).unwrap()
+        };
+        let admins = invite(policy.own(), &founder, Right::Admin, admin.key());
+        let guests = invite(&admins, &admin, Right::Write, guest.key());
+        assert!(policy.admit(admin.key(), &admins.encode()).unwrap() > Duration::from_secs(900));
+        policy.admit(guest.key(), &guests.encode()).unwrap();
+        assert!(matches!(policy.admit(founder.key(), &guests.encode()), Err(CapabilityError::Holder)));
+        assert!(policy.inviters().contains(&admin.key()) && !policy.inviters().contains(&guest.key()));
+
+        // A guest revokes nobody.
+        assert_eq!(policy.revoke(guest.key(), [admin.key(), founder.key()]), []);
+        assert_eq!(policy.revoke(admin.key(), [guest.key(), founder.key()]), [guest.key()]);
+        assert!(matches!(policy.admit(guest.key(), &guests.encode()), Err(CapabilityError::Revoked)));
+        // Whoever hides a list, or has lost it, lets nobody in again.
+        assert_eq!(policy.revoke(admin.key(), []), []);
+        assert!(matches!(policy.admit(guest.key(), &guests.encode()), Err(CapabilityError::Revoked)));
+        // Without the admin, there are no guests of the admin's.
+        let friend = Identity::from_seed(&[4; 32]).key();
+        policy.admit(friend, &invite(&admins, &admin, Right::Write, friend).encode()).unwrap();
+        let out: BTreeSet<PeerKey> = policy.revoke(founder.key(), [admin.key()]).into_iter().collect();
+        assert_eq!(out, [admin.key(), friend].into());
+    }
+
+    #[test]
+    fn readers_and_strangers_are_no_nodes() {
+        let [founder, guest, stranger] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
+        let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
+        let given = Granted { right: Right::Read, until: u64::MAX };
+        let chain = Invitation::new(policy.own(), &founder, given, now()).unwrap().accept(guest.key()).unwrap();
+        assert!(policy.check(&chain, &guest.key(), Right::Read).is_ok());
+        assert!(matches!(policy.admit(guest.key(), &chain.encode()), Err(CapabilityError::Right { .. })));
+        let other = CapabilityChain::founder(stranger.key());
+        assert!(matches!(policy.admit(stranger.key(), &other.encode()), Err(CapabilityError::Network)));
+    }
+}

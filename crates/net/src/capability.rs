@@ -1,0 +1,383 @@
+//! Capability chains, which authorize membership of a closed network.
+//!
+//! A closed network is identified by its founder's key. A [`CapabilityChain`] is a sequence of grants that starts at
+//! that key: each grant is signed by the grantee of the previous one and confers at most the same rights. An inviter
+//! therefore needs no approval, and any peer can verify a chain offline. A chain is not secret: its holder must prove
+//! the key at which it ends.
+//!
+//! An [`Invitation`] is for a peer whose key is not yet known. It consists of a chain for a fresh key and that key's
+//! secret, with which the invitee signs the last grant, to its own key. Revocation applies to the keys in a chain: see
+//! [`AdmissionPolicy`].
+//!
+//! [`AdmissionPolicy`]: crate::AdmissionPolicy
+
+use rumormill_core::Signature;
+use serde::{Deserialize, Serialize};
+
+use crate::{Identity, IdentityError, PeerKey};
+
+/// Grants in a chain, at most.
+pub const MAX_GRANTS: usize = 8;
+
+/// Bytes of an encoded chain, at most.
+pub const MAX_CHAIN_BYTES: usize = 32 + 1 + MAX_GRANTS * (32 + 1 + 10 + 1 + 64);
+
+/// What is signed begins with this, so that a grant's signature means nothing elsewhere.
+const DOMAIN: &[u8] = b"rumormill pass 1\0";
+
+/// What somebody may do in a network. Who may do one thing may do those before it, too.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Right {
+    /// See what is there.
+    Read,
+    /// Change it, and keep it for others with a node of one's own.
+    Write,
+    /// Invite others.
+    Admin,
+}
+
+/// The right to do something, given to the owner of a key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+struct Grant {
+    to: PeerKey,
+    right: Right,
+    /// Seconds since the Unix epoch: it holds before that.
+    until: u64,
+    /// Is it for whoever has the key's secret, to hand on once?
+    is_open: bool,
+    /// By whom the grant before was given to.
+    signature: Signature,
+}
+
+/// A chain of grants.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct CapabilityChain {
+    network: PeerKey,
+    grants: Vec<Grant>,
+}
+
+/// What a chain gives.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Granted {
+    /// What its holder may do.
+    pub right: Right,
+    /// Seconds since the Unix epoch: until then.
+    pub until: u64,
+}
+
+/// What a key in the chain may hand on.
+#[derive(Clone, Copy, PartialEq, Eq)]
+enum Giver {
+    /// Whatever it has, also as an invitation.
+    Admin,
+    /// What it has, once, and not as an invitation.
+    Guest,
+    /// Nothing.
+    Nobody,
+}
+
+/// Why a chain lets nobody in.
+#[derive(Debug, thiserror::Error)]
+#[non_exhaustive]
+pub enum CapabilityError {
+    /// Not an encoded chain or invitation.
+    #[error("that is no pass")]
+    Malformed,
+    /// Of another network.
+    #[error("the pass is for another network")]
+    Network,
+    /// Its last grant is not for who shows it.
+    #[error("the pass is somebody else's")]
+    Holder,
+    /// A grant that nobody could give: not signed, or more than the giver has.
+    #[error("a grant in the pass was not anybody's to give")]
+    Forged,
+    /// Too late.
+    #[error("the pass has expired; ask for another invitation")]
+    Expired,
+    /// Somebody in the chain is not wanted any more.
+    #[error("the pass was revoked")]
+    Revoked,
+    /// It does not give enough.
+    #[error("the pass gives the right to {}, and this takes the right to {}", .has.name(), .needs.name())]
+    Right {
+        /// What it gives.
+        has: Right,
+        /// What is needed.
+        needs: Right,
+    },
+    /// No room for another grant.
+    #[error("so many have handed the right on already that nobody can be invited by it")]
+    Long,
+    /// No fresh key.
+    #[error(transparent)]
+    Identity(#[from] IdentityError),
+}
+
+impl Right {
+    /// In a word.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Read => "read",
+            Self::Write => "write",
+            Self::Admin => "admin",
+        }
+    }
+}
+
+impl CapabilityChain {
+    /// The founder's, who may do everything for ever.
+    #[must_use]
+    pub const fn founder(network: PeerKey) -> Self {
+        Self { network, grants: Vec::new() }
+    }
+
+    /// The key that names the network.
+    #[must_use]
+    pub const fn network(&self) -> PeerKey {
+        self.network
+    }
+
+    /// The keys in the chain, the founder's first and the holder's last.
+    pub fn keys(&self) -> impl DoubleEndedIterator<Item = PeerKey> {
+        std::iter::once(self.network).chain(self.grants.iter().map(|grant| grant.to))
+    }
+
+    /// The chain with one grant more.
+    fn and(&self, by: &Identity, to: PeerKey, given: Granted, is_open: bool) -> Result<Self, CapabilityError> {
+        if self.grants.len() >= MAX_GRANTS {
+            return Err(CapabilityError::Long);
+        }
+        let Granted { right, until } = given;
+        let signature = by.sign(&signed_bytes(&self.network, &to, given, is_open));
+        let mut grants = self.grants.clone();
+        grants.push(Grant { to, right, until, is_open, signature });
+        Ok(Self { network: self.network, grants })
+    }
+
+    /// What the chain gives the owner of `holder` at a time, in seconds since the Unix epoch. `is_revoked` is asked of
+    /// each key
+    /// in the chain, with those before it.
+    ///
+    /// # Errors
+    /// When it gives nothing.
+    pub fn check(
+        &self,
+        holder: &PeerKey,
+        now: u64,
+        is_revoked: impl Fn(&[PeerKey], &PeerKey) -> bool,
+    ) -> Result<Granted, CapabilityError> {
+        let mut before = vec![self.network];
+        let mut given = Granted { right: Right::Admin, until: u64::MAX };
+        let mut giver = Giver::Admin;
+        for Grant { to, right, until, is_open, signature } in &self.grants {
+            let by = before[before.len() - 1];
+            let new = Granted { right: *right, until: *until };
+            let may_give = giver == Giver::Admin || giver == Giver::Guest && !is_open;
+            let is_given = may_give && *right <= given.right;
+            if !is_given || !by.verify(&signed_bytes(&self.network, to, new, *is_open), signature) {
+                return Err(CapabilityError::Forged);
+            }
+            if is_revoked(&before, to) {
+                return Err(CapabilityError::Revoked);
+            }
+            given = Granted { right: *right, until: given.until.min(*until) };
+            giver = match right {
+                _ if *is_open => Giver::Guest,
+                Right::Admin => Giver::Admin,
+                Right::Read | Right::Write => Giver::Nobody,
+            };
+            before.push(*to);
+        }
+        match before.last() {
+            Some(last) if last != holder => Err(CapabilityError::Holder),
+            _ if now >= given.until => Err(CapabilityError::Expired),
+            _ => Ok(given),
+        }
+    }
+
+    /// The chain as bytes.
+    #[must_use]
+    pub fn encode(&self) -> Vec<u8> {
+        postcard::to_stdvec(self).unwrap_or_default()
+    }
+
+    /// The chain in these bytes; whether it holds is not looked at.
+    ///
+    /// # Errors
+    /// When there is none.
+    pub fn decode(bytes: &[u8]) -> Result<Self, CapabilityError> {
+        if bytes.len() > MAX_CHAIN_BYTES {
+            return Err(CapabilityError::Malformed);
+        }
+        match postcard::take_from_bytes::<Self>(bytes) {
+            Ok((chain, [])) if chain.grants.len() <= MAX_GRANTS => Ok(chain),
+            _ => Err(CapabilityError::Malformed),
+        }
+    }
+}
+
+/// A chain for whoever has it, to be made one's own.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Invitation {
+    chain: CapabilityChain,
+    secret: [u8; 32],
+}
+
+impl Invitation {
+    /// Invites whoever gets this, by a chain of one's own.
+    ///
+    /// # Errors
+    /// When the chain does not allow it, or there is no randomness.
+    pub fn new(chain: &CapabilityChain, by: &Identity, given: Granted, now: u64) -> Result<Self, CapabilityError> {
+        let own = chain.check(&by.key(), now, |_, _| false)?;
+        if own.right < Right::Admin {
+            return Err(CapabilityError::Right { has: own.right, needs: Right::Admin });
+        }
+        let guest = Identity::random()?;
+        let given = Granted { right: given.right, until: given.until.min(own.until) };
+        Ok(Self { chain: chain.and(by, guest.key(), given, true)?, secret: *guest.seed() })
+    }
+
+    /// The chain, which ends with the invitation's own key. Who revokes that key revokes all who came by the
+    /// invitation.
+    #[must_use]
+    pub const fn chain(&self) -> &CapabilityChain {
+        &self.chain
+    }
+
+    /// The former name of [`Invitation::chain`].
+    #[deprecated(note = "renamed to `chain`")]
+    #[must_use]
+    pub const fn pass(&self) -> &CapabilityChain {
+        self.chain()
+    }
+
+    /// The invitation's own key.
+    #[must_use]
+    pub fn key(&self) -> PeerKey {
+        Identity::from_seed(&self.secret).key()
+    }
+
+    /// A chain for the owner of `key`, for as long as the invitation holds.
+    ///
+    /// # Errors
+    /// When it is no invitation of anybody's.
+    pub fn accept(&self, key: PeerKey) -> Result<CapabilityChain, CapabilityError> {
+        let guest = Identity::from_seed(&self.secret);
+        let given = self.chain.check(&guest.key(), 0, |_, _| false)?;
+        self.chain.and(&guest, key, given, false)
+    }
+}
+
+impl std::fmt::Debug for Invitation {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_struct("Invitation").field("pass", &self.chain).finish_non_exhaustive()
+    }
+}
+
+fn signed_bytes(network: &PeerKey, to: &PeerKey, Granted { right, until }: Granted, is_open: bool) -> Vec<u8> {
+    let what = [right as u8, u8::from(is_open)];
+    [DOMAIN, &network.0, &to.0, &what, &until.to_be_bytes()].concat()
+}
+
+/// For the fuzzer: whatever decodes encodes to the same bytes, and checking it does no harm.
+///
+/// # Panics
+/// When it does.
+pub(crate) fn fuzz_chain(bytes: &[u8]) {
+    if let Ok(chain) = CapabilityChain::decode(bytes) {
+        assert_eq!(
+            CapabilityChain::decode(&chain.encode()).ok().as_ref(),
+            Some(&chain),
+            "a pass that decodes must encode to itself"
+        );
+        let _ = chain.check(&chain.network(), 0, |_, _| false);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+
+    use super::*;
+
+    fn identity(seed: u8) -> Identity {
+        Identity::from_seed(&[seed; 32])
+    }
+
+    fn given(right: Right, until: u64) -> Granted {
+        Granted { right, until }
+    }
+
+    fn nobody(_: &[PeerKey], _: &PeerKey) -> bool {
+        false
+    }
+
+    #[test]
+    fn a_guest_may_do_what_the_invitation_says_and_for_as_long() {
+        let (founder, guest) = (identity(1), identity(2));
+        let chain = CapabilityChain::founder(founder.key());
+        assert_eq!(chain.check(&founder.key(), 9, nobody).unwrap(), given(Right::Admin, u64::MAX));
+        assert!(matches!(chain.check(&guest.key(), 9, nobody), Err(CapabilityError::Holder)));
+
+        let invitation = Invitation::new(&chain, &founder, given(Right::Write, 100), 9).unwrap();
+        let chain = invitation.accept(guest.key()).unwrap();
+        assert_eq!(chain.check(&guest.key(), 99, nobody).unwrap(), given(Right::Write, 100));
+        assert!(matches!(chain.check(&guest.key(), 100, nobody), Err(CapabilityError::Expired)));
+        assert!(matches!(chain.check(&identity(3).key(), 9, nobody), Err(CapabilityError::Holder)));
+        let more = Invitation::new(&chain, &guest, given(Right::Read, 100), 9);
+        assert!(matches!(more, Err(CapabilityError::Right { has: Right::Write, needs: Right::Admin })));
+    }
+
+    #[test]
+    fn who_invites_gives_no_more_than_they_have() {
+        let (founder, admin, guest) = (identity(1), identity(2), identity(3));
+        let chain = CapabilityChain::founder(founder.key());
+        let invitation = Invitation::new(&chain, &founder, given(Right::Admin, 100), 9).unwrap();
+        let chain = invitation.accept(admin.key()).unwrap();
+        let invitation = Invitation::new(&chain, &admin, given(Right::Write, u64::MAX), 9).unwrap();
+        let last = invitation.accept(guest.key()).unwrap();
+        assert_eq!(last.check(&guest.key(), 9, nobody).unwrap(), given(Right::Write, 100));
+        // Whoever revokes an invitation revokes all who came by it.
+        let is_revoked = |before: &[PeerKey], key: &PeerKey| *key == invitation.key() && before.contains(&admin.key());
+        assert!(matches!(last.check(&guest.key(), 9, is_revoked), Err(CapabilityError::Revoked)));
+        assert!(chain.check(&admin.key(), 9, is_revoked).is_ok());
+    }
+
+    #[test]
+    fn nobody_helps_themselves() {
+        let (founder, guest, friend) = (identity(1), identity(2), identity(3));
+        let own = CapabilityChain::founder(founder.key());
+        let invitation = Invitation::new(&own, &founder, given(Right::Write, 100), 9).unwrap();
+        let chain = invitation.accept(guest.key()).unwrap();
+        let inviter = Identity::from_seed(&invitation.secret);
+        let forged = [
+            chain.and(&guest, friend.key(), given(Right::Write, 100), false),
+            invitation.chain.and(&inviter, guest.key(), given(Right::Admin, 100), false),
+            invitation.chain.and(&inviter, friend.key(), given(Right::Write, 100), true),
+            own.and(&guest, guest.key(), given(Right::Write, 100), false),
+        ];
+        for chain in forged.map(Result::unwrap) {
+            let holder = chain.keys().last().unwrap();
+            assert!(matches!(chain.check(&holder, 9, nobody), Err(CapabilityError::Forged)), "{chain:?}");
+        }
+        let mut later = chain.clone();
+        later.grants[1].until = 1_000;
+        assert!(matches!(later.check(&guest.key(), 9, nobody), Err(CapabilityError::Forged)));
+    }
+
+    proptest! {
+        #[test]
+        fn a_pass_comes_back_and_hostile_bytes_are_refused(bytes: Vec<u8>, cut in 0_usize..200) {
+            fuzz_chain(&bytes);
+            let chain = CapabilityChain::founder(identity(1).key()).and(&identity(1), identity(2).key(), given(Right::Read, 7), false);
+            let chain = chain.unwrap();
+            let bytes = chain.encode();
+            prop_assert_eq!(CapabilityChain::decode(&bytes).unwrap(), chain);
+            prop_assert!(CapabilityChain::decode(&bytes[..cut.min(bytes.len() - 1)]).is_err());
+        }
+    }
+}
