@@ -1,6 +1,6 @@
 //! Events per second and memory per peer of our simulator, beside turmoil and madsim on the same work.
 //!
-//! `cargo bench` prints the table; `cargo bench -- ping` only the rows whose name has "ping". Each case
+//! `cargo bench -p rumormill-benches --bench simulators` prints the table; with `-- ping`, only the rows whose name has "ping". Each case
 //! runs in a process of its own, so that peak memory is its own, and long enough to be timed: small runs
 //! are repeated with further seeds for at least a second. Setting the peers up is not timed.
 //!

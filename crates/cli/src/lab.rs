@@ -28,6 +28,13 @@ impl Lab {
         Self { registry: self.registry.protocol::<P>(name), ..self }
     }
 
+    /// As [`Lab::protocol`], and compiles a simulator for this protocol alone. Unrecorded, unchecked runs of millions of
+    /// peers are faster and smaller on it; every build takes longer.
+    #[must_use]
+    pub fn protocol_monomorphized<P: Simulate + Clone + Serialize>(self, name: &'static str) -> Self {
+        Self { registry: self.registry.protocol_monomorphized::<P>(name), ..self }
+    }
+
     /// Adds a folder of experiments, besides `experiments` in the current folder.
     #[must_use]
     pub fn experiments(self, folder: impl Into<PathBuf>) -> Self {
