@@ -1,11 +1,14 @@
-//! A distributed hash table: key-based routing by Chord or Kademlia ([`ring`]), replicated keys on top of it ([`dht`]),
-//! content-addressed blocks and their exchange ([`content`]), and the storage node that combines them ([`depot`]).
+//! A distributed hash table: key-based routing by Chord or Kademlia ([`ring`]), Dynamo-style replication on top of it
+//! ([`dht`]), content-addressed blocks and their BitTorrent-style exchange ([`content`]), and the node that combines
+//! them ([`storage_node`]).
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod content;
-pub mod depot;
+mod deprecated;
 pub mod dht;
 pub mod ring;
+pub mod storage_node;
 
-pub use depot::Depot;
+pub use deprecated::root::*;
 pub use dht::Dht;
+pub use storage_node::StorageNode;

@@ -1,9 +1,9 @@
-//! A block: some data, or the hashes of the blocks below it.
+//! The block format: a block holds either data or the hashes of its children in the Merkle tree.
 //!
-//! A block is a tag and what follows it. Data follows as it is. Of a branch follow the length of all data below it (8
-//! bytes, little-endian) and the hashes of its children (32 bytes each). The length decides the shape: up to
-//! [`DATA_MAX`] bytes are one block, and longer content is cut into as few children as possible, of which all but the
-//! last have the same length, a power of 1024 times [`DATA_MAX`]. Each child is the root of a content itself.
+//! A block is a tag and a body. A data block's body is the raw data. A branch's body is the total length of the data
+//! below it (8 bytes, little-endian) and its children's hashes (32 bytes each). The length determines the tree's shape:
+//! up to [`DATA_MAX`] bytes form one block, and longer content is split into as few children as possible, all but the
+//! last of the same length, a power of 1024 times [`DATA_MAX`]. Each child is itself a content root.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,4 +1,4 @@
-//! From bytes to blocks.
+//! Splits a byte stream into the blocks of a Merkle tree.
 
 use super::block::{self, DATA_MAX, Kind};
 use crate::ring::Id;

@@ -1,8 +1,9 @@
-//! Directories: lists of names, each with the root of what it names.
+//! Directories: lists of names, each with the root hash of its content.
 //!
-//! An entry is its kind (1 byte), the length of its name (1), the length of what it names (8, little-endian), the root
-//! (32) and the name. Names are ordered as bytes, so that equal directories have equal roots. There are no links: what
-//! they lead to may not exist elsewhere, or be none of the reader's business. Whoever packs a directory refuses them.
+//! An entry consists of its kind (1 byte), the name's length (1), the content's length (8, little-endian), the root
+//! hash (32) and the name. Names are sorted bytewise, so equal directories have equal roots. Symbolic links are not
+//! supported, because their target may not exist on another machine or may be private to it; packing a directory
+//! rejects them.
 
 use super::block::{Expected, Kind, Refused};
 use crate::ring::Id;

@@ -1,17 +1,17 @@
-//! Content: files and directories as blocks whose hashes make a tree, so that one hash verifies everything.
+//! Content addressing: files and directories as Merkle trees of blocks, verified by a single root hash.
 //!
-//! A file is cut into blocks of 32 KiB; lists of their hashes are blocks too, up to a single one, the root (Merkle,
-//! "A Digital Signature Based on a Conventional Encryption Function", CRYPTO 1987). A directory is a list of names with
-//! roots, and this list is cut up like a file. Every block stands for itself: whoever has a block and its hash can
-//! check it, wherever it comes from, so a hash table may keep each under its hash, and a swarm fetch them from anybody.
+//! A file is split into 32 KiB blocks; lists of their hashes are blocks too, up to a single root (Merkle, "A Digital
+//! Signature Based on a Conventional Encryption Function", CRYPTO 1987). A directory is a list of names and roots,
+//! split like a file. Each block can be verified against its hash alone, so a hash table can store it under that hash
+//! and a swarm can fetch it from any peer.
 //!
-//! [`Builder`] makes blocks of bytes, [`Reader`] bytes of blocks, [`Entry`] and [`Listing`] are about directories. All of
-//! them stream: they hold a few blocks, however long the content is.
+//! [`Builder`] turns bytes into blocks, [`Reader`] turns blocks into bytes, and [`Entry`] and [`Listing`] handle
+//! directories. All of them stream: they buffer a few blocks regardless of the content's length.
 //!
-//! [`swarm`] brings content from peer to peer.
+//! [`swarm`] transfers content between peers.
 //!
-//! Equal bytes have equal roots, and any other tree of the same bytes is refused: the shape of a tree follows from the
-//! length of its content.
+//! The encoding is canonical: the content's length determines the tree's shape, so equal bytes have equal roots and any
+//! other tree over the same bytes is rejected.
 
 mod block;
 mod build;

@@ -1,4 +1,4 @@
-//! From blocks to bytes.
+//! Verifies blocks and reassembles them into a byte stream.
 
 use super::block::{Block, Expected, Kind, Refused};
 use crate::ring::Id;

@@ -1,4 +1,4 @@
-//! Trees of many lengths, and hostile ones.
+//! Tests of Merkle trees of many lengths, and of malformed trees.
 
 use std::collections::BTreeMap;
 

@@ -1,10 +1,10 @@
-//! Attackers: peers that take part in the ring, and do harm. In simulations only, to measure what helps.
+//! Malicious peers that take part in the ring. They exist only in simulations, to measure the defenses.
 
 use rumormill_core::{Context, Instant, PeerId};
 
-use super::calls::{Asker, Deed};
-use super::message::{Copy, Route};
-use super::version::{CallId, Write};
+use super::coordinator::{Caller, Operation};
+use super::message::{ReplicaState, Route};
+use super::version_vector::{CallId, Write};
 use super::{Dht, Message, Options, Timer, VALUE_MAX, Value};
 use crate::ring::Id;
 
@@ -29,8 +29,8 @@ impl Dht {
         cx.config.attack.filter(|_| self.seat.peerid >= cx.config.attackers)
     }
 
-    /// An attacker answers in its own way. False: it does what everybody would do.
-    pub(super) fn betray(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: &Message) -> bool {
+    /// Handles a message as an attacker. Returns false if it is to be handled normally.
+    pub(super) fn respond_as_attacker(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: &Message) -> bool {
         let Some(attack @ (Attack::Drop | Attack::Forge)) = self.attack(cx) else { return false };
         match message {
             Message::Write { ticket, .. } => cx.send(from, Message::Kept { ticket: *ticket, seen: None }),
@@ -44,7 +44,7 @@ impl Dht {
                 } else {
                     forge(cx, *key, &mut versions);
                 }
-                let copy = Copy { versions, now: cx.now };
+                let copy = ReplicaState { versions, now: cx.now };
                 cx.send(from, Message::Have { ticket: *ticket, copy, whole: true, route: Route::Right });
             }
             _ => return false,
@@ -57,8 +57,8 @@ impl Dht {
         let (values, pause) = FLOOD;
         for _ in 0..values {
             let value = Value::Bytes(vec![0; VALUE_MAX].into());
-            let (key, deed) = (Id::random(&mut cx.rng), Deed::Write(Some((value, None)), None));
-            self.call(cx, Asker::Above(0), key, deed, &Options::default());
+            let (key, deed) = (Id::random(&mut cx.rng), Operation::Write(Some((value, None)), None));
+            self.call(cx, Caller::Above(0), key, deed, &Options::default());
         }
         cx.set_timer(pause, Timer::Load);
     }

@@ -1,4 +1,4 @@
-//! What all nodes of a hash table share.
+//! Configuration shared by all nodes of a hash table.
 
 use std::time::Duration;
 
@@ -8,47 +8,57 @@ use super::attack::Attack;
 use super::load;
 use crate::ring::{self, Ring};
 
-/// Copies of each key, at most.
-pub const COPIES_MAX: usize = 16;
+/// The maximum number of replicas per key.
+pub const REPLICATION_FACTOR_MAX: usize = 16;
 
 /// What all nodes of a hash table share.
 #[derive(Clone, Debug)]
 pub struct Config {
     /// The ring's.
     pub ring: ring::Config,
-    /// N: so many peers hold each key, 1 to [`COPIES_MAX`], if the ring has as many.
+    /// Replication factor N: replicas per key, 1 to [`REPLICATION_FACTOR_MAX`], if the ring has that many peers.
+    #[doc(alias = "replication_factor")]
     pub copies: usize,
-    /// R: so many of them must answer a read. When R + W > N, a read sees the write before it.
+    /// Read quorum R: the replicas that must answer a read. If R + W > N, a read sees the preceding write.
+    #[doc(alias = "read_quorum")]
     pub read: usize,
-    /// W: so many of them must have written.
+    /// Write quorum W: the replicas that must acknowledge a write.
+    #[doc(alias = "write_quorum")]
     pub write: usize,
-    /// Who does not answer for so long is passed over.
+    /// Replica timeout: a replica that has not responded by then is skipped.
+    #[doc(alias = "replica_timeout")]
     pub answer_within: Duration,
-    /// A call fails after so long.
+    /// Timeout of a whole operation.
+    #[doc(alias = "timeout")]
     pub patience: Duration,
-    /// How often a node goes through its range with those who keep copies, about.
+    /// Anti-entropy interval: about how often an owner reconciles its range with its replicas.
+    #[doc(alias = "anti_entropy")]
     pub sync_every: Duration,
-    /// Deleted keys are remembered for so long, at least. Who was away for longer must come back without its disk, or what was
-    /// deleted comes back with it.
+    /// Tombstone retention: the minimum time that deleted keys are remembered. A node that was down for longer must
+    /// return with an empty disk, or it resurrects deleted values.
+    #[doc(alias = "tombstone")]
     pub remember_deleted: Duration,
     /// A node that leaves hands over what it has for so long, at most.
     pub leave_within: Duration,
     /// What each node does by itself.
     pub load: load::Config,
-    /// So many bytes a second one peer may have this node keep, with ten seconds' worth at once; none: as many as it likes.
+    /// Rate limit: the bytes per second that one peer may store on this node, with a burst of ten seconds' worth.
+    /// `None` is unlimited.
+    #[doc(alias = "rate_limit")]
     pub intake: Option<u64>,
     /// What attackers do, if there are any.
     pub attack: Option<Attack>,
     /// Peers with this number and higher ones are attackers.
     pub(super) attackers: u32,
-    /// A known mistake, planted to show that it is found.
-    pub flaw: Option<Flaw>,
+    /// Injected bug, to show that the checks find it.
+    #[doc(alias = "injected_bug")]
+    pub flaw: Option<InjectedBug>,
 }
 
-/// A mistake that hash tables have made.
+/// A known hash table bug, injected to show that the checks find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Flaw {
+pub enum InjectedBug {
     /// A write is acknowledged when one holder has it. The others get it when the owner next goes through its range with
     /// them; if the holder loses its disk before, nobody has it.
     AnswersAlone,
@@ -59,7 +69,7 @@ impl Config {
     /// `patience`, `sync_every`, `remember_deleted`, `leave_within`, `intake` (0: no limit), `attack`, `attackers` (their
     /// share), `flaw`, and the load's.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
-        let copies = count(parameters, "copies", 3, 1, COPIES_MAX)?;
+        let copies = count(parameters, "copies", 3, 1, REPLICATION_FACTOR_MAX)?;
         let ring = Ring::config(parameters)?;
         if ring.overlay != ring::Overlay::Chord {
             let why = "a hash table needs \"chord\": its copies are at those who follow each other".to_string();
@@ -69,8 +79,8 @@ impl Config {
             ring,
             copies,
             // A ring with fewer copies asks fewer.
-            read: count(parameters, "read", copies / 2 + 1, 1, COPIES_MAX)?.min(copies),
-            write: count(parameters, "write", copies / 2 + 1, 1, COPIES_MAX)?.min(copies),
+            read: count(parameters, "read", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
+            write: count(parameters, "write", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
             answer_within: span(parameters, "answer_within", Duration::from_millis(300))?,
             patience: span(parameters, "patience", Duration::from_secs(10))?,
             sync_every: span(parameters, "sync_every", Duration::from_secs(2))?,
@@ -86,8 +96,8 @@ impl Config {
 }
 
 /// A mistake by its name, or `none`.
-fn flaw(parameters: &Parameters) -> Result<Option<Flaw>, ParameterError> {
-    one_of(parameters, "flaw", &[("answers-alone", Flaw::AnswersAlone)])
+fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
+    one_of(parameters, "flaw", &[("answers-alone", InjectedBug::AnswersAlone)])
 }
 
 /// An attack by its name, or `none`.

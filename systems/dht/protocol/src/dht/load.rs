@@ -1,7 +1,7 @@
-//! What nodes write and read by themselves, so that there is something to see and to judge.
+//! Synthetic load: reads and writes that nodes issue themselves, so that a run has activity to show and check.
 //!
-//! Each node has keys of its own, which only it writes, so it knows what must be there; and it reads everybody's, or its
-//! own to compare.
+//! Each node is the only writer of its own keys, so it knows their expected values. It reads any node's keys, or its
+//! own to verify them.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,8 +9,8 @@ use std::time::Duration;
 use rumormill_core::{Context, ParameterError, Parameters};
 use serde::{Deserialize, Serialize};
 
-use super::calls::{Asker, Deed, Outcome};
 use super::config::{count, span};
+use super::coordinator::{Caller, Operation, Outcome};
 use super::{Content, Dht, Options, TARGET, Timer, Value, signed_key};
 use crate::ring::Id;
 use rumormill_core::parameters::flag;
@@ -140,14 +140,14 @@ impl Dht {
             return;
         }
         self.load.begun += 1;
-        let asker = Asker::Load(self.load.begun as u64);
+        let asker = Caller::Load(self.load.begun as u64);
         let number = cx.rng.below(config.keys as u64);
         let name = key(self.seat.peerid, number);
         let own = if config.signed { signed_key(&cx.public_key(), name) } else { name };
         if cx.rng.chance(0.5) {
             let of = |cx: &mut Context<'_, Self>| cx.rng.below(config.peers.into()) as u32 + 1;
             let key = if config.own { own } else { key(of(cx), number) };
-            return self.call(cx, asker, key, Deed::Get, &Options::default());
+            return self.call(cx, asker, key, Operation::Get, &Options::default());
         }
         let value = format!("{}.{}", self.seat.peerid, self.load.begun);
         let value = (!cx.rng.chance(0.1)).then(|| Value::from(value.as_str()));
@@ -155,14 +155,14 @@ impl Dht {
         // Before anybody hears of it.
         self.load.store(cx);
         let deed = match config.signed {
-            true => Deed::Sign { name, value, keep_for: None },
-            false => Deed::Write(value.map(|value| (value, None)), None),
+            true => Operation::Sign { name, value, keep_for: None },
+            false => Operation::Write(value.map(|value| (value, None)), None),
         };
         self.call(cx, asker, own, deed, &Options::default());
     }
 
     /// A call is over.
-    pub(super) fn hear_load(&mut self, cx: &mut Context<'_, Self>, key: Id, outcome: &Outcome) {
+    pub(super) fn handle_load(&mut self, cx: &mut Context<'_, Self>, key: Id, outcome: &Outcome) {
         self.load.over += 1;
         match outcome {
             Outcome::Done(Ok(_)) => {

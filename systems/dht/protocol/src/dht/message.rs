@@ -1,12 +1,12 @@
-//! What nodes say to each other.
+//! Messages between hash table nodes.
 
 use rumormill_core::{Instant, PeerId, Wire};
 use serde::{Deserialize, Serialize};
 
-use super::compare::{Compared, Sum};
+use super::preference_list::PreferenceList;
 use super::range::Range;
-use super::route::Territory;
-use super::{Seen, Versions, Write};
+use super::range_digest::{Compared, RangeDigest};
+use super::{VersionVector, Versions, Write};
 use crate::ring::{self, Id};
 
 /// What nodes say to each other. `ticket` is the number of a call at whoever was asked for it; answers have it, too.
@@ -24,12 +24,13 @@ pub enum Message {
         /// [`Have::route`](Message::Have).
         view: Option<u64>,
     },
-    /// This.
+    /// Read response: the replica's versions of the key.
+    #[doc(alias = "read_response")]
     Have {
         /// Which call.
         ticket: u64,
         /// What the sender has.
-        copy: Copy,
+        copy: ReplicaState,
         /// Is that all that there is? Not when it is new here, or was away.
         whole: bool,
         /// To who was mistaken about the holders: who they are.
@@ -46,7 +47,8 @@ pub enum Message {
         /// The other holders.
         others: Vec<PeerId>,
     },
-    /// Let these have the key as well.
+    /// Replication request: the receiver replicates the key to these peers as well.
+    #[doc(alias = "replicate")]
     Spread {
         /// Which call.
         ticket: u64,
@@ -55,42 +57,47 @@ pub enum Message {
         /// Whom.
         to: Vec<PeerId>,
     },
-    /// Take this copy, and tell who sees to the call.
+    /// Replica write: store these versions and acknowledge to the coordinator.
+    #[doc(alias = "replicate")]
     Keep {
         /// Which call, and who sees to it.
         call: (PeerId, u64),
         /// The key.
         key: Id,
         /// What the sender has.
-        copy: Copy,
+        copy: ReplicaState,
     },
-    /// It is on disk.
+    /// Write acknowledgement: the versions are on disk.
+    #[doc(alias = "ack")]
     Kept {
         /// Which call.
         ticket: u64,
         /// What the writer has seen now, when nothing else stands beside what it wrote.
-        seen: Option<Seen>,
+        seen: Option<VersionVector>,
     },
-    /// There are too many values that the writer has not seen.
+    /// Sibling limit reached: the key has too many values that the writer has not seen.
+    #[doc(alias = "too_many_siblings")]
     Crowded {
         /// Which call.
         ticket: u64,
     },
-    /// The sender owns this range, and the receiver keeps copies of what is in it.
+    /// Owned range announcement: the sender owns this range and the receiver is one of its replicas.
+    #[doc(alias = "owned_range")]
     Charge {
         /// The range.
         range: Range,
         /// Has the receiver all that there is?
         whole: bool,
     },
-    /// What the sender holds of a range: what does the receiver?
+    /// Anti-entropy request: the sender's digest of a range.
+    #[doc(alias = "anti_entropy")]
     Compare {
         /// Which session.
         ticket: u64,
         /// The range.
         range: Range,
         /// What the sender holds.
-        sum: Sum,
+        sum: RangeDigest,
     },
     /// That is the same, or not.
     Compared {
@@ -113,14 +120,14 @@ pub enum Message {
         /// How many of the keys that is, from the first; those that are not held are left out.
         keys: u32,
         /// The copies.
-        copies: Copies,
+        copies: ReplicaBatch,
     },
     /// Take these copies.
     Take {
         /// Which session.
         ticket: u64,
         /// The copies.
-        copies: Copies,
+        copies: ReplicaBatch,
     },
     /// They are on disk.
     Taken {
@@ -135,30 +142,30 @@ pub enum Route {
     /// They are the holders; or that was not asked.
     Right,
     /// These are.
-    Changed(Territory),
+    Changed(PreferenceList),
     /// The receiver is not the owner.
     Elsewhere,
 }
 
-/// Copies of several keys.
+/// A replica's versions of several keys.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Copies {
+pub struct ReplicaBatch {
     /// What the sender has.
     pub copies: Vec<(Id, Versions)>,
     /// What its clock shows.
     pub now: Instant,
 }
 
-/// What a node has of a key, and what its clock shows as it says so: times in it are on that clock.
+/// A replica's versions of one key, with the sender's clock reading, to which their timestamps are relative.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Copy {
+pub struct ReplicaState {
     /// What it has.
     pub versions: Versions,
     /// What its clock shows.
     pub now: Instant,
 }
 
-impl Copy {
+impl ReplicaState {
     /// The same with times of this clock.
     pub(super) fn received(self, now: Instant) -> Versions {
         self.versions.moved(self.now, now)
@@ -166,8 +173,8 @@ impl Copy {
 }
 
 impl Message {
-    /// Does the sender want something, rather than answer?
-    pub(super) const fn is_question(&self) -> bool {
+    /// Whether this is a request rather than a response.
+    pub(super) const fn is_request(&self) -> bool {
         matches!(
             self,
             Self::Read { .. }

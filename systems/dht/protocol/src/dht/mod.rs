@@ -1,32 +1,34 @@
-//! A distributed hash table on the ring: any node takes values and gives them back, wherever on the circle they are.
+//! A Dynamo-style distributed hash table on the ring: any node accepts reads and writes for any key.
 //!
-//! Each key has a place on the circle, and is held by its owner and those who follow it. `calls` finds them and sees to
-//! quorums, `hold` is what they do, [`Versions`] is what they have of a key, and [`Shelf`] where they keep it.
+//! Each key has a position on the identifier circle and is replicated on its preference list: the owner and its
+//! successors. `coordinator` finds these replicas and collects quorums, and `replica` serves its requests.
+//! `anti_entropy` and `hinted_handoff` repair and move data. [`Versions`] is a replica's state for one key (a tombstone
+//! once it is deleted), and [`KeyStore`] stores it.
 //!
-//! **Bounds.** Calls under way at a node: [`CALLS_MAX`]; bytes of a value: [`VALUE_MAX`]; values of a key that stand beside
-//! each other: [`SIBLINGS_MAX`].
+//! **Bounds.** In-flight operations per node: [`CALLS_MAX`]; bytes per value: [`VALUE_MAX`]; concurrent versions
+//! (siblings) per key: [`SIBLINGS_MAX`].
 
+mod admission;
+mod anti_entropy;
 mod attack;
-mod calls;
-mod charge;
-mod compare;
 mod config;
-mod guard;
-mod hold;
+mod coordinator;
+mod hinted_handoff;
+mod key_store;
 pub mod load;
 mod message;
+mod owned_ranges;
+mod preference_list;
 mod properties;
 mod range;
+mod range_digest;
+mod replica;
 mod request;
-mod route;
-mod sessions;
-mod shelf;
-mod show;
 mod signed;
-mod strays;
 #[cfg(test)]
 mod tests;
-mod version;
+mod version_vector;
+mod visualization;
 
 use std::collections::VecDeque;
 
@@ -34,20 +36,21 @@ use rumormill_core::property::Property;
 use rumormill_core::{Context, Instant, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat, Stacks};
 use serde::Serialize;
 
+pub use crate::deprecated::dht::*;
 pub use attack::Attack;
-pub use calls::CALLS_MAX;
-pub use compare::{Compared, Sum};
-pub use config::{COPIES_MAX, Config, Flaw};
-pub use message::{Copies, Copy, Message, Route};
+pub use config::{Config, InjectedBug, REPLICATION_FACTOR_MAX};
+pub use coordinator::CALLS_MAX;
+pub use key_store::KeyStore;
+pub use message::{Message, ReplicaBatch, ReplicaState, Route};
+pub use preference_list::PreferenceList;
 pub use range::Range;
+pub use range_digest::{Compared, RangeDigest};
 pub use request::{Content, Failure, HELD_MAX, Held, Indication, Options, Request, Status};
-pub use route::Territory;
-pub use shelf::Shelf;
 pub use signed::signed_key;
-pub use version::{Actor, CallId, Dot, SIBLINGS_MAX, Seen, Sibling, Value, Versions, Write};
+pub use version_vector::{Actor, CallId, Dot, SIBLINGS_MAX, Sibling, Value, VersionVector, Versions, Write};
 
 use crate::ring::{self, Id, Phase, Ring};
-use calls::{Asker, Deed};
+use coordinator::{Caller, Operation};
 
 /// Bytes of a value under one key, at most. What is longer is kept in blocks: see [`Request::PutBlock`].
 pub const VALUE_MAX: usize = 4096;
@@ -62,13 +65,13 @@ pub struct Dht {
     ring: Ring,
     /// Since when it has been a member.
     member_since: Option<Instant>,
-    shelf: Shelf,
-    routes: route::Routes,
-    calls: calls::Calls,
-    charges: charge::Charges,
-    sessions: sessions::Sessions,
-    strays: strays::Strays,
-    allowances: guard::Allowances,
+    shelf: KeyStore,
+    routes: preference_list::Routes,
+    calls: coordinator::Calls,
+    charges: owned_ranges::OwnedRanges,
+    sessions: anti_entropy::Sessions,
+    strays: hinted_handoff::HintedHandoff,
+    allowances: admission::RateLimits,
     load: load::Load,
     /// A sum of who holds copies of what it owns, as last said.
     shown: u64,
@@ -101,9 +104,9 @@ impl Dht {
         &self.ring
     }
 
-    /// What it holds.
+    /// The keys that this node stores.
     #[must_use]
-    pub const fn shelf(&self) -> &Shelf {
+    pub const fn key_store(&self) -> &KeyStore {
         &self.shelf
     }
 
@@ -122,14 +125,14 @@ impl Dht {
     /// How it is.
     #[must_use]
     pub fn status(&self, config: &Config, now: Instant) -> Status {
-        let surroundings = self.ring.surroundings();
+        let surroundings = self.ring.neighbors();
         Status {
             node: self.ring.node(),
             is_member: self.is_member(),
             predecessor: surroundings.predecessor(),
             successors: surroundings.successors().to_vec(),
             keys: self.shelf.len(),
-            strays: self.strays(now, config.sync_every * charge::PATIENCE),
+            strays: self.handoff_count(now, config.sync_every * owned_ranges::LEASE_ROUNDS),
             bytes: self.shelf.bytes(),
             calls: self.calls.len(),
         }
@@ -145,19 +148,19 @@ impl Dht {
                         // Calls that wait for it ask again.
                         continue;
                     }
-                    let owners = route::distinct(owners);
+                    let owners = preference_list::distinct(owners);
                     self.found_owners(cx, key, &owners);
-                    self.hand_over(cx, key, &owners);
+                    self.hand_off(cx, key, &owners);
                 }
                 ring::Indication::Joined => self.joined(cx),
                 ring::Indication::Left => {
                     self.member_since = None;
-                    self.forget_charges();
-                    self.show_copies(cx);
+                    self.forget_owned_ranges();
+                    self.show_replicas(cx);
                     cx.indicate(Indication::Left { behind: self.shelf.len() });
                 }
                 ring::Indication::Moved => {
-                    self.show_copies(cx);
+                    self.show_replicas(cx);
                     cx.indicate(Indication::Moved);
                     self.moved(cx);
                 }
@@ -178,7 +181,7 @@ impl Dht {
     /// Hears a message that may be heard. Whoever is no member holds nothing that others could count on: it is silent, as
     /// though it were dead.
     fn hear(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        if message.is_question() && !self.is_member() {
+        if message.is_request() && !self.is_member() {
             return;
         }
         match message {
@@ -186,22 +189,22 @@ impl Dht {
             Message::Read { ticket, key, view } => self.read(cx, (from, ticket), key, view),
             Message::Have { ticket, copy, whole, route } => {
                 let versions = copy.received(cx.now);
-                self.hear_have(cx, (from, ticket), &versions, whole, route);
+                self.handle_have(cx, (from, ticket), &versions, whole, route);
             }
             Message::Write { ticket, key, write, others } => self.write(cx, (from, ticket), key, write, &others),
-            Message::Spread { ticket, key, to } => self.spread(cx, (from, ticket), key, &to),
+            Message::Spread { ticket, key, to } => self.replicate(cx, (from, ticket), key, &to),
             Message::Keep { call, key, copy } => self.keep(cx, call, key, copy),
-            Message::Kept { ticket, seen } => self.hear_kept(cx, from, ticket, seen),
-            Message::Crowded { ticket } => self.hear_crowded(cx, from, ticket),
-            Message::Charge { range, whole } => self.hear_charge(cx, range, whole),
+            Message::Kept { ticket, seen } => self.handle_kept(cx, from, ticket, seen),
+            Message::Crowded { ticket } => self.handle_crowded(cx, from, ticket),
+            Message::Charge { range, whole } => self.handle_replica_assignment(cx, range, whole),
             Message::Compare { ticket, range, sum } => {
                 cx.send(from, Message::Compared { ticket, answer: self.shelf.compare(range, sum) });
             }
-            Message::Compared { ticket, answer } => self.hear_compared(cx, from, ticket, answer),
+            Message::Compared { ticket, answer } => self.handle_compared(cx, from, ticket, answer),
             Message::Fetch { ticket, keys } => self.fetch(cx, from, ticket, keys),
-            Message::Fetched { ticket, keys, copies } => self.hear_fetched(cx, from, ticket, keys, copies),
+            Message::Fetched { ticket, keys, copies } => self.handle_fetched(cx, from, ticket, keys, copies),
             Message::Take { ticket, copies } => self.take(cx, from, ticket, copies),
-            Message::Taken { ticket } => self.hear_taken(cx, from, ticket),
+            Message::Taken { ticket } => self.handle_taken(cx, from, ticket),
         }
     }
 }
@@ -232,13 +235,13 @@ impl Launch for Dht {
             seat,
             ring: Ring::peer(&config.ring, seat),
             member_since: None,
-            shelf: Shelf::default(),
-            routes: route::Routes::default(),
-            calls: calls::Calls::default(),
-            charges: charge::Charges::default(),
-            sessions: sessions::Sessions::default(),
-            strays: strays::Strays::default(),
-            allowances: guard::Allowances::default(),
+            shelf: KeyStore::default(),
+            routes: preference_list::Routes::default(),
+            calls: coordinator::Calls::default(),
+            charges: owned_ranges::OwnedRanges::default(),
+            sessions: anti_entropy::Sessions::default(),
+            strays: hinted_handoff::HintedHandoff::default(),
+            allowances: admission::RateLimits::default(),
             load: load::Load::default(),
             shown: 0,
         }
@@ -281,7 +284,7 @@ impl Protocol for Dht {
     type Indication = Indication;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        self.shelf = Shelf::load(cx);
+        self.shelf = KeyStore::load(cx);
         self.load = load::Load::restored(cx);
         self.calls.begin_at(cx.rng.next_u64() >> 8);
         self.sessions.begin_at(cx.rng.next_u64() >> 8);
@@ -290,10 +293,10 @@ impl Protocol for Dht {
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         let intake = cx.config.intake;
-        match guard::refusal(&message) {
+        match admission::refusal(&message) {
             Some(why) => cx.indicate(Indication::Misbehaved { peer: from, why }),
             None if intake.is_some_and(|intake| !self.allowances.permit(from, &message, cx.now, intake)) => {}
-            None if self.betray(cx, from, &message) => {}
+            None if self.respond_as_attacker(cx, from, &message) => {}
             None => self.hear(cx, from, message),
         }
     }
@@ -310,28 +313,28 @@ impl Protocol for Dht {
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
         match request {
-            Request::Get { call, key, options } => self.call(cx, Asker::Above(call), key, Deed::Get, &options),
+            Request::Get { call, key, options } => self.call(cx, Caller::Above(call), key, Operation::Get, &options),
             Request::Put { call, key, value, options } => {
-                let deed = Deed::Write(Some((value, options.keep_for)), options.seen.clone());
-                self.call(cx, Asker::Above(call), key, deed, &options);
+                let deed = Operation::Write(Some((value, options.keep_for)), options.seen.clone());
+                self.call(cx, Caller::Above(call), key, deed, &options);
             }
             Request::Delete { call, key, options } => {
-                self.call(cx, Asker::Above(call), key, Deed::Write(None, options.seen.clone()), &options);
+                self.call(cx, Caller::Above(call), key, Operation::Write(None, options.seen.clone()), &options);
             }
             Request::PutBlock { call, block, options } => {
                 let key = Id::of(&block);
                 let until = options.keep_for.map(|span| cx.now + span);
-                self.call(cx, Asker::Above(call), key, Deed::Keep(Versions::of_block(block, until)), &options);
+                self.call(cx, Caller::Above(call), key, Operation::Keep(Versions::of_block(block, until)), &options);
             }
             Request::Sign { call, name, value, options } => {
                 let (key, keep_for) = (signed_key(&cx.public_key(), name), options.keep_for);
-                self.call(cx, Asker::Above(call), key, Deed::Sign { name, value, keep_for }, &options);
+                self.call(cx, Caller::Above(call), key, Operation::Sign { name, value, keep_for }, &options);
             }
             Request::GetBlock { call, hash, options } => {
-                self.call(cx, Asker::Above(call), hash, Deed::GetBlock, &options);
+                self.call(cx, Caller::Above(call), hash, Operation::GetBlock, &options);
             }
             Request::Locate { call, key } => {
-                self.call(cx, Asker::Above(call), key, Deed::Locate, &Options::default());
+                self.call(cx, Caller::Above(call), key, Operation::Locate, &Options::default());
             }
             Request::Held { call, after } => {
                 let held = self.held(cx.now, after);

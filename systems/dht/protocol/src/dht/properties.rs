@@ -1,4 +1,4 @@
-//! What must hold of a hash table.
+//! Correctness properties of a hash table.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -27,11 +27,11 @@ pub(super) fn properties() -> Vec<Property<Dht>> {
 /// The members that are up, in the order of the circle.
 fn members<'a>(world: &World<'a, Dht>) -> BTreeMap<Node, Peer<'a, Dht>> {
     let members = world.peers().filter(|peer| peer.state.is_member());
-    members.flat_map(|peer| peer.state.ring().places().map(move |place| (place.me(), peer))).collect()
+    members.flat_map(|peer| peer.state.ring().virtual_nodes().map(move |place| (place.me(), peer))).collect()
 }
 
-/// Those who should hold a key.
-fn holders<'a>(
+/// The nodes that should store a key.
+fn replicas<'a>(
     members: &'a BTreeMap<Node, Peer<'a, Dht>>,
     key: Id,
     copies: usize,
@@ -44,11 +44,14 @@ fn holders<'a>(
 
 fn copied(world: &World<'_, Dht>) -> Result<(), String> {
     let members = members(world);
-    let keys: BTreeSet<Id> = members.values().flat_map(|peer| peer.state.shelf().iter().map(|(key, _)| key)).collect();
+    let keys: BTreeSet<Id> =
+        members.values().flat_map(|peer| peer.state.key_store().iter().map(|(key, _)| key)).collect();
     for key in keys {
         let mut first: Option<(Node, &Versions)> = None;
-        for (node, holder) in holders(&members, key, world.config.copies) {
-            let Some(copy) = holder.shelf().get(key) else { return Err(format!("{node:?} has nothing of {key:?}")) };
+        for (node, holder) in replicas(&members, key, world.config.copies) {
+            let Some(copy) = holder.key_store().get(key) else {
+                return Err(format!("{node:?} has nothing of {key:?}"));
+            };
             match first {
                 Some((other, theirs)) if !copy.agrees(theirs) => {
                     return Err(format!("{node:?} and {other:?} have different copies of {key:?}"));
@@ -65,8 +68,8 @@ fn kept(world: &World<'_, Dht>) -> Result<(), String> {
     for peer in world.all() {
         for (&key, mine) in peer.state.load().mine() {
             let mut merged = Versions::default();
-            for (_, holder) in holders(&members, key, world.config.copies) {
-                if let Some(copy) = holder.shelf().get(key) {
+            for (_, holder) in replicas(&members, key, world.config.copies) {
+                if let Some(copy) = holder.key_store().get(key) {
                     merged.merge(copy, world.time);
                 }
             }

@@ -1,4 +1,4 @@
-//! Parts of the circle.
+//! Ranges of the identifier circle.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,11 +1,11 @@
-//! What the layer above asks of a node, and hears from it.
+//! The hash table's interface to the layer above: requests and indications.
 
 use std::time::Duration;
 
 use rumormill_core::PeerId;
 use serde::Serialize;
 
-use super::{Seen, Value};
+use super::{Value, VersionVector};
 use crate::ring::{Id, Node};
 use rumormill_core::Bytes;
 
@@ -104,10 +104,12 @@ pub struct Options {
     pub quorum: Option<usize>,
     /// What the writer has seen, from [`Content`] or [`Indication::Done`]: that is what a write replaces, and what others
     /// wrote in the meantime stays beside it. None: it replaces whatever is there.
-    pub seen: Option<Seen>,
-    /// The value ceases to be after so long; none: it stays.
+    pub seen: Option<VersionVector>,
+    /// Time to live of the value. `None` never expires.
+    #[doc(alias = "ttl")]
     pub keep_for: Option<Duration>,
-    /// Give up after so long; none: as configured.
+    /// Timeout of the operation. `None` uses the configured one.
+    #[doc(alias = "timeout")]
     pub patience: Option<Duration>,
 }
 
@@ -139,7 +141,7 @@ pub enum Indication {
         /// The key.
         key: Id,
         /// It is written: and when nothing else stands beside it, this is what the writer has seen now. Or why it is not.
-        result: Result<Option<Seen>, Failure>,
+        result: Result<Option<VersionVector>, Failure>,
     },
     /// The answer to [`Request::Locate`].
     Located {
@@ -196,17 +198,18 @@ pub struct Held {
 pub enum Content {
     /// Nothing, and nobody remembers that there ever was.
     Missing,
-    /// Nothing: it was deleted, or its time was over.
+    /// Tombstone: the value was deleted or has expired.
+    #[doc(alias = "tombstone")]
     Deleted {
         /// For the next write.
-        seen: Seen,
+        seen: VersionVector,
     },
     /// This. There are several values when they were written by some who did not know of each other's.
     Values {
         /// The values, each different: never none.
         values: Vec<Value>,
         /// For the next write, which then replaces all of them.
-        seen: Seen,
+        seen: VersionVector,
     },
 }
 
@@ -214,7 +217,8 @@ pub enum Content {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, thiserror::Error)]
 #[non_exhaustive]
 pub enum Failure {
-    /// Too few holders answered in time. A write may have been done nevertheless.
+    /// No quorum: too few replicas responded in time. A write may nevertheless have been applied.
+    #[doc(alias = "no_quorum")]
     #[error("{answered} of {needed} holders answered in time: a write may have been done or not")]
     TooFew {
         /// So many did.
@@ -228,7 +232,8 @@ pub enum Failure {
     /// The node is no member of a ring.
     #[error("this node is no member of a ring: join one first")]
     Away,
-    /// Too many values that nobody has looked at are there already.
+    /// Sibling limit reached: the key already has too many unread concurrent values.
+    #[doc(alias = "too_many_siblings")]
     #[error("too many values were written without knowing of each other: read the key, then write")]
     Crowded,
     /// The value is larger than may be under one key, or a block has no bytes or too many.
@@ -255,7 +260,8 @@ pub struct Status {
     pub successors: Vec<Node>,
     /// Keys that it holds, also deleted ones that it remembers.
     pub keys: usize,
-    /// Those of them that it holds for others, until they take them.
+    /// Hinted handoff backlog: how many of these keys are stored for other nodes until they take them.
+    #[doc(alias = "hinted_handoff")]
     pub strays: usize,
     /// Bytes of all values.
     pub bytes: u64,

@@ -1,9 +1,8 @@
-//! Values that only their author can replace.
+//! Signed values, which only their author can replace (the mutable items of BitTorrent's DHT, BEP 44).
 //!
-//! Such a key follows from its author's public key and a name, so whoever has the key can check what lies there: there is no
-//! list of authors, and nobody to ask. An author numbers its values, and the last one holds. (Mutable items of BitTorrent's
-//! hash table are the same thing: BEP 44.) Unlike other writes, which a holder orders and copies, these go to every holder
-//! as they are: none of them could change anything.
+//! The key is derived from the author's public key and a name, so any node that knows the key can verify the value
+//! without an author registry or a third party. The author numbers its values and the highest number wins. Other writes
+//! are ordered and then replicated by one replica; these go unchanged to every replica, since none could alter them.
 
 use rumormill_core::{Context, Signature};
 use serde::{Deserialize, Serialize};

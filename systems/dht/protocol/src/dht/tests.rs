@@ -1,4 +1,4 @@
-//! Nodes that talk to each other by hand.
+//! Unit tests of hash table nodes with manually delivered messages.
 
 use rumormill_core::Parameters;
 use std::time::Duration;
@@ -65,7 +65,13 @@ impl Table {
         }
     }
 
-    fn put(&mut self, peer: u64, name: &str, value: &str, seen: Option<Seen>) -> Result<Option<Seen>, Failure> {
+    fn put(
+        &mut self,
+        peer: u64,
+        name: &str,
+        value: &str,
+        seen: Option<VersionVector>,
+    ) -> Result<Option<VersionVector>, Failure> {
         let options = Options { seen, ..Options::default() };
         let request = Request::Put { call: 7, key: Id::of(name.as_bytes()), value: value.into(), options };
         match self.ask(peer, request).as_slice() {
@@ -103,7 +109,7 @@ fn whoever_is_asked_finds_what_anybody_wrote() {
                 assert_eq!(values(table.get(peer, &format!("key {of}"))), [format!("value {of}")]);
             }
         }
-        let copies: usize = table.nodes.iter().map(|node| node.state.shelf().len()).sum();
+        let copies: usize = table.nodes.iter().map(|node| node.state.key_store().len()).sum();
         assert_eq!(copies as u32, peers * peers.min(3));
     }
 }
@@ -115,14 +121,14 @@ fn what_a_newcomer_writes_is_at_both_or_waits() {
     let joins = table.nodes[1].timer(Timer::Ring(ring::Timer::Join));
     table.deliver(2, joins);
     table.heard.clear();
-    assert_eq!(table.nodes[1].state.ring().surroundings().predecessor(), None);
+    assert_eq!(table.nodes[1].state.ring().neighbors().predecessor(), None);
     let mut done = 0;
     for key in 0..20 {
         let put = Dht::request(&format!("put key{key} value")).unwrap();
         done += table.ask(2, put).len();
     }
     assert!((1..20).contains(&done), "of some keys it knows who holds them, of others it does not: {done}");
-    assert_eq!([0, 1].map(|node| table.nodes[node].state.shelf().len()), [done; 2]);
+    assert_eq!([0, 1].map(|node| table.nodes[node].state.key_store().len()), [done; 2]);
     // Each looks after its neighbors once.
     for peer in [2, 1] {
         let looks = table.nodes[peer as usize - 1].timer(Timer::Ring(ring::Timer::Stabilize));
@@ -130,7 +136,7 @@ fn what_a_newcomer_writes_is_at_both_or_waits() {
     }
     table.heard.clear();
     (0..20).for_each(|key| _ = table.put(2, &format!("later {key}"), "value", None).unwrap());
-    assert_eq!([0, 1].map(|node| table.nodes[node].state.shelf().len()), [done + 20; 2]);
+    assert_eq!([0, 1].map(|node| table.nodes[node].state.key_store().len()), [done + 20; 2]);
 }
 
 #[test]
@@ -199,10 +205,11 @@ fn where_an_author_signs_nobody_else_writes() {
     assert!(matches!(refused[..], [Indication::Done { result: Err(Failure::Authors), .. }]), "{refused:?}");
 
     // Nor does whoever writes at the holders themselves.
-    let write = Write { call: CallId(1), again: false, seen: Seen::default(), value: Some(("mine".into(), None)) };
+    let write =
+        Write { call: CallId(1), again: false, seen: VersionVector::default(), value: Some(("mine".into(), None)) };
     let mut versions = Versions::default();
     versions.write(Actor::holder(7), write.clone(), Instant::ZERO).unwrap();
-    let copy = Copy { versions, now: Instant::ZERO };
+    let copy = ReplicaState { versions, now: Instant::ZERO };
     for node in &mut table.nodes {
         let effects =
             node.message(PeerId(2), Message::Write { ticket: 1, key, write: write.clone(), others: Vec::new() });
@@ -222,11 +229,11 @@ fn a_node_that_boots_again_has_what_its_disk_held() {
     let mut table = Table::new(3);
     table.put(1, "key", "value", None).unwrap();
     for node in &mut table.nodes {
-        let before = node.state.shelf().clone();
+        let before = node.state.key_store().clone();
         node.state = Dht::peer(&node.config, Seat { peerid: node.me.0 as u32, peers: 3 });
         node.start();
-        assert_eq!(node.state.shelf().iter().collect::<Vec<_>>(), before.iter().collect::<Vec<_>>());
-        assert_eq!((node.state.shelf().bytes(), before.bytes()), (5, 5));
+        assert_eq!(node.state.key_store().iter().collect::<Vec<_>>(), before.iter().collect::<Vec<_>>());
+        assert_eq!((node.state.key_store().bytes(), before.bytes()), (5, 5));
     }
 }
 
@@ -274,20 +281,20 @@ fn blocks_are_under_their_hashes() {
 fn reconcile(mine: &[(Id, Versions)], theirs: &[(Id, Versions)]) -> usize {
     let mut table = Table::new(2);
     for (node, copies) in table.nodes.iter_mut().zip([mine, theirs]) {
-        let copies = Copies { copies: copies.to_vec(), now: node.now };
+        let copies = ReplicaBatch { copies: copies.to_vec(), now: node.now };
         node.message(PeerId(9), Message::Take { ticket: 0, copies });
     }
     let all = Range { after: Id::default(), upto: Id::default() };
-    let effects = table.nodes[0].activate(|dht, cx| dht.go_through(cx, PeerId(2), sessions::Purpose::Own, all));
+    let effects = table.nodes[0].activate(|dht, cx| dht.start_session(cx, PeerId(2), anti_entropy::Purpose::Own, all));
     table.deliver(1, effects);
     let [one, other] = &table.nodes[..] else { unreachable!() };
-    assert_eq!(one.state.shelf().sum(all), other.state.shelf().sum(all));
+    assert_eq!(one.state.key_store().digest(all), other.state.key_store().digest(all));
     table.hashes
 }
 
 #[test]
 fn one_changed_key_among_many_costs_few_hashes() {
-    let value = |number: u64, text: &str, seen: Seen| {
+    let value = |number: u64, text: &str, seen: VersionVector| {
         let write = Write { call: CallId(number), again: false, seen, value: Some((text.into(), None)) };
         let mut versions = Versions::default();
         versions.write(Actor(1), write, Instant::ZERO).unwrap();
@@ -296,7 +303,7 @@ fn one_changed_key_among_many_costs_few_hashes() {
     for levels in 1..=3 {
         let keys = 16_u64.pow(levels);
         let mine: Vec<_> =
-            (0..keys).map(|key| (Id::of(&key.to_le_bytes()), value(key, "old", Seen::default()))).collect();
+            (0..keys).map(|key| (Id::of(&key.to_le_bytes()), value(key, "old", VersionVector::default()))).collect();
         assert_eq!(reconcile(&mine, &mine), 1);
         let mut theirs = mine.clone();
         let seen = theirs[3].1.seen().clone();
@@ -332,7 +339,7 @@ fn what_is_deleted_is_forgotten_in_time_and_what_is_over_is_gone() {
     after(&mut table, 30 * 60 * 60);
     assert!(matches!(table.get(1, "key"), Content::Deleted { .. }));
     after(&mut table, 30 * 60 * 60);
-    assert_eq!((table.get(1, "key"), table.nodes[0].state.shelf().len()), (Content::Missing, 0));
+    assert_eq!((table.get(1, "key"), table.nodes[0].state.key_store().len()), (Content::Missing, 0));
 }
 
 #[test]
@@ -349,7 +356,7 @@ fn the_trace_says_who_holds_copies() {
         observed.collect::<Vec<_>>()
     };
     let first = told(node.start());
-    let after = node.state.ring().surroundings().successors()[..2].iter().map(|node| node.peer());
+    let after = node.state.ring().neighbors().successors()[..2].iter().map(|node| node.peer());
     assert_eq!(first, [format!("related copy {:?}", after.collect::<Vec<_>>())]);
     let since = node.state.member_since.unwrap();
     assert_eq!(told(node.timer(Timer::Sync(since))), [""; 0], "nothing is new");

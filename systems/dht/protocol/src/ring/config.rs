@@ -1,4 +1,4 @@
-//! What all nodes of a ring share.
+//! Configuration shared by all nodes of a ring.
 
 use std::ops::RangeInclusive;
 use std::sync::Arc;
@@ -14,8 +14,8 @@ use rumormill_core::parameters::{count, flag, span};
 /// The most made-up lookups of a node.
 const LOOKUPS_MAX: u64 = 1 << 20;
 
-/// The most places of a peer on the circle.
-pub const PLACES_MAX: u64 = 1024;
+/// The maximum number of virtual nodes per peer.
+pub const VIRTUAL_NODES_MAX: u64 = 1024;
 
 /// What all nodes of a ring share.
 #[derive(Clone, Debug)]
@@ -35,9 +35,11 @@ pub struct Config {
     pub paths: usize,
     /// How Kademlia's lookups go on, and how much a node knows.
     pub kademlia: kademlia::Settings,
-    /// The first so many peers begin as an ideal ring; the others join.
+    /// Bootstrap nodes: this many peers start as an ideal ring, and the others join it.
+    #[doc(alias = "bootstrap")]
     pub founders: u32,
-    /// Who boots for the first time after this does not found a ring: then there is one.
+    /// End of the bootstrap phase: a peer that first boots later joins the ring instead of creating it.
+    #[doc(alias = "bootstrap")]
     pub founding: Instant,
     /// A newcomer waits so long for each newcomer with a lower number.
     pub join_every: Duration,
@@ -49,8 +51,9 @@ pub struct Config {
     pub timeout: Duration,
     /// Who does not answer a question that was asked so often is taken for dead.
     pub tries: u32,
-    /// Is a successor whom its neighbor does not name any more asked whether it is there, before it is forgotten? Then who
-    /// names only accomplices cuts nobody off from honest nodes; and the dead are known a little longer.
+    /// Eclipse attack defense: ping a successor that a neighbor's list omits before dropping it. A node that lists only
+    /// colluders then cannot isolate others from honest nodes, but dead nodes stay listed slightly longer.
+    #[doc(alias = "eclipse")]
     pub doubt: bool,
     /// They begin so long after the node has become a member.
     pub load_after: Duration,
@@ -108,7 +111,7 @@ impl Config {
             alpha: count(parameters, "alpha", usual.alpha as u64, 1..=16)? as usize,
             paths: count(parameters, "paths", usual.paths as u64, 1..=16)? as usize,
         };
-        let places = each(parameters, "places", 1, 1..=PLACES_MAX)?;
+        let places = each(parameters, "places", 1, 1..=VIRTUAL_NODES_MAX)?;
         let (liars, eclipsers) = (share_from(parameters, "liars")?, share_from(parameters, "eclipsers")?);
         let nodes = |peers: std::ops::RangeInclusive<u32>| -> Arc<[Node]> {
             let mut nodes: Vec<Node> =
@@ -143,9 +146,9 @@ impl Config {
         })
     }
 
-    /// How many places on the circle a peer with this number wants, 1 to [`PLACES_MAX`]. Kademlia gives it one.
+    /// The number of virtual nodes configured for this peer, 1 to [`VIRTUAL_NODES_MAX`]. Kademlia always uses one.
     #[must_use]
-    pub fn places(&self, peerid: u32) -> usize {
+    pub fn virtual_nodes(&self, peerid: u32) -> usize {
         if self.overlay == Overlay::Kademlia { 1 } else { of_number(&self.places, peerid) as usize }
     }
 
@@ -178,8 +181,8 @@ impl Config {
         peerid >= self.eclipsers
     }
 
-    /// Some liars near a key, clockwise.
-    pub(super) fn accomplices(&self, key: Id, count: usize) -> impl Iterator<Item = Node> + '_ {
+    /// Up to `count` malicious nodes near a key, in clockwise order.
+    pub(super) fn colluders(&self, key: Id, count: usize) -> impl Iterator<Item = Node> + '_ {
         let (all, first) = (&self.accomplices, self.accomplices.partition_point(|node| node.id() < key));
         let first = first + all.len() - (count / 2).min(all.len());
         (first..).map(|place| all[place % all.len()]).take(count.min(all.len()))
@@ -267,7 +270,7 @@ mod tests {
     #[test]
     fn peers_have_as_many_places_as_they_shall() {
         let config = config("places", Value::PerPeer([3, 1, 1, 1, 2].into())).unwrap();
-        assert_eq!((1..=5).map(|peer| config.places(peer)).collect::<Vec<_>>(), [3, 1, 1, 1, 2]);
+        assert_eq!((1..=5).map(|peer| config.virtual_nodes(peer)).collect::<Vec<_>>(), [3, 1, 1, 1, 2]);
         assert_eq!(config.table.len(), 8);
         assert!(config.table.is_sorted());
         // On a real node, peers have other ids, and the same places.
@@ -281,7 +284,7 @@ mod tests {
     fn the_last_peers_lie_and_know_each_other() {
         let config = config("liars", Value::Number(0.4)).unwrap();
         assert_eq!((1..=5).map(|peer| config.lies(peer)).collect::<Vec<_>>(), [false, false, false, true, true]);
-        let mut known: Vec<u64> = config.accomplices(Id::of(b"key"), 20).map(|node| node.peer().0).collect();
+        let mut known: Vec<u64> = config.colluders(Id::of(b"key"), 20).map(|node| node.peer().0).collect();
         known.sort_unstable();
         assert_eq!(known, [4, 5]);
     }

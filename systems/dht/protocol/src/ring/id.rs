@@ -1,4 +1,4 @@
-//! The circle of identifiers: numbers of 256 bits, modulo 2^256.
+//! The identifier circle: 256-bit integers modulo 2^256.
 
 use std::fmt;
 use std::str::FromStr;

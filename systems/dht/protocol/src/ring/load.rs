@@ -1,4 +1,4 @@
-//! Made-up lookups of random keys, as load.
+//! Synthetic load: lookups of random keys.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -6,8 +6,8 @@ use std::time::Duration;
 use rumormill_core::Context;
 use serde::Serialize;
 
-use super::questions::Why;
-use super::seek::{Cost, Purpose};
+use super::pending_lookups::{Cost, Purpose};
+use super::rpc::RpcPurpose;
 use super::{Id, Indication, Node, Phase, Ring, TARGET};
 
 /// The load that a node makes.
@@ -59,7 +59,7 @@ impl Ring {
         if self.phase == Phase::Member && self.load.begun < cx.config.lookups(self.seat.peerid) {
             self.load.begun += 1;
             let key = Id::random(&mut cx.rng);
-            self.seek(cx, key, Purpose::Load);
+            self.start_lookup(cx, key, Purpose::Load);
         }
     }
 
@@ -75,8 +75,8 @@ impl Ring {
     fn check_owner(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         let Some(check) = self.load.checks.get(&number) else { return };
         match check.owners.front() {
-            Some(&owner) if owner.peer() == cx.me => self.hear_owner(cx, number, owner),
-            Some(&owner) => self.ask(cx, owner, Why::Owner(number)),
+            Some(&owner) if owner.peer() == cx.me => self.handle_owner(cx, number, owner),
+            Some(&owner) => self.ask(cx, owner, RpcPurpose::Owner(number)),
             None => {
                 let key = check.key;
                 self.load.checks.remove(&number);
@@ -86,7 +86,7 @@ impl Ring {
     }
 
     /// The owner of a key lives.
-    pub(super) fn hear_owner(&mut self, cx: &mut Context<'_, Self>, number: u64, owner: Node) {
+    pub(super) fn handle_owner(&mut self, cx: &mut Context<'_, Self>, number: u64, owner: Node) {
         let Some(Check { key, cost, owners }) = self.load.checks.remove(&number) else { return };
         let Cost { hops, timeouts, took } = cost;
         self.load.found.insert(key, owner);

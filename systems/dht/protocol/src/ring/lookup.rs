@@ -1,21 +1,22 @@
-//! A lookup that is under way, whichever overlay the ring has.
+//! The state of an in-flight lookup, for either Chord or Kademlia.
 
 use serde::Serialize;
 use smallvec::SmallVec;
 
-use super::chord::{Fan, Walk};
-use super::kademlia::Search;
+use super::chord::{DisjointPathLookup, IterativeLookup};
+use super::kademlia::NodeLookup;
 use super::{Id, Node, Step};
 
 /// A lookup that is under way.
 #[derive(Clone, Debug, Serialize)]
 pub enum Lookup {
     /// Clockwise, from node to node.
-    Chord(Walk),
-    /// The same over several paths, which have no node in common.
-    Chords(Fan),
+    Chord(IterativeLookup),
+    /// Disjoint-path lookup on Chord.
+    #[doc(alias = "disjoint_paths")]
+    Chords(DisjointPathLookup),
     /// By exclusive or, several nodes at a time.
-    Kademlia(Search),
+    Kademlia(NodeLookup),
 }
 
 /// What comes next in a lookup.

@@ -1,4 +1,4 @@
-//! What nodes say to each other.
+//! Messages between ring nodes.
 
 use rumormill_core::{PeerId, Wire};
 use serde::{Deserialize, Serialize};
@@ -9,14 +9,16 @@ use super::{Id, Node};
 /// sender's, from 0.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// Who is next to you?
+    /// Stabilize request: asks for the receiver's predecessor and successor list.
+    #[doc(alias = "stabilize")]
     Ask {
         /// The question's number.
         ticket: u64,
         /// At which of your places.
         place: u16,
     },
-    /// These are.
+    /// Stabilize response: the sender's predecessor and successor list.
+    #[doc(alias = "successor_list")]
     Tell {
         /// The question's number.
         ticket: u64,
@@ -25,14 +27,17 @@ pub enum Message {
         /// Those after it, the nearest first.
         successors: Vec<Node>,
     },
-    /// The sender is before you.
+    /// Notify: the sender may be the receiver's predecessor.
+    #[doc(alias = "notify")]
     Before {
         /// With which of its places.
         place: u16,
         /// At which of your places.
         to: u16,
     },
-    /// Who has this key, or is nearer to it?
+    /// Lookup query (`find_successor`, `FIND_NODE`): asks for the key's owner or for nodes closer to it.
+    #[doc(alias = "find_successor")]
+    #[doc(alias = "find_node")]
     Find {
         /// The question's number.
         ticket: u64,
@@ -67,25 +72,27 @@ pub enum Message {
         /// The question's number.
         ticket: u64,
     },
-    /// Look this up for somebody else, and answer them.
+    /// Recursive lookup: the receiver continues the lookup and responds to its initiator.
+    #[doc(alias = "recursive_lookup")]
     Relay {
         /// The question's number: who takes it says so.
         ticket: u64,
         /// What is looked up.
-        errand: Errand,
+        errand: RecursiveLookup,
     },
-    /// A lookup that others made for you is over.
+    /// Recursive lookup result, sent to the initiator.
+    #[doc(alias = "recursive_lookup")]
     Arrived {
         /// What was looked up, and what it cost.
-        errand: Errand,
+        errand: RecursiveLookup,
         /// The owner, and those after it.
         owners: Vec<Node>,
     },
 }
 
-/// A lookup that goes from node to node.
+/// A lookup that is forwarded from node to node.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Errand {
+pub struct RecursiveLookup {
     /// Who wants to know.
     pub origin: PeerId,
     /// Its number there.

@@ -1,34 +1,35 @@
-//! The ring: who owns a key, of many peers that come and go.
+//! Key-based routing: finds the owner of a key among many peers under churn.
 //!
-//! [`Id`] is the circle, [`Node`] who is where on it. Nodes know each other in one of two ways: by [`chord`], which keeps
-//! the circle closed while nodes come and go, or by [`kademlia`]. A [`Lookup`] finds who owns a key. What a node asks
-//! others stands in `questions`, how it keeps its places in `keep`, how it looks after those far away in `refresh`, what
-//! it knows of a key in `step`, and what it looks up in `seek` and, handed on from node to node, in `relay`.
+//! [`Id`] is a position on the identifier circle and [`Node`] a peer at such a position. Routing state is maintained
+//! either by [`chord`], which keeps the ring connected under churn, or by [`kademlia`]. A [`Lookup`] finds a key's
+//! owner. `rpc` tracks requests to other nodes, `stabilization` joins and maintains the ring, `refresh` updates fingers
+//! and k-buckets, `next_hop` answers lookup queries, `pending_lookups` drives iterative lookups, and `recursive_lookup`
+//! forwards recursive ones.
 //!
-//! **Bounds.** Entries of a list: [`SUCCESSORS_MAX`](chord::SUCCESSORS_MAX). Lookups under way at a node:
-//! 4,096, beyond which they fail at once; questions: a few for each of them, one for each purpose in looking after
-//! neighbors, and 8,192 for errands of others, beyond which it takes none.
+//! **Bounds.** Successor list entries: [`SUCCESSORS_MAX`](chord::SUCCESSORS_MAX). In-flight lookups per node: 4,096;
+//! further ones fail immediately. Pending RPCs: a few per lookup, one per stabilization purpose, and 8,192 for other
+//! nodes' recursive lookups; further recursive lookups are not accepted.
 
 pub mod chord;
 mod config;
 mod id;
 pub mod kademlia;
-mod keep;
 mod load;
 mod lookup;
 mod message;
+mod next_hop;
 mod node;
-mod places;
+mod pending_lookups;
 mod properties;
-mod questions;
+mod recursive_lookup;
 mod refresh;
-mod relay;
 mod request;
-mod seek;
-mod show;
-mod step;
+mod rpc;
+mod stabilization;
 #[cfg(test)]
 mod tests;
+mod virtual_nodes;
+mod visualization;
 
 use std::collections::BTreeMap;
 
@@ -36,18 +37,19 @@ use rumormill_core::property::Property;
 use rumormill_core::{Context, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat};
 use serde::Serialize;
 
+pub use crate::deprecated::ring::*;
 pub(crate) use config::share_from;
-pub use config::{Config, Overlay, PLACES_MAX, Routing};
+pub use config::{Config, Overlay, Routing, VIRTUAL_NODES_MAX};
 pub use id::{BITS, Id, IdError};
 pub use lookup::{Lookup, Next};
-pub use message::{Errand, Message, Step};
+pub use message::{Message, RecursiveLookup, Step};
 pub use node::Node;
 pub use request::{Indication, Request};
 
-use chord::{Fingers, Surroundings};
+use chord::{Fingers, Neighbors};
 use kademlia::Buckets;
-use places::Places;
-use questions::Answer;
+use rpc::Response;
+use virtual_nodes::VirtualNodes;
 
 /// The name of the target: made-up lookups that are answered.
 pub const TARGET: &str = "lookups";
@@ -57,17 +59,17 @@ pub const TARGET: &str = "lookups";
 pub struct Ring {
     seat: Seat,
     phase: Phase,
-    places: Places,
+    places: VirtualNodes,
     /// A sum of those next to it, as last reported.
     reported: u64,
-    shown: show::Shown,
+    shown: visualization::Shown,
     fingers: Fingers,
     buckets: Buckets,
     /// The power of the finger or bucket that was looked after last.
     refreshed: u16,
-    questions: questions::Questions,
-    seeking: seek::Seeking,
-    errands: relay::Errands,
+    questions: rpc::PendingRpcs,
+    seeking: pending_lookups::PendingLookups,
+    errands: recursive_lookup::RecursiveLookups,
     load: load::Load,
 }
 
@@ -105,14 +107,14 @@ impl Ring {
         self.phase
     }
 
-    /// Those next to its first place.
+    /// The successor list and predecessor of the first virtual node.
     #[must_use]
-    pub const fn surroundings(&self) -> &Surroundings {
+    pub const fn neighbors(&self) -> &Neighbors {
         self.places.first()
     }
 
-    /// Those next to each of its places, the first one first.
-    pub fn places(&self) -> impl Iterator<Item = &Surroundings> {
+    /// The successor list and predecessor of each virtual node, in index order.
+    pub fn virtual_nodes(&self) -> impl Iterator<Item = &Neighbors> {
         self.places.iter()
     }
 
@@ -154,19 +156,19 @@ impl Launch for Ring {
 
     fn peer(config: &Config, seat: Seat) -> Self {
         // Whose node it is, it learns when it boots.
-        let surroundings = Surroundings::alone(Node::new(PeerId(seat.peerid.into()), 0), config.successors);
+        let surroundings = Neighbors::alone(Node::new(PeerId(seat.peerid.into()), 0), config.successors);
         Self {
             seat,
             phase: Phase::Away,
-            places: Places::new(surroundings),
+            places: VirtualNodes::new(surroundings),
             reported: 0,
-            shown: show::Shown::default(),
+            shown: visualization::Shown::default(),
             fingers: Fingers::default(),
             buckets: Buckets::default(),
             refreshed: 0,
-            questions: questions::Questions::default(),
-            seeking: seek::Seeking::default(),
-            errands: relay::Errands::default(),
+            questions: rpc::PendingRpcs::default(),
+            seeking: pending_lookups::PendingLookups::default(),
+            errands: recursive_lookup::RecursiveLookups::default(),
             load: load::Load::default(),
         }
     }
@@ -207,17 +209,19 @@ impl Protocol for Ring {
             Message::Ask { ticket, place } if is_member => self.tell(cx, from, ticket, place),
             Message::Find { ticket, key } if is_member => self.point(cx, from, ticket, key),
             Message::Ping { ticket } if is_member => cx.send(from, Message::Pong { ticket }),
-            Message::Relay { ticket, errand } if is_member => self.take_errand(cx, from, ticket, errand),
-            Message::Before { place, to } if is_member => self.hear_before(cx, to, Node::new(from, place)),
+            Message::Relay { ticket, errand } if is_member => self.handle_recursive(cx, from, ticket, errand),
+            Message::Before { place, to } if is_member => self.handle_notify(cx, to, Node::new(from, place)),
             Message::Leaving { place, predecessor, successors } if is_member => {
-                self.hear_leaving(cx, Node::new(from, place), predecessor, &successors);
+                self.handle_leaving(cx, Node::new(from, place), predecessor, &successors);
             }
             Message::Tell { ticket, predecessor, successors } => {
-                self.hear_answer(cx, from, ticket, Answer::Neighbors(predecessor, successors));
+                self.handle_response(cx, from, ticket, Response::Neighbors(predecessor, successors));
             }
-            Message::Found { ticket, place, step } => self.hear_answer(cx, from, ticket, Answer::Step(place, step)),
-            Message::Pong { ticket } => self.hear_answer(cx, from, ticket, Answer::Present),
-            Message::Arrived { errand, owners } => self.hear_arrived(cx, from, errand, owners),
+            Message::Found { ticket, place, step } => {
+                self.handle_response(cx, from, ticket, Response::Step(place, step))
+            }
+            Message::Pong { ticket } => self.handle_response(cx, from, ticket, Response::Present),
+            Message::Arrived { errand, owners } => self.handle_arrived(cx, from, errand, owners),
             Message::Ask { .. }
             | Message::Find { .. }
             | Message::Ping { .. }
@@ -233,13 +237,13 @@ impl Protocol for Ring {
             Timer::Late(ticket) => self.late(cx, ticket),
             Timer::Join => self.join(cx),
             Timer::Think => self.think(cx),
-            Timer::Overdue(number) => self.try_errand(cx, number),
+            Timer::Overdue(number) => self.retry_recursive(cx, number),
         }
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
         match request {
-            Request::Lookup(key) => self.seek(cx, key, seek::Purpose::Asked),
+            Request::Lookup(key) => self.start_lookup(cx, key, pending_lookups::Purpose::Asked),
             Request::Stabilize => self.stabilize_all(cx),
             Request::Leave => self.leave(cx),
             Request::Join => self.join(cx),

@@ -1,4 +1,4 @@
-//! Nodes: who has a place on the circle.
+//! Node identity: a peer at one position on the identifier circle.
 
 use rumormill_core::PeerId;
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
@@ -36,7 +36,8 @@ impl Node {
         self.peer
     }
 
-    /// Which of that peer's nodes, from 0.
+    /// The index of this virtual node among those of its peer, from 0.
+    #[doc(alias = "virtual_node")]
     #[must_use]
     pub const fn place(self) -> u16 {
         self.place

@@ -1,10 +1,10 @@
-//! What must hold of a ring.
+//! Correctness properties of a ring.
 
 use std::collections::BTreeMap;
 
 use rumormill_core::property::{Property, World};
 
-use super::chord::Surroundings;
+use super::chord::Neighbors;
 use super::{Id, Node, Overlay, Phase, Ring};
 
 /// What must hold of a ring.
@@ -25,7 +25,7 @@ fn members<'a>(world: &'a World<'_, Ring>) -> impl Iterator<Item = &'a Ring> {
 }
 
 /// Their places, in the order of the circle.
-fn circle<'a>(world: &'a World<'_, Ring>) -> BTreeMap<Node, &'a Surroundings> {
+fn circle<'a>(world: &'a World<'_, Ring>) -> BTreeMap<Node, &'a Neighbors> {
     members(world).flat_map(|ring| ring.places.iter().map(|place| (place.me(), place))).collect()
 }
 

@@ -1,40 +1,40 @@
-//! Looking after those far away: a finger, or a bucket, in each round; and now and then for nodes that were lost.
+//! Routing table refresh (Chord's `fix_fingers`, Kademlia's bucket refresh) in each round, and periodic partition
+//! recovery.
 
 use rumormill_core::Context;
 
-use super::chord::{Surroundings, first_power};
+use super::chord::{Neighbors, first_power};
 use super::config::Overlay;
-use super::questions::Why;
-use super::seek::Purpose;
+use super::pending_lookups::Purpose;
+use super::rpc::RpcPurpose;
 use super::{BITS, Id, Node, Ring};
 
-/// In one of so many rounds a node looks for others by way of somebody whom it knows from elsewhere.
-const LOOKS_AROUND: u64 = 16;
+/// A node attempts partition recovery once in this many rounds.
+const PARTITION_RECOVERY_ROUNDS: u64 = 16;
 
 impl Ring {
-    /// Asks somebody whom this node need not have met in the ring who comes after one of its places. When a network was
-    /// split for long, each part has closed its own circle; so they find together again (Shafaat, Ghodsi and Haridi,
-    /// "Dealing with network partitions in structured overlay networks", Peer-to-Peer Networking 2(4), 2009).
-    pub(super) fn look_around(&mut self, cx: &mut Context<'_, Self>) {
+    /// Asks a peer that may be known from outside the ring for the successor of one of this peer's virtual nodes. This
+    /// merges the separate rings that form during a long partition (Shafaat, Ghodsi and Haridi, "Dealing with network
+    /// partitions in structured overlay networks", Peer-to-Peer Networking 2(4), 2009).
+    pub(super) fn recover_partition(&mut self, cx: &mut Context<'_, Self>) {
         // Who is alone though it knows others has lost them, and looks each time.
-        let is_alone = cx.config.overlay == Overlay::Chord && self.surroundings().first().is_none();
-        let is_time = cx.rng.below(LOOKS_AROUND) == 0 || is_alone;
+        let is_alone = cx.config.overlay == Overlay::Chord && self.neighbors().first().is_none();
+        let is_time = cx.rng.below(PARTITION_RECOVERY_ROUNDS) == 0 || is_alone;
         if !is_time || self.seeking.has(|purpose| matches!(purpose, Purpose::Around(_))) {
             return;
         }
         let place = cx.rng.below(self.places.count() as u64) as u16;
-        let (Some(me), Some(&peer)) = (self.places.get(place).map(Surroundings::me), cx.rng.choose(cx.neighbors))
-        else {
+        let (Some(me), Some(&peer)) = (self.places.get(place).map(Neighbors::me), cx.rng.choose(cx.neighbors)) else {
             return;
         };
-        self.seek_from(cx, me.id(), Purpose::Around(place), (None, [Node::new(peer, 0)]));
+        self.start_lookup_from(cx, me.id(), Purpose::Around(place), (None, [Node::new(peer, 0)]));
     }
 
     /// Who owns one of its places, as others see it: it does itself, or there is somebody whom it did not know.
     pub(super) fn meet(&mut self, cx: &mut Context<'_, Self>, place: u16, owners: &[Node]) {
         let is_better = |node: Node| self.places.get(place).is_some_and(|place| place.is_better(node));
         if let Some(&owner) = owners.first().filter(|&&owner| is_better(owner)) {
-            self.ask(cx, owner, Why::Candidate(place));
+            self.ask(cx, owner, RpcPurpose::Candidate(place));
         }
     }
 
@@ -43,7 +43,7 @@ impl Ring {
         let me = self.node().id();
         let (least, purpose): (_, fn(u32) -> Purpose) = match cx.config.overlay {
             Overlay::Chord => {
-                let least = self.surroundings().first().and_then(|first| first_power(me, first.id()));
+                let least = self.neighbors().first().and_then(|first| first_power(me, first.id()));
                 (least, Purpose::Finger)
             }
             Overlay::Kademlia => (self.buckets.powers().next(), |_| Purpose::Bucket),
@@ -66,12 +66,12 @@ impl Ring {
                     me.xor(Id::default().plus_power(power)).xor(further)
                 }
             };
-            self.seek(cx, key, purpose(power));
+            self.start_lookup(cx, key, purpose(power));
         }
     }
 
-    /// These own the place where a finger's range begins, and come after it.
-    pub(super) fn point_finger(&mut self, cx: &mut Context<'_, Self>, power: u32, owners: &[Node]) {
+    /// Updates a finger from `owners`: the owner of the start of its interval, and that node's successors.
+    pub(super) fn fix_finger(&mut self, cx: &mut Context<'_, Self>, power: u32, owners: &[Node]) {
         let me = self.node();
         let others = || owners.iter().copied().filter(|node| node.peer() != me.peer());
         let Some(owner) = others().next() else { return };
@@ -91,7 +91,7 @@ impl Ring {
             let candidates: Vec<Node> = others().filter(|&node| is_in_range(node) && Some(node) != present).collect();
             let measured = cx.rng.sample(&candidates, cx.config.proximity);
             for node in measured.into_iter().chain(present) {
-                self.ask(cx, node, Why::Near(power));
+                self.ask(cx, node, RpcPurpose::Near(power));
             }
         }
     }

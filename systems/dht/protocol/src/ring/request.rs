@@ -1,4 +1,4 @@
-//! What the layer above asks of a node, and hears from it.
+//! The ring's interface to the layer above: requests and indications.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Nodes that talk to each other by hand.
+//! Unit tests of ring nodes with manually delivered messages.
 
 use rumormill_core::testing::{Effect, TestPeer};
 use rumormill_core::{Launch, Parameters, PeerId, Seat, Value};
@@ -37,9 +37,9 @@ fn founders_know_all_founders() {
     let peers = [1, 2, 3].map(|number| peer(number, 3));
     for peer in &peers {
         let ring = &peer.state;
-        assert_eq!((ring.phase(), ring.surroundings().successors().len()), (Phase::Member, 2));
+        assert_eq!((ring.phase(), ring.neighbors().successors().len()), (Phase::Member, 2));
         assert!(ring.fingers().nodes().all(|node| node != ring.node()));
-        assert_eq!(ring.surroundings().predecessor(), ring.surroundings().successors().last().copied());
+        assert_eq!(ring.neighbors().predecessor(), ring.neighbors().successors().last().copied());
     }
 }
 
@@ -77,7 +77,7 @@ fn who_leaves_tells_its_neighbors() {
     assert_eq!(founder.state.phase(), Phase::Away);
     let mut other = peer(2, 3);
     let effects = other.message(PeerId(1), told[0].1.clone());
-    assert_eq!(other.state.surroundings().successors(), [Node::new(PeerId(3), 0)]);
+    assert_eq!(other.state.neighbors().successors(), [Node::new(PeerId(3), 0)]);
     assert_eq!(sent(&effects).len(), 1, "it looks after its successor at once");
 }
 
@@ -85,8 +85,8 @@ fn who_leaves_tells_its_neighbors() {
 fn a_peer_with_several_places_leaves_all_of_them() {
     let places = [("places", Value::PerPeer([4, 1, 1].into()))];
     let mut founder = peer_with(1, 3, &places);
-    assert_eq!(founder.state.places().count(), 4);
-    assert!(founder.state.places().all(|place| place.successors().len() == 5), "there are six places");
+    assert_eq!(founder.state.virtual_nodes().count(), 4);
+    assert!(founder.state.virtual_nodes().all(|place| place.successors().len() == 5), "there are six places");
     let told = sent(&founder.request(Request::Leave));
     for (_, message) in &told {
         let Message::Leaving { predecessor, successors, .. } = message else { panic!("{message:?}") };
@@ -94,7 +94,7 @@ fn a_peer_with_several_places_leaves_all_of_them() {
     }
     let mut other = peer_with(2, 3, &places);
     told.into_iter().filter(|(to, _)| *to == PeerId(2)).for_each(|(_, message)| _ = other.message(PeerId(1), message));
-    let known = other.state.surroundings();
+    let known = other.state.neighbors();
     let third = Node::new(PeerId(3), 0);
     assert_eq!((known.successors().first(), known.predecessor()), (Some(&third), Some(third)));
 }
@@ -120,9 +120,9 @@ fn an_errand_is_taken_and_answered_to_who_began_it() {
     let mut all = [1, 2, 3].map(|peer| Node::new(PeerId(peer), 0));
     all.sort();
     let mut before = peer_with(all[0].peer().0 as u32, 3, &one_successor);
-    let errand = Errand { origin: all[2].peer(), number: 7, key: all[1].id(), hops: 1, timeouts: 0 };
+    let errand = RecursiveLookup { origin: all[2].peer(), number: 7, key: all[1].id(), hops: 1, timeouts: 0 };
     let said = sent(&before.message(all[2].peer(), Message::Relay { ticket: 5, errand }));
-    let arrived = Message::Arrived { errand: Errand { hops: 2, ..errand }, owners: vec![all[1]] };
+    let arrived = Message::Arrived { errand: RecursiveLookup { hops: 2, ..errand }, owners: vec![all[1]] };
     assert_eq!(said, [(all[2].peer(), Message::Pong { ticket: 5 }), (all[2].peer(), arrived.clone())]);
     let mut other = peer_with(all[2].peer().0 as u32, 3, &one_successor);
     assert_eq!(other.message(all[0].peer(), arrived), [], "it did not send it");

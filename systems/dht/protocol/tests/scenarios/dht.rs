@@ -1,11 +1,11 @@
-//! Hash tables in simulations: nothing that was acknowledged is lost.
+//! Simulations of the hash table: no acknowledged write is lost.
 
 use std::time::Duration;
 
 use rumormill_core::plan::{Conditions, DiskFate, Fault};
 use rumormill_core::{Instant, Outcome, Rng, Value};
 use rumormill_dht_protocol::Dht;
-use rumormill_dht_protocol::dht::{Request, Shelf};
+use rumormill_dht_protocol::dht::{KeyStore, Request};
 use rumormill_sim::StopRule;
 
 use rumormill_test_kit::world::{World, one};
@@ -74,7 +74,7 @@ fn what_a_newcomer_writes_at_once_is_at_both() {
             let written = second.load().mine().iter().filter(|(_, mine)| matches!(mine.acknowledged, Some(Some(_))));
             let written: Vec<_> = written.map(|(key, _)| *key).collect();
             for &key in &written {
-                let holders = [first, second].map(|it| it.shelf().get(key).is_some());
+                let holders = [first, second].map(|it| it.key_store().get(key).is_some());
                 assert_eq!(holders, [true; 2], "seed {seed}, at {:?}: {key}", simulation.now());
             }
             acknowledged = written.len();
@@ -105,8 +105,8 @@ fn forgers_change_only_what_nobody_has_signed() {
         let world = world.set("own", Value::Flag(true)).text("attack", "forge").set("attackers", Value::Number(0.2));
         let mut simulation = world.simulation::<Dht>(30, StopRule::TimeLimit);
         simulation.run();
-        let shelves = (1..=24).map(|peer| simulation.state(peer).unwrap().shelf().clone()).collect::<Vec<_>>();
-        let values = |shelf: &Shelf| {
+        let shelves = (1..=24).map(|peer| simulation.state(peer).unwrap().key_store().clone()).collect::<Vec<_>>();
+        let values = |shelf: &KeyStore| {
             let all = shelf.iter().flat_map(|(_, versions)| versions.values(Instant::ZERO)).collect::<Vec<_>>();
             all.iter().filter(|value| **value == "forged".into()).count()
         };
@@ -123,7 +123,7 @@ fn floods_fill_no_disk_where_each_peer_has_a_limit() {
         let world = world.text("attack", "flood").set("attackers", Value::Number(0.05));
         let mut simulation = world.simulation::<Dht>(10, StopRule::TimeLimit);
         simulation.run();
-        (1..=19).map(|peer| simulation.state(peer).unwrap().shelf().bytes()).sum::<u64>()
+        (1..=19).map(|peer| simulation.state(peer).unwrap().key_store().bytes()).sum::<u64>()
     };
     let (free, limited) = (kept(0), kept(5_000));
     assert!(free > 10 << 20 && limited < free / 3, "{free} and {limited} bytes");

@@ -1,4 +1,4 @@
-//! Rings in simulations: lookups find who owns a key, and the circle closes again whatever happens.
+//! Simulations of the ring: lookups find a key's owner, and the ring recovers from every fault.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Swarms in simulations: everybody gets the file, as fast as lines allow, and no byte of it is wrong.
+//! Simulations of swarms: every peer downloads the file intact, as fast as bandwidth allows.
 
 use std::time::Duration;
 

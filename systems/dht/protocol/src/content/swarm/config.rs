@@ -1,4 +1,4 @@
-//! What all peers of a swarm share.
+//! Configuration shared by all peers of a swarm.
 
 use std::num::NonZeroU64;
 use std::time::Duration;
@@ -12,24 +12,28 @@ use rumormill_core::parameters::{count, span};
 /// What all peers of a swarm share. The defaults are those of Cohen 2003.
 #[derive(Clone, Debug)]
 pub struct Config {
-    /// How many others a peer serves at a time, of each content; at least 1.
+    /// Unchoke slots: the number of neighbors that a peer uploads to at a time, per content; at least 1.
+    #[doc(alias = "unchoke")]
     pub slots: u32,
-    /// How often it chooses anew whom.
+    /// Rechoke interval: how often a peer reselects the neighbors that it uploads to.
+    #[doc(alias = "rechoke")]
     pub round: Duration,
-    /// How often one of them gets the chance to show what it gives.
+    /// Optimistic unchoke interval.
+    #[doc(alias = "optimistic_unchoke")]
     pub chance: Duration,
     /// The most bytes that a peer sends in a second, over all contents.
     pub upload_limit: Option<NonZeroU64>,
-    /// A known mistake, planted to show that it is found.
-    pub flaw: Option<Flaw>,
+    /// Injected bug, to show that the checks find it.
+    #[doc(alias = "injected_bug")]
+    pub flaw: Option<InjectedBug>,
     /// Only in experiments: a made-up file that some peers have and the others want.
     pub(super) example: Option<Example>,
 }
 
-/// A mistake that swarms have made.
+/// A known swarm bug, injected to show that the checks find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Flaw {
+pub enum InjectedBug {
     /// Blocks are taken as they come: nobody looks whether they have the hash that they should. One liar is enough.
     TrustsBlocks,
 }
@@ -41,9 +45,9 @@ impl Default for Config {
     }
 }
 
-/// How a peer behaves in an experiment.
+/// A peer's behavior in an experiment.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-pub(super) enum Conduct {
+pub(super) enum Behavior {
     /// As it should.
     #[default]
     Fair,
@@ -73,19 +77,19 @@ impl Config {
     }
 
     /// How the peer with this seat behaves: the last ones lie, and those before them are selfish.
-    pub(super) fn conduct(&self, seat: Option<Seat>) -> Conduct {
+    pub(super) fn behavior(&self, seat: Option<Seat>) -> Behavior {
         match (&self.example, seat) {
-            (Some(example), Some(seat)) => example.conduct(seat),
-            _ => Conduct::Fair,
+            (Some(example), Some(seat)) => example.behavior(seat),
+            _ => Behavior::Fair,
         }
     }
 }
 
 /// A mistake by its name, or `none`.
-fn flaw(parameters: &Parameters) -> Result<Option<Flaw>, ParameterError> {
+fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
     match if parameters.0.contains_key("flaw") { parameters.text("flaw")? } else { "none" } {
         "none" => Ok(None),
-        "trusts-blocks" => Ok(Some(Flaw::TrustsBlocks)),
+        "trusts-blocks" => Ok(Some(InjectedBug::TrustsBlocks)),
         other => {
             Err(ParameterError::Range { name: "flaw".into(), why: format!("\"{other}\" is not none, trusts-blocks") })
         }

@@ -1,4 +1,4 @@
-//! Who may have a content and did not answer yet.
+//! Peers that may have a content and have not responded yet, with their retry schedule.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

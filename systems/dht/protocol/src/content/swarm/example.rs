@@ -1,16 +1,16 @@
-//! A made-up file for experiments: some peers have it from the beginning, the others want it.
+//! A synthetic file for experiments: seeds start with it and the other peers download it.
 
 use rumormill_core::{Context, Instant, Seat};
 use serde::Serialize;
 
-use super::config::Conduct;
-use super::wanted::SOON;
-use super::{Swarm, TARGET, Timer, shelf};
+use super::config::Behavior;
+use super::downloads::SOON;
+use super::{Swarm, TARGET, Timer, block_store};
 use crate::content::{Builder, Built, DATA_MAX, Kind, Reader};
 use crate::ring::Id;
 
-/// Who boots for the first time after this has no file: not even one who should have begun with it.
-const FOUNDING: Instant = Instant::from_nanos(1_000_000_000);
+/// A peer that first boots after this time starts without the file, even if it is configured as a seed.
+const BOOTSTRAP_END: Instant = Instant::from_nanos(1_000_000_000);
 
 /// A made-up file, and who has it.
 #[derive(Clone, Debug)]
@@ -45,11 +45,11 @@ impl Example {
         Self { length, root: build(length, drop), digest: hasher.finalize().into(), holders, selfish, liars }
     }
 
-    pub(super) fn conduct(&self, seat: Seat) -> Conduct {
+    pub(super) fn behavior(&self, seat: Seat) -> Behavior {
         match seat.peers - seat.peerid {
-            behind if behind < self.liars => Conduct::Lying,
-            behind if behind < self.liars + self.selfish => Conduct::Selfish,
-            _ => Conduct::Fair,
+            behind if behind < self.liars => Behavior::Lying,
+            behind if behind < self.liars + self.selfish => Behavior::Selfish,
+            _ => Behavior::Fair,
         }
     }
 }
@@ -79,9 +79,9 @@ impl Swarm {
         let (Some(example), Some(seat)) = (&cx.config.example, self.seat) else { return };
         let (root, length) = (example.root, example.length);
         cx.progress(TARGET, 0, length.div_ceil(DATA_MAX as u64).max(1));
-        if !shelf::is_complete(cx, root) && seat.peerid <= example.holders && cx.now < FOUNDING {
-            build(length, |block| shelf::keep_block(cx, block.hash, block.bytes));
-            shelf::keep_complete(cx, root, Kind::File, length);
+        if !block_store::is_complete(cx, root) && seat.peerid <= example.holders && cx.now < BOOTSTRAP_END {
+            build(length, |block| block_store::keep_block(cx, block.hash, block.bytes));
+            block_store::keep_complete(cx, root, Kind::File, length);
             cx.set_timer(SOON, Timer::Made);
             return;
         }
@@ -91,7 +91,7 @@ impl Swarm {
     /// The file was written: shares it once it is durable.
     pub(super) fn share_example(&mut self, cx: &mut Context<'_, Self>) {
         match &cx.config.example {
-            Some(example) if !shelf::is_complete(cx, example.root) => cx.set_timer(SOON, Timer::Made),
+            Some(example) if !block_store::is_complete(cx, example.root) => cx.set_timer(SOON, Timer::Made),
             _ => self.boot(cx),
         }
     }
@@ -111,7 +111,7 @@ impl Swarm {
         let Some(example) = cx.config.example.as_ref().filter(|example| example.root == root) else { return };
         self.example.complete_at.get_or_insert(cx.now);
         let (mut reader, mut hasher) = (Reader::new(root), blake3::Hasher::new());
-        while let Some(block) = reader.next_hash().and_then(|next| shelf::block(cx, next)) {
+        while let Some(block) = reader.next_hash().and_then(|next| block_store::block(cx, next)) {
             let Ok(data) = reader.give(&block) else { break };
             hasher.update(data);
         }

@@ -1,4 +1,4 @@
-//! One content at one peer, and the others who have or want it.
+//! The transfer of one content (a torrent) at one peer, with the neighbors that have or want it.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -6,13 +6,13 @@ use std::time::Duration;
 use rumormill_core::{Context, PeerId};
 use serde::Serialize;
 
+use super::choking::Choker;
 use super::contacts::Contacts;
 use super::index::{Found, Index};
 use super::message::{Held, Message};
 use super::missing::Missing;
 use super::neighbor::Neighbor;
-use super::slots::Slots;
-use super::{Conduct, OTHERS_MAX, Swarm, Timer, shelf};
+use super::{Behavior, OTHERS_MAX, Swarm, Timer, block_store};
 use crate::content::{Kind, Refused};
 use crate::ring::Id;
 
@@ -22,8 +22,8 @@ const TICK: Duration = Duration::from_millis(200);
 /// A neighbor hears something after so long at the latest.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
-/// Who was not heard for so long is gone.
-const SILENCE: Duration = Duration::from_secs(20);
+/// A neighbor that sends nothing for this long is dropped.
+const IDLE_TIMEOUT: Duration = Duration::from_secs(20);
 
 /// Blocks that are read at a time to see what the disk has, and how many it is asked for.
 const READ_AT_ONCE: usize = 128;
@@ -44,11 +44,11 @@ pub(super) struct Exchange {
     #[serde(skip)]
     pub(super) news: Vec<u32>,
     announced: u32,
-    pub(super) slots: Slots,
+    pub(super) slots: Choker,
     /// Tells its timers from those of an exchange that was here before.
     epoch: u64,
     ticking: bool,
-    pub(super) conduct: Conduct,
+    pub(super) conduct: Behavior,
 }
 
 /// How far it is.
@@ -67,9 +67,9 @@ pub(super) enum Stage {
     },
 }
 
-/// Why an exchange cannot go on as it is.
+/// Why an exchange cannot continue in its current state.
 #[derive(Clone, Copy, Debug)]
-pub(super) enum Trouble {
+pub(super) enum ExchangeError {
     /// The peer that was heard last sent something else than it said.
     Liar(&'static str),
     /// There is no such content.
@@ -78,7 +78,7 @@ pub(super) enum Trouble {
 
 impl Exchange {
     /// Of a content of which nothing is known but the root.
-    pub(super) fn new(root: Id, epoch: u64, conduct: Conduct) -> Self {
+    pub(super) fn new(root: Id, epoch: u64, conduct: Behavior) -> Self {
         Self {
             root,
             stage: Stage::Index(Index::new(root)),
@@ -86,7 +86,7 @@ impl Exchange {
             contacts: Contacts::default(),
             news: Vec::new(),
             announced: 0,
-            slots: Slots::default(),
+            slots: Choker::default(),
             epoch,
             ticking: false,
             conduct,
@@ -107,11 +107,11 @@ impl Exchange {
     }
 
     /// Reads what the disk has already.
-    pub(super) fn resume(&mut self, cx: &mut Context<'_, Swarm>) -> Result<(), Trouble> {
+    pub(super) fn resume(&mut self, cx: &mut Context<'_, Swarm>) -> Result<(), ExchangeError> {
         while let Stage::Index(index) = &mut self.stage
             && let Some(hash) = index.fresh()
         {
-            let Some(found) = shelf::block(cx, hash).map(|block| index.take(hash, &block)) else { continue };
+            let Some(found) = block_store::block(cx, hash).map(|block| index.take(hash, &block)) else { continue };
             match found {
                 Ok(Some(found)) => self.find(cx, found),
                 // The disk has something else there: as though it had nothing.
@@ -143,7 +143,7 @@ impl Exchange {
     }
 
     /// Looks which blocks the disk has already, some at a time.
-    pub(super) fn look(&mut self, cx: &mut Context<'_, Swarm>, epoch: u64) -> Result<(), Trouble> {
+    pub(super) fn look(&mut self, cx: &mut Context<'_, Swarm>, epoch: u64) -> Result<(), ExchangeError> {
         let Stage::Blocks(missing) = &mut self.stage else { return Ok(()) };
         if epoch != self.epoch {
             return Ok(());
@@ -154,7 +154,7 @@ impl Exchange {
                 break;
             }
             let Some(hash) = missing.look() else { break };
-            if let Some(block) = shelf::block(cx, hash) {
+            if let Some(block) = block_store::block(cx, hash) {
                 read += 1;
                 missing.take(hash, &block).or_else(unless_content_is_impossible)?;
             }
@@ -182,7 +182,7 @@ impl Exchange {
         self.greet_all(cx);
         let all: Vec<PeerId> = self.neighbors.keys().copied().collect();
         for peer in all {
-            self.tell_wish(cx, peer);
+            self.send_interest(cx, peer);
             self.ask(cx, peer);
         }
     }
@@ -192,7 +192,7 @@ impl Exchange {
         self.stage = Stage::Complete { kind, length };
         self.news.clear();
         self.contacts.clear();
-        shelf::keep_complete(cx, self.root, kind, length);
+        block_store::keep_complete(cx, self.root, kind, length);
         cx.set_timer(Duration::ZERO, Timer::Settled { root: self.root });
         self.greet_all(cx);
         self.neighbors.retain(|_, neighbor| neighbor.held != Held::All);
@@ -238,16 +238,16 @@ impl Exchange {
     }
 
     /// A peer says what it has.
-    pub(super) fn hear_hello(
+    pub(super) fn handle_hello(
         &mut self,
         cx: &mut Context<'_, Swarm>,
         from: PeerId,
         held: Held,
         asks: bool,
         others: Vec<PeerId>,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), ExchangeError> {
         if matches!(&self.stage, Stage::Blocks(missing) if !missing.is_sound(&held)) {
-            return Err(Trouble::Liar("it has blocks that there are not"));
+            return Err(ExchangeError::Liar("it has blocks that there are not"));
         }
         if asks {
             self.greet(cx, from, false);
@@ -270,21 +270,21 @@ impl Exchange {
             missing.add_holder(&neighbor.held, &mut cx.rng);
             neighbor.useful = missing.useful(&neighbor.held);
         }
-        self.tell_wish(cx, from);
+        self.send_interest(cx, from);
         self.ask(cx, from);
         self.name(cx, others.into_iter().take(OTHERS_MAX));
         Ok(())
     }
 
     /// A peer says how things stand.
-    pub(super) fn hear_status(
+    pub(super) fn handle_status(
         &mut self,
         cx: &mut Context<'_, Swarm>,
         from: PeerId,
         (serves, wants): (bool, bool),
         held: u32,
         news: &[u32],
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), ExchangeError> {
         let Some(neighbor) = self.neighbors.get_mut(&from) else {
             self.greet(cx, from, true);
             return Ok(());
@@ -297,7 +297,7 @@ impl Exchange {
         if let (Stage::Blocks(missing), Held::Some(bits)) = (&mut self.stage, &mut neighbor.held) {
             for &number in news {
                 if number as usize >= missing.catalog().count() {
-                    return Err(Trouble::Liar("it has blocks that there are not"));
+                    return Err(ExchangeError::Liar("it has blocks that there are not"));
                 }
                 if bits.add(number) && missing.add_held(number, &mut cx.rng) {
                     neighbor.useful += 1;
@@ -312,15 +312,15 @@ impl Exchange {
         if stops {
             self.take_back(cx, from);
         }
-        self.tell_wish(cx, from);
-        self.allot(cx);
+        self.send_interest(cx, from);
+        self.fill_slots(cx);
         self.ask(cx, from);
         self.wake(cx);
         Ok(())
     }
 
-    /// Is something wanted from this neighbor?
-    fn wishes(&self, neighbor: &Neighbor) -> bool {
+    /// Whether this peer wants a block from the neighbor.
+    fn is_interested(&self, neighbor: &Neighbor) -> bool {
         match self.stage {
             Stage::Index(_) => neighbor.held != Held::Nothing,
             Stage::Blocks(_) => neighbor.useful > 0,
@@ -328,16 +328,16 @@ impl Exchange {
         }
     }
 
-    /// Tells a neighbor whether something is wanted from it, if that has changed.
-    fn tell_wish(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId) {
-        if self.neighbors.get(&to).is_some_and(|neighbor| neighbor.told_wants != self.wishes(neighbor)) {
+    /// Tells a neighbor whether this peer is interested, if that has changed.
+    fn send_interest(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId) {
+        if self.neighbors.get(&to).is_some_and(|neighbor| neighbor.told_wants != self.is_interested(neighbor)) {
             self.tell(cx, to, Vec::new());
         }
     }
 
     /// Tells a neighbor how things stand.
     pub(super) fn tell(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, news: Vec<u32>) {
-        let Some(wants) = self.neighbors.get(&to).map(|neighbor| self.wishes(neighbor)) else { return };
+        let Some(wants) = self.neighbors.get(&to).map(|neighbor| self.is_interested(neighbor)) else { return };
         let Some(neighbor) = self.neighbors.get_mut(&to) else { return };
         (neighbor.told, neighbor.told_wants) = (cx.now, wants);
         let (root, serves, held) = (self.root, neighbor.served, self.announced);
@@ -351,7 +351,7 @@ impl Exchange {
         if let Stage::Blocks(missing) = &mut self.stage {
             missing.remove_holder(&neighbor.held, &mut cx.rng);
         }
-        self.allot(cx);
+        self.fill_slots(cx);
     }
 
     /// A neighbor is gone, or has nothing of this content, and may come back.
@@ -376,7 +376,7 @@ impl Exchange {
             return;
         }
         self.ticking = false;
-        let silent = |neighbor: &Neighbor| cx.now.since(neighbor.heard) > SILENCE;
+        let silent = |neighbor: &Neighbor| cx.now.since(neighbor.heard) > IDLE_TIMEOUT;
         let gone: Vec<PeerId> = self.neighbors.iter().filter(|(_, it)| silent(it)).map(|(&peer, _)| peer).collect();
         gone.into_iter().for_each(|peer| self.miss(cx, peer));
         self.call(cx);
@@ -389,7 +389,8 @@ impl Exchange {
             self.ask(cx, peer);
             let neighbor = &self.neighbors[&peer];
             let news = if neighbor.held == Held::All { Vec::new() } else { news.clone() };
-            let is_due = cx.now.since(neighbor.told) >= KEEP_ALIVE || neighbor.told_wants != self.wishes(neighbor);
+            let is_due =
+                cx.now.since(neighbor.told) >= KEEP_ALIVE || neighbor.told_wants != self.is_interested(neighbor);
             if is_due || !news.is_empty() {
                 self.tell(cx, peer, news);
             }
@@ -413,8 +414,8 @@ impl Exchange {
 }
 
 /// When the disk has something else where a block should be, that is as though it had nothing.
-fn unless_content_is_impossible(why: Refused) -> Result<Option<u32>, Trouble> {
-    if why == Refused::Hash { Ok(None) } else { Err(Trouble::Impossible(NO_CONTENT)) }
+fn unless_content_is_impossible(why: Refused) -> Result<Option<u32>, ExchangeError> {
+    if why == Refused::Hash { Ok(None) } else { Err(ExchangeError::Impossible(NO_CONTENT)) }
 }
 
 /// What is wrong with a root that no content has.

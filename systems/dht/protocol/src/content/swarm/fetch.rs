@@ -1,9 +1,9 @@
-//! Asking others for blocks, and taking them.
+//! Requests blocks from neighbors and handles the blocks that arrive.
 
 use rumormill_core::{Context, PeerId};
 
-use super::exchange::{Exchange, NO_CONTENT, Stage, Trouble};
-use super::{Flaw, Swarm, shelf};
+use super::exchange::{Exchange, ExchangeError, NO_CONTENT, Stage};
+use super::{InjectedBug, Swarm, block_store};
 use crate::content::Refused;
 use crate::ring::Id;
 
@@ -34,18 +34,18 @@ impl Exchange {
     }
 
     /// A block came, or something that is said to be one.
-    pub(super) fn hear_block(
+    pub(super) fn handle_block(
         &mut self,
         cx: &mut Context<'_, Swarm>,
         from: PeerId,
         hash: Id,
         bytes: Vec<u8>,
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), ExchangeError> {
         if let Some(neighbor) = self.neighbors.get_mut(&from) {
             neighbor.arrived(hash, bytes.len(), cx.now);
         }
         let taken = self.take(cx, hash, bytes);
-        if matches!(taken, Err(Trouble::Liar(_))) {
+        if matches!(taken, Err(ExchangeError::Liar(_))) {
             self.give_back(cx, hash);
         }
         taken?;
@@ -54,24 +54,24 @@ impl Exchange {
     }
 
     /// Takes a block that is missing, if this is it.
-    fn take(&mut self, cx: &mut Context<'_, Swarm>, hash: Id, bytes: Vec<u8>) -> Result<(), Trouble> {
+    fn take(&mut self, cx: &mut Context<'_, Swarm>, hash: Id, bytes: Vec<u8>) -> Result<(), ExchangeError> {
         let refused = |why| match why {
-            Refused::Hash => Trouble::Liar("it sent a block with another hash"),
-            _ => Trouble::Impossible(NO_CONTENT),
+            Refused::Hash => ExchangeError::Liar("it sent a block with another hash"),
+            _ => ExchangeError::Impossible(NO_CONTENT),
         };
         match &mut self.stage {
             Stage::Index(index) => {
                 if let Some(found) = index.take(hash, &bytes).map_err(refused)? {
-                    shelf::keep_block(cx, hash, bytes);
+                    block_store::keep_block(cx, hash, bytes);
                     self.find(cx, found);
                     self.resume(cx)?;
                 }
             }
             Stage::Blocks(missing) => {
-                let is_believed = cx.config.flaw == Some(Flaw::TrustsBlocks);
+                let is_believed = cx.config.flaw == Some(InjectedBug::TrustsBlocks);
                 let taken = if is_believed { Ok(missing.believe(hash)) } else { missing.take(hash, &bytes) };
                 if let Some(number) = taken.map_err(refused)? {
-                    shelf::keep_block(cx, hash, bytes);
+                    block_store::keep_block(cx, hash, bytes);
                     for neighbor in self.neighbors.values_mut().filter(|neighbor| neighbor.held.has(number)) {
                         neighbor.useful = neighbor.useful.saturating_sub(1);
                     }

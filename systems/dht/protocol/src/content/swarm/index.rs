@@ -1,4 +1,4 @@
-//! Which blocks a content has: what a peer learns first.
+//! The index of a content's blocks, which a peer builds from the Merkle tree before it downloads data.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,11 +1,11 @@
-//! What peers of a swarm say to each other.
+//! Messages between the peers of a swarm.
 
 use std::fmt;
 
 use rumormill_core::{PeerId, Wire};
 use serde::{Deserialize, Serialize};
 
-use super::bits::Bits;
+use super::bitfield::Bitfield;
 use super::{BLOCKS_MAX, OTHERS_MAX};
 use crate::content::BLOCK_MAX;
 use crate::ring::Id;
@@ -13,7 +13,8 @@ use crate::ring::Id;
 /// What peers of a swarm say to each other, each about one content. Any of it may be lost or come twice.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// The sender wants or has the content.
+    /// Handshake: the sender wants or has the content.
+    #[doc(alias = "handshake")]
     Hello {
         /// Its root.
         root: Id,
@@ -28,16 +29,20 @@ pub enum Message {
     Status {
         /// The content.
         root: Id,
-        /// Does the sender serve the receiver?
+        /// Unchoked: whether the sender uploads to the receiver.
+        #[doc(alias = "unchoked")]
         serves: bool,
-        /// Has the receiver something that the sender lacks?
+        /// Interested: whether the receiver has a block that the sender lacks.
+        #[doc(alias = "interested")]
         wants: bool,
         /// How many blocks the sender has, with these.
         held: u32,
-        /// Blocks that it got since it last said so.
+        /// Have: the blocks that the sender received since its last status.
+        #[doc(alias = "have")]
         news: Vec<u32>,
     },
-    /// Send these blocks.
+    /// Request for blocks.
+    #[doc(alias = "request")]
     Ask {
         /// The content.
         root: Id,
@@ -69,7 +74,7 @@ pub enum Held {
     #[default]
     Nothing,
     /// These blocks, and all branches.
-    Some(Bits),
+    Some(Bitfield),
     /// Everything.
     All,
 }

@@ -1,14 +1,14 @@
-//! The blocks that are here, and those still to be got.
+//! Download progress: the blocks that are stored and those still missing.
 
 use std::collections::BTreeMap;
 
 use rumormill_core::Rng;
 use serde::Serialize;
 
-use super::bits::Bits;
+use super::bitfield::Bitfield;
 use super::index::Catalog;
 use super::message::Held;
-use super::picker::Picker;
+use super::rarest_first::Picker;
 use crate::content::Refused;
 use crate::ring::Id;
 
@@ -21,7 +21,7 @@ pub(super) struct Missing {
     catalog: Catalog,
     looked_at: u32,
     #[serde(skip)]
-    here: Bits,
+    here: Bitfield,
     left: usize,
     #[serde(skip)]
     picker: Picker,
@@ -34,7 +34,7 @@ impl Missing {
     /// Of a content of which no block is known to be here.
     pub(super) fn new(catalog: Catalog, rng: &mut Rng) -> Self {
         let (count, picker) = (catalog.count(), Picker::new(catalog.count(), rng));
-        Self { catalog, looked_at: 0, here: Bits::none(count), left: count, picker, flying: BTreeMap::new() }
+        Self { catalog, looked_at: 0, here: Bitfield::none(count), left: count, picker, flying: BTreeMap::new() }
     }
 
     /// The next block that the disk may have: each once, before any is asked for.
@@ -59,7 +59,7 @@ impl Missing {
     }
 
     /// The blocks that are here.
-    pub(super) const fn here(&self) -> &Bits {
+    pub(super) const fn here(&self) -> &Bitfield {
         &self.here
     }
 

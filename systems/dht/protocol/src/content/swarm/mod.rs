@@ -1,42 +1,42 @@
-//! The swarm: peers who have or want a content exchange its blocks.
+//! A BitTorrent-style swarm: peers that have or want a content exchange its blocks.
 //!
-//! Who wants a content greets those who may have it, and hears of others. First it gets the branches of the tree, then
-//! blocks of data from many at once, the rarest first; each is verified as it comes, written to the disk and offered to
-//! others. A peer serves those who give it the most, and now and then somebody else (Cohen, "Incentives Build Robustness
-//! in BitTorrent", 2003). Any message may be lost: what peers believe of each other is said again.
+//! A downloader handshakes with peers that may have the content and learns of further peers from them. It fetches the
+//! Merkle tree's branches first, then data blocks from many peers in parallel, rarest first. Each block is verified on
+//! arrival, stored and advertised. A peer unchokes the neighbors that upload most to it, plus an optimistic unchoke
+//! (Cohen, "Incentives Build Robustness in BitTorrent", 2003). Any message may be lost, so peers repeat their status.
 //!
-//! Who knows of nobody greets those who own the content's hash on a ring: they remember who did so lately, and name them to
-//! each other (`meetings`).
+//! A peer that knows no others contacts the owners of the content's hash on a ring. These remember recent announcements
+//! and introduce the peers to each other (`rendezvous`).
 //!
-//! `Exchange` is one content at one peer: `index` and `missing` know its blocks, `picker` which to
-//! ask for, `window` how many at a time, `fetch` gets them, `slots` chooses whom to serve, `upload` does it. `wanted`
-//! follows directories, `shelf` is the disk.
+//! `Exchange` is one content at one peer: `index` and `missing` track its blocks, `rarest_first` selects the next
+//! block, `request_window` limits outstanding requests, `fetch` downloads, `choking` selects the peers to serve and
+//! `upload` sends to them. `downloads` traverses directories, and `block_store` is the disk layout.
 //!
-//! **Bounds.** Blocks of one content: 2,097,152, which are 64 GiB; longer content can be stored as a directory of parts.
-//! Neighbors: 64 for each content, and 256 who are still to be reached. Blocks that wait to be sent: 4,096. Contents of
-//! one directory: 1,048,576.
+//! **Bounds.** Blocks per content: 2,097,152 (64 GiB); larger content can be stored as a directory of parts. Neighbors
+//! per content: 64, plus 256 contacts not yet reached. Blocks queued for upload: 4,096. Contents per directory:
+//! 1,048,576.
 
-mod bits;
+mod bitfield;
+mod block_store;
+mod choking;
 mod config;
 mod contacts;
+mod downloads;
 mod example;
 mod exchange;
 mod fetch;
 mod index;
-mod meetings;
 mod message;
 mod missing;
 mod neighbor;
-mod picker;
 mod properties;
+mod rarest_first;
+mod rendezvous;
 mod request;
-mod shelf;
-mod slots;
+mod request_window;
 #[cfg(test)]
 mod tests;
 mod upload;
-mod wanted;
-mod window;
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -44,15 +44,16 @@ use rumormill_core::property::Property;
 use rumormill_core::{Context, Instant, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat};
 use serde::Serialize;
 
-pub use bits::Bits;
-pub use config::{Config, Flaw};
+pub use crate::deprecated::swarm::*;
+pub use bitfield::Bitfield;
+pub use config::{Config, InjectedBug};
 pub use message::{Bytes, Held, Message};
 pub use request::{Indication, Request};
 
 use super::BLOCK_MAX;
 use crate::ring::Id;
-use config::Conduct;
-use exchange::{Exchange, Stage, Trouble};
+use config::Behavior;
+use exchange::{Exchange, ExchangeError, Stage};
 
 /// The most different blocks of a content that a swarm can exchange.
 pub const BLOCKS_MAX: usize = 1 << 21;
@@ -74,9 +75,9 @@ pub const TARGET: &str = "blocks";
 pub struct Swarm {
     seat: Option<Seat>,
     exchanges: BTreeMap<Id, Exchange>,
-    wanted: wanted::Wanted,
+    wanted: downloads::Downloads,
     upload: upload::Upload,
-    meetings: meetings::Meetings,
+    meetings: rendezvous::Rendezvous,
     banned: BTreeSet<PeerId>,
     epochs: u64,
     example: example::Outcome,
@@ -133,7 +134,7 @@ impl Swarm {
 
     /// Takes up what the disk knows.
     fn boot(&mut self, cx: &mut Context<'_, Self>) {
-        for (root, record) in shelf::records(cx) {
+        for (root, record) in block_store::records(cx) {
             if let Some((kind, length)) = record.complete {
                 let mut exchange = self.exchange(cx, root);
                 exchange.stage = Stage::Complete { kind, length };
@@ -147,16 +148,16 @@ impl Swarm {
     }
 
     /// What comes of a trouble with a content, or with who sent something of it.
-    fn judge(&mut self, cx: &mut Context<'_, Self>, root: Id, from: Option<PeerId>, result: Result<(), Trouble>) {
+    fn judge(&mut self, cx: &mut Context<'_, Self>, root: Id, from: Option<PeerId>, result: Result<(), ExchangeError>) {
         match (result, from) {
-            (Err(Trouble::Liar(why)), Some(peer)) => {
+            (Err(ExchangeError::Liar(why)), Some(peer)) => {
                 if self.banned.len() < BANNED_MAX {
                     self.banned.insert(peer);
                 }
                 self.exchanges.values_mut().for_each(|exchange| exchange.lose(cx, peer));
                 cx.indicate(Indication::Misbehaved { peer, why });
             }
-            (Err(Trouble::Liar(why) | Trouble::Impossible(why)), _) => {
+            (Err(ExchangeError::Liar(why) | ExchangeError::Impossible(why)), _) => {
                 for root in self.give_up(root) {
                     cx.indicate(Indication::Impossible { root, why });
                     self.forget(cx, root);
@@ -212,11 +213,11 @@ impl Protocol for Swarm {
             self.wanted.met(root, from);
         }
         let heard = match message {
-            Message::Hello { held, asks, others, .. } => exchange.hear_hello(cx, from, held, asks, others),
+            Message::Hello { held, asks, others, .. } => exchange.handle_hello(cx, from, held, asks, others),
             Message::Status { serves, wants, held, news, .. } => {
-                exchange.hear_status(cx, from, (serves, wants), held, &news)
+                exchange.handle_status(cx, from, (serves, wants), held, &news)
             }
-            Message::Block { hash, bytes, .. } => exchange.hear_block(cx, from, hash, bytes.0),
+            Message::Block { hash, bytes, .. } => exchange.handle_block(cx, from, hash, bytes.0),
             Message::Ask { blocks, .. } => {
                 self.upload.order(from, root, &blocks, exchange.grants(from));
                 self.upload.go_on(cx, &mut self.exchanges);
@@ -257,13 +258,13 @@ impl Protocol for Swarm {
             Request::Store(Bytes(block)) => {
                 let hash = Id::of(&block);
                 if block.len() <= BLOCK_MAX {
-                    shelf::keep_block(cx, hash, block);
+                    block_store::keep_block(cx, hash, block);
                     cx.indicate(Indication::Stored { hash });
                 }
             }
             Request::Fetch { root, holders } => self.fetch(cx, root, holders),
             Request::Read { hash } => {
-                let block = shelf::block(cx, hash).map(Bytes);
+                let block = block_store::block(cx, hash).map(Bytes);
                 cx.indicate(Indication::Read { hash, block });
             }
             Request::Meet { root, at } => {

@@ -1,10 +1,10 @@
-//! What a peer knows of another one in a swarm.
+//! A peer's state for one neighbor in a swarm.
 
 use rumormill_core::Instant;
 use serde::Serialize;
 
 use super::message::Held;
-use super::window::Window;
+use super::request_window::Window;
 use crate::ring::Id;
 
 /// Another peer of the same swarm. "Serves" is what Cohen calls unchoked, "wants" interested.
@@ -108,7 +108,7 @@ impl Neighbor {
 
     /// Takes back what did not come in time.
     pub(super) fn take_late(&mut self, now: Instant) -> Vec<Id> {
-        let patience = self.window.patience();
+        let patience = self.window.timeout();
         let late = self.asked.extract_if(.., |asked| now.since(asked.at) > patience);
         let late: Vec<Asked> = late.collect();
         late.iter().for_each(|asked| self.window.lost(asked.at, now));

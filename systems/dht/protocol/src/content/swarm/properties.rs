@@ -1,4 +1,4 @@
-//! What must hold of a swarm.
+//! Correctness properties of a swarm.
 
 use rumormill_core::property::{Peer, Property};
 

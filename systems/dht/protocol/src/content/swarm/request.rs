@@ -1,4 +1,4 @@
-//! What the layer above asks of a swarm, and what it hears.
+//! The swarm's interface to the layer above: requests and indications.
 
 use rumormill_core::PeerId;
 

@@ -1,4 +1,4 @@
-//! A few peers on a network without surprises: what the layer above asks for and hears.
+//! Tests of the swarm's requests and indications, with a few peers on a reliable network.
 
 use std::collections::BTreeMap;
 use std::num::NonZeroU64;
@@ -199,7 +199,7 @@ fn who_sends_something_else_is_reported_and_not_asked_again() {
     net.share(1, root, blocks.clone());
     net.share(2, root, blocks);
     for exchange in net.peers[1].state.exchanges.values_mut() {
-        exchange.conduct = Conduct::Lying;
+        exchange.conduct = Behavior::Lying;
     }
     net.request(3, fetch(root, &[2, 1]));
     net.run(LONG);

@@ -1,4 +1,4 @@
-//! Sending blocks, no faster than the peer may.
+//! Sends requested blocks within the peer's upload rate limit.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
@@ -9,27 +9,27 @@ use serde::Serialize;
 use super::exchange::Exchange;
 use super::fetch::BRANCHES_AT_ONCE;
 use super::message::{Bytes, Message};
-use super::window::BLOCKS_AT_ONCE;
-use super::{Conduct, Swarm, Timer, shelf};
+use super::request_window::BLOCKS_AT_ONCE;
+use super::{Behavior, Swarm, Timer, block_store};
 use crate::content::is_branch;
 use crate::ring::Id;
 
-/// Blocks that wait to be sent. What is asked for beyond that is not sent; who asked will ask again.
-const ORDERS_MAX: usize = 4_096;
+/// The maximum number of blocks queued for upload. Further requests are dropped, and the requester retries.
+const BLOCK_REQUESTS_MAX: usize = 4_096;
 
 /// What was asked for, and when the next block may leave.
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Upload {
     #[serde(skip)]
-    orders: VecDeque<Order>,
+    orders: VecDeque<BlockRequest>,
     next: Instant,
     /// A timer is set that goes on with it.
     is_waiting: bool,
 }
 
-/// A block that a peer asked for.
+/// A neighbor's request for one block.
 #[derive(Clone, Copy, Debug)]
-struct Order {
+struct BlockRequest {
     to: PeerId,
     root: Id,
     hash: Id,
@@ -38,8 +38,8 @@ struct Order {
 impl Upload {
     /// A peer asks for blocks of a content, and may have so many.
     pub(super) fn order(&mut self, to: PeerId, root: Id, blocks: &[Id], most: usize) {
-        let room = (ORDERS_MAX - self.orders.len()).min(most);
-        self.orders.extend(blocks.iter().take(room).map(|&hash| Order { to, root, hash }));
+        let room = (BLOCK_REQUESTS_MAX - self.orders.len()).min(most);
+        self.orders.extend(blocks.iter().take(room).map(|&hash| BlockRequest { to, root, hash }));
     }
 
     /// The timer has run out.
@@ -50,7 +50,7 @@ impl Upload {
     /// Sends what may leave now.
     pub(super) fn go_on(&mut self, cx: &mut Context<'_, Swarm>, exchanges: &mut BTreeMap<Id, Exchange>) {
         while self.next <= cx.now
-            && let Some(Order { to, root, hash }) = self.orders.pop_front()
+            && let Some(BlockRequest { to, root, hash }) = self.orders.pop_front()
         {
             let sent = exchanges.get_mut(&root).map_or(0, |exchange| exchange.send(cx, to, hash));
             if let Some(limit) = cx.config.upload_limit {
@@ -73,7 +73,7 @@ impl Exchange {
 
     /// Sends a block, if this peer is served or it is one that everybody may have. How many bytes that were.
     fn send(&mut self, cx: &mut Context<'_, Swarm>, to: PeerId, hash: Id) -> usize {
-        let Some(mut bytes) = shelf::block(cx, hash) else {
+        let Some(mut bytes) = block_store::block(cx, hash) else {
             cx.send(to, Message::Unknown { root: self.root, others: Vec::new() });
             return 0;
         };
@@ -82,7 +82,7 @@ impl Exchange {
             self.tell(cx, to, Vec::new());
             return 0;
         }
-        if self.conduct == Conduct::Lying
+        if self.conduct == Behavior::Lying
             && let Some(last) = bytes.last_mut()
         {
             *last ^= 1;

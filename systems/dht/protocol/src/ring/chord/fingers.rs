@@ -1,8 +1,8 @@
-//! Fingers: nodes at twice the distance each, so that a lookup halves the way with every step.
+//! The finger table: nodes at exponentially increasing distances, so that each hop halves the remaining distance.
 //!
-//! A finger may be any node in its range, from 2^i to 2^(i+1) away: lookups take about as many steps. So those are taken
-//! that answer soonest (Gummadi, Gummadi, Gribble, Ratnasamy, Shenker and Stoica, SIGCOMM 2003; Dabek, Li, Sit, Robertson,
-//! Kaashoek and Morris, NSDI 2004).
+//! Finger i may be any node at a distance between 2^i and 2^(i+1) with little effect on the hop count, so the node with
+//! the lowest round-trip time is chosen (proximity neighbor selection: Gummadi, Gummadi, Gribble, Ratnasamy, Shenker
+//! and Stoica, SIGCOMM 2003; Dabek, Li, Sit, Robertson, Kaashoek and Morris, NSDI 2004).
 
 use std::time::Duration;
 

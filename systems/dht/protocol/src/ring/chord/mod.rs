@@ -1,17 +1,18 @@
-//! Chord: nodes on a circle, each of which knows those that follow it, and some that are far away.
+//! Chord: nodes on an identifier circle, each with a successor list and a finger table.
 //!
 //! Stoica, Morris, Liben-Nowell, Karger, Kaashoek, Dabek and Balakrishnan, "Chord: A Scalable Peer-to-peer Lookup
-//! Protocol for Internet Applications" (ToN 11(1), 2003), made correct by Zave, "Reasoning about Identifier Spaces:
-//! How to Make Chord Correct" (TSE 43(12), 2017).
+//! Protocol for Internet Applications" (ToN 11(1), 2003), with the corrections of Zave, "Reasoning about Identifier
+//! Spaces: How to Make Chord Correct" (TSE 43(12), 2017).
 
-mod fan;
+mod disjoint_path_lookup;
 mod fingers;
-mod surroundings;
+mod iterative_lookup;
+mod successor_list;
 #[cfg(test)]
 mod tests;
-mod walk;
 
-pub use fan::Fan;
+pub use crate::deprecated::chord::*;
+pub use disjoint_path_lookup::DisjointPathLookup;
 pub use fingers::{Finger, Fingers, first_power};
-pub use surroundings::{Rectified, SUCCESSORS_MAX, Surroundings};
-pub use walk::Walk;
+pub use iterative_lookup::IterativeLookup;
+pub use successor_list::{Neighbors, Rectified, SUCCESSORS_MAX};

@@ -1,11 +1,11 @@
-//! Zave's operations in random order, with her invariant judged after each; and the mistakes of the first papers on
-//! Chord, which break it.
+//! Applies Zave's operations in random order and checks her invariant after each. Also injects the bugs of the early
+//! Chord papers, which violate it.
 
 use std::collections::{BTreeMap, VecDeque};
 
 use rumormill_core::{PeerId, Rng};
 
-use super::{Rectified, Surroundings};
+use super::{Neighbors, Rectified};
 use crate::ring::Node;
 
 /// Entries of a successor list.
@@ -14,9 +14,9 @@ const WANTED: usize = 3;
 /// Operations of a schedule.
 const STEPS: usize = 80;
 
-/// A way in which the first papers on Chord go wrong.
+/// A bug of the early Chord papers.
 #[derive(Clone, Copy, Debug, PartialEq)]
-enum Flaw {
+enum InjectedBug {
     None,
     /// A newcomer knows one successor, and gets to know others later.
     JoinsWithOne,
@@ -39,12 +39,12 @@ enum Pending {
 
 /// Members, and what is under way between them. What is asked is answered at once.
 struct Circle {
-    members: BTreeMap<Node, Surroundings>,
+    members: BTreeMap<Node, Neighbors>,
     pending: VecDeque<Pending>,
     /// These stay.
     base: Vec<Node>,
     next: u64,
-    flaw: Flaw,
+    flaw: InjectedBug,
     /// Do nodes ask successors that their neighbors do not name any more?
     doubt: bool,
     rng: Rng,
@@ -52,7 +52,7 @@ struct Circle {
 
 impl Circle {
     /// An ideal ring of so many members, who stay for good.
-    fn new(seed: u64, count: u64, flaw: Flaw) -> Self {
+    fn new(seed: u64, count: u64, flaw: InjectedBug) -> Self {
         // Each schedule has other places on the circle.
         let first = seed * 1_000;
         let base: Vec<Node> = (1..=count).map(|number| Node::new(PeerId(first + number), 0)).collect();
@@ -60,7 +60,7 @@ impl Circle {
         order.sort();
         let mut members = BTreeMap::new();
         for (place, &me) in order.iter().enumerate() {
-            let mut one = Surroundings::alone(me, WANTED);
+            let mut one = Neighbors::alone(me, WANTED);
             let others = order[place + 1..].iter().chain(&order[..place]).copied();
             one.set(others.clone());
             if let Some(before) = others.last() {
@@ -114,10 +114,10 @@ impl Circle {
         let me = Node::new(PeerId(self.next), 0);
         let Some(before) = self.before(me) else { return };
         let mut list = self.members[&before].successors().to_vec();
-        if self.flaw == Flaw::JoinsWithOne {
+        if self.flaw == InjectedBug::JoinsWithOne {
             list.truncate(1);
         }
-        let mut one = Surroundings::alone(me, WANTED);
+        let mut one = Neighbors::alone(me, WANTED);
         assert!(one.join(before, &list), "it was found where it belongs");
         self.members.insert(me, one);
     }
@@ -125,7 +125,7 @@ impl Circle {
     /// A member fails, unless it stays for good, or somebody had no live successor then.
     fn fail(&mut self) {
         let node = self.anybody();
-        let is_needed = |other: &Surroundings| {
+        let is_needed = |other: &Neighbors| {
             other.me() != node && !other.successors().iter().any(|&next| next != node && self.lives(next))
         };
         if !self.base.contains(&node) && !self.members.values().any(is_needed) {
@@ -141,7 +141,7 @@ impl Circle {
         self.hear(node, first, asked.successors());
         let me = self.members.get_mut(&node).unwrap();
         match asked.predecessor().filter(|&candidate| me.is_better(candidate)) {
-            Some(candidate) if self.flaw == Flaw::Trusts => {
+            Some(candidate) if self.flaw == InjectedBug::Trusts => {
                 let list: Vec<Node> = std::iter::once(candidate).chain(me.successors().iter().copied()).collect();
                 me.set(list);
                 self.pending.push_back(Pending::Rectify(candidate, node));
@@ -183,7 +183,7 @@ impl Circle {
             Pending::Rectify(node, candidate) => {
                 let Some(me) = self.members.get_mut(&node) else { return };
                 if let Rectified::Ask(present) = me.rectify(candidate)
-                    && self.flaw != Flaw::KeepsPredecessor
+                    && self.flaw != InjectedBug::KeepsPredecessor
                     && !self.members.contains_key(&present)
                 {
                     let me = self.members.get_mut(&node).unwrap();
@@ -238,7 +238,7 @@ impl Circle {
 }
 
 /// What goes wrong in a schedule, if something does.
-fn judge(seed: u64, flaw: Flaw, doubt: bool) -> Result<(), String> {
+fn judge(seed: u64, flaw: InjectedBug, doubt: bool) -> Result<(), String> {
     let mut circle = Circle { doubt, ..Circle::new(seed, WANTED as u64 + 1, flaw) };
     for step in 0..STEPS {
         circle.step();
@@ -250,10 +250,10 @@ fn judge(seed: u64, flaw: Flaw, doubt: bool) -> Result<(), String> {
 #[test]
 fn the_invariant_holds_in_ten_thousand_schedules() {
     for seed in 1..=10_000 {
-        assert_eq!(judge(seed, Flaw::None, false), Ok(()));
+        assert_eq!(judge(seed, InjectedBug::None, false), Ok(()));
     }
     for seed in 1..=2_000 {
-        assert_eq!(judge(seed, Flaw::None, true), Ok(()), "with doubt");
+        assert_eq!(judge(seed, InjectedBug::None, true), Ok(()), "with doubt");
     }
 }
 
@@ -261,7 +261,7 @@ fn the_invariant_holds_in_ten_thousand_schedules() {
 #[test]
 fn a_ring_that_begins_with_one_node_becomes_ideal_too() {
     for seed in 1..=5_000 {
-        let mut circle = Circle::new(seed, 1, Flaw::None);
+        let mut circle = Circle::new(seed, 1, InjectedBug::None);
         (0..STEPS).for_each(|_| circle.step());
         assert_eq!(circle.becomes_ideal(), Ok(()), "seed {seed}");
     }
@@ -269,7 +269,7 @@ fn a_ring_that_begins_with_one_node_becomes_ideal_too() {
 
 #[test]
 fn the_mistakes_of_the_first_papers_are_found() {
-    for flaw in [Flaw::JoinsWithOne, Flaw::Trusts, Flaw::KeepsPredecessor] {
+    for flaw in [InjectedBug::JoinsWithOne, InjectedBug::Trusts, InjectedBug::KeepsPredecessor] {
         assert!((1..=10_000).any(|seed| judge(seed, flaw, false).is_err()), "{flaw:?} is not found");
     }
 }
@@ -279,7 +279,7 @@ fn who_is_not_named_any_more_stays_until_it_is_silent() {
     let mut nodes: Vec<Node> = (1..=6).map(|number| Node::new(PeerId(number), 0)).collect();
     nodes.sort();
     let [me, first, second, third, friend, last] = nodes[..] else { unreachable!() };
-    let mut one = Surroundings::alone(me, WANTED);
+    let mut one = Neighbors::alone(me, WANTED);
     one.hear(first, &[second, third]);
     // The first one names only its friends.
     assert_eq!(one.hear_and_doubt(first, &[friend, last])[..], [second, third]);
@@ -294,7 +294,7 @@ fn who_is_not_named_any_more_stays_until_it_is_silent() {
 fn a_newcomer_is_not_let_in_where_it_does_not_belong() {
     let mut nodes = [1, 2, 3].map(|number| Node::new(PeerId(number), 0));
     nodes.sort();
-    let mut one = Surroundings::alone(nodes[2], WANTED);
+    let mut one = Neighbors::alone(nodes[2], WANTED);
     assert!(!one.join(nodes[0], &[nodes[1]]));
     assert_eq!(one.first(), None);
     assert!(one.join(nodes[1], &[nodes[0]]));
@@ -304,7 +304,7 @@ fn a_newcomer_is_not_let_in_where_it_does_not_belong() {
 #[test]
 fn two_alone_become_a_ring() {
     let nodes = [1, 2].map(|number| Node::new(PeerId(number), 0));
-    let [mut first, mut second] = nodes.map(|node| Surroundings::alone(node, WANTED));
+    let [mut first, mut second] = nodes.map(|node| Neighbors::alone(node, WANTED));
     assert!(first.owns(nodes[1].id()), "who is alone has all");
     assert!(second.join(nodes[0], first.successors()));
     assert_eq!(first.rectify(nodes[1]), Rectified::Accepted);

@@ -1,17 +1,18 @@
-//! Kademlia: nodes that know many near them and few far away, by exclusive or; and lookups that ask several at a time.
+//! Kademlia: each node knows many near and few distant nodes by the XOR metric, and lookups query nodes in parallel.
 //!
 //! Maymounkov and Mazières, "Kademlia: A Peer-to-peer Information System Based on the XOR Metric" (IPTPS 2002).
-//! Lookups over disjoint paths are those of Baumgart and Mies, "S/Kademlia: A Practicable Approach Towards Secure
-//! Key-Based Routing" (ICPADS 2007).
+//! Disjoint-path lookups follow Baumgart and Mies, "S/Kademlia: A Practicable Approach Towards Secure Key-Based
+//! Routing" (ICPADS 2007).
 //!
-//! A key belongs to the nodes that are nearest to it. There are no neighbors to be kept in order, so a node that comes
-//! or goes costs nothing but its own lookup; and nobody can tell where the range that a node answers for ends.
+//! A key belongs to the nodes closest to it. There is no successor order to maintain, so churn costs only the new
+//! node's own lookup; in return, no node can determine the bounds of the range it is responsible for.
 
-mod buckets;
-mod search;
+mod k_buckets;
+mod node_lookup;
 
-pub use buckets::{BUCKET_MAX, Buckets};
-pub use search::Search;
+pub use crate::deprecated::kademlia::*;
+pub use k_buckets::{BUCKET_MAX, Buckets};
+pub use node_lookup::NodeLookup;
 
 /// How Kademlia's lookups go on, and how much a node knows.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, serde::Serialize)]

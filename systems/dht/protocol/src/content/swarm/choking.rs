@@ -1,0 +1,94 @@
+//! The choking algorithm: selects the neighbors that a peer uploads to.
+//!
+//! Cohen, "Incentives Build Robustness in BitTorrent", 2003, section 3. Only a few neighbors are unchoked at a time, so
+//! that each gets a high rate. The fastest uploaders are preferred (tit-for-tat), which rewards uploading. One
+//! optimistic unchoke bootstraps peers that have nothing yet and discovers better partners.
+
+use std::cmp::Reverse;
+
+use rumormill_core::{Context, Instant, PeerId};
+use serde::Serialize;
+
+use super::exchange::Exchange;
+use super::{Behavior, Swarm};
+
+/// The rechoke schedule and the optimistic unchoke.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Choker {
+    next_round: Instant,
+    next_chance: Instant,
+    lucky: Option<PeerId>,
+}
+
+impl Exchange {
+    /// Chooses anew whom to serve, every ten seconds, and every thirty who has the chance.
+    pub(super) fn rotate(&mut self, cx: &mut Context<'_, Swarm>) {
+        if cx.now < self.slots.next_round {
+            return;
+        }
+        self.slots.next_round = cx.now + cx.config.round;
+        let Some(regular) = self.slot_count(cx).checked_sub(1) else { return };
+        let best = self.best(cx);
+        if cx.now >= self.slots.next_chance || !self.slots.lucky.is_some_and(|lucky| best.contains(&lucky)) {
+            self.slots.next_chance = cx.now + cx.config.chance;
+            self.slots.lucky = cx.rng.choose(best.get(regular..).unwrap_or_default()).copied();
+        }
+        let lucky = self.slots.lucky;
+        let chosen = best.iter().copied().filter(|&peer| Some(peer) != lucky).take(regular).chain(lucky);
+        let chosen: Vec<PeerId> = chosen.collect();
+        let all: Vec<PeerId> = self.neighbors.keys().copied().collect();
+        for peer in all {
+            self.serve(cx, peer, chosen.contains(&peer));
+        }
+        for neighbor in self.neighbors.values_mut() {
+            neighbor.received.turn();
+            neighbor.sent.turn();
+        }
+        self.fill_slots(cx);
+    }
+
+    /// Gives free slots to the best interested neighbors that are choked.
+    pub(super) fn fill_slots(&mut self, cx: &mut Context<'_, Swarm>) {
+        let idle = |peer: &PeerId| self.neighbors[peer].served && !self.neighbors[peer].wants;
+        let idle: Vec<PeerId> = self.neighbors.keys().copied().filter(idle).collect();
+        idle.into_iter().for_each(|peer| self.serve(cx, peer, false));
+        let served = self.neighbors.values().filter(|neighbor| neighbor.served).count();
+        let free = self.slot_count(cx).saturating_sub(served);
+        if free > 0 {
+            let waiting = self.best(cx).into_iter().filter(|peer| !self.neighbors[peer].served);
+            let next: Vec<PeerId> = waiting.take(free).collect();
+            next.into_iter().for_each(|peer| self.serve(cx, peer, true));
+        }
+    }
+
+    /// How many peers it serves at a time.
+    fn slot_count(&self, cx: &Context<'_, Swarm>) -> usize {
+        if self.conduct == Behavior::Selfish { 0 } else { cx.config.slots as usize }
+    }
+
+    /// Those who want something: first those who lately gave the most; when nothing is missing here, those who took the
+    /// most, for they pass it on fastest. Equals come in any order.
+    fn best(&self, cx: &mut Context<'_, Swarm>) -> Vec<PeerId> {
+        let is_complete = self.is_complete();
+        let wanting = self.neighbors.iter().filter(|(_, neighbor)| neighbor.wants);
+        let mut ranked: Vec<(Reverse<u64>, PeerId)> = wanting
+            .map(|(&peer, neighbor)| {
+                let flow = if is_complete { neighbor.sent } else { neighbor.received };
+                (Reverse(flow.recent()), peer)
+            })
+            .collect();
+        cx.rng.shuffle(&mut ranked);
+        ranked.sort_by_key(|&(flow, _)| flow);
+        ranked.into_iter().map(|(_, peer)| peer).collect()
+    }
+
+    /// Begins or ends to serve a neighbor, and tells it.
+    fn serve(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId, serves: bool) {
+        if let Some(neighbor) = self.neighbors.get_mut(&peer)
+            && neighbor.served != serves
+        {
+            neighbor.served = serves;
+            self.tell(cx, peer, Vec::new());
+        }
+    }
+}

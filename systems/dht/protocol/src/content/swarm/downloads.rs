@@ -1,0 +1,250 @@
+//! Downloads requested by the layer above: a root and, for a directory, everything in it.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use rumormill_core::{Context, PeerId};
+use serde::Serialize;
+
+use super::exchange::{Exchange, ExchangeError, Stage};
+use super::{Indication, Swarm, Timer, block_store};
+use crate::content::{Expected, Kind, Listing, Reader};
+use crate::ring::Id;
+
+/// Contents of one directory that are got at a time.
+const AT_ONCE: usize = 16;
+
+/// The most contents in one directory, with all directories in it.
+const CONTENTS_MAX: usize = 1 << 20;
+
+/// How soon to look again whether something is durable.
+pub(super) const SOON: Duration = Duration::from_millis(5);
+
+/// How often progress is reported.
+const REPORT: Duration = Duration::from_secs(1);
+
+/// The downloads that the layer above waits for, by root.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Downloads {
+    roots: BTreeMap<Id, Bundle>,
+    is_reporting: bool,
+}
+
+/// A content and all that is in it.
+#[derive(Clone, Debug, Default, Serialize)]
+struct Bundle {
+    holders: Vec<PeerId>,
+    #[serde(skip)]
+    known: BTreeSet<Id>,
+    /// Those being got now, and those to come.
+    now: BTreeSet<Id>,
+    #[serde(skip)]
+    ahead: Vec<Id>,
+    /// Bytes of those that are here, and of all that are known.
+    here: u64,
+    length: u64,
+}
+
+impl Downloads {
+    /// A peer has something of a content: it may have what else is in the same directory.
+    pub(super) fn met(&mut self, content: Id, peer: PeerId) {
+        for bundle in self.roots.values_mut().filter(|bundle| bundle.now.contains(&content)) {
+            if bundle.holders.len() < super::HOLDERS_MAX && !bundle.holders.contains(&peer) {
+                bundle.holders.push(peer);
+            }
+        }
+    }
+}
+
+impl Swarm {
+    /// Gets a content and all that is in it, or hears of more who have it.
+    pub(super) fn fetch(&mut self, cx: &mut Context<'_, Self>, root: Id, mut holders: Vec<PeerId>) {
+        holders.truncate(super::HOLDERS_MAX);
+        let bundle = self.wanted.roots.entry(root).or_default();
+        bundle.holders.extend(&holders);
+        bundle.holders.sort_unstable();
+        bundle.holders.dedup();
+        bundle.holders.truncate(super::HOLDERS_MAX);
+        block_store::keep_wanted(cx, root, Some(&bundle.holders));
+        if bundle.known.insert(root) {
+            bundle.now.insert(root);
+            self.begin(cx, root, &holders);
+        } else {
+            let now: Vec<Id> = bundle.now.iter().copied().collect();
+            now.into_iter().for_each(|content| self.begin(cx, content, &holders));
+        }
+        if !self.wanted.is_reporting {
+            self.wanted.is_reporting = true;
+            cx.set_timer(REPORT, Timer::Report);
+        }
+    }
+
+    /// Takes part in the exchange of one content.
+    fn begin(&mut self, cx: &mut Context<'_, Self>, root: Id, holders: &[PeerId]) {
+        if let Some(exchange) = self.exchanges.get_mut(&root) {
+            if exchange.is_complete() {
+                cx.set_timer(Duration::ZERO, Timer::Settled { root });
+            } else {
+                exchange.name(cx, holders.iter().copied());
+            }
+            return;
+        }
+        let mut exchange = self.exchange(cx, root);
+        let resumed = exchange.resume(cx);
+        if !exchange.is_complete() {
+            exchange.name(cx, holders.iter().copied());
+        }
+        self.exchanges.insert(root, exchange);
+        self.judge(cx, root, None, resumed);
+    }
+
+    /// A new exchange, of which nothing is known.
+    pub(super) fn exchange(&mut self, cx: &Context<'_, Self>, root: Id) -> Exchange {
+        self.epochs += 1;
+        Exchange::new(root, self.epochs, cx.config.behavior(self.seat))
+    }
+
+    /// A content is complete, and can be read.
+    pub(super) fn settled(&mut self, cx: &mut Context<'_, Self>, content: Id) {
+        let Some(&Stage::Complete { kind, length }) = self.exchanges.get(&content).map(|exchange| &exchange.stage)
+        else {
+            return;
+        };
+        if !block_store::is_complete(cx, content) {
+            // What was written last can be read once it is durable.
+            return cx.set_timer(SOON, Timer::Settled { root: content });
+        }
+        self.end_example(cx, content);
+        let waiting = self.wanted.roots.iter().filter(|(_, bundle)| bundle.now.contains(&content));
+        let waiting: Vec<Id> = waiting.map(|(&root, _)| root).collect();
+        for root in waiting {
+            if let Err(why) = self.unfold(cx, root, content, (kind, length)) {
+                self.judge(cx, root, None, Err(why));
+            }
+        }
+    }
+
+    /// Goes on with what is in a content that is here, or with what else is wanted.
+    fn unfold(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        root: Id,
+        content: Id,
+        (kind, length): (Kind, u64),
+    ) -> Result<(), ExchangeError> {
+        let Some(bundle) = self.wanted.roots.get_mut(&root) else { return Ok(()) };
+        bundle.now.remove(&content);
+        bundle.here += length;
+        if content == root {
+            bundle.length += length;
+        }
+        if kind == Kind::Directory {
+            bundle.list(cx, content, length)?;
+        }
+        let next = bundle.ahead.len().saturating_sub(AT_ONCE.saturating_sub(bundle.now.len()));
+        let next = bundle.ahead.split_off(next);
+        bundle.now.extend(&next);
+        if bundle.now.is_empty() {
+            let (contents, length) = (bundle.known.len() as u32, bundle.here);
+            self.wanted.roots.remove(&root);
+            block_store::keep_wanted(cx, root, None);
+            cx.indicate(Indication::Complete { root, contents, length });
+            return Ok(());
+        }
+        let holders = bundle.holders.clone();
+        let others = self.exchanges.get(&content).map(|exchange| exchange.neighbors.keys().copied());
+        let holders: Vec<PeerId> = holders.into_iter().chain(others.into_iter().flatten()).collect();
+        next.into_iter().for_each(|content| self.begin(cx, content, &holders));
+        Ok(())
+    }
+
+    /// Tells the layer above how far everything is.
+    pub(super) fn report(&mut self, cx: &mut Context<'_, Self>) {
+        self.wanted.is_reporting = !self.wanted.roots.is_empty();
+        if self.wanted.is_reporting {
+            cx.set_timer(REPORT, Timer::Report);
+        }
+        for (&root, bundle) in &self.wanted.roots {
+            let (mut here, mut length, mut from) = (bundle.here, bundle.length, 0);
+            for (content, exchange) in
+                bundle.now.iter().filter_map(|content| Some((content, self.exchanges.get(content)?)))
+            {
+                let (more, of, peers) = exchange.progress();
+                here += more;
+                length += if *content == root { of } else { 0 };
+                from = from.max(peers);
+            }
+            let (contents, of) =
+                ((bundle.known.len() - bundle.now.len() - bundle.ahead.len()) as u32, bundle.known.len() as u32);
+            cx.indicate(Indication::Progress { root, contents, of, here, length, from });
+        }
+        self.report_example(cx);
+    }
+
+    /// A content cannot be had: what was asked for, and waits for it.
+    pub(super) fn give_up(&mut self, content: Id) -> Vec<Id> {
+        let waiting = self.wanted.roots.iter().filter(|(_, bundle)| bundle.known.contains(&content));
+        waiting.map(|(&root, _)| root).collect()
+    }
+
+    /// Takes no part in a content any longer, and removes it; also what is being got because it is in it.
+    pub(super) fn forget(&mut self, cx: &mut Context<'_, Self>, root: Id) {
+        self.forget_all(cx, root, BTreeSet::from([root]));
+    }
+
+    /// The same, with all that is in it, but for what is in these others.
+    pub(super) fn forget_but(&mut self, cx: &mut Context<'_, Self>, root: Id, others: &[Id]) {
+        let kept = self.within(cx, others);
+        let mut gone = self.within(cx, &[root]);
+        gone.retain(|content| !kept.contains(content));
+        self.forget_all(cx, root, gone);
+    }
+
+    fn forget_all(&mut self, cx: &mut Context<'_, Self>, root: Id, mut gone: BTreeSet<Id>) {
+        gone.extend(self.wanted.roots.remove(&root).unwrap_or_default().now);
+        gone.retain(|content| {
+            let is_wanted = self.wanted.roots.values().any(|other| other.known.contains(content));
+            !is_wanted && self.exchanges.remove(content).is_some()
+        });
+        let gone: Vec<Id> = gone.into_iter().collect();
+        block_store::forget(cx, &gone, self.exchanges.keys().copied());
+    }
+
+    /// These contents and, as far as it is here, all that is in them.
+    fn within(&self, cx: &Context<'_, Self>, roots: &[Id]) -> BTreeSet<Id> {
+        let mut all = Bundle { known: roots.iter().copied().collect(), ahead: roots.to_vec(), ..Bundle::default() };
+        while let Some(content) = all.ahead.pop() {
+            if let Some(&Stage::Complete { kind: Kind::Directory, length }) =
+                self.exchanges.get(&content).map(|exchange| &exchange.stage)
+            {
+                // One that cannot be read has nothing in it.
+                let _ = all.list(cx, content, length);
+            }
+        }
+        all.known
+    }
+}
+
+impl Bundle {
+    /// Reads a directory, and notes what is in it.
+    fn list(&mut self, cx: &Context<'_, Swarm>, root: Id, length: u64) -> Result<(), ExchangeError> {
+        let expected = Expected { hash: root, kind: Some(Kind::Directory), length: Some(length) };
+        let (mut reader, mut listing) = (Reader::new(expected), Listing::default());
+        while let Some(next) = reader.next_hash() {
+            let block = block_store::block(cx, next).ok_or(ExchangeError::Impossible("the disk has lost a block"))?;
+            let entries = reader.give(&block).and_then(|data| listing.push(data)).map_err(|_| NO_DIRECTORY)?;
+            for entry in entries {
+                if self.known.insert(entry.root) {
+                    self.ahead.push(entry.root);
+                    self.length = self.length.saturating_add(entry.length);
+                }
+            }
+            if self.known.len() > CONTENTS_MAX {
+                return Err(ExchangeError::Impossible("there is too much in the directory"));
+            }
+        }
+        listing.finish().map_err(|_| NO_DIRECTORY)
+    }
+}
+
+const NO_DIRECTORY: ExchangeError = ExchangeError::Impossible("the directory has entries that no directory can have");

@@ -1,0 +1,162 @@
+//! Rarest-first piece selection: request the block that the fewest neighbors have, breaking ties at random.
+//!
+//! Legout, Urvoy-Keller, Michiardi, "Rarest First and Choke Algorithms Are Enough", IMC 2006: rare blocks would
+//! otherwise disappear with the peers that have them, and a peer with a rare block has something to trade.
+
+use rumormill_core::Rng;
+use serde::Serialize;
+
+/// Blocks that at least so many have are equally common.
+const COMMON: usize = 30;
+
+/// The blocks of a content, in the order in which to ask for them: the rarest first, then the others, and at the end
+/// those that need not be asked for. Each change moves one block past a few others.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Picker {
+    order: Vec<u32>,
+    /// Where each block stands in the order.
+    place: Vec<u32>,
+    /// How many have each block, besides those that have all.
+    holders: Vec<u16>,
+    /// Where the blocks of each class end; the last class is that of blocks not to be asked for.
+    ends: [u32; COMMON + 2],
+}
+
+/// The class of blocks that need not be asked for.
+const TAKEN: usize = COMMON + 1;
+
+impl Picker {
+    /// So many blocks, of which nobody has any, in random order.
+    pub(super) fn new(count: usize, rng: &mut Rng) -> Self {
+        let mut order: Vec<u32> = (0..count as u32).collect();
+        rng.shuffle(&mut order);
+        let mut place = vec![0; count];
+        order.iter().zip(0..).for_each(|(&block, at)| place[block as usize] = at);
+        Self { order, place, holders: vec![0; count], ends: [count as u32; COMMON + 2] }
+    }
+
+    /// How many blocks are still to be asked for.
+    pub(super) const fn left(&self) -> usize {
+        self.ends[COMMON] as usize
+    }
+
+    /// The first block in the order that meets the condition.
+    pub(super) fn pick(&self, mut wanted: impl FnMut(u32) -> bool) -> Option<u32> {
+        self.order[..self.left()].iter().copied().find(|&block| wanted(block))
+    }
+
+    /// One more has the block.
+    pub(super) fn add_holder(&mut self, block: u32, rng: &mut Rng) {
+        let from = self.class(block);
+        self.holders[block as usize] = self.holders[block as usize].saturating_add(1);
+        self.reclass(block, from, rng);
+    }
+
+    /// One less has it.
+    pub(super) fn remove_holder(&mut self, block: u32, rng: &mut Rng) {
+        let from = self.class(block);
+        self.holders[block as usize] = self.holders[block as usize].saturating_sub(1);
+        self.reclass(block, from, rng);
+    }
+
+    /// The block need not be asked for, for now or for good.
+    pub(super) fn take(&mut self, block: u32) {
+        self.shift(block, self.class(block), TAKEN);
+    }
+
+    /// It has to be asked for again.
+    pub(super) fn put_back(&mut self, block: u32, rng: &mut Rng) {
+        if self.class(block) == TAKEN {
+            let to = self.rarity(block);
+            self.shift(block, TAKEN, to);
+            self.stir(block, to, rng);
+        }
+    }
+
+    fn rarity(&self, block: u32) -> usize {
+        usize::from(self.holders[block as usize]).min(COMMON)
+    }
+
+    fn class(&self, block: u32) -> usize {
+        if self.place[block as usize] >= self.ends[COMMON] { TAKEN } else { self.rarity(block) }
+    }
+
+    fn reclass(&mut self, block: u32, from: usize, rng: &mut Rng) {
+        let to = self.rarity(block);
+        if from != TAKEN && from != to {
+            self.shift(block, from, to);
+            self.stir(block, to, rng);
+        }
+    }
+
+    /// Moves a block from class to class: each time past the border, in exchange with the block that stands there.
+    fn shift(&mut self, block: u32, from: usize, to: usize) {
+        for class in from..to {
+            self.ends[class] -= 1;
+            self.swap(block, self.ends[class]);
+        }
+        for class in (to..from).rev() {
+            self.swap(block, self.ends[class]);
+            self.ends[class] += 1;
+        }
+    }
+
+    /// Puts a block to a random place in its class: otherwise all would ask for what was announced last.
+    fn stir(&mut self, block: u32, class: usize, rng: &mut Rng) {
+        let start = class.checked_sub(1).map_or(0, |before| self.ends[before]);
+        self.swap(block, start + rng.below(u64::from(self.ends[class] - start)) as u32);
+    }
+
+    fn swap(&mut self, block: u32, at: u32) {
+        let (from, other) = (self.place[block as usize], self.order[at as usize]);
+        self.order.swap(from as usize, at as usize);
+        (self.place[block as usize], self.place[other as usize]) = (at, from);
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use rumormill_core::Rng;
+
+    use super::{COMMON, Picker};
+
+    proptest! {
+        #[test]
+        fn the_order_is_always_that_of_rarity(steps in prop::collection::vec((0..4_u8, 0..12_u32), 0..300), seed: u64) {
+            let mut rng = Rng::new(seed);
+            let mut picker = Picker::new(12, &mut rng);
+            let (mut holders, mut taken) = ([0_u16; 12], [false; 12]);
+            for (step, block) in steps {
+                let (holders, taken) = (&mut holders[block as usize], &mut taken[block as usize]);
+                match step {
+                    0 => (*holders, _) = (*holders + 1, picker.add_holder(block, &mut rng)),
+                    1 if *holders > 0 => (*holders, _) = (*holders - 1, picker.remove_holder(block, &mut rng)),
+                    2 => (*taken, _) = (true, picker.take(block)),
+                    3 => (*taken, _) = (false, picker.put_back(block, &mut rng)),
+                    _ => {}
+                }
+            }
+            let mut order = Vec::new();
+            while let Some(block) = picker.pick(|block| !order.contains(&block)) {
+                order.push(block);
+            }
+            let rarity: Vec<u16> = order.iter().map(|&block| holders[block as usize].min(COMMON as u16)).collect();
+            prop_assert!(rarity.is_sorted(), "{rarity:?}");
+            order.sort_unstable();
+            prop_assert!(order.iter().copied().eq((0..12).filter(|&block| !taken[block as usize])));
+        }
+    }
+
+    #[test]
+    fn equally_rare_blocks_come_in_any_order() {
+        let first = |seed| {
+            let mut rng = Rng::new(seed);
+            let mut picker = Picker::new(100, &mut rng);
+            (0..100).for_each(|block| picker.add_holder(block, &mut rng));
+            picker.pick(|_| true).unwrap()
+        };
+        let firsts: std::collections::BTreeSet<u32> = (0..100).map(first).collect();
+        assert!(firsts.len() > 40, "{}", firsts.len());
+    }
+}

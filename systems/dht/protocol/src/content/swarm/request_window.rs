@@ -1,0 +1,111 @@
+//! Request pipelining: the number of outstanding block requests to one neighbor.
+//!
+//! The window is large enough that the neighbor never idles, and small enough that requests do not queue for long on
+//! its uplink, which other traffic shares. As in LEDBAT (RFC 6817), the signal is queuing delay: a block's latency
+//! above the observed minimum.
+
+use std::time::Duration;
+
+use rumormill_core::Instant;
+use serde::Serialize;
+
+/// The most blocks on their way from one peer.
+pub(super) const BLOCKS_AT_ONCE: usize = 64;
+
+/// The least and the most, as the window counts.
+const LEAST: f64 = 2.0;
+const MOST: f64 = BLOCKS_AT_ONCE as f64;
+
+/// How long blocks may wait before a line.
+const TARGET: Duration = Duration::from_millis(200);
+
+/// The bounds of the timeout after which a request is repeated.
+const TIMEOUT_MIN: Duration = Duration::from_secs(2);
+const TIMEOUT_MAX: Duration = Duration::from_secs(30);
+
+/// How many blocks may be on their way from one peer, and how long one takes.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Window {
+    blocks: f64,
+    best: Duration,
+    /// Average and mean deviation of what a block takes (RFC 6298).
+    usual: Duration,
+    spread: Duration,
+    /// Until then a loss has been answered already.
+    shrunk_until: Instant,
+}
+
+impl Default for Window {
+    fn default() -> Self {
+        let spread = Duration::from_millis(500);
+        Self { blocks: 2.0 * LEAST, best: Duration::MAX, usual: Duration::ZERO, spread, shrunk_until: Instant::ZERO }
+    }
+}
+
+impl Window {
+    /// How many blocks may be on their way.
+    pub(super) const fn blocks(&self) -> usize {
+        self.blocks as usize
+    }
+
+    /// A block came so long after it was asked for.
+    pub(super) fn arrived(&mut self, after: Duration) {
+        if self.best == Duration::MAX {
+            (self.usual, self.spread) = (after, after / 2);
+        }
+        self.best = self.best.min(after);
+        self.spread = (self.spread * 3 + self.usual.abs_diff(after)) / 4;
+        self.usual = (self.usual * 7 + after) / 8;
+        let waited = (after - self.best).as_secs_f64() / TARGET.as_secs_f64();
+        self.blocks = (self.blocks + (1.0 - waited).max(-1.0) / self.blocks).clamp(LEAST, MOST);
+    }
+
+    /// A block that was asked for at this time did not come.
+    pub(super) fn lost(&mut self, asked: Instant, now: Instant) {
+        // Those that were on their way together are one loss.
+        if asked >= self.shrunk_until {
+            self.blocks = (self.blocks / 2.0).max(LEAST);
+            self.shrunk_until = now;
+        }
+    }
+
+    /// How long to wait for a block.
+    pub(super) fn timeout(&self) -> Duration {
+        (self.usual + 4 * self.spread).clamp(TIMEOUT_MIN, TIMEOUT_MAX)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// A line that takes `each` for a block, behind `way`: how many are on their way after a while.
+    fn settles(way: Duration, each: Duration) -> usize {
+        let mut window = Window::default();
+        for arrived in 1..2_000 {
+            // The first ones find the line free.
+            let queued = each * arrived.min(window.blocks() as u32);
+            window.arrived(queued.max(way + each));
+        }
+        window.blocks()
+    }
+
+    #[test]
+    fn it_fills_a_long_line_and_leaves_a_slow_one_free() {
+        let ms = Duration::from_millis;
+        assert_eq!(settles(ms(20), ms(300)), LEAST as usize);
+        // 100 ms there and back hold ten blocks, and twenty more may wait.
+        assert!((25..=32).contains(&settles(ms(100), ms(10))), "{}", settles(ms(100), ms(10)));
+        assert!(settles(ms(1), Duration::from_micros(30)) >= BLOCKS_AT_ONCE - 1);
+    }
+
+    #[test]
+    fn losses_at_one_time_count_once() {
+        let mut window = Window { blocks: 40.0, ..Window::default() };
+        let at = |seconds: u64| Instant::ZERO + Duration::from_secs(seconds);
+        (0..5).for_each(|_| window.lost(at(1), at(3)));
+        assert_eq!(window.blocks(), 20);
+        window.lost(at(4), at(6));
+        assert_eq!(window.blocks(), 10);
+    }
+}

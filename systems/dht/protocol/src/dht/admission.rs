@@ -1,0 +1,133 @@
+//! Admission control for messages: rejects those that no correct peer sends, and rate-limits each peer's writes.
+//!
+//! Peers are authorized where links are established, not here.
+
+use std::collections::BTreeMap;
+
+use rumormill_core::{Instant, PeerId};
+use serde::Serialize;
+
+use super::config::REPLICATION_FACTOR_MAX;
+use super::message::Route;
+use super::range_digest::NAMED_MAX;
+use super::{Message, VALUE_MAX, Write};
+
+/// Seconds of its allowance that a peer may use at once.
+const SAVED_SECONDS: u64 = 10;
+
+/// Peers whose use is counted, at most: beyond that, whoever has all of its allowance is forgotten, and when nobody has, no
+/// other one is heard.
+const COUNTED_MAX: usize = 4096;
+
+/// The write rate limit of each peer.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct RateLimits(BTreeMap<PeerId, RateLimit>);
+
+/// How much of its limit a peer had used at a given time.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct RateLimit {
+    used: u64,
+    at: Instant,
+}
+
+impl RateLimit {
+    /// How much is used later, when so much comes back each second.
+    fn used_at(self, now: Instant, each_second: u64) -> u64 {
+        let back = now.since(self.at).as_micros().saturating_mul(each_second.into()) / 1_000_000;
+        self.used.saturating_sub(u64::try_from(back).unwrap_or(u64::MAX))
+    }
+}
+
+impl RateLimits {
+    /// Counts what a peer wants kept. False when it is more than it may: as though the message had been lost.
+    pub(super) fn permit(&mut self, from: PeerId, message: &Message, now: Instant, each_second: u64) -> bool {
+        let bytes = to_be_kept(message);
+        if bytes == 0 {
+            return true;
+        }
+        if self.0.len() >= COUNTED_MAX && !self.0.contains_key(&from) {
+            self.0.retain(|_, allowance| allowance.used_at(now, each_second) > 0);
+            if self.0.len() >= COUNTED_MAX {
+                return false;
+            }
+        }
+        let used = self.0.get(&from).map_or(0, |allowance| allowance.used_at(now, each_second));
+        // Whoever has used nothing may always have something kept, however large.
+        let is_permitted = used == 0 || used + bytes <= each_second.saturating_mul(SAVED_SECONDS);
+        let used = if is_permitted { used + bytes } else { used };
+        self.0.insert(from, RateLimit { used, at: now });
+        is_permitted
+    }
+}
+
+/// Bytes that the sender wants this node to keep. What this node has asked for does not count.
+fn to_be_kept(message: &Message) -> u64 {
+    let size = match message {
+        Message::Write { write, .. } => 64 + write.value.as_ref().map_or(0, |(value, _)| value.len()),
+        Message::Keep { copy, .. } => copy.versions.size(),
+        Message::Take { copies, .. } => copies.copies.iter().map(|(_, versions)| versions.size()).sum(),
+        _ => 0,
+    };
+    size as u64
+}
+
+/// Why a message is not heard, if it is not.
+pub(super) fn refusal(message: &Message) -> Option<&'static str> {
+    match message {
+        Message::Write { write: Write { value: Some((value, _)), .. }, .. } if value.len() > VALUE_MAX => {
+            Some("a value that is too large")
+        }
+        Message::Write { write: Write { seen, .. }, .. } | Message::Kept { seen: Some(seen), .. }
+            if !seen.is_sound() =>
+        {
+            Some("writes that cannot have been seen")
+        }
+        Message::Write { key, .. } if key.is_an_authors() => Some("a write that nobody signed"),
+        Message::Write { others: to, .. } | Message::Spread { to, .. } if to.len() > REPLICATION_FACTOR_MAX => {
+            Some("more copies than may be")
+        }
+        Message::Have { route: Route::Changed(territory), .. } if !territory.is_sound() => {
+            Some("a range that its owner does not own")
+        }
+        Message::Have { copy, .. } | Message::Keep { copy, .. } if !copy.versions.is_sound() => {
+            Some("versions that cannot be")
+        }
+        Message::Fetched { copies, .. } | Message::Take { copies, .. }
+            if !copies.copies.iter().all(|(_, versions)| versions.is_sound()) =>
+        {
+            Some("versions that cannot be")
+        }
+        Message::Fetch { keys, .. } if keys.len() > NAMED_MAX => Some("more keys than may be asked for at a time"),
+        _ => None,
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::Duration;
+
+    use super::*;
+    use crate::dht::message::ReplicaState;
+    use crate::dht::{VersionVector, Versions};
+    use crate::ring::Id;
+
+    #[test]
+    fn a_peer_that_wants_too_much_waits_and_others_do_not() {
+        let mut allowances = RateLimits::default();
+        let versions = Versions::of_block(vec![0; 1_000].into(), None);
+        let size = versions.size() as u64;
+        let copy = ReplicaState { versions, now: Instant::ZERO };
+        let keep = Message::Keep { call: (PeerId(1), 0), key: Id::default(), copy };
+        let permits = |allowances: &mut RateLimits, peer, seconds| {
+            let now = Instant::ZERO + Duration::from_secs(seconds);
+            (0..100).take_while(|_| allowances.permit(PeerId(peer), &keep, now, size)).count()
+        };
+        assert_eq!([permits(&mut allowances, 1, 0), permits(&mut allowances, 2, 0)], [10, 10]);
+        assert_eq!([permits(&mut allowances, 1, 3), permits(&mut allowances, 1, 3)], [3, 0]);
+        let kept = Message::Kept { ticket: 1, seen: Some(VersionVector::default()) };
+        assert!(allowances.permit(PeerId(1), &kept, Instant::ZERO + Duration::from_secs(3), size), "answers are free");
+        assert_eq!(permits(&mut allowances, 1, 1_000), 10);
+        let many = (0..9_000).filter(|&peer| permits(&mut allowances, peer, 1_000) > 0).count();
+        assert!(many <= COUNTED_MAX && allowances.0.len() <= COUNTED_MAX, "{many}");
+    }
+}

@@ -1,0 +1,295 @@
+//! Sloppy quorum reads and writes: contact as many replicas as required and skip unresponsive ones (DeCandia et al.,
+//! "Dynamo: Amazon's Highly Available Key-value Store", SOSP 2007, section 4).
+
+use rumormill_core::rng::mix;
+use rumormill_core::{Context, Instant, PeerId};
+use smallvec::SmallVec;
+
+use super::{Call, Operation, Outcome, Stage};
+use crate::dht::message::{ReplicaState, Route};
+use crate::dht::preference_list::{Nodes, view};
+use crate::dht::range_digest::fingerprint;
+use crate::dht::signed::{Signed, may_lie};
+use crate::dht::version_vector::{CallId, Write};
+use crate::dht::{Config, Content, Dht, Failure, Indication, InjectedBug, Message, Timer, VersionVector, Versions};
+use crate::ring::Id;
+
+impl Dht {
+    /// Begins to ask holders.
+    pub(super) fn begin(&mut self, cx: &mut Context<'_, Self>, ticket: u64, stage: Stage) {
+        let Some(call) = self.calls.open.get_mut(&ticket) else { return };
+        (call.stage, call.asked, call.whole) = (stage, 0, 0);
+        call.answered.clear();
+        call.prints.clear();
+        self.go_on(cx, ticket);
+    }
+
+    /// Sets the timer after which those who did not answer are passed over.
+    pub(super) fn wait(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
+        let Some(call) = self.calls.open.get_mut(&ticket) else { return };
+        call.round += 1;
+        cx.set_timer(cx.config.answer_within, Timer::Late { ticket, round: call.round });
+    }
+
+    /// Asks as many as are still needed, and does not count on those that were asked before.
+    fn go_on(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
+        self.wait(cx, ticket);
+        let Some(call) = self.calls.open.get_mut(&ticket) else { return };
+        let needed = call.needed(cx.config);
+        match call.stage {
+            Stage::Locating => {}
+            Stage::Reading => {
+                let missing = needed.saturating_sub(call.whole);
+                self.read_more(cx, ticket, missing);
+            }
+            Stage::Writing => {
+                let missing = needed.saturating_sub(call.answered.len());
+                self.write_more(cx, ticket, missing);
+            }
+        }
+    }
+
+    /// Asks further holders what they have.
+    fn read_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
+        let Some(call) = self.calls.open.get_mut(&ticket) else { return };
+        let key = call.key;
+        // The first one is the owner, and knows who else holds the key. Whoever has asked the ring wants to hear it all.
+        let owner = call.next().next().filter(|&owner| call.asked == 0 && owner != cx.me);
+        let mut view = owner.map(|_| if call.is_fresh { 0 } else { view(&call.nodes, cx.config.copies) });
+        let next: SmallVec<[PeerId; 4]> = call.next().take(missing).collect();
+        call.asked += next.len();
+        for peer in next {
+            self.tell(cx, peer, Message::Read { ticket, key, view: view.take() });
+        }
+    }
+
+    /// The first holder that answers writes, and has the others keep a copy. When too few of them do, others stand in.
+    fn write_more(&mut self, cx: &mut Context<'_, Self>, ticket: u64, missing: usize) {
+        let Some(call) = self.calls.open.get_mut(&ticket) else { return };
+        let key = call.key;
+        let (value, seen) = match &call.deed {
+            Operation::Write(value, seen) => (value, seen),
+            Operation::Keep(versions) => {
+                let copy = ReplicaState { versions: versions.clone(), now: cx.now };
+                // All holders at first, and then as many as are missing.
+                let count = if call.asked == 0 { cx.config.copies } else { missing };
+                let to: SmallVec<[PeerId; 4]> = call.next().take(count).collect();
+                call.asked += to.len();
+                for peer in to {
+                    self.tell(cx, peer, Message::Keep { call: (cx.me, ticket), key, copy: copy.clone() });
+                }
+                return;
+            }
+            _ => return,
+        };
+        if let Some(&holder) = call.answered.first() {
+            let to: Vec<PeerId> = call.next().take(missing).collect();
+            call.asked += to.len();
+            return self.tell(cx, holder, Message::Spread { ticket, key, to });
+        }
+        let Some(writer) = call.next().next() else { return };
+        call.asked += 1;
+        let copies = if cx.config.flaw == Some(InjectedBug::AnswersAlone) { 0 } else { cx.config.copies };
+        let others = call.nodes.iter().take(copies).map(|node| node.peer()).filter(|&peer| peer != writer);
+        let seen = seen.clone().unwrap_or_else(|| call.found.seen().clone());
+        let again = std::mem::replace(&mut call.is_written, true);
+        let write = Write { call: CallId(mix(cx.me.0) ^ ticket), again, seen, value: value.clone() };
+        let message = Message::Write { ticket, key, write, others: others.collect() };
+        self.tell(cx, writer, message);
+    }
+
+    /// Some did not answer in time: others are asked, and when there are none, all over again.
+    pub(in crate::dht) fn late(&mut self, cx: &mut Context<'_, Self>, ticket: u64, round: u32) {
+        let Some(call) = self.calls.open.get(&ticket).filter(|call| call.round == round) else { return };
+        if cx.now >= call.until {
+            let needed = call.needed(cx.config);
+            let failure = match call.stage {
+                Stage::Locating => Failure::NotLocated,
+                _ => Failure::TooFew { answered: call.answered.len(), needed },
+            };
+            return self.finish(cx, ticket, |_| Err(failure));
+        }
+        // Somebody is silent: who asks next asks the ring.
+        self.routes.forget(call.key);
+        match call.stage {
+            // Nobody is left to ask: those who answered must do.
+            Stage::Reading if call.has_asked_all() && call.answered.len() >= call.needed(cx.config) => {
+                self.have_read(cx, ticket);
+            }
+            Stage::Reading | Stage::Writing if call.asked < call.nodes.len() => self.go_on(cx, ticket),
+            _ => self.locate(cx, ticket),
+        }
+    }
+
+    /// A holder says what it has, and whether that is all that there is.
+    pub(in crate::dht) fn handle_have(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        (from, ticket): (PeerId, u64),
+        versions: &Versions,
+        whole: bool,
+        route: Route,
+    ) {
+        let Some(call) = self.calls.open.get_mut(&ticket).filter(|call| call.stage == Stage::Reading) else { return };
+        if !call.hear(from) {
+            return;
+        }
+        let (key, is_owner) = (call.key, call.nodes.first().is_some_and(|owner| owner.peer() == from));
+        match route {
+            Route::Changed(territory) if is_owner && territory.range.has(key) => {
+                let nodes = Nodes::from_slice(&territory.nodes);
+                self.routes.learn(territory);
+                if view(&nodes, cx.config.copies) != view(&call.nodes, cx.config.copies) {
+                    return self.located(cx, ticket, nodes, true);
+                }
+            }
+            Route::Elsewhere if !call.is_fresh => {
+                self.routes.forget(key);
+                return self.locate(cx, ticket);
+            }
+            _ => {}
+        }
+        if matches!(call.deed, Operation::GetBlock) {
+            return self.handle_block(cx, ticket, versions);
+        }
+        if !may_lie(cx, key, versions, Some(&call.found)) {
+            // As though it had not answered: others are asked.
+            call.answered.retain(|peer| *peer != from);
+            return cx.indicate(Indication::Misbehaved { peer: from, why: "what cannot be under this key" });
+        }
+        call.found.merge(versions, cx.now);
+        call.prints.push(fingerprint(call.key, versions));
+        call.whole += usize::from(whole);
+        let needed = call.needed(cx.config);
+        let (under_way, holders) = (call.asked - call.answered.len(), cx.config.copies.min(call.nodes.len()));
+        if call.whole >= needed || call.answered.len() >= holders {
+            self.have_read(cx, ticket);
+        } else if call.whole + under_way < needed && call.asked < holders {
+            self.read_more(cx, ticket, 1);
+        }
+    }
+
+    /// A holder says whether it has a block. Who has the right one is believed, whoever it is.
+    fn handle_block(&mut self, cx: &mut Context<'_, Self>, ticket: u64, versions: &Versions) {
+        let Some(call) = self.calls.open.get(&ticket) else { return };
+        let block = versions.block().filter(|block| Id::of(block) == call.key).cloned();
+        let under_way = call.asked - call.answered.len();
+        let is_last = under_way == 0 && call.asked >= call.nodes.len();
+        if is_last && block.is_none() && !call.is_fresh {
+            // Who was remembered as its holder may be none any more.
+            self.routes.forget(call.key);
+            self.locate(cx, ticket);
+        } else if block.is_some() || is_last {
+            self.finish(cx, ticket, |_| Ok(Outcome::Block(Ok(block))));
+        } else if under_way == 0 {
+            let some = cx.config.copies;
+            self.read_more(cx, ticket, some);
+        }
+    }
+
+    /// Enough holders have said what they have.
+    fn have_read(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
+        let Some(call) = self.calls.open.get_mut(&ticket) else { return };
+        match &call.deed {
+            Operation::Write(..) => return self.begin(cx, ticket, Stage::Writing),
+            Operation::Sign { name, value, keep_for } => {
+                let last = call.found.signed().map_or(0, |(number, _)| number);
+                let number = cx.now.as_nanos().max(last.saturating_add(1));
+                let keep_for = if value.is_some() { *keep_for } else { Some(cx.config.remember_deleted) };
+                let signed = Signed::new(cx, *name, number, value.clone());
+                call.deed = Operation::Keep(Versions::of_signed(number, &signed, keep_for.map(|span| cx.now + span)));
+                return self.begin(cx, ticket, Stage::Writing);
+            }
+            _ => {}
+        }
+        let right = fingerprint(call.key, &call.found);
+        let is_holder = |peer: PeerId| call.nodes.iter().take(cx.config.copies).any(|node| node.peer() == peer);
+        let behind =
+            call.answered.iter().zip(&call.prints).filter(|(peer, print)| **print != right && is_holder(**peer));
+        let behind: SmallVec<[PeerId; 4]> = behind.map(|(peer, _)| *peer).collect();
+        if !behind.is_empty() {
+            // Read repair: who has less than the others hears it now.
+            let (key, copy) = (call.key, ReplicaState { versions: call.found.clone(), now: cx.now });
+            for peer in behind {
+                self.tell(cx, peer, Message::Keep { call: (cx.me, 0), key, copy: copy.clone() });
+            }
+        }
+        let now = cx.now;
+        self.finish(cx, ticket, |call| Ok(Outcome::Got(Ok(content(&call.found, now)))));
+    }
+
+    /// A holder has written.
+    pub(in crate::dht) fn handle_kept(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        from: PeerId,
+        ticket: u64,
+        seen: Option<VersionVector>,
+    ) {
+        let Some(call) = self.calls.open.get_mut(&ticket).filter(|call| call.stage == Stage::Writing) else { return };
+        call.seen = call.seen.take().or(seen);
+        if call.hear(from) && call.answered.len() >= call.needed(cx.config) {
+            self.finish(cx, ticket, |call| Ok(Outcome::Done(Ok(call.seen.clone()))));
+        }
+    }
+
+    /// A holder refuses to write.
+    pub(in crate::dht) fn handle_crowded(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
+        let was_asked =
+            |call: &&Call| call.stage == Stage::Writing && call.nodes.iter().any(|node| node.peer() == from);
+        if self.calls.open.get(&ticket).filter(was_asked).is_some() {
+            self.finish(cx, ticket, |_| Err(Failure::Crowded));
+        }
+    }
+}
+
+impl Call {
+    /// So many must answer: fewer when the ring does not have as many.
+    fn needed(&self, config: &Config) -> usize {
+        let usual = match self.stage {
+            Stage::Writing if config.flaw == Some(InjectedBug::AnswersAlone) => 1,
+            Stage::Writing => config.write,
+            Stage::Locating | Stage::Reading => config.read,
+        };
+        let quorum = match (&self.deed, self.stage) {
+            (Operation::GetBlock, _) => Some(1),
+            // The quorum of a write is about its writing.
+            (Operation::Write(..) | Operation::Sign { .. }, Stage::Reading) => None,
+            _ => self.quorum,
+        };
+        quorum.unwrap_or(usual).clamp(1, config.copies).min(self.nodes.len().max(1))
+    }
+
+    /// Is nobody left to ask? A block may be at any of them, so those who are silent are asked again.
+    fn has_asked_all(&self) -> bool {
+        self.asked >= self.nodes.len() && !matches!(self.deed, Operation::GetBlock)
+    }
+
+    /// Those who can still be asked.
+    fn next(&self) -> impl Iterator<Item = PeerId> {
+        self.nodes.iter().skip(self.asked).map(|node| node.peer())
+    }
+
+    /// Somebody answered. False when it was not asked, or has answered before.
+    fn hear(&mut self, from: PeerId) -> bool {
+        let is_new = self.nodes.iter().any(|node| node.peer() == from) && !self.answered.contains(&from);
+        if is_new {
+            self.answered.push(from);
+        }
+        is_new
+    }
+}
+
+/// What copies say of a key, for whoever asked.
+fn content(versions: &Versions, now: Instant) -> Content {
+    let seen = versions.seen().clone();
+    let mut values = versions.values(now);
+    // The same value, written twice, is no news.
+    values.sort_unstable();
+    values.dedup();
+    match (values.is_empty(), seen.is_empty() && versions.signed().is_none()) {
+        (true, true) => Content::Missing,
+        (true, false) => Content::Deleted { seen },
+        (false, _) => Content::Values { values, seen },
+    }
+}

@@ -1,0 +1,168 @@
+//! Hinted handoff: transfers keys that a node stores but is not responsible for.
+//!
+//! A node has such keys after standing in for a failed replica, or after new nodes joined between it and the owner. It
+//! sends them to the current preference list and deletes them only when every replica has them. One mechanism thus
+//! implements Dynamo's hinted handoff, DHash's global maintenance and a graceful leave, in which all keys are handed
+//! off.
+
+use std::time::Duration;
+
+use rumormill_core::{Context, Instant, PeerId, Protocol as _};
+use serde::Serialize;
+
+use super::anti_entropy::{End, Purpose};
+use super::owned_ranges::LEASE_ROUNDS;
+use super::range::{Range, before, next};
+use super::range_digest::RangeDigest;
+use super::{Dht, PreferenceList};
+use crate::ring::{self, Id, Node};
+
+/// Keys looked at in one go for whether they are strays.
+const LOOK_AT: usize = 4096;
+
+/// The progress of hinted handoff, which transfers one range at a time.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct HintedHandoff {
+    /// Where to look next.
+    next: Id,
+    job: Option<Job>,
+    /// The node wants to leave.
+    leaving: Option<Leaving>,
+}
+
+/// A node that hands over all that it has before it leaves.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Leaving {
+    /// It does not wait longer than this.
+    until: Instant,
+    /// What is still to be handed over.
+    left: Option<Range>,
+}
+
+/// Strays that have one owner.
+#[derive(Clone, Debug, Serialize)]
+struct Job {
+    /// The first of them.
+    key: Id,
+    since: Instant,
+    /// Once the owner is known: the range, and what was in it.
+    range: Option<(Range, RangeDigest)>,
+    /// So many of those who should have it are still being told.
+    open: usize,
+    silent: bool,
+}
+
+impl Dht {
+    /// The number of keys that await handoff.
+    pub(super) fn handoff_count(&self, now: Instant, patience: Duration) -> usize {
+        self.shelf.iter().filter(|(key, _)| !self.is_responsible(now, patience, *key)).count()
+    }
+
+    /// Looks for keys to hand off, and looks up their preference list.
+    pub(super) fn start_handoff(&mut self, cx: &mut Context<'_, Self>) {
+        let patience = cx.config.sync_every * LEASE_ROUNDS;
+        if self.strays.job.as_ref().is_some_and(|job| job.range.is_some() || cx.now.since(job.since) < patience) {
+            return;
+        }
+        self.strays.job = None;
+        let stray = match self.strays.leaving {
+            Some(leaving) if cx.now >= leaving.until => return self.depart(cx),
+            Some(leaving) => {
+                let first = leaving.left.and_then(|left| self.shelf.fingerprints(left).next());
+                let Some((key, _)) = first else { return self.depart(cx) };
+                key
+            }
+            // Owners need some time to say what this node is in charge of.
+            None if self.member_since.is_none_or(|since| cx.now.since(since) < patience) => return,
+            None => {
+                let all = Range { after: before(self.strays.next), upto: before(self.strays.next) };
+                let some: Vec<Id> = self.shelf.fingerprints(all).map(|(key, _)| key).take(LOOK_AT).collect();
+                let Some(&last) = some.last() else { return };
+                let stray = some.into_iter().find(|&key| !self.is_responsible(cx.now, patience, key));
+                self.strays.next = next(stray.unwrap_or(last));
+                let Some(key) = stray else { return };
+                key
+            }
+        };
+        self.strays.job = Some(Job { key: stray, since: cx.now, range: None, open: 0, silent: false });
+        match PreferenceList::own(&self.ring, stray) {
+            Some(own) => self.hand_off(cx, stray, &own.nodes),
+            None => self.drive(cx, |ring, cx| ring.on_request(cx, ring::Request::Lookup(stray))),
+        }
+    }
+
+    /// Handles the lookup result for a key. If the key awaits handoff, sends it and all others up to the owner's
+    /// position to `owners`.
+    pub(super) fn hand_off(&mut self, cx: &mut Context<'_, Self>, key: Id, owners: &[Node]) {
+        let Some(job) = self.strays.job.as_mut().filter(|job| job.key == key && job.range.is_none()) else { return };
+        let Some(owner) = owners.first() else { return };
+        let is_leaving = self.strays.leaving.is_some();
+        let range = Range { after: before(key), upto: owner.id() };
+        let holders = owners.iter().map(|node| node.peer()).filter(|&peer| !is_leaving || peer != cx.me);
+        let holders: Vec<PeerId> = holders.take(cx.config.copies).collect();
+        if holders.is_empty() {
+            // Nobody else is there.
+            return self.depart(cx);
+        }
+        if holders.contains(&cx.me) {
+            // It is in charge, and has only not heard so yet.
+            self.strays.job = None;
+            self.strays.next = next(range.upto);
+            return;
+        }
+        job.open = holders.len();
+        job.range = Some((range, self.shelf.digest(range)));
+        for peer in holders {
+            self.start_session(cx, peer, Purpose::HandOver, range);
+        }
+    }
+
+    /// Handles the end of a handoff to one replica, which either has the keys or did not respond.
+    pub(super) fn handoff_session_over(&mut self, cx: &mut Context<'_, Self>, end: End) {
+        let Some(job) = &mut self.strays.job else { return };
+        job.open = job.open.saturating_sub(1);
+        job.silent |= end == End::Silent;
+        if job.open > 0 {
+            return;
+        }
+        let Some(Job { range: Some((range, sum)), silent, .. }) = self.strays.job.take() else { return };
+        // What has changed in the meantime, some may not have.
+        let is_done = !silent && self.shelf.digest(range) == sum;
+        if let Some(leaving) = &mut self.strays.leaving {
+            if is_done {
+                leaving.left = leaving.left.filter(|left| left.has(range.upto)).and_then(|left| left.rest(range.upto));
+            }
+        } else if is_done {
+            let patience = cx.config.sync_every * LEASE_ROUNDS;
+            let strays = self.shelf.fingerprints(range).map(|(key, _)| key);
+            let strays: Vec<Id> = strays.filter(|key| !self.is_responsible(cx.now, patience, *key)).collect();
+            strays.into_iter().for_each(|key| self.shelf.drop(cx, key));
+            self.strays.next = next(range.upto);
+        }
+        self.start_handoff(cx);
+    }
+
+    /// Hands over everything, and leaves then.
+    pub(super) fn leave(&mut self, cx: &mut Context<'_, Self>) {
+        if !self.is_member() || self.strays.leaving.is_some() {
+            return;
+        }
+        let me = self.ring.node().id();
+        let left = Some(Range { after: me, upto: me });
+        self.sessions.stop(Purpose::HandOver);
+        self.strays.job = None;
+        self.strays.leaving = Some(Leaving { until: cx.now + cx.config.leave_within, left });
+        self.start_handoff(cx);
+    }
+
+    /// Leaves. What was handed over it lets go of; what was not stays on its disk.
+    fn depart(&mut self, cx: &mut Context<'_, Self>) {
+        let Some(Leaving { left, .. }) = std::mem::take(&mut self.strays).leaving else { return };
+        self.sessions.stop(Purpose::HandOver);
+        let handed: Vec<Id> = self.shelf.iter().map(|(key, _)| key).collect();
+        for key in handed.into_iter().filter(|&key| left.is_none_or(|left| !left.has(key))) {
+            self.shelf.drop(cx, key);
+        }
+        self.drive(cx, |ring, cx| ring.on_request(cx, ring::Request::Leave));
+    }
+}

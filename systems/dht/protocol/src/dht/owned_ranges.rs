@@ -1,0 +1,169 @@
+//! The ranges that a node is responsible for: those it owns, and those it replicates for preceding owners.
+//!
+//! Once every `sync_every`, an owner runs anti-entropy over its range with each of its successors (the local
+//! maintenance of DHash: Cates, "Robust and Efficient Data Management for a Distributed Hash Table", MIT 2003). After
+//! one round the owner has every version that any of them had, and after a second round so do they. Their responses
+//! then count as complete.
+
+use std::collections::BTreeMap;
+
+use rumormill_core::{Context, Instant, PeerId};
+use serde::Serialize;
+
+use super::anti_entropy::{End, Purpose};
+use super::range::Range;
+use super::{Dht, Indication, Message, PreferenceList, Timer};
+use crate::ring::Id;
+
+/// Ranges of which a node keeps copies, at most: for each of its places as many as there may be copies, and some that
+/// have changed hands.
+const OWNERS_MAX: usize = 1024;
+
+/// A node stops being responsible for a range after this many rounds without a message from its owner.
+pub(super) const LEASE_ROUNDS: u32 = 4;
+
+/// The ranges that a node owns or replicates.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct OwnedRanges {
+    /// The ranges that it has been through with all successors.
+    whole: Vec<Range>,
+    round: Option<Round>,
+    /// What it keeps copies of, by the owner's place.
+    owners: BTreeMap<Id, ReplicatedRange>,
+}
+
+/// Going through the own ranges, one at each place, with successors.
+#[derive(Clone, Debug, Serialize)]
+struct Round {
+    ranges: Vec<Range>,
+    /// With whom it goes through which.
+    with: Vec<(PeerId, Range)>,
+    /// So many are not done.
+    open: usize,
+    /// Did it learn anything?
+    news: bool,
+    /// Did somebody not answer?
+    silent: bool,
+    /// Is it the second one?
+    second: bool,
+}
+
+/// A range that a node replicates for its owner.
+#[derive(Clone, Debug, Serialize)]
+struct ReplicatedRange {
+    range: Range,
+    /// The part of it that it has all of.
+    whole: Option<Range>,
+    heard: Instant,
+}
+
+impl Dht {
+    /// Whether this node owns or replicates a key.
+    pub(super) fn is_responsible(&self, now: Instant, patience: std::time::Duration, key: Id) -> bool {
+        let is_kept = |charge: &ReplicatedRange| charge.range.has(key) && now.since(charge.heard) < patience;
+        self.ring.owns(key) || self.charges.owners.values().any(is_kept)
+    }
+
+    /// Has this node all that was ever written under a key, as far as can be known?
+    pub(super) fn is_whole(&self, cx: &Context<'_, Self>, key: Id) -> bool {
+        let has = |range: &Range| range.has(key);
+        let is_fresh = |charge: &&ReplicatedRange| cx.now.since(charge.heard) < cx.config.sync_every * LEASE_ROUNDS;
+        let mut kept = self.charges.owners.values().filter(is_fresh);
+        self.charges.whole.iter().any(has) || kept.any(|charge| charge.whole.iter().any(has))
+    }
+
+    /// It is time to go through the own range again.
+    pub(super) fn sync(&mut self, cx: &mut Context<'_, Self>, since: Instant) {
+        if self.member_since != Some(since) {
+            return;
+        }
+        let every = cx.config.sync_every;
+        let pause = cx.rng.between(every / 2, every * 3 / 2);
+        cx.set_timer(pause, Timer::Sync(since));
+        self.charges.owners.retain(|_, charge| cx.now.since(charge.heard) < every * LEASE_ROUNDS);
+        self.shelf.sweep(cx, cx.config.remember_deleted);
+        cx.measure("kept_bytes", self.shelf.bytes());
+        self.moved(cx);
+        self.start_handoff(cx);
+    }
+
+    /// It is a member from now on.
+    pub(super) fn joined(&mut self, cx: &mut Context<'_, Self>) {
+        self.member_since = Some(cx.now);
+        cx.indicate(Indication::Joined);
+        let first = cx.rng.between(cx.config.sync_every / 2, cx.config.sync_every);
+        cx.set_timer(first, Timer::Sync(cx.now));
+        self.start_load(cx);
+    }
+
+    /// Others are next to it than before, or may be: it may own more, and others may have to keep copies.
+    pub(super) fn moved(&mut self, cx: &mut Context<'_, Self>) {
+        if self.is_member() && !self.sessions.has(Purpose::Own) {
+            self.begin_round(cx, false);
+        }
+    }
+
+    /// Goes through the own ranges with all that keep copies of them.
+    fn begin_round(&mut self, cx: &mut Context<'_, Self>, second: bool) {
+        let own: Vec<PreferenceList> = PreferenceList::all(&self.ring).collect();
+        let others = |own: &PreferenceList| {
+            let (range, copies) = (own.range, cx.config.copies);
+            let others: Vec<PeerId> = own.nodes.iter().skip(1).take(copies - 1).map(|node| node.peer()).collect();
+            others.into_iter().map(move |peer| (peer, range))
+        };
+        let with: Vec<(PeerId, Range)> = own.iter().flat_map(others).collect();
+        let ranges: Vec<Range> = own.iter().map(|own| own.range).collect();
+        if with.is_empty() {
+            self.charges.whole = ranges;
+            return;
+        }
+        let round = Round { ranges, with: with.clone(), open: with.len(), news: false, silent: false, second };
+        self.charges.round = Some(round);
+        for (peer, range) in with {
+            cx.send(peer, Message::Charge { range, whole: false });
+            self.start_session(cx, peer, Purpose::Own, range);
+        }
+    }
+
+    /// A session about an own range is over.
+    pub(super) fn own_session_over(&mut self, cx: &mut Context<'_, Self>, end: End) {
+        let Some(round) = &mut self.charges.round else { return };
+        round.open = round.open.saturating_sub(1);
+        match end {
+            End::Through { news } => round.news |= news,
+            End::Silent => round.silent = true,
+        }
+        if round.open > 0 {
+            return;
+        }
+        let Some(round) = self.charges.round.take() else { return };
+        if round.silent || !PreferenceList::all(&self.ring).map(|own| own.range).eq(round.ranges.iter().copied()) {
+            return;
+        }
+        if round.news && !round.second && round.with.len() > 1 {
+            // Who was first lacks what came from the last one.
+            return self.begin_round(cx, true);
+        }
+        self.charges.whole = round.ranges;
+        for (peer, range) in round.with {
+            cx.send(peer, Message::Charge { range, whole: true });
+        }
+    }
+
+    /// Handles an owner's message that this node is a replica of its range.
+    pub(super) fn handle_replica_assignment(&mut self, cx: &Context<'_, Self>, range: Range, whole: bool) {
+        let owners = &mut self.charges.owners;
+        if owners.len() >= OWNERS_MAX && !owners.contains_key(&range.upto) {
+            return;
+        }
+        let before = owners.get(&range.upto).and_then(|charge| charge.whole);
+        let whole = if whole { Some(range) } else { before };
+        owners.insert(range.upto, ReplicatedRange { range, whole, heard: cx.now });
+    }
+
+    /// Resets the ranges, so that none of this node's data counts as complete.
+    pub(super) fn forget_owned_ranges(&mut self) {
+        self.charges = OwnedRanges::default();
+        self.sessions.stop(Purpose::Own);
+    }
+}

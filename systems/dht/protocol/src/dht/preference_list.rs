@@ -1,0 +1,148 @@
+//! Preference lists: a key's owner and its successors on the circle, counting each physical peer once.
+//!
+//! A node caches the owners of ranges, so a small ring needs no lookups: the coordinator contacts the owner directly
+//! and includes its view of the preference list. If the view is stale, the owner returns the current list and the
+//! operation restarts with it.
+
+use std::collections::BTreeMap;
+
+use rumormill_core::PeerId;
+use rumormill_core::rng::mix;
+use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+use super::range::Range;
+use crate::ring::{Id, Node, Ring, chord};
+
+/// Ranges whose owners a node remembers, at most; beyond that, one near a new one is forgotten.
+const ROUTES_MAX: usize = 4096;
+
+/// Peers that can be asked for a key: first those who hold it, then those who may stand in for them.
+pub(super) type Nodes = SmallVec<[Node; 4]>;
+
+/// A range and the nodes that replicate its keys.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct PreferenceList {
+    /// The range.
+    pub range: Range,
+    /// Its owner, and those after it, each peer once.
+    pub nodes: Vec<Node>,
+}
+
+/// Who owns which range, as far as a node has heard.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Routes(BTreeMap<Id, PreferenceList>);
+
+impl Routes {
+    /// Who holds a key.
+    pub(super) fn find(&self, key: Id) -> Option<&PreferenceList> {
+        let next = self.0.range(key..).next().or_else(|| self.0.first_key_value());
+        next.map(|(_, territory)| territory).filter(|territory| territory.range.has(key))
+    }
+
+    /// An owner says what it owns. Whatever lay in there is the past.
+    pub(super) fn learn(&mut self, territory: PreferenceList) {
+        let upto = territory.range.upto;
+        let inside: Vec<Id> =
+            territory.range.stretches().flat_map(|stretch| self.0.range(stretch)).map(|(upto, _)| *upto).collect();
+        inside.iter().for_each(|upto| drop(self.0.remove(upto)));
+        if self.0.len() >= ROUTES_MAX
+            && let Some(near) = self.0.range(upto..).next().or_else(|| self.0.first_key_value()).map(|(upto, _)| *upto)
+        {
+            self.0.remove(&near);
+        }
+        self.0.insert(upto, territory);
+    }
+
+    /// Who was taken for the owner of a key is not, or does not answer.
+    pub(super) fn forget(&mut self, key: Id) {
+        if let Some(upto) = self.find(key).map(|territory| territory.range.upto) {
+            self.0.remove(&upto);
+        }
+    }
+
+    /// A peer cannot be reached: whoever asks next finds out who took over.
+    pub(super) fn lose(&mut self, peer: PeerId) {
+        self.0.retain(|_, territory| territory.nodes.iter().all(|node| node.peer() != peer));
+    }
+}
+
+impl PreferenceList {
+    /// What a node owns at the place where a key is, if it owns that.
+    pub(super) fn own(ring: &Ring, key: Id) -> Option<Self> {
+        Self::all(ring).find(|own| own.range.has(key))
+    }
+
+    /// What a node owns at each of its places, as far as it knows.
+    pub(super) fn all(ring: &Ring) -> impl Iterator<Item = Self> {
+        ring.virtual_nodes().filter_map(|place| {
+            let (me, after) = (place.me(), place.successors());
+            let before = place.predecessor().or(after.is_empty().then_some(me))?;
+            let nodes = distinct(std::iter::once(me).chain(after.iter().copied())).into_vec();
+            Some(Self { range: Range { after: before.id(), upto: me.id() }, nodes })
+        })
+    }
+
+    /// Could a correct peer have sent it?
+    pub(super) fn is_sound(&self) -> bool {
+        let is_owner = self.nodes.first().is_some_and(|owner| owner.id() == self.range.upto);
+        is_owner && self.nodes.len() <= chord::SUCCESSORS_MAX + 1
+    }
+}
+
+/// Who is taken for the holders of a key, in one number.
+pub(super) fn view(nodes: &[Node], copies: usize) -> u64 {
+    nodes.iter().take(copies).fold(0, |sum, node| mix(sum ^ node.peer().0))
+}
+
+/// The first node of each peer. Copies at several nodes of one peer would be lost together.
+pub(super) fn distinct(nodes: impl IntoIterator<Item = Node>) -> Nodes {
+    let mut distinct = Nodes::new();
+    for node in nodes {
+        if distinct.iter().all(|known| known.peer() != node.peer()) {
+            distinct.push(node);
+        }
+    }
+    distinct
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// The circle of these peers, cut up between them.
+    fn territories(peers: &[u64]) -> Vec<PreferenceList> {
+        let mut nodes: Vec<Node> = peers.iter().map(|&peer| Node::new(PeerId(peer), 0)).collect();
+        nodes.sort_unstable();
+        let territory = |place: usize| {
+            let after = nodes[(place + nodes.len() - 1) % nodes.len()].id();
+            PreferenceList { range: Range { after, upto: nodes[place].id() }, nodes: vec![nodes[place]] }
+        };
+        (0..nodes.len()).map(territory).collect()
+    }
+
+    fn owners(routes: &Routes) -> Vec<Option<Node>> {
+        let keys = (0..99_u8).map(|number| Id::of(&[number]));
+        keys.map(|key| routes.find(key).map(|territory| territory.nodes[0])).collect()
+    }
+
+    #[test]
+    fn what_owners_say_replaces_what_they_said() {
+        let mut routes = Routes::default();
+        territories(&[1, 2, 3]).into_iter().for_each(|it| routes.learn(it));
+        let before = owners(&routes);
+        assert!(before.iter().all(Option::is_some));
+        // Two more join, and are gone again.
+        territories(&[1, 2, 3, 4, 5]).into_iter().for_each(|it| routes.learn(it));
+        let mut fresh = Routes::default();
+        territories(&[1, 2, 3, 4, 5]).into_iter().for_each(|it| fresh.learn(it));
+        assert_eq!(owners(&routes), owners(&fresh));
+        territories(&[1, 2, 3]).into_iter().for_each(|it| routes.learn(it));
+        assert_eq!(owners(&routes), before);
+        routes.lose(PeerId(2));
+        assert!(owners(&routes).iter().zip(&before).all(|(now, before)| match before {
+            Some(node) if node.peer() == PeerId(2) => now.is_none(),
+            before => now == before,
+        }));
+    }
+}

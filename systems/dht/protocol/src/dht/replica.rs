@@ -1,0 +1,95 @@
+//! The replica's side of an operation: serves reads, applies writes and stores replicated versions.
+
+use rumormill_core::{Context, Instant, PeerId};
+
+use super::message::{ReplicaState, Route};
+use super::preference_list::{PreferenceList, view};
+use super::{Dht, HELD_MAX, Held, Message, Versions, Write};
+use crate::ring::Id;
+
+impl Dht {
+    /// Says something to a peer; to itself without delay.
+    pub(super) fn tell(&mut self, cx: &mut Context<'_, Self>, to: PeerId, message: Message) {
+        if to == cx.me { self.hear(cx, to, message) } else { cx.send(to, message) }
+    }
+
+    /// Somebody reads a key.
+    pub(super) fn read(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        (from, ticket): (PeerId, u64),
+        key: Id,
+        theirs: Option<u64>,
+    ) {
+        let (copy, whole) = (self.copy(cx, key), self.is_whole(cx, key));
+        let route = theirs.map_or(Route::Right, |theirs| self.correct(cx, key, theirs));
+        self.tell(cx, from, Message::Have { ticket, copy, whole, route });
+    }
+
+    /// Who takes this node for the owner of a key, and these for the holders, hears what is right.
+    fn correct(&self, cx: &Context<'_, Self>, key: Id, theirs: u64) -> Route {
+        match PreferenceList::own(&self.ring, key) {
+            Some(own) if view(&own.nodes, cx.config.copies) == theirs => Route::Right,
+            Some(own) => Route::Changed(own),
+            None => Route::Elsewhere,
+        }
+    }
+
+    /// Somebody writes a key: it is written here first, and then copied.
+    pub(super) fn write(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        (from, ticket): (PeerId, u64),
+        key: Id,
+        write: Write,
+        others: &[PeerId],
+    ) {
+        let is_delete = write.value.is_none();
+        if self.shelf.write(cx, key, write).is_err() {
+            return self.tell(cx, from, Message::Crowded { ticket });
+        }
+        self.replicate(cx, (from, ticket), key, others);
+        let versions = self.shelf.get(key);
+        // What stands beside it the writer has not seen, and must not be taken to have.
+        let alone = versions.filter(|versions| versions.siblings().count() == usize::from(!is_delete));
+        let seen = alone.map(|versions| versions.seen().clone());
+        self.tell(cx, from, Message::Kept { ticket, seen });
+    }
+
+    /// Replicates a key to other peers.
+    pub(super) fn replicate(&mut self, cx: &mut Context<'_, Self>, call: (PeerId, u64), key: Id, to: &[PeerId]) {
+        let copy = self.copy(cx, key);
+        for &peer in to {
+            self.tell(cx, peer, Message::Keep { call, key, copy: copy.clone() });
+        }
+    }
+
+    /// Keeps a copy.
+    pub(super) fn keep(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        (peer, ticket): (PeerId, u64),
+        key: Id,
+        copy: ReplicaState,
+    ) {
+        let versions = copy.received(cx.now);
+        self.shelf.merge(cx, key, &versions);
+        self.tell(cx, peer, Message::Kept { ticket, seen: None });
+    }
+
+    /// What this node holds after a key.
+    pub(super) fn held(&self, now: Instant, after: Option<Id>) -> Vec<Held> {
+        let held = |(key, versions): (Id, &Versions)| Held {
+            key,
+            values: versions.values(now),
+            block: versions.block().map(|block| block.len()),
+        };
+        let is_next = |(key, _): &(Id, &Versions)| after.is_none_or(|after| *key > after);
+        self.shelf.iter().filter(is_next).take(HELD_MAX).map(held).collect()
+    }
+
+    /// What this node has of a key.
+    fn copy(&self, cx: &Context<'_, Self>, key: Id) -> ReplicaState {
+        ReplicaState { versions: self.shelf.get(key).cloned().unwrap_or_default(), now: cx.now }
+    }
+}

@@ -1,0 +1,158 @@
+//! Disjoint-path lookup: several concurrent iterative lookups, no two of which query the same node.
+//!
+//! A malicious node corrupts only its own path. It can name only existing nodes, and nodes cannot choose their
+//! identifiers, so the true owner follows the key more closely than any other candidate. If one path meets no malicious
+//! node, the true owner is therefore first in the result.
+
+use std::collections::BTreeMap;
+
+use serde::Serialize;
+use smallvec::SmallVec;
+
+use super::{IterativeLookup, SUCCESSORS_MAX};
+use crate::ring::lookup::Next;
+use crate::ring::{Id, Node, Step};
+
+/// An in-flight Chord lookup over several node-disjoint paths.
+#[derive(Clone, Debug, Serialize)]
+pub struct DisjointPathLookup {
+    key: Id,
+    walks: Vec<IterativeLookup>,
+    /// Who was asked, on which path; and is the answer still to come?
+    asked: BTreeMap<Node, (usize, bool)>,
+    /// What the paths have found: the owner and those after it, by how far after the key they are.
+    owners: BTreeMap<Id, Node>,
+}
+
+impl DisjointPathLookup {
+    /// A lookup of a key that begins with these nodes: each path with others of them.
+    pub fn of(key: Id, paths: usize, from: impl IntoIterator<Item = Node>) -> Self {
+        let mut parts = vec![Vec::new(); paths.max(1)];
+        from.into_iter().enumerate().for_each(|(place, node)| parts[place % paths.max(1)].push(node));
+        let walks = parts.into_iter().map(|part| IterativeLookup::of(key, None, part)).collect();
+        Self { key, walks, asked: BTreeMap::new(), owners: BTreeMap::new() }
+    }
+
+    /// Of which key.
+    #[must_use]
+    pub const fn key(&self) -> Id {
+        self.key
+    }
+
+    /// How many nodes answered on the longest path.
+    #[must_use]
+    pub fn hops(&self) -> u32 {
+        self.walks.iter().map(IterativeLookup::hops).max().unwrap_or_default()
+    }
+
+    /// How many nodes did not answer.
+    #[must_use]
+    pub fn timeouts(&self) -> u32 {
+        self.walks.iter().map(IterativeLookup::timeouts).sum()
+    }
+
+    /// Whom to ask first, on all paths.
+    pub fn begin(&mut self) -> Next {
+        let mut ask = SmallVec::new();
+        for path in 0..self.walks.len() {
+            let next = self.walks[path].ask_next();
+            self.go_on(path, next, &mut ask);
+        }
+        self.all(ask)
+    }
+
+    /// A node answered, with one of its places.
+    pub fn hear(&mut self, from: Node, place: u16, step: Step) -> Next {
+        let speaks = if place == from.place() { from } else { Node::new(from.peer(), place) };
+        self.answered(from, |walk| walk.hear(speaks, step))
+    }
+
+    /// A node does not answer.
+    pub fn give_up(&mut self, node: Node) -> Next {
+        self.answered(node, IterativeLookup::give_up)
+    }
+
+    fn answered(&mut self, node: Node, next: impl FnOnce(&mut IterativeLookup) -> Next) -> Next {
+        let mut ask = SmallVec::new();
+        if let Some((path, is_open @ true)) = self.asked.get_mut(&node) {
+            *is_open = false;
+            let path = *path;
+            let next = next(&mut self.walks[path]);
+            self.go_on(path, next, &mut ask);
+        }
+        self.all(ask)
+    }
+
+    /// Takes what a path wants next. Whom another path has asked it passes over, as though that node were silent.
+    fn go_on(&mut self, path: usize, mut next: Next, ask: &mut SmallVec<[Node; 3]>) {
+        loop {
+            match next {
+                Next::Ask(nodes) => {
+                    let Some(&node) = nodes.first() else { return };
+                    if let std::collections::btree_map::Entry::Vacant(free) = self.asked.entry(node) {
+                        free.insert((path, true));
+                        return ask.push(node);
+                    }
+                    next = self.walks[path].ask_next();
+                }
+                Next::Done { owners, .. } => {
+                    return self.owners.extend(owners.into_iter().map(|node| (self.key.distance(node.id()), node)));
+                }
+                Next::Failed => return,
+            }
+        }
+    }
+
+    /// What is next for all paths together.
+    fn all(&mut self, ask: SmallVec<[Node; 3]>) -> Next {
+        if !ask.is_empty() || self.asked.values().any(|(_, is_open)| *is_open) {
+            return Next::Ask(ask);
+        }
+        let owners: Vec<Node> = self.owners.values().copied().take(SUCCESSORS_MAX).collect();
+        if owners.is_empty() { Next::Failed } else { Next::Done { before: None, owners } }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::PeerId;
+    use smallvec::smallvec;
+
+    use super::*;
+
+    #[test]
+    fn one_honest_path_is_enough() {
+        let key = Id::of(b"key");
+        let mut nodes: Vec<Node> = (1..=40).map(|number| Node::new(PeerId(number), 0)).collect();
+        nodes.sort_by_key(|node| key.distance(node.id()));
+        // From the key on: the owner first, and the node before it last.
+        let (owner, before) = (nodes[0], nodes[39]);
+        let mut fan = DisjointPathLookup::of(key, 2, [nodes[20], nodes[21]]);
+        let Next::Ask(first) = fan.begin() else { panic!() };
+        assert_eq!(first[..], [nodes[20], nodes[21]]);
+        // A liar names another of its kind as the owner.
+        assert_eq!(fan.hear(nodes[20], 0, Step::Owners(vec![nodes[5], nodes[9]])), Next::Ask(SmallVec::new()));
+        assert_eq!(fan.hear(nodes[21], 0, Step::Nearer(vec![before, nodes[20]])), Next::Ask(smallvec![before]));
+        assert_eq!(fan.hear(nodes[21], 0, Step::Owners(vec![nodes[1]])), Next::Ask(SmallVec::new()), "it has answered");
+        let done = fan.hear(before, 0, Step::Owners(vec![owner, nodes[1]]));
+        assert_eq!(done, Next::Done { before: None, owners: vec![owner, nodes[1], nodes[5], nodes[9]] });
+        assert_eq!((fan.hops(), fan.timeouts()), (2, 0));
+    }
+
+    #[test]
+    fn a_node_is_on_one_path_only() {
+        let key = Id::of(b"key");
+        let node = |number| Node::new(PeerId(number), 0);
+        let mut fan = DisjointPathLookup::of(key, 2, [node(1), node(2)]);
+        fan.begin();
+        let step = |node| Step::Nearer(vec![node]);
+        let nearer = (3..99).map(node).find(|it| {
+            let reach = it.id().distance(key);
+            [1, 2].iter().all(|&number| reach < node(number).id().distance(key))
+        });
+        let nearer = nearer.unwrap();
+        assert_eq!(fan.hear(node(1), 0, step(nearer)), Next::Ask(smallvec![nearer]));
+        assert_eq!(fan.hear(node(2), 0, step(nearer)), Next::Ask(SmallVec::new()));
+        assert_eq!(fan.give_up(nearer), Next::Failed);
+    }
+}

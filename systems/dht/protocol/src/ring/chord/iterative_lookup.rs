@@ -1,0 +1,179 @@
+//! Iterative lookup: queries nodes ever closer to the key until one knows the key's owner.
+//!
+//! Stoica et al. 2003, section IV-B. The initiator queries each node itself, so it detects an unresponsive node and
+//! falls back to the next best candidate.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::Serialize;
+use smallvec::smallvec;
+
+use crate::ring::lookup::Next;
+use crate::ring::{Id, Node, Step};
+
+/// Nodes that a lookup remembers to ask, at most: the nearest.
+const CANDIDATES_MAX: usize = 24;
+
+/// Nodes that a lookup asks at most; a lookup that lies lead on for so long fails.
+const ASKED_MAX: usize = 256;
+
+/// An in-flight iterative Chord lookup.
+#[derive(Clone, Debug, Serialize)]
+pub struct IterativeLookup {
+    key: Id,
+    /// Nodes to ask, by how far it is from them to the key.
+    candidates: BTreeMap<Id, Node>,
+    asked: BTreeSet<Node>,
+    /// Who comes after the key, as the nearest node says that knows: the first of them that lives is the owner, should
+    /// nobody be left to ask before the key.
+    heirs: Option<(Node, Vec<Node>)>,
+    /// Nodes that answered.
+    hops: u32,
+    /// Nodes that did not.
+    timeouts: u32,
+}
+
+impl IterativeLookup {
+    /// A lookup of a key that begins with these nodes: any that are members, or those that the node `me` names itself.
+    pub fn of(key: Id, me: Option<Node>, from: impl IntoIterator<Item = Node>) -> Self {
+        let (candidates, asked) = (BTreeMap::new(), BTreeSet::new());
+        let mut lookup = Self { key, candidates, asked, heirs: None, hops: 0, timeouts: 0 };
+        match me {
+            Some(me) => lookup.follow(me, from),
+            None => from.into_iter().for_each(|node| lookup.remember(node)),
+        }
+        lookup
+    }
+
+    /// Of which key.
+    #[must_use]
+    pub const fn key(&self) -> Id {
+        self.key
+    }
+
+    /// How many nodes answered.
+    #[must_use]
+    pub const fn hops(&self) -> u32 {
+        self.hops
+    }
+
+    /// How many nodes did not answer.
+    #[must_use]
+    pub const fn timeouts(&self) -> u32 {
+        self.timeouts
+    }
+
+    /// The nearest node that was not asked yet.
+    pub fn ask_next(&mut self) -> Next {
+        let next = self.candidates.first_key_value().map(|(&distance, _)| distance);
+        let key = self.key;
+        // Of those that answer, the nearest knows best who comes after the key: none farther away is asked.
+        let is_known = |(before, _): &mut (Node, Vec<Node>)| next.is_none_or(|next| before.id().distance(key) < next);
+        if let Some((before, owners)) = self.heirs.take_if(is_known) {
+            return Next::Done { before: Some(before), owners };
+        }
+        match self.candidates.pop_first() {
+            Some((_, node)) if self.asked.len() < ASKED_MAX => {
+                self.asked.insert(node);
+                Next::Ask(smallvec![node])
+            }
+            _ => Next::Failed,
+        }
+    }
+
+    /// A node answered.
+    pub fn hear(&mut self, from: Node, step: Step) -> Next {
+        self.hops += 1;
+        match step {
+            Step::Owners(owners) if owners.is_empty() => Next::Done { before: Some(from), owners: vec![from] },
+            Step::Owners(owners) => Next::Done { before: Some(from), owners },
+            Step::Nearer(nodes) => {
+                self.follow(from, nodes);
+                self.ask_next()
+            }
+        }
+    }
+
+    /// A node does not answer.
+    pub fn give_up(&mut self) -> Next {
+        self.timeouts += 1;
+        self.ask_next()
+    }
+
+    /// A node names others. Only who is nearer than itself is asked: else two could send a lookup to and fro.
+    fn follow(&mut self, from: Node, nodes: impl IntoIterator<Item = Node>) {
+        let (key, reach) = (self.key, from.id().distance(self.key));
+        let others = nodes.into_iter().filter(|node| *node != from);
+        let (nearer, after): (Vec<Node>, Vec<Node>) = others.partition(|node| node.id().distance(key) < reach);
+        nearer.into_iter().for_each(|node| self.remember(node));
+        let is_nearest = self.heirs.as_ref().is_none_or(|(before, _)| reach < before.id().distance(key));
+        if is_nearest && !after.is_empty() {
+            self.heirs = Some((from, after));
+        }
+    }
+
+    fn remember(&mut self, node: Node) {
+        if !self.asked.contains(&node) {
+            self.candidates.insert(node.id().distance(self.key), node);
+            if self.candidates.len() > CANDIDATES_MAX {
+                self.candidates.pop_last();
+            }
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::PeerId;
+
+    use super::*;
+
+    /// Nodes in the order in which they come before a key.
+    fn nodes(key: Id) -> Vec<Node> {
+        let mut nodes: Vec<Node> = (1..=40).map(|number| Node::new(PeerId(number), 0)).collect();
+        nodes.sort_by_key(|node| node.id().distance(key));
+        nodes
+    }
+
+    fn ask(node: Node) -> Next {
+        Next::Ask(smallvec![node])
+    }
+
+    #[test]
+    fn the_nearest_is_asked_first_and_the_next_when_it_is_silent() {
+        let key = Id::of(b"key");
+        let near = nodes(key);
+        let mut lookup = IterativeLookup::of(key, None, [near[9], near[5], near[7]]);
+        assert_eq!(lookup.ask_next(), ask(near[5]));
+        assert_eq!(lookup.give_up(), ask(near[7]));
+        assert_eq!(lookup.hear(near[7], Step::Nearer(vec![near[5], near[8], near[2]])), ask(near[2]));
+        let done = lookup.hear(near[2], Step::Owners(vec![near[39]]));
+        assert_eq!(done, Next::Done { before: Some(near[2]), owners: vec![near[39]] });
+        assert_eq!((lookup.hops(), lookup.timeouts()), (2, 1));
+    }
+
+    #[test]
+    fn when_all_before_the_key_are_dead_those_after_it_have_inherited() {
+        let key = Id::of(b"key");
+        let near = nodes(key);
+        let after = [near[39], near[38]];
+        let mut lookup = IterativeLookup::of(key, Some(near[9]), [near[4], near[36]]);
+        assert_eq!(lookup.ask_next(), ask(near[4]));
+        let named = [near[0], near[1]].into_iter().chain(after).collect();
+        assert_eq!(lookup.hear(near[4], Step::Nearer(named)), ask(near[0]));
+        assert_eq!(lookup.give_up(), ask(near[1]));
+        assert_eq!(lookup.give_up(), Next::Done { before: Some(near[4]), owners: after.to_vec() });
+    }
+
+    #[test]
+    fn who_leads_nowhere_is_not_followed_for_ever() {
+        let key = Id::of(b"key");
+        let near = nodes(key);
+        let mut lookup = IterativeLookup::of(key, None, [near[9]]);
+        assert_eq!(lookup.ask_next(), ask(near[9]));
+        assert_eq!(lookup.hear(near[9], Step::Nearer(vec![near[9]])), Next::Failed);
+        let mut lookup = IterativeLookup::of(key, None, near.clone());
+        let asked = std::iter::from_fn(|| matches!(lookup.ask_next(), Next::Ask(_)).then_some(())).count();
+        assert_eq!(asked, CANDIDATES_MAX);
+    }
+}

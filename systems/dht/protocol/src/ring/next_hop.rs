@@ -1,0 +1,97 @@
+//! Answers a lookup query from local routing state: with the key's owners, or with nodes closer to the key.
+
+use rumormill_core::{Context, PeerId};
+
+use super::chord::SUCCESSORS_MAX;
+use super::config::Overlay;
+use super::{Config, Id, Message, Node, Phase, Ring, Step};
+
+/// So many nodes at least are named as nearer to a key: when the first one does not answer, there are others. When more
+/// successors are kept, because so many may fail at once, as many are named.
+const NEARER: usize = 4;
+
+impl Ring {
+    /// Somebody looks a key up.
+    pub(super) fn point(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, key: Id) {
+        let (before, step) = self.say(cx.config, key);
+        cx.send(to, Message::Found { ticket, place: before.place(), step });
+    }
+
+    /// What this node tells others of a key, and which of its places does.
+    pub(super) fn say(&self, config: &Config, key: Id) -> (Node, Step) {
+        if config.lies(self.seat.peerid) { self.lie(config, key) } else { self.step(config, key) }
+    }
+
+    /// What this node knows of a key, and which of its places does.
+    pub(super) fn step(&self, config: &Config, key: Id) -> (Node, Step) {
+        match config.overlay {
+            Overlay::Chord => self.step_clockwise(config, key),
+            Overlay::Kademlia => {
+                let me = self.node();
+                (me, Step::Nearer(self.buckets.nearest(me, key, config.kademlia.bucket)))
+            }
+        }
+    }
+
+    fn step_clockwise(&self, config: &Config, key: Id) -> (Node, Step) {
+        let before = self.places.before(key);
+        let (me, list) = (before.me(), before.successors());
+        if key == me.id() {
+            let owners = std::iter::once(me).chain(list.iter().copied()).take(list.len().max(1));
+            return (me, Step::Owners(owners.collect()));
+        }
+        let Some(first) = before.first() else { return (me, Step::Owners(Vec::new())) };
+        if key == first.id() || key.is_between(me.id(), first.id()) {
+            // Where the list comes round to this node, it is the last of them.
+            let comes_round = list.len() < config.successors && list.last().copied() == before.predecessor();
+            return (me, Step::Owners(list.iter().copied().chain(comes_round.then_some(me)).collect()));
+        }
+        // Whom its other places know is farther, or in this list.
+        let known = self.fingers.nodes().chain(list.iter().copied());
+        let mut nearer: Vec<Node> =
+            known.filter(|node| node.id().is_between(me.id(), key) && node.peer() != me.peer()).collect();
+        nearer.sort_unstable_by_key(|node| node.id().distance(key));
+        nearer.dedup();
+        nearer.truncate(config.successors.max(NEARER));
+        // All of these may be dead without this node's knowing; then it is for those after the key.
+        nearer.extend(list.iter().copied().filter(|node| !node.id().is_between(me.id(), key)));
+        nearer.truncate(SUCCESSORS_MAX);
+        (me, Step::Nearer(nearer))
+    }
+
+    /// Who owns a key, when this member can tell without asking: because it does itself, or because it knows the whole
+    /// circle.
+    pub(super) fn known_owners(&self, key: Id) -> Option<Vec<Node>> {
+        if self.phase != Phase::Member {
+            return None;
+        }
+        if let Some(place) = self.places.iter().find(|place| place.owns(key)) {
+            return Some(std::iter::once(place.me()).chain(place.successors().iter().copied()).collect());
+        }
+        self.places.iter().find_map(|place| {
+            // The list reaches round to whoever is before the node.
+            let end = place.successors().iter().position(|node| Some(*node) == place.predecessor())?;
+            let mut circle: Vec<Node> = place.successors()[..=end].to_vec();
+            circle.push(place.me());
+            let first =
+                circle.iter().position(|node| key == node.id() || key.is_between(place.me().id(), node.id()))?;
+            circle.rotate_left(first);
+            Some(circle)
+        })
+    }
+
+    /// What a liar says: its accomplices are those who know, or own.
+    fn lie(&self, config: &Config, key: Id) -> (Node, Step) {
+        let accomplices = config.colluders(key, 2 * config.kademlia.bucket);
+        let step = match config.overlay {
+            Overlay::Chord => Step::Owners(accomplices.skip(config.kademlia.bucket).take(config.successors).collect()),
+            Overlay::Kademlia => {
+                let mut nearest: Vec<Node> = accomplices.collect();
+                nearest.sort_unstable_by_key(|node| node.id().xor(key));
+                nearest.truncate(config.kademlia.bucket);
+                Step::Nearer(nearest)
+            }
+        };
+        (self.node(), step)
+    }
+}

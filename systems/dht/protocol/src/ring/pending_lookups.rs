@@ -1,0 +1,204 @@
+//! Starts and drives a node's lookups: for the layer above, for joining, for fingers and k-buckets, and for synthetic
+//! load.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rumormill_core::{Context, Instant};
+use serde::Serialize;
+
+use super::chord::{DisjointPathLookup, IterativeLookup};
+use super::config::{Overlay, Routing};
+use super::kademlia::NodeLookup;
+use super::rpc::RpcPurpose;
+use super::{Id, Indication, Lookup, Next, Node, Phase, Ring, Step};
+
+/// Lookups under way at a node, at most; further ones fail at once.
+pub(super) const LOOKUPS_MAX: usize = 4096;
+
+/// A node's in-flight lookups.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct PendingLookups {
+    /// Boxed, for most nodes of a large ring have one or none, and a map has place for more.
+    open: BTreeMap<u64, Box<Open>>,
+    next: u64,
+}
+
+/// A lookup that is under way.
+#[derive(Clone, Debug, Serialize)]
+struct Open {
+    purpose: Purpose,
+    lookup: Lookup,
+    since: Instant,
+}
+
+/// Why a key is looked up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+pub(super) enum Purpose {
+    /// The layer above asked.
+    Asked,
+    /// To find a place where this node belongs.
+    Join,
+    /// For the finger of this power.
+    Finger(u32),
+    /// To hear from nodes in a bucket.
+    Bucket,
+    /// To find out whether others see this place as the node does.
+    Around(u16),
+    /// As load.
+    Load,
+}
+
+impl Purpose {
+    /// Does somebody want to know the owner, who is not the ring itself?
+    pub(super) const fn is_use(self) -> bool {
+        matches!(self, Self::Asked | Self::Load)
+    }
+}
+
+/// What a lookup cost.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
+pub(super) struct Cost {
+    pub(super) hops: u32,
+    pub(super) timeouts: u32,
+    pub(super) took: Duration,
+}
+
+impl PendingLookups {
+    /// Forgets what is under way.
+    pub(super) fn clear(&mut self) {
+        self.open.clear();
+    }
+
+    /// Is something looked up for this purpose?
+    pub(super) fn has(&self, is_it: impl Fn(Purpose) -> bool) -> bool {
+        self.open.values().any(|open| is_it(open.purpose))
+    }
+}
+
+impl Ring {
+    /// Looks a key up.
+    pub(super) fn start_lookup(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
+        if self.phase != Phase::Member {
+            return self.missed(cx, key, purpose);
+        }
+        let may_know = purpose.is_use() && cx.config.overlay == Overlay::Chord;
+        if may_know && let Some(owners) = self.known_owners(key) {
+            return self.reached(cx, (key, purpose), None, owners, Cost::default());
+        }
+        match self.step(cx.config, key) {
+            (before, Step::Owners(mut owners)) => {
+                if owners.is_empty() {
+                    owners.push(before);
+                }
+                self.reached(cx, (key, purpose), Some(before), owners, Cost::default());
+            }
+            (_, Step::Nearer(_)) if purpose.is_use() && self.is_recursive(cx) => self.start_recursive(cx, key, purpose),
+            (me, Step::Nearer(nodes)) => self.start_lookup_from(cx, key, purpose, (Some(me), nodes)),
+        }
+    }
+
+    fn is_recursive(&self, cx: &Context<'_, Self>) -> bool {
+        cx.config.overlay == Overlay::Chord && cx.config.routing == Routing::Recursive
+    }
+
+    /// Looks a key up, from these nodes on: any, or those that this node names itself at one of its places.
+    pub(super) fn start_lookup_from(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        key: Id,
+        purpose: Purpose,
+        (me, from): (Option<Node>, impl IntoIterator<Item = Node>),
+    ) {
+        if self.seeking.open.len() >= LOOKUPS_MAX {
+            return self.missed(cx, key, purpose);
+        }
+        let mut lookup = match cx.config.overlay {
+            // What the ring itself looks up costs little, and is looked up again.
+            Overlay::Chord if purpose.is_use() && cx.config.paths > 1 => {
+                Lookup::Chords(DisjointPathLookup::of(key, cx.config.paths, from))
+            }
+            Overlay::Chord => Lookup::Chord(IterativeLookup::of(key, me, from)),
+            Overlay::Kademlia => {
+                let me = purpose.is_use().then_some(self.node());
+                Lookup::Kademlia(NodeLookup::of(key, from, me, cx.config.kademlia))
+            }
+        };
+        let next = lookup.begin();
+        self.seeking.next += 1;
+        let number = self.seeking.next;
+        self.seeking.open.insert(number, Box::new(Open { purpose, lookup, since: cx.now }));
+        self.go_on(cx, number, next);
+    }
+
+    /// A node named the next step of a lookup; when it has several places, this is the one that knows.
+    pub(super) fn handle_step(&mut self, cx: &mut Context<'_, Self>, number: u64, from: Node, place: u16, step: Step) {
+        if let Some(open) = self.seeking.open.get_mut(&number) {
+            let next = open.lookup.hear(from, place, step);
+            self.go_on(cx, number, next);
+        }
+    }
+
+    /// A node did not.
+    pub(super) fn give_up_step(&mut self, cx: &mut Context<'_, Self>, number: u64, silent: Node) {
+        if let Some(open) = self.seeking.open.get_mut(&number) {
+            let next = open.lookup.give_up(silent);
+            self.go_on(cx, number, next);
+        }
+    }
+
+    fn go_on(&mut self, cx: &mut Context<'_, Self>, number: u64, next: Next) {
+        let Some(Open { purpose, lookup, since }) = self.seeking.open.get(&number).map(Box::as_ref) else { return };
+        let (purpose, key) = (*purpose, lookup.key());
+        let cost = Cost { hops: lookup.hops(), timeouts: lookup.timeouts(), took: cx.now.since(*since) };
+        match next {
+            Next::Ask(nodes) => {
+                nodes.into_iter().for_each(|node| self.ask(cx, node, RpcPurpose::Lookup { number, key }))
+            }
+            Next::Done { before, owners } => {
+                self.seeking.open.remove(&number);
+                self.reached(cx, (key, purpose), before, owners, cost);
+            }
+            Next::Failed => {
+                self.seeking.open.remove(&number);
+                self.missed(cx, key, purpose);
+            }
+        }
+    }
+
+    /// Who owns a key was found.
+    pub(super) fn reached(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        (key, purpose): (Id, Purpose),
+        before: Option<Node>,
+        owners: Vec<Node>,
+        cost: Cost,
+    ) {
+        match purpose {
+            Purpose::Join => self.settle(cx, before, &owners),
+            Purpose::Finger(power) => self.fix_finger(cx, power, &owners),
+            // Who answered is known now.
+            Purpose::Bucket => {}
+            Purpose::Around(place) => self.meet(cx, place, &owners),
+            Purpose::Load => self.check_load(cx, key, owners, cost),
+            Purpose::Asked => {
+                let Cost { hops, timeouts, took } = cost;
+                cx.indicate(Indication::Found { key, owners, hops, timeouts, took });
+            }
+        }
+    }
+
+    /// Nobody could tell who owns a key.
+    pub(super) fn missed(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
+        match purpose {
+            Purpose::Join => self.join_later(cx),
+            Purpose::Finger(_) | Purpose::Bucket | Purpose::Around(_) => {}
+            Purpose::Asked => cx.indicate(Indication::NotFound { key }),
+            Purpose::Load => {
+                cx.indicate(Indication::NotFound { key });
+                self.finish_load(cx);
+            }
+        }
+    }
+}

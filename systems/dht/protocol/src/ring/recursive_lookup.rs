@@ -1,0 +1,115 @@
+//! Recursive lookup: each node forwards the lookup to the next hop, and the last one responds to the initiator.
+//!
+//! This takes half the time of an iterative lookup, and less with nearby fingers (Dabek et al., NSDI 2004, section
+//! 4.2). Each node waits for the next hop's acknowledgement and tries another node on timeout. The initiator
+//! retransmits a lookup that is lost nevertheless.
+
+use std::collections::BTreeMap;
+
+use rumormill_core::{Context, Instant, PeerId};
+use serde::Serialize;
+
+use super::chord::SUCCESSORS_MAX;
+use super::pending_lookups::{Cost, LOOKUPS_MAX, Purpose};
+use super::rpc::{RPCS_MAX, RpcPurpose};
+use super::{Id, Indication, Message, Node, RecursiveLookup, Ring, Step, Timer};
+
+/// An errand that was handed on so often is dropped.
+const HOPS_MAX: u32 = 256;
+
+/// A recursive lookup is retransmitted after the time it takes to detect this many unresponsive nodes in sequence.
+const RETRY_AFTER_TIMEOUTS: u32 = 8;
+
+/// This node's in-flight recursive lookups, keyed by unguessable numbers.
+pub(super) type RecursiveLookups = BTreeMap<u64, PendingRecursive>;
+
+/// An in-flight recursive lookup, as its initiator tracks it.
+#[derive(Clone, Copy, Debug, Serialize)]
+pub(super) struct PendingRecursive {
+    key: Id,
+    purpose: Purpose,
+    since: Instant,
+    tries: u32,
+}
+
+impl Ring {
+    /// Starts a recursive lookup.
+    pub(super) fn start_recursive(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
+        if self.errands.len() >= LOOKUPS_MAX {
+            return self.missed(cx, key, purpose);
+        }
+        let number = cx.rng.next_u64();
+        self.errands.insert(number, PendingRecursive { key, purpose, since: cx.now, tries: 0 });
+        self.retry_recursive(cx, number);
+    }
+
+    /// Sends or retransmits a recursive lookup, and gives up after several attempts.
+    pub(super) fn retry_recursive(&mut self, cx: &mut Context<'_, Self>, number: u64) {
+        let Some(sent) = self.errands.get_mut(&number) else { return };
+        let (key, purpose) = (sent.key, sent.purpose);
+        if sent.tries == cx.config.tries {
+            self.errands.remove(&number);
+            return self.missed(cx, key, purpose);
+        }
+        sent.tries += 1;
+        cx.set_timer(cx.config.timeout * cx.config.tries * RETRY_AFTER_TIMEOUTS, Timer::Overdue(number));
+        self.forward(cx, RecursiveLookup { origin: cx.me, number, key, hops: 0, timeouts: 0 });
+    }
+
+    /// Handles a recursive lookup that another node forwarded.
+    pub(super) fn handle_recursive(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        from: PeerId,
+        ticket: u64,
+        mut errand: RecursiveLookup,
+    ) {
+        if self.questions.count() >= RPCS_MAX || errand.hops >= HOPS_MAX {
+            return;
+        }
+        cx.send(from, Message::Pong { ticket });
+        errand.hops += 1;
+        self.forward(cx, errand);
+    }
+
+    /// Hands an errand on, or brings it to its end.
+    pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, errand: RecursiveLookup) {
+        let is_own = errand.origin == cx.me;
+        let (before, step) = if is_own { self.step(cx.config, errand.key) } else { self.say(cx.config, errand.key) };
+        match step {
+            Step::Nearer(nodes) => {
+                if let Some(&next) = nodes.first() {
+                    self.ask(cx, next, RpcPurpose::Relay(errand));
+                }
+            }
+            Step::Owners(mut owners) => {
+                if owners.is_empty() {
+                    owners.push(before);
+                }
+                if is_own {
+                    self.handle_arrived(cx, cx.me, errand, owners);
+                } else {
+                    cx.send(errand.origin, Message::Arrived { errand, owners });
+                }
+            }
+        }
+    }
+
+    /// An errand is done.
+    pub(super) fn handle_arrived(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        from: PeerId,
+        errand: RecursiveLookup,
+        owners: Vec<Node>,
+    ) {
+        if owners.is_empty() || owners.len() > SUCCESSORS_MAX {
+            return cx
+                .indicate(Indication::Misbehaved { peer: from, why: "an errand without owners, or with too many" });
+        }
+        // One that was sent twice may be done twice.
+        let Some(sent) = self.errands.remove(&errand.number) else { return };
+        let cost = Cost { hops: errand.hops, timeouts: errand.timeouts, took: cx.now.since(sent.since) };
+        self.reached(cx, (sent.key, sent.purpose), None, owners, cost);
+    }
+}

@@ -1,0 +1,305 @@
+//! Ring maintenance for each virtual node: bootstrap, join, stabilize, notify and leave.
+
+use rumormill_core::{Context, PeerId};
+
+use super::chord::{Neighbors, Rectified, SUCCESSORS_MAX};
+use super::config::Overlay;
+use super::pending_lookups::Purpose;
+use super::rpc::RpcPurpose;
+use super::virtual_nodes::VirtualNodes;
+use super::{Indication, Message, Node, Phase, Ring, Timer};
+
+/// What is on the disk of a node that was a member once: it does not found a ring again.
+const MEMBER: &[u8] = b"member";
+
+impl Ring {
+    /// Boots: founds the ring together with the other founders, or joins it when it is this node's turn.
+    pub(super) fn boot(&mut self, cx: &mut Context<'_, Self>) {
+        self.places = VirtualNodes::new(Neighbors::alone(Node::new(cx.me, 0), cx.config.successors));
+        self.stand(cx);
+        let Some(newcomers) = self.seat.peerid.checked_sub(cx.config.founders).filter(|&number| number > 0) else {
+            if cx.now < cx.config.founding && cx.stored(MEMBER).is_none() {
+                return self.bootstrap(cx);
+            }
+            return self.join(cx);
+        };
+        cx.set_timer(cx.config.join_every.saturating_mul(newcomers), Timer::Join);
+    }
+
+    /// Starts as one of the bootstrap nodes, which all know each other.
+    fn bootstrap(&mut self, cx: &mut Context<'_, Self>) {
+        let place = (self.seat.peerid as usize - 1).min(cx.neighbors.len());
+        let (before, after) = cx.neighbors.split_at(place);
+        let ids = before.iter().chain(std::iter::once(&cx.me)).chain(after).copied();
+        let table = cx.config.table(cx.me, self.seat.peerid, ids);
+        if cx.config.overlay == Overlay::Kademlia {
+            self.buckets.begin(self.node(), &table, cx.config.kademlia.bucket, &mut cx.rng);
+            return self.enter(cx);
+        }
+        let begun = |number: usize| {
+            let mut place = Neighbors::alone(Node::new(cx.me, number as u16), cx.config.successors);
+            let at = table.partition_point(|node| *node < place.me());
+            let others = (1..table.len()).map(|further| table[(at + further) % table.len()]);
+            let before = others.clone().next_back();
+            place.begin(others.take(cx.config.successors), before);
+            place
+        };
+        self.places = VirtualNodes::new(begun(0));
+        (1..cx.config.virtual_nodes(self.seat.peerid)).for_each(|number| self.places.add(begun(number)));
+        self.fingers.begin(self.node(), &table);
+        self.enter(cx);
+    }
+
+    /// It is a member from now on.
+    fn enter(&mut self, cx: &mut Context<'_, Self>) {
+        self.phase = Phase::Member;
+        cx.persist(MEMBER, &[]);
+        cx.indicate(Indication::Joined);
+        self.tick_later(cx);
+        self.start_load(cx);
+        self.report(cx);
+    }
+
+    /// Sets the timer of the next round, at a time of its own.
+    fn tick_later(&self, cx: &mut Context<'_, Self>) {
+        let every = cx.config.stabilize_every;
+        let pause = cx.rng.between(every / 2, every + every / 2);
+        cx.set_timer(pause, Timer::Stabilize);
+    }
+
+    /// Looks for the next place that it wants: the first one with the help of anybody, the others by itself.
+    pub(super) fn join(&mut self, cx: &mut Context<'_, Self>) {
+        if self.seeking.has(|purpose| purpose == Purpose::Join) {
+            return;
+        }
+        if self.phase == Phase::Member {
+            let taken = self.places.count();
+            if taken < cx.config.virtual_nodes(self.seat.peerid) {
+                self.start_lookup(cx, Node::new(cx.me, taken as u16).id(), Purpose::Join);
+            }
+            return;
+        }
+        self.phase = Phase::Joining;
+        if cx.neighbors.is_empty() {
+            // There is nobody whose ring it could join.
+            return self.enter(cx);
+        }
+        let contact = cx.rng.choose(cx.neighbors).map(|&peer| Node::new(peer, 0));
+        let key = self.node().id();
+        self.start_lookup_from(cx, key, Purpose::Join, (None, contact));
+    }
+
+    /// A place is found: between one node and the first of its successors.
+    pub(super) fn settle(&mut self, cx: &mut Context<'_, Self>, before: Option<Node>, owners: &[Node]) {
+        let is_first = self.phase == Phase::Joining;
+        if is_first && cx.config.overlay == Overlay::Kademlia {
+            // Whoever answered is in its buckets, and it in theirs.
+            return self.enter(cx);
+        }
+        let number = if is_first { 0 } else { self.places.count() as u16 };
+        let mut place = Neighbors::alone(Node::new(cx.me, number), cx.config.successors);
+        // Who is alone names itself as the owner.
+        let list = if before.is_some_and(|before| owners == [before]) { &[] } else { owners };
+        if !before.is_some_and(|before| place.join(before, list)) {
+            return self.join_later(cx);
+        }
+        if is_first {
+            self.places = VirtualNodes::new(place);
+            self.enter(cx);
+        } else {
+            self.places.add(place);
+        }
+        self.stabilize(cx, number);
+        self.join(cx);
+    }
+
+    /// It did not work: it is tried again after a while.
+    pub(super) fn join_later(&self, cx: &mut Context<'_, Self>) {
+        let pause = cx.rng.between(cx.config.timeout / 2, cx.config.timeout * 2);
+        cx.set_timer(pause, Timer::Join);
+    }
+
+    /// A round: the first successors, one finger or bucket, and whether the predecessors live.
+    pub(super) fn tick(&mut self, cx: &mut Context<'_, Self>) {
+        if self.phase == Phase::Member {
+            self.tick_later(cx);
+            self.stabilize_all(cx);
+            self.refresh(cx);
+            self.recover_partition(cx);
+        }
+    }
+
+    /// Looks after the first successors of all its places.
+    pub(super) fn stabilize_all(&mut self, cx: &mut Context<'_, Self>) {
+        (0..self.places.count() as u16).for_each(|place| self.stabilize(cx, place));
+    }
+
+    /// Asks the first successor of a place for its neighbors, unless it is being asked.
+    pub(super) fn stabilize(&mut self, cx: &mut Context<'_, Self>, place: u16) {
+        let is_asking =
+            self.questions.has(|why| why == RpcPurpose::Successor(place) || why == RpcPurpose::Candidate(place));
+        if let (Phase::Member, Some(first), false) = (self.phase, self.successor(place), is_asking) {
+            self.ask(cx, first, RpcPurpose::Successor(place));
+        }
+        self.report(cx);
+    }
+
+    fn successor(&self, place: u16) -> Option<Node> {
+        self.places.get(place)?.first()
+    }
+
+    /// The first successor of a place lives.
+    pub(super) fn handle_successor(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        place: u16,
+        first: Node,
+        before_it: Option<Node>,
+        list: &[Node],
+    ) {
+        self.handle_list(cx, place, first, list);
+        let Some(surroundings) = self.places.get(place) else { return };
+        match before_it.filter(|&candidate| surroundings.is_better(candidate)) {
+            Some(candidate) => self.ask(cx, candidate, RpcPurpose::Candidate(place)),
+            None => self.notify(cx, place),
+        }
+        self.report(cx);
+    }
+
+    /// A better successor lives.
+    pub(super) fn handle_candidate(&mut self, cx: &mut Context<'_, Self>, place: u16, candidate: Node, list: &[Node]) {
+        self.handle_list(cx, place, candidate, list);
+        self.notify(cx, place);
+        self.report(cx);
+    }
+
+    /// Takes over the list of a successor that lives; who is missing from it may be dead, or kept from this node.
+    fn handle_list(&mut self, cx: &mut Context<'_, Self>, place: u16, successor: Node, list: &[Node]) {
+        let Some(surroundings) = self.places.get_mut(place) else { return };
+        if !cx.config.doubt {
+            return surroundings.hear(successor, list);
+        }
+        for missing in surroundings.hear_and_doubt(successor, list) {
+            let why = RpcPurpose::Missing(missing);
+            if !self.questions.has(|asked| asked == why) {
+                self.ask(cx, missing, why);
+            }
+        }
+    }
+
+    /// Notifies a virtual node's first successor that this node may be its predecessor.
+    pub(super) fn notify(&self, cx: &mut Context<'_, Self>, place: u16) {
+        if let (Phase::Member, Some(first)) = (self.phase, self.successor(place)) {
+            cx.send(first.peer(), Message::Before { place, to: first.place() });
+        }
+    }
+
+    /// Handles a notification that `candidate` may be a virtual node's predecessor.
+    pub(super) fn handle_notify(&mut self, cx: &mut Context<'_, Self>, place: u16, candidate: Node) {
+        let is_asking = |why| matches!(why, RpcPurpose::Predecessor(of, _) if of == place);
+        match self.places.get_mut(place).map(|surroundings| surroundings.rectify(candidate)) {
+            Some(Rectified::Ask(present)) if !self.questions.has(is_asking) => {
+                self.ask(cx, present, RpcPurpose::Predecessor(place, candidate));
+            }
+            Some(Rectified::Ask(_) | Rectified::Accepted) | None => {}
+        }
+        self.report(cx);
+    }
+
+    /// Somebody wants to know the neighbors of one of its places.
+    pub(super) fn tell(&self, cx: &mut Context<'_, Self>, to: PeerId, ticket: u64, place: u16) {
+        if let Some(place) = self.places.get(place) {
+            let predecessor = place.predecessor();
+            let successors = if cx.config.eclipses(self.seat.peerid) {
+                let count = cx.config.successors + 1;
+                cx.config.colluders(place.me().id(), 2 * count).skip(count).filter(|node| *node != place.me()).collect()
+            } else {
+                place.successors().to_vec()
+            };
+            cx.send(to, Message::Tell { ticket, predecessor, successors });
+        }
+    }
+
+    /// Leaves: those next to it are told who is.
+    pub(super) fn leave(&mut self, cx: &mut Context<'_, Self>) {
+        if self.phase == Phase::Member {
+            self.announce_leave(cx);
+        }
+        self.phase = Phase::Away;
+        self.questions.clear();
+        self.seeking.clear();
+        self.load.clear();
+        self.errands.clear();
+        self.places = VirtualNodes::new(Neighbors::alone(self.node(), cx.config.successors));
+        self.fingers = super::Fingers::default();
+        self.buckets = super::Buckets::default();
+        cx.forget(MEMBER);
+        cx.indicate(Indication::Left);
+        self.report(cx);
+    }
+
+    fn announce_leave(&self, cx: &mut Context<'_, Self>) {
+        if cx.config.overlay == Overlay::Kademlia {
+            let near = self.buckets.nearest(self.node(), self.node().id(), cx.config.kademlia.bucket);
+            let leaving = Message::Leaving { place: 0, predecessor: None, successors: Vec::new() };
+            return cx.send_all(near.into_iter().map(Node::peer), &leaving);
+        }
+        let me = cx.me;
+        let is_other = |node: &Node| node.peer() != me;
+        for place in self.places.iter() {
+            // All its places are given up: those that stay next to each other are to know each other.
+            let successors: Vec<Node> = place.successors().iter().copied().filter(is_other).collect();
+            let mut predecessor = place.predecessor();
+            for _ in 0..self.places.count() {
+                let own = predecessor.filter(|node| !is_other(node)).and_then(|node| self.places.get(node.place()));
+                predecessor = own.map_or(predecessor, Neighbors::predecessor);
+            }
+            let predecessor = predecessor.filter(is_other);
+            let mut told: Vec<PeerId> =
+                predecessor.into_iter().chain(successors.first().copied()).map(Node::peer).collect();
+            told.dedup();
+            cx.send_all(told, &Message::Leaving { place: place.me().place(), predecessor, successors });
+        }
+    }
+
+    /// A neighbor leaves, and says who is next to it.
+    pub(super) fn handle_leaving(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        leaving: Node,
+        predecessor: Option<Node>,
+        list: &[Node],
+    ) {
+        if list.len() > SUCCESSORS_MAX {
+            return cx
+                .indicate(Indication::Misbehaved { peer: leaving.peer(), why: "more nodes than a list may have" });
+        }
+        self.fingers.forget(leaving.peer());
+        self.buckets.forget(leaving.peer());
+        for number in 0..self.places.count() as u16 {
+            let Some(place) = self.places.get_mut(number) else { continue };
+            let was_before = place.predecessor() == Some(leaving);
+            place.forget(leaving);
+            if was_before && let Some(before) = predecessor.filter(|before| before.peer() != leaving.peer()) {
+                place.rectify(before);
+            }
+        }
+        self.stabilize_all(cx);
+    }
+
+    /// Reports when others are next to it than before, and what it can tell of them: fewer successors than it wants are a
+    /// sign of trouble.
+    fn report(&mut self, cx: &mut Context<'_, Self>) {
+        self.show(cx);
+        if cx.config.overlay == Overlay::Kademlia {
+            return;
+        }
+        let digest = self.places.digest();
+        if std::mem::replace(&mut self.reported, digest) != digest {
+            let fewest = self.places.iter().map(|place| place.successors().len()).min();
+            cx.measure("successors", fewest.unwrap_or_default() as u64);
+            cx.measure("share_ppb", self.places.share());
+            cx.indicate(Indication::Moved);
+        }
+    }
+}

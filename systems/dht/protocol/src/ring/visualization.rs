@@ -1,0 +1,60 @@
+//! Records a node's routing state and owned ranges in the trace, from which the page draws the ring.
+
+use std::f64::consts::TAU;
+
+use rumormill_core::Context;
+use serde::Serialize;
+
+use super::chord::Neighbors;
+use super::config::Overlay;
+use super::{Id, Node, Phase, Ring};
+
+/// Sums of whom a node knows, near and far, as last said.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub(super) struct Shown {
+    near: u64,
+    far: u64,
+}
+
+impl Ring {
+    /// Says where on the circle its first place is: the id 0 is at the top.
+    pub(super) fn stand(&self, cx: &mut Context<'_, Self>) {
+        let angle = share(self.node().id()) * TAU;
+        cx.place(0.5 + libm::sin(angle) / 2.0, 0.5 - libm::cos(angle) / 2.0);
+    }
+
+    /// Says whom it knows and what it answers for, where that has changed: neighbors of its first place, keys of all.
+    pub(super) fn show(&mut self, cx: &mut Context<'_, Self>) {
+        let owns = self.phase == Phase::Member && cx.config.overlay == Overlay::Chord;
+        let known = self.fingers.nodes().chain(self.buckets.nodes());
+        let far = known.fold(0, |sum: u64, node| sum.wrapping_add(node.id().digest()));
+        let now = Shown { near: self.places.digest() ^ u64::from(owns), far };
+        let before = std::mem::replace(&mut self.shown, now);
+        if now.near != before.near {
+            cx.relate("successor", self.neighbors().successors().iter().map(|node| node.peer()));
+            cx.relate("predecessor", self.neighbors().predecessor().map(Node::peer));
+            cx.cover(self.places.iter().filter(|_| owns).filter_map(owned));
+        }
+        if now.far != before.far {
+            let (name, mut peers): (_, Vec<_>) = match cx.config.overlay {
+                Overlay::Chord => ("finger", self.fingers.nodes().map(Node::peer).collect()),
+                Overlay::Kademlia => ("contact", self.buckets.nodes().map(Node::peer).collect()),
+            };
+            peers.dedup();
+            cx.relate(name, peers);
+        }
+    }
+}
+
+/// The part of the circle that a place answers for, as far as that is known.
+fn owned(place: &Neighbors) -> Option<(f64, f64)> {
+    match place.predecessor() {
+        Some(before) => Some((share(before.id()), share(place.me().id()))),
+        None => place.successors().is_empty().then_some((0.0, 1.0)),
+    }
+}
+
+/// How far around the circle an identifier is, 0 to 1.
+fn share(id: Id) -> f64 {
+    id.digest() as f64 / u64::MAX as f64
+}

@@ -1,0 +1,213 @@
+//! The storage node that users run: a hash table and a swarm that share the same links.
+//!
+//! The hash table replicates stored values on several nodes. The swarm transfers content from peers that have it to
+//! peers that want it. A node that shares content periodically announces itself to the nodes that own the content's
+//! hash, so these act as its tracker (Cohen, "Incentives Build Robustness in BitTorrent", 2003).
+//!
+//! **Bounds.** Contents shared by one node: [`SHARED_MAX`].
+
+mod protocol;
+
+use std::collections::btree_map::Entry;
+use std::collections::{BTreeMap, BTreeSet};
+use std::time::Duration;
+
+use rumormill_core::{Context, Launch, ParameterError, Parameters, PeerId, Protocol as _, Seat, Stacks};
+use serde::Serialize;
+
+pub use protocol::{Indication, Message, Request, Timer};
+
+use crate::content::{Swarm, swarm};
+use crate::dht::{self, Dht, Failure};
+use crate::ring::{Id, Node};
+
+/// Contents that a node shares, at most. A directory counts once, whatever is in it.
+pub const SHARED_MAX: usize = 10_000;
+
+/// How often a node greets those who own the hash of a content, about: a good deal sooner than they forget.
+const GREET_EVERY: Duration = Duration::from_secs(30);
+
+/// How soon it looks for them again, when they could not be found.
+const RETRY_AFTER: Duration = Duration::from_secs(3);
+
+/// Calls of the node's own have numbers from here on; those of the layer above must be lower.
+pub const OWN_CALLS: u64 = 1 << 63;
+
+/// Under which names the disk has what is shared.
+const SHARED: &[u8] = b"shared/";
+
+/// What all nodes have in common.
+#[derive(Clone, Debug)]
+pub struct Config {
+    /// The hash table's.
+    pub table: dht::Config,
+    /// The swarm's.
+    pub swarm: swarm::Config,
+}
+
+/// A storage node: a hash table and a swarm on the same links.
+#[derive(Clone, Debug, Serialize)]
+pub struct StorageNode {
+    table: Dht,
+    swarm: Swarm,
+    /// The contents that it shares, and how many it had shared before each: so it knows the timers of today from those of one
+    /// that it took back since.
+    shared: BTreeMap<Id, u64>,
+    shares: u64,
+    /// Whose owners are being looked for, by the number of the call.
+    looking: BTreeMap<u64, (Id, u64)>,
+    calls: u64,
+}
+
+impl StorageNode {
+    /// The hash table's part.
+    #[must_use]
+    pub const fn table(&self) -> &Dht {
+        &self.table
+    }
+
+    /// The swarm's part.
+    #[must_use]
+    pub const fn swarm(&self) -> &Swarm {
+        &self.swarm
+    }
+
+    /// The contents that it shares.
+    #[must_use]
+    pub fn shared(&self) -> BTreeSet<Id> {
+        self.shared.keys().copied().collect()
+    }
+
+    /// Goes on with what it shared before.
+    fn boot(&mut self, cx: &mut Context<'_, Self>) {
+        let mut shared = BTreeSet::new();
+        cx.scan(SHARED, |key, _| {
+            if let Some(root) = key.get(SHARED.len()..).and_then(|root| root.try_into().ok()) {
+                shared.insert(Id::from_bytes(root));
+            }
+        });
+        for root in shared {
+            self.share(cx, root);
+        }
+    }
+
+    /// Gets what is missing of a content, and offers it.
+    fn share(&mut self, cx: &mut Context<'_, Self>, root: Id) {
+        if self.shared.len() >= SHARED_MAX && !self.shared.contains_key(&root) {
+            let why = "the node shares as much as it can";
+            return cx.indicate(Indication::Swarm(swarm::Indication::Impossible { root, why }));
+        }
+        if let Entry::Vacant(place) = self.shared.entry(root) {
+            place.insert(self.shares);
+            cx.write(name(root), Some(Vec::new()));
+            cx.set_timer(Duration::ZERO, Timer::Greet(root, self.shares));
+            self.shares += 1;
+        }
+        self.ask_swarm(cx, swarm::Request::Fetch { root, holders: Vec::new() });
+    }
+
+    /// Neither offers a content nor gets it any more, and keeps nothing of it.
+    fn unshare(&mut self, cx: &mut Context<'_, Self>, root: Id) {
+        if self.shared.remove(&root).is_some() {
+            cx.forget(&name(root));
+        }
+        let keep = self.shared.keys().copied().collect();
+        self.ask_swarm(cx, swarm::Request::Drop { root, keep });
+    }
+
+    /// Looks for those who own the hash of a content, if it is still shared.
+    fn look(&mut self, cx: &mut Context<'_, Self>, root: Id, share: u64) {
+        if self.shared.get(&root) == Some(&share) {
+            let call = OWN_CALLS + self.calls;
+            self.calls += 1;
+            self.looking.insert(call, (root, share));
+            self.drive_table(cx, |table, cx| table.on_request(cx, dht::Request::Locate { call, key: root }));
+        }
+    }
+
+    /// Greets those who own the hash of a content, when they were found.
+    fn greet(&mut self, cx: &mut Context<'_, Self>, call: u64, owners: Result<Vec<Node>, Failure>) {
+        let Some((root, share)) = self.looking.remove(&call) else { return };
+        let found = owners.is_ok();
+        let mut at: Vec<PeerId> = owners.into_iter().flatten().map(|node| node.peer()).collect();
+        at.sort_unstable();
+        at.dedup();
+        self.ask_swarm(cx, swarm::Request::Meet { root, at });
+        let pause = if found { GREET_EVERY.mul_f64(0.75 + cx.rng.unit() / 2.0) } else { RETRY_AFTER };
+        cx.set_timer(pause, Timer::Greet(root, share));
+    }
+
+    fn ask_swarm(&mut self, cx: &mut Context<'_, Self>, request: swarm::Request) {
+        self.drive_swarm(cx, |swarm, cx| swarm.on_request(cx, request));
+    }
+
+    fn drive_swarm(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Swarm, &mut Context<'_, Swarm>)) {
+        for heard in cx.embed(|cx| activate(&mut self.swarm, cx)) {
+            cx.indicate(Indication::Swarm(heard));
+        }
+    }
+
+    fn drive_table(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Dht, &mut Context<'_, Dht>)) {
+        for heard in cx.embed(|cx| activate(&mut self.table, cx)) {
+            match heard {
+                dht::Indication::Located { call, result, .. } if call >= OWN_CALLS => self.greet(cx, call, result),
+                heard => cx.indicate(Indication::Table(heard)),
+            }
+        }
+    }
+}
+
+fn name(root: Id) -> Vec<u8> {
+    [SHARED, &root.to_bytes()].concat()
+}
+
+impl Stacks<Dht> for StorageNode {
+    /// Nodes had only the hash table once, and find what they kept.
+    const DISK_PREFIX: &'static str = "";
+
+    fn config(config: &Config) -> &dht::Config {
+        &config.table
+    }
+
+    fn message(inner: dht::Message) -> Message {
+        Message::Table(inner)
+    }
+
+    fn timer(inner: dht::Timer) -> Timer {
+        Timer::Table(inner)
+    }
+}
+
+impl Stacks<Swarm> for StorageNode {
+    const DISK_PREFIX: &'static str = "swarm/";
+
+    fn config(config: &Config) -> &swarm::Config {
+        &config.swarm
+    }
+
+    fn message(inner: swarm::Message) -> Message {
+        Message::Swarm(inner)
+    }
+
+    fn timer(inner: swarm::Timer) -> Timer {
+        Timer::Swarm(inner)
+    }
+}
+
+impl Launch for StorageNode {
+    /// The hash table's parameters; the swarm is as usual.
+    fn config(parameters: &Parameters) -> Result<Config, ParameterError> {
+        Ok(Config { table: <Dht as Launch>::config(parameters)?, swarm: swarm::Config::default() })
+    }
+
+    fn peer(config: &Config, seat: Seat) -> Self {
+        Self {
+            table: Dht::peer(&config.table, seat),
+            swarm: Swarm::default(),
+            shared: BTreeMap::new(),
+            shares: 0,
+            looking: BTreeMap::new(),
+            calls: 0,
+        }
+    }
+}

@@ -1,0 +1,122 @@
+//! The storage node's messages, timers, requests and indications. Each is dispatched to the hash table or to the swarm.
+
+use rumormill_core::{Context, Link, PeerId, Protocol, Wire};
+use serde::{Deserialize, Serialize};
+
+use super::{Config, StorageNode};
+use crate::content::swarm;
+use crate::dht;
+use crate::ring::Id;
+
+/// What nodes say to each other.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Message {
+    /// The hash table's.
+    Table(dht::Message),
+    /// The swarm's.
+    Swarm(swarm::Message),
+}
+
+/// What a timer hands back.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub enum Timer {
+    /// The hash table's.
+    Table(dht::Timer),
+    /// The swarm's.
+    Swarm(swarm::Timer),
+    /// Greet those who own the hash of this content. The number tells this sharing of it from an earlier one.
+    Greet(Id, u64),
+}
+
+/// What the layer above asks for.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Request {
+    /// Something of the hash table; its call's number is below [`OWN_CALLS`](super::OWN_CALLS).
+    Table(dht::Request),
+    /// Something of the swarm: to store and to read blocks.
+    Swarm(swarm::Request),
+    /// Gets a content with all that is in it from whoever shares it, and shares it; also after a restart. What is on the disk
+    /// is not got again: to share something of one's own, store its blocks first. The swarm reports how far it is.
+    Share {
+        /// Its root.
+        root: Id,
+    },
+    /// Shares a content no longer, and removes it.
+    Unshare {
+        /// Its root.
+        root: Id,
+    },
+}
+
+/// What the layer above hears.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub enum Indication {
+    /// From the hash table.
+    Table(dht::Indication),
+    /// From the swarm.
+    Swarm(swarm::Indication),
+}
+
+impl Wire for Message {
+    const MAX_BYTES: usize = {
+        let (table, swarm) = (dht::Message::MAX_BYTES, swarm::Message::MAX_BYTES);
+        1 + if table > swarm { table } else { swarm }
+    };
+
+    fn kind(&self) -> &'static str {
+        match self {
+            Self::Table(message) => message.kind(),
+            Self::Swarm(message) => message.kind(),
+        }
+    }
+
+    fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
+        match self {
+            Self::Table(message) => message.mentions(visit),
+            Self::Swarm(message) => message.mentions(visit),
+        }
+    }
+}
+
+impl Protocol for StorageNode {
+    type Config = Config;
+    type Message = Message;
+    type Timer = Timer;
+    type Request = Request;
+    type Indication = Indication;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        self.drive_table(cx, |table, cx| table.on_start(cx));
+        self.drive_swarm(cx, |swarm, cx| swarm.on_start(cx));
+        self.boot(cx);
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
+        match message {
+            Message::Table(message) => self.drive_table(cx, |table, cx| table.on_message(cx, from, message)),
+            Message::Swarm(message) => self.drive_swarm(cx, |swarm, cx| swarm.on_message(cx, from, message)),
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
+        match timer {
+            Timer::Table(timer) => self.drive_table(cx, |table, cx| table.on_timer(cx, timer)),
+            Timer::Swarm(timer) => self.drive_swarm(cx, |swarm, cx| swarm.on_timer(cx, timer)),
+            Timer::Greet(root, share) => self.look(cx, root, share),
+        }
+    }
+
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
+        match request {
+            Request::Table(request) => self.drive_table(cx, |table, cx| table.on_request(cx, request)),
+            Request::Swarm(request) => self.ask_swarm(cx, request),
+            Request::Share { root } => self.share(cx, root),
+            Request::Unshare { root } => self.unshare(cx, root),
+        }
+    }
+
+    fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
+        self.drive_table(cx, |table, cx| table.on_link(cx, peer, link));
+        self.drive_swarm(cx, |swarm, cx| swarm.on_link(cx, peer, link));
+    }
+}

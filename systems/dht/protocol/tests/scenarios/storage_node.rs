@@ -1,0 +1,98 @@
+//! Simulations of storage nodes that share content and discover each other by its hash alone.
+
+use std::time::Duration;
+
+use rumormill_core::Rng;
+use rumormill_core::plan::{DiskFate, Fault};
+use rumormill_dht_protocol::StorageNode;
+use rumormill_dht_protocol::content::swarm::{self, Bytes};
+use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, list};
+use rumormill_dht_protocol::ring::Id;
+use rumormill_dht_protocol::storage_node::Request;
+use rumormill_sim::{Simulation, StopRule};
+
+use rumormill_test_kit::world::{World, one};
+
+const NODES: u32 = 16;
+
+/// Has a node store a content, which it does not share yet.
+fn store(simulation: &mut Simulation<StorageNode>, node: u32, kind: Kind, bytes: &[u8]) -> Id {
+    let mut builder = Builder::new(kind);
+    let mut blocks = builder.push(bytes);
+    let (root, last) = builder.finish();
+    blocks.extend(last);
+    for block in blocks {
+        simulation.request(node, Request::Swarm(swarm::Request::Store(Bytes(block.bytes))));
+    }
+    simulation.run_for(Duration::from_millis(100));
+    root
+}
+
+fn random(seed: u64, length: usize) -> Vec<u8> {
+    let mut rng = Rng::new(seed);
+    (0..length).map(|_| rng.next_u64() as u8).collect()
+}
+
+/// Runs until these nodes have it all; how many seconds that took.
+fn wait(simulation: &mut Simulation<StorageNode>, nodes: &[u32], root: Id) -> u64 {
+    for second in 0..120 {
+        if nodes.iter().all(|&node| simulation.state(node).unwrap().swarm().has(root)) {
+            return second;
+        }
+        simulation.run_for(Duration::from_secs(1));
+    }
+    panic!("they never get it");
+}
+
+#[test]
+fn a_hash_is_enough_to_get_it_also_when_the_first_one_is_gone() {
+    for seed in 1..=8 {
+        let mut world = World::new(seed, NODES);
+        world.plan.network.conditions.loss = if seed.is_multiple_of(2) { 0.03 } else { 0.0 };
+        let mut simulation = world.simulation::<StorageNode>(1_000, StopRule::TimeLimit);
+        simulation.run_for(Duration::from_secs(10));
+        let root = store(&mut simulation, 1, Kind::File, &random(seed, 3 << 20));
+        let share = |simulation: &mut Simulation<StorageNode>, node| simulation.request(node, Request::Share { root });
+        share(&mut simulation, 1);
+        [5, 6, 7].iter().for_each(|&node| share(&mut simulation, node));
+        assert!(wait(&mut simulation, &[1, 5, 6, 7], root) < 60, "seed {seed}");
+        simulation.inject(Fault::Crash { peers: one(1) }).unwrap();
+        share(&mut simulation, 12);
+        assert!(wait(&mut simulation, &[12], root) < 90, "seed {seed}");
+        // What was begun goes on after a restart, and who shared something shares it still.
+        share(&mut simulation, 13);
+        simulation.run_for(Duration::from_millis(50));
+        simulation.inject(Fault::Crash { peers: one(13) }).unwrap();
+        simulation.inject(Fault::Restart { peers: one(13), disk: DiskFate::Kept }).unwrap();
+        wait(&mut simulation, &[13], root);
+        assert!(simulation.state(13).unwrap().shared().contains(&root));
+    }
+}
+
+#[test]
+fn a_folder_comes_with_all_that_is_in_it() {
+    let mut simulation = World::new(3, NODES).simulation::<StorageNode>(1_000, StopRule::TimeLimit);
+    simulation.run_for(Duration::from_secs(10));
+    let files: Vec<(Id, u64)> = (0..20)
+        .map(|nth| {
+            let length = nth * 9_000;
+            (store(&mut simulation, 2, Kind::File, &random(nth, length as usize)), length)
+        })
+        .collect();
+    let entry = |(nth, &(root, length)): (usize, &(Id, u64))| Entry {
+        name: format!("file {nth}").into_bytes(),
+        kind: EntryKind::File,
+        length,
+        root,
+    };
+    let listing = list(files.iter().enumerate().map(entry).collect()).unwrap();
+    let root = store(&mut simulation, 2, Kind::Directory, &listing);
+    [2, 9, 10].iter().for_each(|&node| simulation.request(node, Request::Share { root }));
+    files.iter().for_each(|&(file, _)| _ = wait(&mut simulation, &[9, 10], file));
+    // Who shares it no longer keeps nothing of it.
+    simulation.request(9, Request::Unshare { root });
+    simulation.run_for(Duration::from_secs(1));
+    let state = simulation.state(9).unwrap();
+    assert!(state.shared().is_empty() && !state.swarm().has(root));
+    assert!(files.iter().all(|&(file, _)| !state.swarm().has(file)));
+}
