@@ -1,4 +1,4 @@
-//! What a node knows of each of many others, in the order of their ids.
+//! A map from peer to value, ordered by peer id.
 
 use rumormill_core::PeerId;
 use serde::{Serialize, Serializer};

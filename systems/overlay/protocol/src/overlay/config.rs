@@ -1,4 +1,4 @@
-//! What all nodes of an overlay share.
+//! Configuration shared by all nodes of an overlay.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -26,9 +26,11 @@ pub struct Config {
     pub loads: Arc<[u64]>,
     /// How often a node chooses anew.
     pub epoch: Duration,
-    /// How often it looks whether those answer whom it has links to.
+    /// Heartbeat interval: how often a node pings its neighbors.
+    #[doc(alias = "heartbeat")]
     pub beat: Duration,
-    /// Who has not answered by then does not.
+    /// Timeout after which a node counts as unresponsive.
+    #[doc(alias = "timeout")]
     pub answer_within: Duration,
     /// Is a link that is lost replaced at once, and not only in the next epoch?
     pub repairs_at_once: bool,
@@ -44,12 +46,14 @@ pub struct Config {
     pub exaggeration: f64,
     /// After so many epochs in which it changed nothing, a node is done.
     pub steady: u64,
-    /// So many parcels each node sends to random others.
+    /// Packets that each node sends to random nodes, as synthetic load.
+    #[doc(alias = "packets")]
     pub parcels: u64,
     /// The pause between two of them.
     pub think: Duration,
-    /// Each parcel goes over so many ways at once that have no node in common, 1 to 16: the first copy counts. For what must
-    /// not come late.
+    /// Multipath redundancy: each packet is sent over this many node-disjoint paths at once, 1 to 16, and the first
+    /// copy to arrive counts. For latency-sensitive traffic.
+    #[doc(alias = "multipath")]
     pub copies: usize,
 }
 

@@ -1,6 +1,8 @@
-//! Network coordinates: nodes place themselves so that distances are delays, and whoever was never measured can be
-//! guessed. Dabek, Cox, Kaashoek, Morris: "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004; two dimensions
-//! and a height, section 5.4.
+//! Vivaldi network coordinates: nodes position themselves so that distance predicts delay, including to nodes they
+//! never measured.
+//!
+//! Dabek, Cox, Kaashoek, Morris: "Vivaldi: A Decentralized Network Coordinate System", SIGCOMM 2004; two dimensions
+//! plus height, section 5.4.
 
 use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! What links to others cost, as measured: who answers how fast, and who does not.
+//! Measured link costs: the delay to each node, and which nodes are unresponsive.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

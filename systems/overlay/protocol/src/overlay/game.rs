@@ -1,8 +1,7 @@
-//! The game that selfish nodes play, without messages: each knows the links of all others, and chooses its own in its turn.
+//! The selfish neighbor selection game without messages: nodes know all links and rewire in turn.
 //!
-//! It shows where a policy leads on a network, in a fraction of the time that a simulated run takes: an overlay in which
-//! nobody wants to change anything any more is a Nash equilibrium ("Implications of Selfish Neighbor Selection in Overlay
-//! Networks", INFOCOM 2007).
+//! It shows the outcome of a policy on a network in a fraction of the time of a simulation. A wiring that no node wants
+//! to change is a Nash equilibrium ("Implications of Selfish Neighbor Selection in Overlay Networks", INFOCOM 2007).
 
 use std::sync::Arc;
 

@@ -1,6 +1,8 @@
-//! The overlay as one node knows it: all nodes, numbered as they come in the circle that some policies go by, and the links between
-//! them. In experiments that is the order of the peers' own numbers, so that real peers, whose ids are drawn, have the same circle as
-//! simulated ones; where nodes come and go as they like, it is the order of ids.
+//! One node's view of the overlay topology: all nodes, indexed in the ring order that some policies use, and their
+//! links.
+//!
+//! Experiments order nodes by peer number, so real peers, whose ids are random, form the same ring as simulated ones.
+//! With open membership, nodes are ordered by id.
 
 use rumormill_core::{Context, PeerId};
 use smallvec::SmallVec;

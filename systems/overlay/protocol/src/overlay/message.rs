@@ -1,4 +1,4 @@
-//! What nodes of an overlay say to each other.
+//! Messages between overlay nodes.
 
 use std::sync::Arc;
 
@@ -63,7 +63,8 @@ pub enum Message {
         /// It answers another one, and is not answered with a further one.
         is_answer: bool,
     },
-    /// Something on its way over the overlay.
+    /// Packet: source-routed data.
+    #[doc(alias = "packet")]
     Parcel {
         /// Who sent it, and its number there.
         of: (PeerId, u64),

@@ -1,29 +1,31 @@
-//! A selfish overlay: each node has links to a few others, chooses them for its own good, and carries what others send.
+//! A selfish routing overlay: each node chooses a few neighbors to minimize its own cost, and forwards the traffic of
+//! others.
 //!
-//! EGOIST (Smaragdakis et al., CoNEXT 2008). A node pings all others, tells everybody whom it has links to and what those
-//! cost, and so knows the whole overlay. Once in an epoch it chooses the links that bring it everywhere for least, by the
-//! [policy](wiring::Policy) that all of them have. [`game`] plays the same without messages.
+//! EGOIST (Smaragdakis et al., CoNEXT 2008). A node pings all others and announces its links and their costs, so every
+//! node knows the whole topology. Once per epoch it rewires to minimize its cost of reaching all nodes, using the
+//! [policy](wiring::Policy) that all nodes share. [`game`] computes the same process without messages.
 //!
-//! A node that had nothing to gain for long looks around less often, until somebody comes or goes.
+//! A node that has found no improvement for a long time measures less often, until a node joins or leaves.
 //!
-//! New links are told over links, each node to those whom it has links to. What was missed is found by sums: with each
-//! ping over a link goes one of all that a node has heard, and who has another sum says what it has.
+//! Link-state updates are flooded over the overlay's links. Anti-entropy repairs missed updates: each ping over a link
+//! carries a digest of the sender's link states, and a receiver with a different digest replies with the list of its
+//! own.
 
+mod bandwidth;
 mod by_peer;
 mod config;
 pub mod coordinates;
 mod distances;
 pub mod game;
+mod link_states;
+mod link_utility;
 mod map;
-mod measuring;
+mod measurement;
 mod message;
 mod properties;
-mod states;
+mod source_routing;
 #[cfg(test)]
 mod tests;
-mod traffic;
-mod why;
-mod widths;
 pub mod wiring;
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -37,20 +39,20 @@ use serde::Serialize;
 
 pub use config::Config;
 pub use distances::Distances;
+pub use link_states::States;
 pub use message::{LINKS_MAX, LinkState, Message};
-pub use states::States;
 
+use bandwidth::BandwidthEstimates;
 use by_peer::ByPeer;
 use coordinates::Coordinates;
 use map::Map;
-use widths::Widths;
 use wiring::{Explanation, Metric, Objective, explain};
 
 /// The name of the target: epochs in a row in which a node changed nothing, and parcels that arrived.
 pub const TARGET: &str = "steady";
 
-/// Costs that changed by less than this share are not told anew: by a young node, and later.
-const NEWS: [f64; 2] = [0.02, 0.1];
+/// Relative cost changes below this are not announced: for a new node, and for an established one.
+const ANNOUNCE_THRESHOLDS: [f64; 2] = [0.02, 0.1];
 
 /// In its first epochs a node takes the best links whatever that saves: it began with what it hardly knew, as delays measured
 /// while links are only being made are too long, and others told theirs as hastily.
@@ -79,11 +81,11 @@ pub struct Overlay {
     /// Others of whom it has heard, beside those it knew from the beginning.
     strangers: BTreeSet<PeerId>,
     distances: Distances,
-    widths: Widths,
+    widths: BandwidthEstimates,
     coordinates: Coordinates,
     /// Where others are.
     places: ByPeer<Coordinates>,
-    traffic: traffic::Traffic,
+    traffic: source_routing::Traffic,
     /// A sum of all that it knew when it last chose: from the same it would choose the same.
     weighed: u64,
     /// A sum of the link states from which it last found what it costs to reach all.
@@ -256,7 +258,7 @@ impl Overlay {
                 self.links = links;
                 cx.indicate(Indication::Rewired { links: self.links.clone() });
                 map.links = chosen;
-                self.say_why(cx, &map);
+                self.trace_link_utility(cx, &map);
             }
             map
         });
@@ -271,7 +273,7 @@ impl Overlay {
         let times = if metric == Metric::Bandwidth { 1.0 / times } else { times };
         let cost = |&to: &PeerId| Some((to, metric.said(self.cost(cx, to)? * times)));
         let links: smallvec::SmallVec<[(PeerId, u32); 4]> = self.links.iter().filter_map(cost).collect();
-        let news = if self.is_young(cx) { NEWS[0] } else { NEWS[1] };
+        let news = if self.is_young(cx) { ANNOUNCE_THRESHOLDS[0] } else { ANNOUNCE_THRESHOLDS[1] };
         let is_same = |(old, new): (&(PeerId, u32), &(PeerId, u32))| {
             old.0 == new.0 && f64::from(old.1.abs_diff(new.1)) <= news * f64::from(old.1)
         };
@@ -296,7 +298,7 @@ impl Overlay {
     }
 
     /// Others told links: what is news goes on to those whom this node has links to.
-    fn hear_links(&mut self, cx: &mut Context<'_, Self>, from: PeerId, states: Vec<Arc<LinkState>>) {
+    fn handle_links(&mut self, cx: &mut Context<'_, Self>, from: PeerId, states: Vec<Arc<LinkState>>) {
         let (mut news, mut new, known) = (Vec::new(), Vec::new(), self.states.count());
         for state in states {
             if state.node == cx.me {
@@ -347,7 +349,7 @@ impl Overlay {
         cx.place(x, y);
         self.report(cx);
         if chooses_after(self.quiet + 1) {
-            self.look_around(cx);
+            self.ping_candidates(cx);
         }
         cx.set_timer(cx.config.epoch, Timer::Epoch);
     }
@@ -372,10 +374,10 @@ impl Launch for Overlay {
             states: States::default(),
             strangers: BTreeSet::new(),
             distances: Distances::default(),
-            widths: Widths::default(),
+            widths: BandwidthEstimates::default(),
             coordinates: Coordinates::default(),
             places: ByPeer::default(),
-            traffic: traffic::Traffic::default(),
+            traffic: source_routing::Traffic::default(),
             weighed: 0,
             judged: 0,
             age: 0,
@@ -413,7 +415,7 @@ impl Protocol for Overlay {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         self.traffic.begin_at(cx.now.as_nanos());
-        self.look_around(cx);
+        self.ping_candidates(cx);
         // Nodes are not to choose at the same time: each sees what the one before it did.
         let (epoch, beat) = (cx.config.epoch, cx.config.beat);
         let first = cx.config.answer_within + cx.rng.between(Duration::ZERO, epoch.min(beat));
@@ -453,7 +455,7 @@ impl Protocol for Overlay {
                 cx.send(from, Message::Probed { pair, is_large: !filling.is_empty() });
             }
             Message::Probed { pair, is_large } => self.widths.hear(from, pair, is_large, cx.now),
-            Message::Links(states) => self.hear_links(cx, from, states),
+            Message::Links(states) => self.handle_links(cx, from, states),
             Message::Have { states: have, is_answer } => {
                 let (lacking, has_newer) = self.states.compare(have);
                 if !lacking.is_empty() {
@@ -466,10 +468,10 @@ impl Protocol for Overlay {
             Message::Parcel { of, mut path, bytes } => {
                 if path.first() == Some(&cx.me) {
                     path.remove(0);
-                    self.pass_on(cx, of, path, bytes);
+                    self.forward(cx, of, path, bytes);
                 }
             }
-            Message::Arrived { number } => self.hear_arrived(cx, number),
+            Message::Arrived { number } => self.handle_arrived(cx, number),
         }
     }
 
@@ -487,7 +489,7 @@ impl Protocol for Overlay {
                 self.strangers.retain(|peer| !self.distances.is_gone(*peer));
             }
             Timer::Probe => self.probe(cx),
-            Timer::Parcel(number) => self.try_parcel(cx, number),
+            Timer::Parcel(number) => self.transmit_packet(cx, number),
             Timer::Think => self.think(cx),
         }
     }

@@ -1,4 +1,4 @@
-//! What must hold of an overlay.
+//! Correctness properties of an overlay.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Overlays in simulations.
+//! Simulations of overlays.
 
 use std::sync::Arc;
 use std::time::Duration;

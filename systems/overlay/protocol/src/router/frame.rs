@@ -1,4 +1,4 @@
-//! What is in a parcel of the overlay, when nodes carry streams for programs.
+//! Frames: the payload of overlay packets when nodes carry streams for applications.
 
 use rumormill_core::PeerId;
 use serde::{Deserialize, Serialize};
@@ -37,23 +37,23 @@ pub(super) enum Frame {
     /// Why has the receiver the links that it has? With a number for the answer.
     Why(u64),
     /// The answer.
-    Because(u64, Account),
+    Because(u64, WiringReport),
 }
 
-/// Why a node has the links that it has.
+/// A node's links with the utility of each.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Account {
+pub struct WiringReport {
     /// Whose they are.
     pub node: PeerId,
     /// What it costs the node to reach all others, in milliseconds; none when it does not reach all.
     pub cost: Option<f64>,
     /// Its links.
-    pub links: Vec<Worth>,
+    pub links: Vec<LinkUtility>,
 }
 
-/// What a link is worth to the node that has it. Costs are in milliseconds, for reaching all others.
+/// The utility of a link to the node that has it. Costs are in milliseconds, for reaching all other nodes.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-pub struct Worth {
+pub struct LinkUtility {
     /// To whom it leads.
     pub to: PeerId,
     /// What the link itself costs.

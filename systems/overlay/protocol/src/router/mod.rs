@@ -1,11 +1,12 @@
-//! A node of the overlay as programs use it: a virtual router that carries streams of bytes for them.
+//! The overlay node that applications use: a virtual router that carries reliable byte streams.
 //!
-//! Each end of a stream cuts what it is given into parcels of the [overlay], which sends each over the best
-//! path, and over one without a node in common with that when no answer comes. So a stream survives whoever fails between
-//! its ends. Parcels come in any order; the other end puts them in theirs.
+//! Each endpoint splits its data into packets. The [overlay] sends each packet over the best path, and retransmits over
+//! a node-disjoint path when no acknowledgement arrives, so a stream survives the failure of any intermediate node. The
+//! receiver reorders the packets.
 //!
-//! **Bounds.** Streams at a node: [`STREAMS_MAX`]; bytes of each that are under way or not yet read: [`WINDOW`].
+//! **Bounds.** Streams per node: [`STREAMS_MAX`]; bytes in flight or unread per stream: [`WINDOW`].
 
+mod deprecated;
 mod frame;
 mod protocol;
 mod stream;
@@ -16,7 +17,8 @@ use std::time::Duration;
 use rumormill_core::{Context, Launch, ParameterError, Parameters, PeerId, Seat, Stacks};
 use serde::Serialize;
 
-pub use frame::{Account, NAME_MAX, StreamId, Worth};
+pub use deprecated::*;
+pub use frame::{LinkUtility, NAME_MAX, StreamId, WiringReport};
 pub use protocol::{Indication, Request};
 pub use stream::WINDOW;
 
@@ -95,13 +97,13 @@ impl Router {
 
     fn hear(&mut self, cx: &mut Context<'_, Self>, from: PeerId, bytes: &[u8]) {
         match Frame::read(bytes) {
-            Some(Frame::Open(id, service)) => self.hear_open(cx, from, id, service),
+            Some(Frame::Open(id, service)) => self.handle_open(cx, from, id, service),
             Some(Frame::Accept(id)) => self.opened(cx, from, id),
             Some(Frame::Refuse(id, why)) => self.close(cx, from, id, Indication::Refused { stream: id, why }),
             Some(Frame::Data(id, offset, bytes)) => {
                 // Bytes may overtake the word that it is open.
                 self.opened(cx, from, id);
-                self.hear_data(cx, from, id, offset, bytes);
+                self.handle_data(cx, from, id, offset, bytes);
             }
             Some(Frame::Room(id, upto)) => {
                 if self.stream(from, id).is_some_and(|stream| stream.allow(upto)) {
@@ -117,7 +119,7 @@ impl Router {
             }
             Some(Frame::Reset(id)) => self.close(cx, from, id, Indication::Broken { stream: id }),
             Some(Frame::Why(ticket)) => {
-                let account = self.account(cx);
+                let account = self.wiring_report(cx);
                 self.say(cx, from, &Frame::Because(ticket, account));
             }
             Some(Frame::Because(ticket, account)) => {
@@ -135,7 +137,7 @@ impl Router {
         self.streams.get_mut(&id).filter(|stream| stream.with == with)
     }
 
-    fn hear_open(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, service: String) {
+    fn handle_open(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, service: String) {
         // Both ends of a stream to oneself would have one name.
         if id.by != from || from == cx.me || self.streams.contains_key(&id) {
             return self.say(cx, from, &Frame::Refuse(id, "there is such a stream already".into()));
@@ -156,7 +158,7 @@ impl Router {
         }
     }
 
-    fn hear_data(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, offset: u64, bytes: Vec<u8>) {
+    fn handle_data(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, offset: u64, bytes: Vec<u8>) {
         match self.stream(from, id).filter(|stream| stream.is_open).map(|stream| stream.receive(offset, bytes)) {
             Some(Ok(ready)) => {
                 for bytes in ready {
@@ -201,8 +203,8 @@ impl Router {
         self.asked.retain(|_, of| *of != to);
     }
 
-    /// Why this node has its links.
-    fn account(&mut self, cx: &mut Context<'_, Self>) -> Account {
+    /// This node's links with the utility of each.
+    fn wiring_report(&mut self, cx: &mut Context<'_, Self>) -> WiringReport {
         let ask = |overlay: &mut Overlay, cx: &mut Context<'_, Overlay>| {
             rumormill_core::Protocol::on_request(overlay, cx, overlay::Request::Explain);
         };
@@ -213,14 +215,14 @@ impl Router {
         let (nodes, Explanation { cost, links }) =
             explained.unwrap_or_else(|| (Vec::new(), Explanation { cost: 0.0, links: Vec::new() }));
         let finite = |cost: f64| cost.is_finite().then_some(cost);
-        let worth = |reason: Reason| Worth {
+        let worth = |reason: Reason| LinkUtility {
             to: nodes[reason.to],
             direct: reason.direct,
             carries: reason.carries as u32,
             without: finite(reason.without),
             instead: reason.instead.and_then(|(node, cost)| Some((nodes[node], finite(cost)?))),
         };
-        Account { node: cx.me, cost: finite(cost), links: links.into_iter().map(worth).collect() }
+        WiringReport { node: cx.me, cost: finite(cost), links: links.into_iter().map(worth).collect() }
     }
 }
 

@@ -1,10 +1,10 @@
-//! What passes between a node and the layer above, which has the programs' ends of streams.
+//! The router's interface to the layer above, which holds the applications' stream endpoints.
 
 use rumormill_core::{Context, Link, PeerId, Protocol};
 
 use super::frame::Frame;
 use super::stream::Stream;
-use super::{Account, NAME_MAX, Neighbor, Router, STREAMS_MAX, StreamId, WRITE_MAX};
+use super::{NAME_MAX, Neighbor, Router, STREAMS_MAX, StreamId, WRITE_MAX, WiringReport};
 use crate::overlay::{self, Overlay};
 
 /// What the layer above asks for.
@@ -105,7 +105,7 @@ pub enum Indication {
         /// The number of the question.
         call: u64,
         /// The answer.
-        account: Account,
+        account: WiringReport,
     },
     /// A peer sent what no correct one would.
     Misbehaved {
@@ -210,7 +210,7 @@ impl Protocol for Router {
             }
             Request::Map { call } => cx.indicate(Indication::Mapped { call, neighbors: self.neighbors() }),
             Request::Explain { node, call } if node == cx.me => {
-                let account = self.account(cx);
+                let account = self.wiring_report(cx);
                 cx.indicate(Indication::Explained { call, account });
             }
             Request::Explain { node, call } => {

@@ -1,4 +1,4 @@
-//! One end of a stream of bytes: what may be sent, and what has come, in whatever order it did.
+//! One endpoint of a byte stream: flow control and the reassembly of out-of-order data.
 
 use std::collections::BTreeMap;
 
@@ -8,8 +8,8 @@ use serde::Serialize;
 /// Bytes that may be under way in each direction, or wait for whoever reads them.
 pub const WINDOW: u64 = 1 << 20;
 
-/// A reader says that there is room again when this part of the window has been read.
-const NEWS: u64 = WINDOW / 4;
+/// The receiver sends a window update after this many bytes have been read.
+const WINDOW_UPDATE_THRESHOLD: u64 = WINDOW / 4;
 
 /// One end of a stream.
 #[derive(Clone, Debug, Serialize)]
@@ -111,7 +111,7 @@ impl Stream {
     pub(super) fn read(&mut self, bytes: u64) -> Option<u64> {
         self.read = (self.read + bytes).min(self.received);
         let grant = self.read + WINDOW;
-        (grant >= self.granted + NEWS).then(|| {
+        (grant >= self.granted + WINDOW_UPDATE_THRESHOLD).then(|| {
             self.granted = grant;
             grant
         })

@@ -1,4 +1,4 @@
-//! The tracker's numbers. They are those of egoTracker's API document, whose names stand beside them.
+//! The tracker's configuration. The values are those of egoTracker's API document, whose names are given with each.
 
 use std::time::Duration;
 

@@ -1,18 +1,19 @@
-//! The line protocol between nodes and tracker, and between nodes.
+//! The line protocol between nodes and the tracker, and between nodes.
 //!
 //! ```text
 //! to the tracker   REG@node                          a node registers
 //!                  UPT{@node@node@cost|}             its links; with a stamp also UPT@hash@id..., and without links
 //!                                                    UPT@hash@id@node
-//!                  RMV@node  RMV@node@reporter       a node seems to be gone
+//!                  RMV@node  RMV@node@reporter       a node is suspected
 //! from the tracker REG{@node}#{@node@node@cost|}     all nodes and links
-//!                  OVER{@node}[SEG]  NET{@node@node@cost|}[SEG]    the same in lines; those with SEG go on in the next
+//!                  OVER{@node}[SEG]  NET{@node@node@cost|}[SEG]    the same in lines; SEG: continued in the next line
 //!                  NACK@reason                       refused
-//! between nodes    UPT@hash@id{@node@node@cost|}     news, handed on
+//! between nodes    UPT@hash@id{@node@node@cost|}     a forwarded update
 //!                  TRD@                              the link is torn down
 //! ```
 //!
-//! `node` is `host:port`, `cost` a number with up to six decimals. Lines end with CR LF. What is not exactly this is refused.
+//! `node` is `host:port` and `cost` is a number with up to six decimals. Lines end with CR LF. Any other input is
+//! rejected.
 
 use std::fmt;
 use std::sync::Arc;
@@ -178,7 +179,7 @@ pub enum Packet {
         /// Between nodes there is always one.
         stamp: Option<Stamp>,
     },
-    /// `RMV`: a node seems to be gone, or says itself that it is.
+    /// `RMV`: a node is suspected to have failed, or announces its own departure.
     Remove {
         /// Which.
         node: Node,

@@ -1,4 +1,5 @@
-//! Nodes that come, go, are slandered and cannot be reached, over many seeds; and what the original did wrong.
+//! Tests over many seeds with nodes that join, leave, are falsely reported or are unreachable, and regression tests for
+//! the bugs of the original egoTracker.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Streams over an overlay in simulations: every byte comes, in order, whoever fails between the two ends.
+//! Simulations of streams over an overlay: every byte arrives in order, even when intermediate nodes fail.
 
 use std::time::Duration;
 

@@ -1,5 +1,4 @@
-//! Links for searches that are flooded a few hops far, as Gnutella's are (Smaragdakis's dissertation, Boston
-//! University 2008).
+//! Neighbor selection for scoped flooding search, as in Gnutella (Smaragdakis's dissertation, Boston University 2008).
 
 use rumormill_core::Rng;
 

@@ -1,8 +1,8 @@
-//! Why a node has the links that it has: what each costs, what it saves, and what another one would do.
+//! Explains a node's wiring: each link's cost, its utility, and the effect of an alternative.
 
 use serde::Serialize;
 
-use super::offers::{Objective, Offers};
+use super::k_median::{Objective, Offers};
 use super::view::View;
 
 /// Why a node has its links.

@@ -1,4 +1,4 @@
-//! Who has links to whom, at which cost, and what the best paths over them cost.
+//! The weighted overlay graph and its shortest paths.
 
 use std::cmp::Reverse;
 use std::collections::BinaryHeap;

@@ -1,26 +1,26 @@
-//! Which links a selfish node wants: pure functions of what it knows of all others.
+//! Selfish neighbor selection, as pure functions of a node's view of the overlay.
 //!
-//! Each node may have a few links, and pays for every other node what the best path there costs. So it wants links that
-//! make its paths cheap, given those that the others have. Smaragdakis, Lekakis, Laoutaris, Bestavros, Byers,
-//! Roussopoulos: "EGOIST: Overlay Routing Using Selfish Neighbor Selection", CoNEXT 2008; "Selfish Overlay Network Creation
-//! and Maintenance", IEEE/ACM Transactions on Networking 19(1), 2011.
+//! Each node may have a few links, and its cost is that of the best paths to all other nodes. It chooses the links that
+//! minimize this cost, given the links of the others. Smaragdakis, Lekakis, Laoutaris, Bestavros, Byers, Roussopoulos:
+//! "EGOIST: Overlay Routing Using Selfish Neighbor Selection", CoNEXT 2008; "Selfish Overlay Network Creation and
+//! Maintenance", IEEE/ACM Transactions on Networking 19(1), 2011.
 //!
-//! [`Policy`] is how a node chooses; [`BestResponse`] is the selfish one, the others are what it is compared with.
-//! [`explain`] says why.
+//! A [`Policy`] chooses a node's links. [`BestResponse`] is the selfish policy and the others are baselines.
+//! [`explain`] reports the utility of each link.
 
 mod coverage;
 mod explain;
 mod graph;
-mod offers;
+mod k_median;
 mod policy;
-mod promise;
+mod pruning;
 mod sample;
 mod view;
 
 pub use coverage::Coverage;
 pub use explain::{Explanation, Reason, explain};
 pub use graph::{Graph, Metric, UNREACHABLE};
-pub use offers::{Objective, Offers};
+pub use k_median::{Objective, Offers};
 pub use policy::{BestResponse, Closest, FullMesh, Policy, Random, Regular, VariableDegree};
 pub use sample::Sample;
 pub use view::View;

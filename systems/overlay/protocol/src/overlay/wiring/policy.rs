@@ -1,11 +1,11 @@
-//! Policies: how a node chooses its links.
+//! Neighbor selection policies: best response and its baselines.
 
 use std::fmt::Debug;
 
 use rumormill_core::Rng;
 
-use super::offers::{Objective, Offers};
-use super::promise::promising;
+use super::k_median::{Objective, Offers};
+use super::pruning::promising;
 use super::sample::Sample;
 use super::view::View;
 

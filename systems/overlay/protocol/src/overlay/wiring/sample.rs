@@ -1,4 +1,4 @@
-//! Whom a node looks at when there are too many to measure all (EGOIST, section 5; dissertation, section 3.5).
+//! Samples candidate neighbors when there are too many nodes to measure (EGOIST, section 5; dissertation, section 3.5).
 
 use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};

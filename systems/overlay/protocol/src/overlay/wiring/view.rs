@@ -1,4 +1,4 @@
-//! What a node knows when it chooses its links.
+//! The input of a neighbor selection policy: one node's view of the overlay.
 
 use super::graph::{Graph, Metric};
 

@@ -1,5 +1,5 @@
-//! Traffic: each node is a router for the others. The sender chooses the whole way, so that nothing goes in circles, and
-//! takes another one when no answer comes.
+//! Source routing of packets over the overlay. The sender chooses the whole path, which prevents loops, and retransmits
+//! over another path when no acknowledgement arrives.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;
@@ -17,8 +17,8 @@ const OPEN_MAX: usize = 4_096;
 /// How often a parcel is sent before it is given up.
 const TRIES_MAX: u32 = 10;
 
-/// How long the sender waits for the first answer; twice as long for each further one.
-const PATIENCE: Duration = Duration::from_millis(1_500);
+/// The timeout for the first acknowledgement. It doubles with each retransmission.
+const INITIAL_TIMEOUT: Duration = Duration::from_millis(1_500);
 
 /// Parcels that a node remembers to have got, so that it gets none twice.
 const SEEN_MAX: usize = 4_096;
@@ -26,8 +26,8 @@ const SEEN_MAX: usize = 4_096;
 /// The most hops of a way.
 const HOPS_MAX: usize = 64;
 
-/// Whom a parcel goes by, the receiver last.
-type Way = SmallVec<[PeerId; 4]>;
+/// The hops of a packet, ending with the receiver.
+type Path = SmallVec<[PeerId; 4]>;
 
 /// Those by whom a way goes; when it goes straight to the receiver, that one.
 fn between(way: &[PeerId]) -> &[PeerId] {
@@ -43,7 +43,7 @@ pub(super) struct Traffic {
     open: BTreeMap<u64, Open>,
     next: u64,
     /// The best paths, as long as nobody's links change: `ways_for` is the sum of all.
-    ways: BTreeMap<PeerId, Option<Way>>,
+    ways: BTreeMap<PeerId, Option<Path>>,
     ways_for: u64,
     /// Those that it got last, by who sent them and their numbers, the oldest first.
     seen: BTreeSet<(PeerId, u64)>,
@@ -62,7 +62,7 @@ struct Open {
     /// Nodes by which it did not get there.
     avoided: Vec<PeerId>,
     /// Whom it went by last, and the receiver.
-    way: Way,
+    way: Path,
     since: Instant,
     is_load: bool,
 }
@@ -96,45 +96,46 @@ impl Overlay {
         }
         self.traffic.next += 1;
         let number = self.traffic.next;
-        let open = Open { to, bytes, tries: 0, avoided: Vec::new(), way: Way::new(), since: cx.now, is_load };
+        let open = Open { to, bytes, tries: 0, avoided: Vec::new(), way: Path::new(), since: cx.now, is_load };
         self.traffic.open.insert(number, open);
-        self.try_parcel(cx, number);
+        self.transmit_packet(cx, number);
     }
 
-    /// Sends a parcel, also again: then by a way that has no node in common with those before, if there is one.
-    pub(super) fn try_parcel(&mut self, cx: &mut Context<'_, Self>, number: u64) {
+    /// Sends or retransmits a packet. A retransmission uses a path that is node-disjoint from the earlier ones, if one
+    /// exists.
+    pub(super) fn transmit_packet(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         let Some(mut open) = self.traffic.open.remove(&number) else { return };
         if open.tries >= TRIES_MAX {
             cx.indicate(Indication::Lost { to: open.to });
-            return self.parcel_over(cx, open.is_load);
+            return self.finish_packet(cx, open.is_load);
         }
         open.avoided.extend(between(&std::mem::take(&mut open.way)));
-        let mut way = self.way(cx, open.to, &open.avoided);
+        let mut way = self.best_path(cx, open.to, &open.avoided);
         if way.is_none() && !open.avoided.is_empty() {
             // All have been tried: what failed may work again.
             open.avoided.clear();
-            way = self.way(cx, open.to, &[]);
+            way = self.best_path(cx, open.to, &[]);
         }
         let mut used = open.avoided.clone();
         for copy in 1..=cx.config.copies {
             let Some(next) = way.take() else { break };
             open.way.extend(between(&next).iter().copied());
             used.extend(between(&next));
-            self.pass_on(cx, (cx.me, number), next, open.bytes.clone());
+            self.forward(cx, (cx.me, number), next, open.bytes.clone());
             if copy < cx.config.copies {
-                way = self.way(cx, open.to, &used);
+                way = self.best_path(cx, open.to, &used);
             }
         }
-        cx.set_timer(PATIENCE * (1 << open.tries.min(4)), Timer::Parcel(number));
+        cx.set_timer(INITIAL_TIMEOUT * (1 << open.tries.min(4)), Timer::Parcel(number));
         open.tries += 1;
         self.traffic.open.insert(number, open);
     }
 
-    /// The best way to somebody that goes by none of these.
-    fn way(&mut self, cx: &Context<'_, Self>, to: PeerId, avoided: &[PeerId]) -> Option<Way> {
+    /// The cheapest path to `to` that passes none of the nodes in `avoided`.
+    fn best_path(&mut self, cx: &Context<'_, Self>, to: PeerId, avoided: &[PeerId]) -> Option<Path> {
         let find = |this: &Self| Map::of(this, cx).path(cx, to, avoided).filter(|way| way.len() <= HOPS_MAX);
         if !avoided.is_empty() {
-            return find(self).map(Way::from);
+            return find(self).map(Path::from);
         }
         if std::mem::replace(&mut self.traffic.ways_for, self.states.sum()) != self.states.sum() {
             self.traffic.ways.clear();
@@ -142,13 +143,13 @@ impl Overlay {
         if let Some(known) = self.traffic.ways.get(&to) {
             return known.clone();
         }
-        let way = find(self).map(Way::from);
+        let way = find(self).map(Path::from);
         self.traffic.ways.insert(to, way.clone());
         way
     }
 
     /// Hands a parcel to the next on its way, or has it.
-    pub(super) fn pass_on(&mut self, cx: &mut Context<'_, Self>, of: (PeerId, u64), path: Way, bytes: Vec<u8>) {
+    pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, of: (PeerId, u64), path: Path, bytes: Vec<u8>) {
         match path.first() {
             Some(&next) if path.len() <= HOPS_MAX => cx.send(next, Message::Parcel { of, path, bytes }),
             Some(_) => {}
@@ -162,13 +163,13 @@ impl Overlay {
     }
 
     /// A parcel is there.
-    pub(super) fn hear_arrived(&mut self, cx: &mut Context<'_, Self>, number: u64) {
+    pub(super) fn handle_arrived(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         let Some(open) = self.traffic.open.remove(&number) else { return };
         cx.indicate(Indication::Arrived { to: open.to, tries: open.tries, took: cx.now.since(open.since) });
-        self.parcel_over(cx, open.is_load);
+        self.finish_packet(cx, open.is_load);
     }
 
-    fn parcel_over(&mut self, cx: &mut Context<'_, Self>, is_load: bool) {
+    fn finish_packet(&mut self, cx: &mut Context<'_, Self>, is_load: bool) {
         if is_load {
             self.traffic.over += 1;
             self.report(cx);

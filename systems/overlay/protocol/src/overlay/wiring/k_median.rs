@@ -1,8 +1,8 @@
-//! What a node can choose from, and the search for the best choice.
+//! Computes a best response: the cost matrix of candidate neighbors, and the search for the cheapest wiring.
 //!
-//! To choose the links that cost least is an asymmetric k-median, NP-hard (EGOIST, section 2.2). For few links all
-//! choices are compared; else one link after the other is replaced by the best one, until none gets better, by the fast
-//! interchange of Whitaker (INFOR 1983): each round looks once at every candidate and destination.
+//! The problem is an asymmetric k-median and is NP-hard (EGOIST, section 2.2). For few links the search is exhaustive.
+//! Otherwise local search swaps one link at a time until no swap improves the cost, using Whitaker's fast interchange
+//! (INFOR 1983), which visits each candidate and destination once per round.
 
 use serde::{Deserialize, Serialize};
 

@@ -1,5 +1,5 @@
-//! What a node finds out by itself: who answers how fast, how much the ways there carry, what it costs to reach all, and
-//! whether others say the truth about links to it.
+//! Active measurement: delay and bandwidth to other nodes, the cost of reaching all nodes, and audits of the costs that
+//! others announce for links to this node.
 
 use std::time::Duration;
 
@@ -7,10 +7,10 @@ use rumormill_core::{Context, PeerId};
 
 use super::map::Map;
 use super::wiring::Metric;
-use super::{Indication, LinkState, Message, Overlay, Timer, widths};
+use super::{Indication, LinkState, Message, Overlay, Timer, bandwidth};
 
-/// Who says that a link to this node costs so many times more, or less, than a ping over it does, is doubted.
-const DOUBT: f64 = 1.5;
+/// A node fails the audit if the cost it announces for a link to this node differs from the ping by this factor.
+const AUDIT_TOLERANCE: f64 = 1.5;
 
 /// Milliseconds of a minute.
 const MINUTE_MS: f64 = 60_000.0;
@@ -27,8 +27,8 @@ impl Overlay {
         cx.set_timer(cx.config.answer_within, Timer::Late(round));
     }
 
-    /// Pings whom it may want a link to: all, or some. Who goes by coordinates hears from each once where it is.
-    pub(super) fn look_around(&mut self, cx: &mut Context<'_, Self>) {
+    /// Pings all candidate neighbors, or a sample. With coordinates, it pings each once to learn its position.
+    pub(super) fn ping_candidates(&mut self, cx: &mut Context<'_, Self>) {
         let knows_places = !cx.config.coordinates || !self.places.is_empty();
         let mut peers = self.others(cx);
         if let Some(probes) = cx.config.probes.filter(|_| knows_places) {
@@ -48,7 +48,7 @@ impl Overlay {
     pub(super) fn probe(&mut self, cx: &mut Context<'_, Self>) {
         let Some(to) = self.widths.ahead.pop() else { return };
         let pair = self.widths.begin(to);
-        for filling in [Vec::new(), vec![0; widths::FILLING]] {
+        for filling in [Vec::new(), vec![0; bandwidth::PADDING]] {
             cx.send(to, Message::Probe { pair, filling });
         }
         if !self.widths.ahead.is_empty() {
@@ -93,7 +93,9 @@ impl Overlay {
             && let Some(measured) = self.distances.micros(state.node)
         {
             let ratio = f64::from(said.max(1)) / f64::from(measured.max(1));
-            if !(1.0 / DOUBT..=DOUBT).contains(&ratio) && self.doubted.insert(state.node, said).is_none() {
+            if !(1.0 / AUDIT_TOLERANCE..=AUDIT_TOLERANCE).contains(&ratio)
+                && self.doubted.insert(state.node, said).is_none()
+            {
                 cx.indicate(Indication::Doubted { peer: state.node, said, measured });
                 cx.measure("doubted", self.doubted.len() as u64);
                 cx.relate("doubt", self.doubted.keys().copied());

@@ -1,13 +1,14 @@
-//! How much the ways to others carry. A small message goes to somebody and a large one right behind it; both are answered at
-//! once, and the later the second answer comes after the first, the narrower is the way there (Jacobson's pathchar, 1997).
+//! Bandwidth estimation by packet pairs. A node sends a small probe immediately followed by a large one, and the
+//! receiver acknowledges both at once. The longer the gap between the acknowledgements, the lower the path's bandwidth
+//! (Jacobson's pathchar, 1997).
 
 use std::collections::BTreeMap;
 
 use rumormill_core::{Instant, PeerId};
 use serde::Serialize;
 
-/// Bytes that the large message has more than the small one: as many as a new connection sends without waiting.
-pub(super) const FILLING: usize = 8 << 10;
+/// Extra bytes in the large probe: as many as a new connection sends without waiting.
+pub(super) const PADDING: usize = 8 << 10;
 
 /// Of so many measurements, the last ones, the one in the middle counts.
 const SAMPLES: usize = 3;
@@ -15,9 +16,9 @@ const SAMPLES: usize = 3;
 /// Pairs that wait for their answers, at most; the oldest are given up.
 const OPEN_MAX: usize = 64;
 
-/// What is known of how much the ways to others carry.
+/// The estimated bandwidth to other nodes.
 #[derive(Clone, Debug, Default, Serialize)]
-pub(super) struct Widths {
+pub(super) struct BandwidthEstimates {
     /// The last measurements in kbit/s, the newest first.
     of: BTreeMap<PeerId, Vec<u32>>,
     /// Whom it has still to ask in this epoch.
@@ -29,7 +30,7 @@ pub(super) struct Widths {
     taken: u64,
 }
 
-impl Widths {
+impl BandwidthEstimates {
     /// A pair goes to somebody now; its number.
     pub(super) fn begin(&mut self, to: PeerId) -> u32 {
         self.next = self.next.wrapping_add(1);
@@ -52,7 +53,7 @@ impl Widths {
         // Without the small one there is nothing to compare with.
         let Some(first) = first else { return };
         let nanos = now.since(first).as_nanos().max(1);
-        let kbits = (FILLING as u128 * 8 * 1_000_000 / nanos).clamp(1, u32::MAX.into()) as u32;
+        let kbits = (PADDING as u128 * 8 * 1_000_000 / nanos).clamp(1, u32::MAX.into()) as u32;
         let samples = self.of.entry(from).or_default();
         samples.insert(0, kbits);
         samples.truncate(SAMPLES);
@@ -78,7 +79,8 @@ mod tests {
 
     #[test]
     fn the_later_the_large_one_is_answered_the_narrower_is_the_way() {
-        let (mut widths, there, at) = (Widths::default(), PeerId(2), |us: u64| Instant::from_nanos(us * 1_000));
+        let (mut widths, there, at) =
+            (BandwidthEstimates::default(), PeerId(2), |us: u64| Instant::from_nanos(us * 1_000));
         // 8 KiB take 6,554 µs at 10 Mbit/s; one measurement is far off.
         for (turn, behind) in [6_554, 65_540, 6_554].into_iter().enumerate() {
             let (pair, sent) = (widths.begin(there), turn as u64 * 1_000_000);

@@ -1,4 +1,5 @@
-//! The link states of all nodes, as far as one has heard: who has the newest, and what others lack.
+//! The link-state database: the newest known link state of each node, and the comparison that finds those a neighbor
+//! lacks.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! Why a node has its links, for whoever reads its trace: the page shows each of these notes with the link that it is about.
+//! Records the utility of each of a node's links in the trace. The page shows each note with its link.
 
 use std::cell::OnceCell;
 use std::fmt;
@@ -9,8 +9,8 @@ use super::Overlay;
 use super::map::Map;
 use super::wiring::{Explanation, Metric, Objective, Reason, UNREACHABLE, explain};
 
-/// An explanation that is worked out when something reads it: most runs are not recorded.
-struct Told<'a> {
+/// An explanation that is computed only when it is formatted, since most runs are not recorded.
+struct LazyExplanation<'a> {
     map: &'a Map,
     explained: &'a OnceCell<Explanation>,
     explain: &'a dyn Fn() -> Explanation,
@@ -20,8 +20,8 @@ struct Told<'a> {
 }
 
 impl Overlay {
-    /// Notes for each link why it is there.
-    pub(super) fn say_why(&self, cx: &mut Context<'_, Self>, map: &Map) {
+    /// Records the utility of each link in the trace.
+    pub(super) fn trace_link_utility(&self, cx: &mut Context<'_, Self>, map: &Map) {
         let explained = OnceCell::new();
         let view = map.view(cx);
         let (neighbors, me, metric) = (cx.neighbors, self.seat.peerid, cx.config.metric);
@@ -34,12 +34,12 @@ impl Overlay {
         let links = view.links.len();
         let (explained, explain, number) = (&explained, &explain, &number);
         for nth in 0..links {
-            cx.note(Told { map, explained, explain, nth, number, metric });
+            cx.note(LazyExplanation { map, explained, explain, nth, number, metric });
         }
     }
 }
 
-impl fmt::Display for Told<'_> {
+impl fmt::Display for LazyExplanation<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let Explanation { cost, links } = self.explained.get_or_init(self.explain);
         // Whoever is down since has no reason to be a link.

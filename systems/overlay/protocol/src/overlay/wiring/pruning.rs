@@ -1,11 +1,12 @@
-//! A look before the search: which links could be part of a choice that saves enough?
+//! Prunes the candidates before the best-response search, keeping those that could be part of a sufficiently cheaper
+//! wiring.
 //!
-//! Links to some nodes save no more together than the sum of what each saves beside those that there are: what a link is good for
-//! gets less with each further one. What a single one saves is found by a walk over those nodes only that it brings nearer, where a
-//! search walks over the whole graph for each candidate. In an overlay at rest most nodes can stop here.
+//! Savings are submodular: a set of links saves at most the sum of what each saves when added alone to the current
+//! links. One link's saving is computed by visiting only the nodes that it brings closer, whereas the search traverses
+//! the whole graph for each candidate. In a stable overlay most nodes can skip the search.
 
 use super::graph::UNREACHABLE;
-use super::offers::{LEAST_GAIN, Objective};
+use super::k_median::{LEAST_GAIN, Objective};
 use super::view::View;
 
 /// Those candidates that could be part of a choice which saves more than this share of the cost. The first `present` candidates

@@ -1,5 +1,5 @@
-//! The tracker itself: what nodes say by the line protocol, and who is in the overlay, which the rules of
-//! [`rumormill_core::roll`] decide.
+//! The tracker's state machine: handles line protocol requests and maintains the membership table by the rules of
+//! [`rumormill_core::roll`].
 
 use std::collections::BTreeMap;
 
