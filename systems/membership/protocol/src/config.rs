@@ -1,4 +1,4 @@
-//! What all members share.
+//! Configuration shared by all members.
 
 use std::time::Duration;
 
@@ -21,7 +21,9 @@ pub struct Config {
     /// A suspected member has this many periods for each doubling of members to refute it: 1 to 100, usually 3. News of
     /// it must come to it, and its answer to all others.
     pub suspicion_factor: u32,
-    /// News is passed on so many times for each doubling of members, the paper's λ: 1 to 20, usually 3.
+    /// Retransmit multiplier, the paper's λ: an update is sent this many times per doubling of the group size. 1 to 20,
+    /// usually 3.
+    #[doc(alias = "retransmit_multiplier")]
     pub spread: u32,
     /// News on one message, at most: 1 to [`PIGGYBACK_MAX`], usually 8.
     pub piggyback: usize,
@@ -31,8 +33,9 @@ pub struct Config {
     pub detector: Detector,
     /// How often a member exchanges all that it knows with another one, on average; 0 for never. Usually 30 periods.
     pub sync_every: Duration,
-    /// How often it looks for one that is held to have failed, on average, so that a split group finds together again;
-    /// 0 for never. Usually 10 periods.
+    /// Partition recovery interval: how often, on average, a member tries to reach one that it declared failed. 0
+    /// disables it. Usually 10 periods.
+    #[doc(alias = "partition_recovery")]
     pub reconnect_every: Duration,
     /// For how long it remembers who failed or left, so that old news does not revive them. Longer than news takes,
     /// and than a partition is to last that shall heal by itself. Usually 10 minutes.

@@ -1,8 +1,8 @@
-//! The other failure detector: heartbeats that some members expect, and phi accrual to say how late is too late.
+//! The alternative failure detector: heartbeats, with timeouts set by phi accrual.
 //!
-//! All members stand in a circle by their ids, and each sends heartbeats to the few after it. So the load of a member
-//! is constant, as with probes. Views of the circle differ for a while when somebody comes or goes: whoever expects
-//! heartbeats for the first time gives the sender time to hear that it should send them.
+//! Members form a ring ordered by id, and each sends heartbeats to its next few successors, so the load per member is
+//! constant, as with probing. Views of the ring differ briefly after a join or leave. A new monitor therefore allows a
+//! grace period in which the sender can learn that it should send heartbeats.
 
 use std::collections::{BTreeMap, BTreeSet};
 
@@ -69,7 +69,7 @@ impl Membership {
             }
             let arrivals = self.heartbeats.arrivals.entry(peer);
             if is_late(arrivals.or_insert_with(|| Arrivals::new(first, cx.config.period)), cx.now, &phi) {
-                self.accuse(cx, peer);
+                self.suspect_unresponsive(cx, peer);
             }
         }
         self.watch_later(cx);

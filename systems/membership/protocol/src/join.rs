@@ -1,17 +1,17 @@
-//! Coming, going, and exchanging all that is known.
+//! Joining, leaving, full state synchronization and partition recovery.
 
 use rumormill_core::{Duration, PeerId};
 
-use super::health::Health;
+use super::local_health::Health;
 use super::message::PAGE_MAX;
 use super::{
-    Body, CONTACTS_MAX, Cx, Detector, FRESH_PERIODS, Indication, Membership, Rumor, STATES_PER_PERIOD, Stage, Standing,
-    Status,
+    Body, CONTACTS_MAX, Cx, Detector, FRESH_PERIODS, Indication, MemberState, Membership, MembershipUpdate,
+    STATES_PER_PERIOD, Stage, Status,
 };
-use super::{ProbeOrder, Rumors, Table, Timer};
+use super::{DisseminationQueue, ProbeOrder, Table, Timer};
 
-/// Members that are told first that one leaves; the others hear it from them.
-const TOLD_OF_LEAVE: usize = 4;
+/// The number of members that are notified directly of a leave. The others learn of it by gossip.
+const LEAVE_FANOUT: usize = 4;
 
 impl Membership {
     /// Joins through any of these; without any it is the first of its group. A member that is asked again knows more
@@ -32,9 +32,9 @@ impl Membership {
         self.stage = Stage::Joining;
         self.epoch = self.epoch.wrapping_add(1);
         self.health = Health::new(cx.config.lifeguard.health_max);
-        self.rumors.put(Rumor::new(cx.me, Standing::alive(self.incarnation)));
+        self.rumors.put(MembershipUpdate::new(cx.me, MemberState::alive(self.incarnation)));
         self.set_timers(cx);
-        if self.contacts.is_empty() { self.enter(cx) } else { self.ask_to_join(cx, 1) }
+        if self.contacts.is_empty() { self.enter(cx) } else { self.request_join(cx, 1) }
     }
 
     /// Periods of different members begin at different times, so that there is always somebody about to probe.
@@ -55,8 +55,8 @@ impl Membership {
         cx.indicate(Indication::Joined { peer: cx.me });
     }
 
-    /// Asks some contacts for what they know.
-    pub(super) fn ask_to_join(&mut self, cx: Cx<'_, '_>, count: usize) {
+    /// Asks some contacts for their full state.
+    pub(super) fn request_join(&mut self, cx: Cx<'_, '_>, count: usize) {
         for contact in cx.rng.sample(&self.contacts, count) {
             self.send(cx, contact, Body::Join);
         }
@@ -68,9 +68,9 @@ impl Membership {
             return;
         }
         self.states += 1;
-        let own = Rumor::new(cx.me, Standing::alive(self.incarnation));
-        let others = self.table.all().filter_map(|(peer, _)| self.rumor_of(peer));
-        let all: Vec<Rumor> = [own].into_iter().chain(others).collect();
+        let own = MembershipUpdate::new(cx.me, MemberState::alive(self.incarnation));
+        let others = self.table.all().filter_map(|(peer, _)| self.update_for(peer));
+        let all: Vec<MembershipUpdate> = [own].into_iter().chain(others).collect();
         let pages = all.chunks(PAGE_MAX);
         let last = pages.len() - 1;
         for (place, page) in pages.enumerate() {
@@ -131,11 +131,12 @@ impl Membership {
             return;
         }
         self.stage = Stage::Left;
-        for peer in cx.rng.sample(self.order.all(), TOLD_OF_LEAVE) {
-            self.tell_that_it_left(cx, peer);
+        for peer in cx.rng.sample(self.order.all(), LEAVE_FANOUT) {
+            self.announce_leave(cx, peer);
         }
         self.epoch = self.epoch.wrapping_add(1);
-        (self.table, self.order, self.rumors) = (Table::default(), ProbeOrder::default(), Rumors::default());
+        (self.table, self.order, self.rumors) =
+            (Table::default(), ProbeOrder::default(), DisseminationQueue::default());
         (self.probe, self.contacts) = (None, Vec::new());
         self.suspicions.clear();
         self.relays.clear();
@@ -143,16 +144,16 @@ impl Membership {
         cx.indicate(Indication::Left { peer: cx.me });
     }
 
-    /// Answers whoever has not heard that it left.
-    pub(super) fn say_that_it_left(&self, cx: Cx<'_, '_>, from: PeerId, body: Body) {
+    /// Responds to a member that does not yet know that this one has left.
+    pub(super) fn reply_after_leave(&self, cx: Cx<'_, '_>, from: PeerId, body: Body) {
         if matches!(body, Body::Ping { .. } | Body::Heartbeat { .. } | Body::Join) {
-            self.tell_that_it_left(cx, from);
+            self.announce_leave(cx, from);
         }
     }
 
-    fn tell_that_it_left(&self, cx: Cx<'_, '_>, to: PeerId) {
-        let standing = Standing { incarnation: self.incarnation, status: Status::Left };
-        self.send_with(cx, to, Body::Gossip, vec![Rumor::new(cx.me, standing)]);
+    fn announce_leave(&self, cx: Cx<'_, '_>, to: PeerId) {
+        let standing = MemberState { incarnation: self.incarnation, status: Status::Left };
+        self.send_with(cx, to, Body::Gossip, vec![MembershipUpdate::new(cx.me, standing)]);
     }
 }
 

@@ -1,34 +1,36 @@
-//! Membership: who is up, told to whoever embeds it.
+//! Group membership and failure detection, reported to the embedding protocol.
 //!
-//! SWIM (Das, Gupta and Motivala, DSN 2002): once a protocol period a member pings another one, each in its turn of a
-//! random order; when there is no answer it asks some others to ping it, and when there is none either it suspects it.
-//! News rides on these messages. So the load of a member does not depend on how many there are, and neither does the
-//! time until somebody notices that one crashed. A suspected member refutes it with a higher incarnation, in time or
-//! it has failed. Lifeguard (Dadgar, Phillips and Currey, DSN Workshops 2018) has slow members doubt themselves before
-//! they doubt others; phi accrual ([`phi`]) can take the place of pings.
+//! SWIM (Das, Gupta and Motivala, DSN 2002): once per protocol period a member pings another, in randomized round-robin
+//! order. Without an ack it asks other members to ping the target indirectly, and if that fails too it suspects the
+//! target. Membership updates are piggybacked on these messages. Neither the load per member nor the time to first
+//! detect a crash depends on the group size. A suspected member refutes the suspicion with a higher incarnation number,
+//! or is declared failed when the suspicion times out. With Lifeguard (Dadgar, Phillips and Currey, DSN Workshops
+//! 2018), a slow member accounts for its own health before it suspects others. Phi accrual ([`phi`]) can replace
+//! probing.
 //!
-//! A member joins through any others that it knows, gets all that they know, and leaves by saying so. Members that
-//! failed are sought now and then, and any two exchange all they know: so halves of a split group find together again.
+//! A member joins through any known contact, receives the contact's full state, and announces when it leaves. Members
+//! periodically try to reach failed members and synchronize their full state in pairs, so a partitioned group recovers.
 //!
-//! Nothing here is proof against members that lie. What no correct one sends is reported and ignored.
+//! The protocol does not tolerate Byzantine members. Messages that no correct member sends are reported and ignored.
 //!
-//! [`Swim`] runs it by itself, for experiments.
+//! [`Swim`] runs it standalone, for experiments.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod config;
-mod health;
+mod deprecated;
+mod dissemination;
 mod heartbeat;
 mod join;
+mod local_health;
+mod member_state;
 mod message;
-mod news;
-mod order;
 pub mod phi;
 mod probe;
-mod rumors;
-mod standing;
+mod probe_order;
 mod suspicion;
 mod swim;
 mod table;
+mod updates;
 
 use std::collections::BTreeMap;
 
@@ -36,17 +38,18 @@ use rumormill_core::{Context, Instant, PeerId, Protocol};
 use serde::{Deserialize, Serialize};
 
 pub use config::{Config, ConfigError, Detector, Lifeguard};
-pub use message::{Body, Message, PAGE_MAX, PIGGYBACK_MAX, Rumor};
+pub use deprecated::*;
+pub use member_state::{MemberState, Status};
+pub use message::{Body, MembershipUpdate, Message, PAGE_MAX, PIGGYBACK_MAX};
 pub use phi::PhiConfig;
-pub use standing::{Standing, Status};
 pub use suspicion::SuspicionTime;
 pub use swim::{Swim, SwimConfig, TARGET};
 
-use health::Health;
+use dissemination::DisseminationQueue;
 use heartbeat::Heartbeats;
-use order::ProbeOrder;
+use local_health::Health;
 use probe::{Probe, Relays};
-use rumors::Rumors;
+use probe_order::ProbeOrder;
 use suspicion::Suspicion;
 use table::Table;
 
@@ -73,7 +76,7 @@ pub struct Membership {
     number: u32,
     table: Table,
     order: ProbeOrder,
-    rumors: Rumors,
+    rumors: DisseminationQueue,
     /// Of every member that is suspect in the table.
     suspicions: BTreeMap<PeerId, Suspicion>,
     probe: Option<Probe>,
@@ -202,14 +205,14 @@ impl Protocol for Membership {
         }
         match self.stage {
             Stage::Outside => return,
-            Stage::Left => return self.say_that_it_left(cx, from, message.body),
+            Stage::Left => return self.reply_after_leave(cx, from, message.body),
             Stage::Joining | Stage::Inside => {}
         }
         if let Some(incarnation) = message.incarnation {
-            self.hear(cx, from, Rumor::new(from, Standing::alive(incarnation)));
+            self.hear(cx, from, MembershipUpdate::new(from, MemberState::alive(incarnation)));
         }
         match message.body {
-            Body::State { .. } => self.hear_of_state(cx, from, message.rumors),
+            Body::State { .. } => self.handle_state_update(cx, from, message.rumors),
             _ => message.rumors.into_iter().for_each(|rumor| self.hear(cx, from, rumor)),
         }
         match message.body {
@@ -280,9 +283,9 @@ impl Membership {
         self.table.is_live(peer)
     }
 
-    /// What it holds of another peer; nothing when it never heard of it, or forgot it.
+    /// The known state of another peer, or `None` if the peer is unknown or was forgotten.
     #[must_use]
-    pub fn standing(&self, peer: PeerId) -> Option<Standing> {
+    pub fn member_state(&self, peer: PeerId) -> Option<MemberState> {
         self.table.get(peer)
     }
 
@@ -313,7 +316,7 @@ impl Membership {
         self.send_with(cx, to, body, rumors);
     }
 
-    fn send_with(&self, cx: Cx<'_, '_>, to: PeerId, body: Body, rumors: Vec<Rumor>) {
+    fn send_with(&self, cx: Cx<'_, '_>, to: PeerId, body: Body, rumors: Vec<MembershipUpdate>) {
         let incarnation = self.is_active().then_some(self.incarnation);
         cx.send(to, Message { incarnation, body, rumors });
     }

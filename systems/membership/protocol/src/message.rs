@@ -1,9 +1,9 @@
-//! What members send each other.
+//! Messages between members.
 
 use rumormill_core::{PeerId, Wire};
 use serde::{Deserialize, Serialize};
 
-use super::{Standing, Status};
+use super::{MemberState, Status};
 
 /// Rumors that ride on a message, at most ([`Config::piggyback`](super::Config::piggyback) says how many do).
 pub const PIGGYBACK_MAX: usize = 64;
@@ -11,28 +11,29 @@ pub const PIGGYBACK_MAX: usize = 64;
 /// Members in one message of a full state, at most; a larger state takes several.
 pub const PAGE_MAX: usize = 512;
 
-/// What is said of a member.
+/// A claim about one member's state.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Rumor {
+pub struct MembershipUpdate {
     /// The member.
     pub peer: PeerId,
-    /// What it is.
-    pub standing: Standing,
+    /// Member state: its status and incarnation number.
+    #[doc(alias = "member_state")]
+    pub standing: MemberState,
     /// Who suspects it, when it is suspected; the sender, when it does not say.
     pub by: Option<PeerId>,
 }
 
-impl Rumor {
+impl MembershipUpdate {
     /// That a member is so.
     #[must_use]
-    pub const fn new(peer: PeerId, standing: Standing) -> Self {
+    pub const fn new(peer: PeerId, standing: MemberState) -> Self {
         Self { peer, standing, by: None }
     }
 
     /// That `by` suspects this incarnation of a member.
     #[must_use]
     pub const fn suspect(peer: PeerId, incarnation: u32, by: PeerId) -> Self {
-        Self { peer, standing: Standing { incarnation, status: Status::Suspect }, by: Some(by) }
+        Self { peer, standing: MemberState { incarnation, status: Status::Suspect }, by: Some(by) }
     }
 }
 
@@ -43,8 +44,9 @@ pub struct Message {
     pub incarnation: Option<u32>,
     /// What it is sent for.
     pub body: Body,
-    /// News; in a [`Body::State`], what the sender knows of members.
-    pub rumors: Vec<Rumor>,
+    /// Membership updates piggybacked on the message. In a [`Body::State`], the sender's membership table.
+    #[doc(alias = "updates")]
+    pub rumors: Vec<MembershipUpdate>,
 }
 
 /// What a message is sent for.

@@ -1,7 +1,7 @@
 //! The phi accrual failure detector: Hayashibara, Défago, Yared and Katayama, SRDS 2004.
 //!
-//! Not "failed or not" but how surprising the silence is: phi is the negative decimal logarithm of the probability
-//! that a heartbeat comes later still than now, were the peer up. At phi 8 one in 10^8 heartbeats is that late.
+//! It outputs a suspicion level instead of a binary verdict. Phi is the negative decimal logarithm of the probability
+//! that a live peer's heartbeat arrives even later than now. At phi 8, one in 10^8 heartbeats is that late.
 
 use std::collections::VecDeque;
 use std::time::Duration;

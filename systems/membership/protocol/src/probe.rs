@@ -1,4 +1,4 @@
-//! The failure detector of SWIM: one member a period is pinged, by others too when it does not answer.
+//! SWIM's failure detector: one direct ping per protocol period, then indirect pings (ping-req) if it times out.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use rumormill_core::{Duration, Instant, PeerId};
 use serde::Serialize;
 use smallvec::SmallVec;
 
-use super::health::Sign;
+use super::local_health::HealthEvent;
 use super::{Body, Config, Cx, Detector, Indication, Membership, Stage, Timer};
 
 /// Pings on behalf of others that wait for their answers, at most. Beyond, the oldest is given up.
@@ -49,7 +49,7 @@ impl Membership {
         self.relays.retain(|_, relay| cx.now.since(relay.since) < period);
         self.table.forget_before(Instant::ZERO + cx.now.since(Instant::ZERO + cx.config.remember));
         if self.stage == Stage::Joining {
-            self.ask_to_join(cx, ASKED_TO_JOIN);
+            self.request_join(cx, ASKED_TO_JOIN);
         }
         match cx.config.detector {
             Detector::Probes => self.probe_next(cx),
@@ -84,7 +84,7 @@ impl Membership {
             |probe: &Probe| probe.number == number && probe.target == of && (from == of || probe.asked.contains(&from));
         if self.probe.as_ref().is_some_and(is_answer) {
             self.probe = None;
-            return self.health.note(Sign::Answered);
+            return self.health.note(HealthEvent::Answered);
         }
         let relay = self.relays.get(&number).copied().filter(|relay| relay.target == of && from == of);
         if let Some(relay) = relay {
@@ -104,11 +104,11 @@ impl Membership {
     /// At the end of the period: there was no answer.
     fn conclude(&mut self, cx: Cx<'_, '_>) {
         let Some(probe) = self.probe.take() else { return };
-        self.health.note(Sign::Unanswered);
+        self.health.note(HealthEvent::Unanswered);
         if cx.config.has_nacks() {
-            self.health.note(Sign::MissedNacks((probe.asked.len() - probe.nacks.len()) as u32));
+            self.health.note(HealthEvent::MissedNacks((probe.asked.len() - probe.nacks.len()) as u32));
         }
-        self.accuse(cx, probe.target);
+        self.suspect_unresponsive(cx, probe.target);
     }
 
     /// Pings somebody for another member.

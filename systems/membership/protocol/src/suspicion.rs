@@ -1,5 +1,5 @@
-//! How long a suspected member may refute it: fixed as in SWIM, or shorter with every independent suspicion, as in
-//! Lifeguard (section IV-B).
+//! The suspicion timeout: fixed as in SWIM, or shrinking with each independent confirmation as in Lifeguard (section
+//! IV-B).
 
 use std::time::Duration;
 

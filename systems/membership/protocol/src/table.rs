@@ -1,4 +1,4 @@
-//! Who is a member, who was one, and since when.
+//! The membership table: current and former members, with the time of their last change.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Bound::{Excluded, Unbounded};
@@ -6,13 +6,13 @@ use std::ops::Bound::{Excluded, Unbounded};
 use rumormill_core::{Instant, PeerId};
 use serde::Serialize;
 
-use super::Standing;
+use super::MemberState;
 
 /// What a member holds of all others. At most [`Config::members_max`](super::Config::members_max) of them: when there
 /// is no place for one more, whoever is gone the longest is forgotten, and when nobody is, it is not let in.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
 pub(super) struct Table {
-    peers: BTreeMap<PeerId, Standing>,
+    peers: BTreeMap<PeerId, MemberState>,
     /// Who failed or left, and when that was heard: the longest ago first.
     gone: BTreeSet<(Instant, PeerId)>,
     /// When each of these was heard.
@@ -21,7 +21,7 @@ pub(super) struct Table {
 
 impl Table {
     /// What is held of a peer.
-    pub(super) fn get(&self, peer: PeerId) -> Option<Standing> {
+    pub(super) fn get(&self, peer: PeerId) -> Option<MemberState> {
         self.peers.get(&peer).copied()
     }
 
@@ -30,7 +30,7 @@ impl Table {
     }
 
     /// Holds this of a peer from now on; false when there is no place for it.
-    pub(super) fn set(&mut self, now: Instant, peer: PeerId, standing: Standing, members_max: usize) -> bool {
+    pub(super) fn set(&mut self, now: Instant, peer: PeerId, standing: MemberState, members_max: usize) -> bool {
         if !self.peers.contains_key(&peer) && self.peers.len() >= members_max && !self.forget_oldest() {
             return false;
         }
@@ -70,7 +70,7 @@ impl Table {
     }
 
     /// All that is known, ascending.
-    pub(super) fn all(&self) -> impl Iterator<Item = (PeerId, Standing)> {
+    pub(super) fn all(&self) -> impl Iterator<Item = (PeerId, MemberState)> {
         self.peers.iter().map(|(peer, standing)| (*peer, *standing))
     }
 
@@ -97,8 +97,8 @@ mod tests {
     use super::super::Status;
     use super::*;
 
-    fn of(status: Status) -> Standing {
-        Standing { incarnation: 0, status }
+    fn of(status: Status) -> MemberState {
+        MemberState { incarnation: 0, status }
     }
 
     fn at(seconds: u64) -> Instant {

@@ -1,10 +1,10 @@
-//! A member alone.
+//! Unit tests of a single member.
 
 mod codec;
+mod heartbeats;
 mod joins;
 mod probes;
 mod suspicions;
-mod watches;
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, PeerId};
@@ -18,7 +18,7 @@ fn member(others: &[u64], config: Config) -> One {
     let mut peer = TestPeer::new(Membership::default(), config, PeerId(1), &[]);
     peer.start();
     peer.request(Request::Join { contacts: others.iter().copied().map(PeerId).take(1).collect() });
-    let state: Vec<Rumor> = others.iter().map(|&other| alive(other, 0)).collect();
+    let state: Vec<MembershipUpdate> = others.iter().map(|&other| alive(other, 0)).collect();
     if let Some(&first) = others.first() {
         peer.message(
             PeerId(first),
@@ -34,20 +34,20 @@ fn usual() -> Config {
     Config { sync_every: Duration::ZERO, reconnect_every: Duration::ZERO, ..Config::default() }
 }
 
-fn alive(peer: u64, incarnation: u32) -> Rumor {
-    Rumor::new(PeerId(peer), Standing::alive(incarnation))
+fn alive(peer: u64, incarnation: u32) -> MembershipUpdate {
+    MembershipUpdate::new(PeerId(peer), MemberState::alive(incarnation))
 }
 
-fn failed(peer: u64, incarnation: u32) -> Rumor {
-    Rumor::new(PeerId(peer), Standing { incarnation, status: Status::Failed })
+fn failed(peer: u64, incarnation: u32) -> MembershipUpdate {
+    MembershipUpdate::new(PeerId(peer), MemberState { incarnation, status: Status::Failed })
 }
 
-fn suspect(peer: u64, incarnation: u32, by: u64) -> Rumor {
-    Rumor::suspect(PeerId(peer), incarnation, PeerId(by))
+fn suspect(peer: u64, incarnation: u32, by: u64) -> MembershipUpdate {
+    MembershipUpdate::suspect(PeerId(peer), incarnation, PeerId(by))
 }
 
 /// A message with news, and nothing else.
-fn gossip(rumors: &[Rumor]) -> Message {
+fn gossip(rumors: &[MembershipUpdate]) -> Message {
     Message { incarnation: Some(0), body: Body::Gossip, rumors: rumors.to_vec() }
 }
 

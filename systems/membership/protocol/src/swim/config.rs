@@ -1,4 +1,4 @@
-//! What all peers of an experiment share.
+//! Configuration shared by all peers of a `swim` experiment.
 
 use std::time::Duration;
 

@@ -1,7 +1,7 @@
-//! Swim: peers that do nothing but know of each other. The protocol `swim` of experiments, above [`Membership`].
+//! The `swim` protocol of experiments: peers that run only [`Membership`].
 //!
-//! Each peer joins through the first of its neighbors, and is done when it has counted the right number of members for
-//! a while: all peers of the run, but for those that the experiment says are gone in the end.
+//! Each peer joins through its first neighbor. It is done once its member count has been correct for some time: all
+//! peers of the run, except those that the experiment declares gone at the end.
 
 mod config;
 mod properties;
@@ -22,14 +22,14 @@ pub const TARGET: &str = "members";
 pub struct Swim {
     membership: Membership,
     /// What it last told the trace.
-    told: Told,
+    told: Reported,
     /// Which calm timer counts.
     calm: u32,
 }
 
-/// What the trace was told last.
+/// The values last recorded in the trace.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
-struct Told {
+struct Reported {
     members: Option<u64>,
     suspects: u64,
     health: u64,
@@ -159,7 +159,7 @@ impl Swim {
     }
 
     fn tell(&mut self, cx: &mut Context<'_, Self>) {
-        let now = Told {
+        let now = Reported {
             members: Some(self.membership.count() as u64 + u64::from(self.membership.stage() == Stage::Inside)),
             suspects: self.membership.suspects().count() as u64,
             health: self.membership.health().into(),

@@ -1,4 +1,4 @@
-//! What must hold of failure detection (Chandra and Toueg, JACM 1996): completeness and accuracy.
+//! Failure detector properties: completeness and accuracy (Chandra and Toueg, JACM 1996).
 
 use std::collections::BTreeSet;
 
@@ -67,7 +67,7 @@ fn unknown(world: &World<'_, Swim>) -> Result<(), String> {
 
 fn foreign(world: &World<'_, Swim>) -> Result<(), String> {
     let wrong = |one: &Of<'_>, other: &Of<'_>| {
-        let known = one.state.membership.standing(id(other));
+        let known = one.state.membership.member_state(id(other));
         known.is_some_and(|known| is_member(other) && known.incarnation > other.state.membership.incarnation())
     };
     verdict(find(world, wrong), "has made up an incarnation of")
@@ -75,7 +75,7 @@ fn foreign(world: &World<'_, Swim>) -> Result<(), String> {
 
 fn agree(peer: &Of<'_>) -> Result<(), String> {
     let membership = &peer.state.membership;
-    if membership.standing(id(peer)).is_some() {
+    if membership.member_state(id(peer)).is_some() {
         return Err("it lists itself".into());
     }
     if membership.order.all().len() != membership.count() {

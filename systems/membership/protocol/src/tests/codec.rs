@@ -1,4 +1,4 @@
-//! Messages as bytes, and messages of anybody.
+//! Tests of message encoding, and of arbitrary incoming messages.
 
 use proptest::prelude::*;
 use rumormill_core::Wire;
@@ -13,12 +13,10 @@ fn any_number() -> impl Strategy<Value = u32> {
     prop_oneof![0_u32..6, any::<u32>()]
 }
 
-fn any_rumor() -> impl Strategy<Value = Rumor> {
+fn any_rumor() -> impl Strategy<Value = MembershipUpdate> {
     let status = prop_oneof![Just(Status::Alive), Just(Status::Suspect), Just(Status::Failed), Just(Status::Left)];
-    (any_peer(), any_number(), status, prop::option::of(any_peer())).prop_map(|(peer, incarnation, status, by)| Rumor {
-        peer,
-        standing: Standing { incarnation, status },
-        by,
+    (any_peer(), any_number(), status, prop::option::of(any_peer())).prop_map(|(peer, incarnation, status, by)| {
+        MembershipUpdate { peer, standing: MemberState { incarnation, status }, by }
     })
 }
 
@@ -82,7 +80,7 @@ proptest! {
             let standing_so: Vec<PeerId> = members
                 .iter()
                 .copied()
-                .filter(|&peer| state.standing(peer).unwrap().status == Status::Suspect)
+                .filter(|&peer| state.member_state(peer).unwrap().status == Status::Suspect)
                 .collect();
             prop_assert_eq!(suspects, standing_so);
             prop_assert!(state.table.all().count() <= 20 && !state.is_alive(PeerId(1)));
@@ -97,20 +95,20 @@ proptest! {
         seed: u64,
     ) {
         let status = [Status::Alive, Status::Suspect, Status::Failed, Status::Left];
-        let news: Vec<Rumor> = rumors
+        let news: Vec<MembershipUpdate> = rumors
             .into_iter()
             .map(|(peer, incarnation, place)| {
-                Rumor::new(PeerId(peer), Standing { incarnation, status: status[place] })
+                MembershipUpdate::new(PeerId(peer), MemberState { incarnation, status: status[place] })
             })
             .collect();
-        let mut shuffled: Vec<Rumor> = news.iter().chain(&news).copied().collect();
+        let mut shuffled: Vec<MembershipUpdate> = news.iter().chain(&news).copied().collect();
         rumormill_core::Rng::new(seed).shuffle(&mut shuffled);
-        let standings = |news: &[Rumor]| {
+        let standings = |news: &[MembershipUpdate]| {
             let mut peer = member(&[9], usual());
             for rumor in news {
                 peer.message(PeerId(9), gossip(&[*rumor]));
             }
-            (2..6).map(|other| peer.state.standing(PeerId(other))).collect::<Vec<_>>()
+            (2..6).map(|other| peer.state.member_state(PeerId(other))).collect::<Vec<_>>()
         };
         prop_assert_eq!(standings(&news), standings(&shuffled));
     }
@@ -119,7 +117,7 @@ proptest! {
 #[test]
 fn a_full_page_fits_into_a_message_and_no_more_is_taken() {
     let far = PeerId(u64::MAX);
-    let rumor = |nth: usize| Rumor::suspect(PeerId(u64::MAX - 1 - nth as u64), u32::MAX, far);
+    let rumor = |nth: usize| MembershipUpdate::suspect(PeerId(u64::MAX - 1 - nth as u64), u32::MAX, far);
     let page = |count| Message {
         incarnation: Some(u32::MAX),
         body: Body::State { wants: true },

@@ -1,4 +1,4 @@
-//! Joining, leaving, and exchanging all that is known.
+//! Tests of joining, leaving and full state synchronization.
 
 use super::*;
 
@@ -29,7 +29,7 @@ fn who_joins_asks_until_it_gets_an_answer() {
         })
         .collect();
     assert_eq!(joined, [2, 3, 1], "of itself last");
-    assert_eq!(peer.state.standing(PeerId(4)), None, "that may be long ago");
+    assert_eq!(peer.state.member_state(PeerId(4)), None, "that may be long ago");
     let [(2, answer)] = &sent(&effects)[..] else { panic!("{effects:?}") };
     assert_eq!(answer.body, Body::State { wants: false });
     assert_eq!(answer.rumors, [alive(1, 0), alive(2, 3), alive(3, 0)]);
@@ -40,7 +40,7 @@ fn who_joins_asks_until_it_gets_an_answer() {
 fn a_large_state_takes_several_messages_and_only_the_last_asks_back() {
     let mut peer = member(&[2], usual());
     for base in 0..30 {
-        let crowd: Vec<Rumor> = (0..50).map(|other| alive(100 + base * 50 + other, 0)).collect();
+        let crowd: Vec<MembershipUpdate> = (0..50).map(|other| alive(100 + base * 50 + other, 0)).collect();
         peer.message(PeerId(2), gossip(&crowd));
     }
     let pages = sent(&peer.message(PeerId(2), said(Body::Join)));
@@ -80,7 +80,7 @@ fn who_leaves_says_so_and_may_come_back() {
     assert_eq!(reported(&effects), [Indication::Left { peer: PeerId(1) }]);
     let told = sent(&effects);
     assert_eq!(told.len(), 4);
-    let left = Rumor::new(PeerId(1), Standing { incarnation: 0, status: Status::Left });
+    let left = MembershipUpdate::new(PeerId(1), MemberState { incarnation: 0, status: Status::Left });
     assert!(told.iter().all(|(_, message)| message.rumors == [left] && message.incarnation.is_none()));
     assert_eq!((peer.state.stage(), peer.state.count()), (Stage::Left, 0));
     let effects = peer.message(PeerId(9), said(Body::Ping { number: 3 }));
@@ -93,7 +93,7 @@ fn who_leaves_says_so_and_may_come_back() {
 #[test]
 fn a_leave_is_no_failure() {
     let mut peer = member(&[2, 3], usual());
-    let left = Rumor::new(PeerId(3), Standing { incarnation: 0, status: Status::Left });
+    let left = MembershipUpdate::new(PeerId(3), MemberState { incarnation: 0, status: Status::Left });
     assert_eq!(reported(&peer.message(PeerId(2), gossip(&[left]))), [Indication::Left { peer: PeerId(3) }]);
     assert!(reported(&peer.message(PeerId(2), gossip(&[failed(3, 0), suspect(3, 0, 2)]))).is_empty());
     assert_eq!(reported(&peer.message(PeerId(3), said(Body::Gossip))), [], "sent before it left");

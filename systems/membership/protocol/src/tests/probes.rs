@@ -1,4 +1,4 @@
-//! Pings, pings by others, and what a member thinks of itself.
+//! Tests of direct pings, indirect pings and local health.
 
 use super::*;
 

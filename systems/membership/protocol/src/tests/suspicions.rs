@@ -1,4 +1,4 @@
-//! Suspicions, refutations, and old news.
+//! Tests of suspicion, refutation and stale updates.
 
 use super::*;
 
@@ -99,16 +99,16 @@ fn who_failed_is_remembered_for_a_while_only() {
     let epoch = peer.state.epoch;
     peer.now = peer.now + Duration::from_secs(59);
     peer.timer(Timer::Period(epoch));
-    assert!(peer.state.standing(PeerId(3)).is_some());
+    assert!(peer.state.member_state(PeerId(3)).is_some());
     peer.now = peer.now + Duration::from_secs(2);
     peer.timer(Timer::Period(epoch));
-    assert_eq!(peer.state.standing(PeerId(3)), None);
+    assert_eq!(peer.state.member_state(PeerId(3)), None);
 }
 
 #[test]
 fn there_are_no_more_members_than_it_has_a_place_for() {
     let mut peer = member(&[2, 3], Config { members_max: 4, ..usual() });
-    let crowd: Vec<Rumor> = (10..40).map(|other| alive(other, 0)).collect();
+    let crowd: Vec<MembershipUpdate> = (10..40).map(|other| alive(other, 0)).collect();
     let effects = peer.message(PeerId(2), gossip(&crowd));
     assert_eq!((peer.state.count(), reported(&effects).len()), (4, 2));
     assert!(peer.state.is_alive(PeerId(3)), "who is in stays in");

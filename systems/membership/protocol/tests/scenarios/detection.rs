@@ -1,4 +1,4 @@
-//! What the papers measured, as shapes with bounds: how long a crash goes unnoticed, and what that costs.
+//! Reproduces the papers' measurements as trends with bounds: failure detection time and message load.
 
 use rumormill_core::Value;
 use rumormill_core::plan::{DiskFate, Fault, Peers};

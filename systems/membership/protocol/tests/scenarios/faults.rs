@@ -1,4 +1,4 @@
-//! Crashes, loss, partitions and churn: who is up is known in the end, and nobody else is held to have failed.
+//! Under crashes, loss, partitions and churn, membership converges and no live member stays declared failed.
 
 use std::time::Duration;
 

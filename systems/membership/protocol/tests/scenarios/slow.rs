@@ -1,5 +1,5 @@
-//! Slow members: what they send and hear is late, but their timers are not. SWIM then takes members for failed that are
-//! well; Lifeguard hardly does.
+//! Slow members, whose messages are delayed but whose timers are not. SWIM then reports false positives; Lifeguard
+//! reports almost none.
 
 use rumormill_core::plan::{Fault, Peers};
 

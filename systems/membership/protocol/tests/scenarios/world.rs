@@ -1,4 +1,4 @@
-//! Groups of peers in the simulator, and what was reported in them.
+//! Test harness: simulates a group of peers and collects their indications.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,5 @@
-//! Whom to probe next: everybody in a random order, then everybody in another (SWIM, section 4.3).
+//! Randomized round-robin probe target selection: each pass visits all members in a new random order (SWIM, section
+//! 4.3).
 
 use rumormill_core::{PeerId, Rng};
 use serde::Serialize;

@@ -1,4 +1,5 @@
-//! News on its way to everybody, riding on messages that are sent anyway (SWIM, section 4.1).
+//! Infection-style dissemination: the queue of membership updates to piggyback on outgoing messages (SWIM, section
+//! 4.1).
 
 use std::cmp::Reverse;
 use std::collections::{BTreeMap, BTreeSet};
@@ -6,13 +7,12 @@ use std::collections::{BTreeMap, BTreeSet};
 use rumormill_core::PeerId;
 use serde::Serialize;
 
-use super::message::Rumor;
+use super::message::MembershipUpdate;
 
-/// News that this member still passes on: about each peer at most one, so that there is no more of it than there
-/// are members.
+/// The updates that this member still disseminates. There is at most one per peer, so the group size bounds the queue.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize)]
-pub(super) struct Rumors {
-    news: BTreeMap<PeerId, News>,
+pub(super) struct DisseminationQueue {
+    news: BTreeMap<PeerId, QueuedUpdate>,
     /// What to pass on first: (times passed on, newest first, about whom).
     turns: BTreeSet<(u32, Reverse<u64>, PeerId)>,
     /// Grows with every piece of news.
@@ -20,24 +20,24 @@ pub(super) struct Rumors {
 }
 
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
-struct News {
-    rumor: Rumor,
+struct QueuedUpdate {
+    rumor: MembershipUpdate,
     /// How many times it was passed on.
     times: u32,
     number: u64,
 }
 
-impl News {
+impl QueuedUpdate {
     fn turn(&self) -> (u32, Reverse<u64>, PeerId) {
         (self.times, Reverse(self.number), self.rumor.peer)
     }
 }
 
-impl Rumors {
+impl DisseminationQueue {
     /// Something new: from now on passed on in place of what was known about the same peer.
-    pub(super) fn put(&mut self, rumor: Rumor) {
+    pub(super) fn put(&mut self, rumor: MembershipUpdate) {
         self.latest += 1;
-        let news = News { rumor, times: 0, number: self.latest };
+        let news = QueuedUpdate { rumor, times: 0, number: self.latest };
         if let Some(old) = self.news.insert(rumor.peer, news) {
             self.turns.remove(&old.turn());
         }
@@ -46,20 +46,20 @@ impl Rumors {
 
     /// Up to `count` pieces of news for a message: those passed on the fewest times, of these the newest. What was
     /// passed on `times_max` times is dropped.
-    pub(super) fn take(&mut self, count: usize, times_max: u32) -> Vec<Rumor> {
+    pub(super) fn take(&mut self, count: usize, times_max: u32) -> Vec<MembershipUpdate> {
         let taken: Vec<_> = self.turns.iter().copied().take(count).collect();
         taken.into_iter().filter_map(|turn| self.pass_on(turn, times_max)).collect()
     }
 
     /// This piece of news is none to others.
-    pub(super) fn drop(&mut self, rumor: Rumor) {
+    pub(super) fn drop(&mut self, rumor: MembershipUpdate) {
         if let Some(news) = self.news.get(&rumor.peer).copied().filter(|news| news.rumor == rumor) {
             self.news.remove(&rumor.peer);
             self.turns.remove(&news.turn());
         }
     }
 
-    fn pass_on(&mut self, turn: (u32, Reverse<u64>, PeerId), times_max: u32) -> Option<Rumor> {
+    fn pass_on(&mut self, turn: (u32, Reverse<u64>, PeerId), times_max: u32) -> Option<MembershipUpdate> {
         self.turns.remove(&turn);
         let news = self.news.get_mut(&turn.2)?;
         news.times += 1;
@@ -83,19 +83,19 @@ impl Rumors {
 #[cfg(test)]
 mod tests {
     use super::*;
-    use crate::Standing;
+    use crate::MemberState;
 
-    fn rumor(peer: u64, incarnation: u32) -> Rumor {
-        Rumor::new(PeerId(peer), Standing::alive(incarnation))
+    fn rumor(peer: u64, incarnation: u32) -> MembershipUpdate {
+        MembershipUpdate::new(PeerId(peer), MemberState::alive(incarnation))
     }
 
-    fn peers(rumors: &[Rumor]) -> Vec<u64> {
+    fn peers(rumors: &[MembershipUpdate]) -> Vec<u64> {
         rumors.iter().map(|rumor| rumor.peer.0).collect()
     }
 
     #[test]
     fn the_least_told_news_goes_first_and_each_is_told_so_many_times() {
-        let mut rumors = Rumors::default();
+        let mut rumors = DisseminationQueue::default();
         (1..=3).for_each(|peer| rumors.put(rumor(peer, 0)));
         assert_eq!(peers(&rumors.take(2, 3)), [3, 2], "the newest first");
         assert_eq!(peers(&rumors.take(2, 3)), [1, 3]);
@@ -114,7 +114,7 @@ mod tests {
 
     #[test]
     fn later_news_about_a_peer_takes_the_place_of_earlier() {
-        let mut rumors = Rumors::default();
+        let mut rumors = DisseminationQueue::default();
         rumors.put(rumor(1, 0));
         rumors.take(1, 9);
         rumors.put(rumor(2, 0));

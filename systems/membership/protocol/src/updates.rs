@@ -1,21 +1,21 @@
-//! What a member hears of others and of itself, and passes on.
+//! Applies membership updates about other members, refutes those about this member, and queues them for dissemination.
 
 use rumormill_core::PeerId;
 
-use super::health::Sign;
+use super::local_health::HealthEvent;
 use super::suspicion::Suspicion;
-use super::{Body, Cx, Indication, Membership, Rumor, Stage, Standing, Status, Timer};
+use super::{Body, Cx, Indication, MemberState, Membership, MembershipUpdate, Stage, Status, Timer};
 
-/// Members that are told what was said of them, for each part of a state, at most. Those who refuted it need it no more,
-/// so the next have their turn with the next exchange.
-const TOLD_MAX: usize = 64;
+/// The maximum number of members notified of claims about them, per page of a state exchange. Members that have refuted
+/// the claim drop out, so the next exchange reaches the rest.
+const NOTIFIED_MAX: usize = 64;
 
 impl Membership {
     /// News for a message. What is held of the receiver itself goes first when it must hear it: that it failed, or in
     /// the buddy system that it is suspected. Then it can refute it.
-    pub(super) fn piggyback(&mut self, cx: Cx<'_, '_>, to: PeerId) -> Vec<Rumor> {
+    pub(super) fn piggyback(&mut self, cx: Cx<'_, '_>, to: PeerId) -> Vec<MembershipUpdate> {
         let (count, times) = (cx.config.piggyback, cx.config.times(self.group()));
-        let urgent = self.rumor_of(to).filter(|rumor| match rumor.standing.status {
+        let urgent = self.update_for(to).filter(|rumor| match rumor.standing.status {
             Status::Alive => false,
             Status::Suspect => cx.config.lifeguard.buddy,
             Status::Failed | Status::Left => true,
@@ -25,17 +25,17 @@ impl Membership {
         urgent.into_iter().chain(rest).collect()
     }
 
-    /// What this member holds of a peer.
-    pub(super) fn rumor_of(&self, peer: PeerId) -> Option<Rumor> {
+    /// The known state of a peer, as an update.
+    pub(super) fn update_for(&self, peer: PeerId) -> Option<MembershipUpdate> {
         let standing = self.table.get(peer)?;
         let by = self.suspicions.get(&peer).and_then(Suspicion::first);
-        Some(Rumor { peer, standing, by })
+        Some(MembershipUpdate { peer, standing, by })
     }
 
     /// Hears news from a peer.
-    pub(super) fn hear(&mut self, cx: Cx<'_, '_>, from: PeerId, rumor: Rumor) {
+    pub(super) fn hear(&mut self, cx: Cx<'_, '_>, from: PeerId, rumor: MembershipUpdate) {
         if rumor.peer == cx.me {
-            return self.defend(cx, from, rumor.standing);
+            return self.refute(cx, from, rumor.standing);
         }
         let by = rumor.by.unwrap_or(from);
         let known = self.table.get(rumor.peer);
@@ -50,13 +50,13 @@ impl Membership {
     /// Hears a part of all that a peer knows. It may be old, or from the other half of a split group: who failed is not
     /// news when it was never known here, and one who is a member here is told what is said of it, so that it can
     /// refute it. Should it really have failed, it does not answer here either.
-    pub(super) fn hear_of_state(&mut self, cx: Cx<'_, '_>, from: PeerId, page: Vec<Rumor>) {
+    pub(super) fn handle_state_update(&mut self, cx: Cx<'_, '_>, from: PeerId, page: Vec<MembershipUpdate>) {
         let mut told = 0;
         for rumor in page {
             match (rumor.standing.status, self.table.get(rumor.peer)) {
                 (Status::Failed | Status::Left, None) if rumor.peer != cx.me => {}
                 (Status::Failed, Some(known)) if known.status.is_live() => {
-                    if known < rumor.standing && told < TOLD_MAX {
+                    if known < rumor.standing && told < NOTIFIED_MAX {
                         told += 1;
                         self.send_with(cx, rumor.peer, Body::Gossip, vec![rumor]);
                     }
@@ -71,8 +71,8 @@ impl Membership {
     }
 
     /// Takes in something that is newer than what it holds.
-    fn learn(&mut self, cx: Cx<'_, '_>, rumor: Rumor, known: Option<Standing>, by: PeerId) {
-        let Rumor { peer, standing, .. } = rumor;
+    fn learn(&mut self, cx: Cx<'_, '_>, rumor: MembershipUpdate, known: Option<MemberState>, by: PeerId) {
+        let MembershipUpdate { peer, standing, .. } = rumor;
         if !self.table.set(cx.now, peer, standing, cx.config.members_max) {
             return;
         }
@@ -98,7 +98,11 @@ impl Membership {
             Status::Left if was_live => cx.indicate(Indication::Left { peer }),
             _ => {}
         }
-        self.rumors.put(if standing.status == Status::Suspect { Rumor { by: Some(by), ..rumor } } else { rumor });
+        self.rumors.put(if standing.status == Status::Suspect {
+            MembershipUpdate { by: Some(by), ..rumor }
+        } else {
+            rumor
+        });
     }
 
     /// Gives a member time to refute a suspicion.
@@ -110,12 +114,12 @@ impl Membership {
     }
 
     /// Somebody else suspects it too: less time, and others shall hear of it.
-    fn confirm(&mut self, cx: Cx<'_, '_>, rumor: Rumor, by: PeerId) {
+    fn confirm(&mut self, cx: Cx<'_, '_>, rumor: MembershipUpdate, by: PeerId) {
         let Some(suspicion) = self.suspicions.get_mut(&rumor.peer) else { return };
         if suspicion.confirm(by) {
             let timer = Timer::Suspicion { peer: rumor.peer, incarnation: suspicion.incarnation };
             cx.set_timer(suspicion.deadline() - cx.now, timer);
-            self.rumors.put(Rumor { by: Some(by), ..rumor });
+            self.rumors.put(MembershipUpdate { by: Some(by), ..rumor });
         }
     }
 
@@ -128,25 +132,25 @@ impl Membership {
         if suspicion.deadline() > cx.now {
             return cx.set_timer(suspicion.deadline() - cx.now, Timer::Suspicion { peer, incarnation });
         }
-        self.hear(cx, cx.me, Rumor::new(peer, Standing { incarnation, status: Status::Failed }));
+        self.hear(cx, cx.me, MembershipUpdate::new(peer, MemberState { incarnation, status: Status::Failed }));
     }
 
-    /// This member itself had no sign of life from another one.
-    pub(super) fn accuse(&mut self, cx: Cx<'_, '_>, peer: PeerId) {
-        let Some(Standing { incarnation, status }) = self.table.get(peer) else { return };
+    /// Suspects a peer that did not respond to this member itself.
+    pub(super) fn suspect_unresponsive(&mut self, cx: Cx<'_, '_>, peer: PeerId) {
+        let Some(MemberState { incarnation, status }) = self.table.get(peer) else { return };
         if !status.is_live() {
             return;
         }
         let rumor = match cx.config.suspicion {
-            true => Rumor::suspect(peer, incarnation, cx.me),
-            false => Rumor::new(peer, Standing { incarnation, status: Status::Failed }),
+            true => MembershipUpdate::suspect(peer, incarnation, cx.me),
+            false => MembershipUpdate::new(peer, MemberState { incarnation, status: Status::Failed }),
         };
         self.hear(cx, cx.me, rumor);
     }
 
-    /// Hears something about this member itself: says otherwise with a higher incarnation, unless it is so.
-    fn defend(&mut self, cx: Cx<'_, '_>, from: PeerId, said: Standing) {
-        if said <= Standing::alive(self.incarnation) {
+    /// Handles a claim about this member, and refutes it with a higher incarnation number unless it is true.
+    fn refute(&mut self, cx: Cx<'_, '_>, from: PeerId, said: MemberState) {
+        if said <= MemberState::alive(self.incarnation) {
             return;
         }
         // A higher incarnation that it knows nothing of is one that it had before it lost its disk.
@@ -154,11 +158,11 @@ impl Membership {
             return cx.indicate(Indication::Misbehaved { peer: from, why: "an incarnation after which there is none" });
         };
         if self.stage == Stage::Inside && said.status != Status::Alive {
-            self.health.note(Sign::Refuted);
+            self.health.note(HealthEvent::Refuted);
         }
         cx.note(format_args!("I am no. {next}, not {said}"));
         self.incarnation = next;
         self.save_incarnation(cx);
-        self.rumors.put(Rumor::new(cx.me, Standing::alive(next)));
+        self.rumors.put(MembershipUpdate::new(cx.me, MemberState::alive(next)));
     }
 }

@@ -1,4 +1,4 @@
-//! What is said of a member, and which of two such statements counts.
+//! A member's state (status and incarnation number), and the precedence between conflicting states.
 
 use std::fmt;
 
@@ -37,19 +37,19 @@ impl Status {
     }
 }
 
-/// A status and the incarnation that it is about.
+/// A member's status and the incarnation number that it applies to.
 ///
-/// In this order, a higher incarnation first, the greater of two counts: so members that heard the same
-/// statements, in whatever order and however often, hold the same.
+/// States are ordered by incarnation, then by status, and the greater one wins. Members that received the same updates
+/// therefore agree, regardless of order and duplicates.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Standing {
+pub struct MemberState {
     /// Grows with every life of a member and with every suspicion that it refutes.
     pub incarnation: u32,
     /// What it is.
     pub status: Status,
 }
 
-impl Standing {
+impl MemberState {
     /// A member that answers.
     #[must_use]
     pub const fn alive(incarnation: u32) -> Self {
@@ -63,13 +63,13 @@ impl Standing {
     }
 }
 
-impl fmt::Display for Standing {
+impl fmt::Display for MemberState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{}/{}", self.status.name(), self.incarnation)
     }
 }
 
-impl fmt::Debug for Standing {
+impl fmt::Debug for MemberState {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         fmt::Display::fmt(self, f)
     }
@@ -81,9 +81,9 @@ mod tests {
 
     use super::*;
 
-    fn any_standing() -> impl Strategy<Value = Standing> {
+    fn any_standing() -> impl Strategy<Value = MemberState> {
         let status = prop_oneof![Just(Status::Alive), Just(Status::Suspect), Just(Status::Failed), Just(Status::Left)];
-        (0_u32..4, status).prop_map(|(incarnation, status)| Standing { incarnation, status })
+        (0_u32..4, status).prop_map(|(incarnation, status)| MemberState { incarnation, status })
     }
 
     proptest! {
@@ -99,8 +99,8 @@ mod tests {
     /// The table of the paper's section 4.2, but that a failure is of one incarnation: so that a member can come back.
     #[test]
     fn the_papers_order_of_preference_holds() {
-        let of = |incarnation, status| Standing { incarnation, status };
-        let beats = |winner: Standing, loser: Standing| winner != loser && winner.merge(loser) == winner;
+        let of = |incarnation, status| MemberState { incarnation, status };
+        let beats = |winner: MemberState, loser: MemberState| winner != loser && winner.merge(loser) == winner;
         for incarnation in 1..4 {
             assert!(beats(of(incarnation, Status::Alive), of(incarnation - 1, Status::Suspect)));
             assert!(beats(of(incarnation, Status::Alive), of(incarnation - 1, Status::Alive)));

@@ -1,4 +1,4 @@
-//! Heartbeats in place of pings.
+//! Tests of the heartbeat failure detector.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! How well this member itself is doing: Lifeguard's local health multiplier (Dadgar, Phillips and Currey, DSN
+//! Lifeguard's local health multiplier: a member's estimate of its own slowness (Dadgar, Phillips and Currey, DSN
 //! Workshops 2018, section IV-A).
 
 use std::time::Duration;
@@ -14,9 +14,9 @@ pub(super) struct Health {
     limit: u32,
 }
 
-/// What says something about a member's own health.
+/// An event that changes the local health multiplier.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Sign {
+pub(super) enum HealthEvent {
     /// A probe was answered.
     Answered,
     /// A probe was not answered.
@@ -34,11 +34,11 @@ impl Health {
     }
 
     /// Takes notice of a sign.
-    pub(super) fn note(&mut self, sign: Sign) {
+    pub(super) fn note(&mut self, sign: HealthEvent) {
         let score = match sign {
-            Sign::Answered => self.score.saturating_sub(1),
-            Sign::Unanswered | Sign::Refuted => self.score.saturating_add(1),
-            Sign::MissedNacks(count) => self.score.saturating_add(count),
+            HealthEvent::Answered => self.score.saturating_sub(1),
+            HealthEvent::Unanswered | HealthEvent::Refuted => self.score.saturating_add(1),
+            HealthEvent::MissedNacks(count) => self.score.saturating_add(count),
         };
         self.score = score.min(self.limit);
     }
@@ -62,22 +62,22 @@ mod tests {
     fn a_member_in_trouble_waits_longer_and_recovers() {
         let mut health = Health::new(8);
         let second = Duration::from_secs(1);
-        health.note(Sign::Answered);
+        health.note(HealthEvent::Answered);
         assert_eq!(health.stretch(second), second);
-        health.note(Sign::Unanswered);
-        health.note(Sign::MissedNacks(3));
-        health.note(Sign::Refuted);
+        health.note(HealthEvent::Unanswered);
+        health.note(HealthEvent::MissedNacks(3));
+        health.note(HealthEvent::Refuted);
         assert_eq!((health.score(), health.stretch(second)), (5, 6 * second));
-        health.note(Sign::MissedNacks(u32::MAX));
+        health.note(HealthEvent::MissedNacks(u32::MAX));
         assert_eq!(health.stretch(second), 9 * second, "no more than the limit");
-        (0..20).for_each(|_| health.note(Sign::Answered));
+        (0..20).for_each(|_| health.note(HealthEvent::Answered));
         assert_eq!(health.score(), 0);
     }
 
     #[test]
     fn without_a_limit_there_is_no_multiplier() {
         let mut health = Health::new(0);
-        health.note(Sign::Unanswered);
+        health.note(HealthEvent::Unanswered);
         assert_eq!(health.stretch(Duration::from_secs(1)), Duration::from_secs(1));
     }
 }
