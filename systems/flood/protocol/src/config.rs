@@ -1,4 +1,4 @@
-//! What all members of a flood share.
+//! Configuration shared by all members of a flood.
 
 use std::sync::Arc;
 use std::time::Duration;

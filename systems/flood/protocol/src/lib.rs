@@ -1,17 +1,17 @@
-//! Flood: a community in which every peer creates its share of messages and every member ends with all
-//! of them.
+//! Flood: epidemic broadcast. Every peer creates its share of the messages, and every member eventually has all of
+//! them.
 //!
-//! A message is pushed to a few neighbors the first time a peer gets it (epidemic push; Demers et al.,
-//! PODC 1987, section 1.4), and every second a peer compares what it has with one random neighbor
-//! (anti-entropy, section 1.3), so that all messages reach all peers under loss, partition, late join
-//! and restart from disk.
+//! A peer pushes a message to a few neighbors when it first receives it (rumor mongering; Demers et al., PODC 1987,
+//! section 1.4), and once a second reconciles with one random neighbor (anti-entropy, section 1.3). All messages
+//! therefore reach all peers despite loss, partitions, late joins and restarts from disk.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod anti_entropy;
 mod config;
-mod held;
+mod deprecated;
+mod id_set;
 mod message;
 mod properties;
-mod sync;
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -22,10 +22,11 @@ use rumormill_core::{Context, Launch, ParameterError, Parameters, PeerId, Protoc
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
+pub use anti_entropy::{DigestBucket, Summary};
 pub use config::Config;
-pub use held::Held;
+pub use deprecated::*;
+pub use id_set::Held;
 pub use message::{Item, ItemId, Message};
-pub use sync::{Shelf, Summary};
 
 /// The name of the target: messages held over messages there are.
 pub const TARGET: &str = "messages";

@@ -1,4 +1,4 @@
-//! What members send each other.
+//! Messages between the members of a flood.
 
 use std::fmt;
 use std::sync::Arc;

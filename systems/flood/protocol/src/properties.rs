@@ -1,4 +1,4 @@
-//! What must hold of a flood.
+//! Correctness properties of a flood.
 
 use rumormill_core::property::Property;
 

@@ -1,4 +1,4 @@
-//! A member alone, and two members that compare.
+//! Unit tests of a single member, and of anti-entropy between two members.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{PeerId, Seat, Signature, Value};
@@ -122,7 +122,7 @@ fn impossible_numbers_and_summaries_are_reported_not_believed() {
         let effects = member.message(PeerId(2), Message::Push { author: PeerId(2), number });
         assert!(matches!(effects.as_slice(), [Effect::Indicate(Indication::Misbehaved { .. })]), "{number}");
     }
-    let shelf = |author| Shelf { author: PeerId(author), prefix: 1, ahead: vec![] };
+    let shelf = |author| DigestBucket { author: PeerId(author), prefix: 1, ahead: vec![] };
     let (low, high) = (PeerId(0), PeerId(u64::MAX));
     let summary = Summary { low, high, shelves: vec![shelf(2), shelf(1)], answer: true };
     let effects = member.message(PeerId(2), Message::Compare(Arc::new(summary)));

@@ -1,15 +1,15 @@
-//! Anti-entropy: two peers compare what they have, and each sends what the other lacks.
+//! Push-pull anti-entropy: two peers exchange digests, and each sends the messages that the other lacks.
 
 use std::sync::Arc;
 
 use rumormill_core::{Context, PeerId, Rng};
 use serde::{Deserialize, Serialize};
 
-use super::held::Author;
+use super::id_set::Author;
 use super::{Flood, Held, Indication, ItemId, Message};
 
-/// Authors in one summary, at most: about 60 kB.
-const SHELVES_MAX: usize = 4_096;
+/// The maximum number of authors in one summary: about 60 kB.
+const BUCKETS_MAX: usize = 4_096;
 /// Numbers beyond a prefix in one summary, at most, over all authors.
 const AHEAD_MAX: usize = 16_384;
 /// Messages in one batch, at most.
@@ -26,15 +26,16 @@ pub struct Summary {
     pub low: PeerId,
     /// Last author that this summary speaks of. Authors in the range without a shelf: nothing is held.
     pub high: PeerId,
-    /// What is held, by author, ascending.
-    pub shelves: Vec<Shelf>,
+    /// Digest buckets, one per author, in ascending order of author.
+    #[doc(alias = "buckets")]
+    pub shelves: Vec<DigestBucket>,
     /// Shall the receiver answer with its own summary when it lacks something?
     pub answer: bool,
 }
 
-/// What a peer has of one author.
+/// The part of an anti-entropy digest that lists the messages a peer has from one author.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Shelf {
+pub struct DigestBucket {
     /// Who.
     pub author: PeerId,
     /// All of 1 to this.
@@ -47,23 +48,23 @@ impl Summary {
     /// A summary of `held`. When there are too many authors for one, it covers a random stretch of them.
     pub fn of(held: &Held, rng: &mut Rng, answer: bool) -> Self {
         let authors = held.authors();
-        if authors.len() <= SHELVES_MAX {
+        if authors.len() <= BUCKETS_MAX {
             return Self::of_range(held, PeerId(0), PeerId(u64::MAX), answer);
         }
-        let start = rng.below((authors.len() - SHELVES_MAX) as u64 + 1) as usize;
+        let start = rng.below((authors.len() - BUCKETS_MAX) as u64 + 1) as usize;
         // The ends of the stretch reach up to its neighbors, so that every author is in some summary.
         let low = if start == 0 { PeerId(0) } else { PeerId(authors[start - 1].author.0 + 1) };
-        let last = authors[start..].get(SHELVES_MAX);
+        let last = authors[start..].get(BUCKETS_MAX);
         let high = last.map_or(PeerId(u64::MAX), |next| PeerId(next.author.0 - 1));
         Self::of_range(held, low, high, answer)
     }
 
     fn of_range(held: &Held, low: PeerId, high: PeerId, answer: bool) -> Self {
         let mut room = AHEAD_MAX;
-        let shelves = within(held, low, high).iter().take(SHELVES_MAX).map(|author| {
+        let shelves = within(held, low, high).iter().take(BUCKETS_MAX).map(|author| {
             let ahead: Vec<u32> = author.ahead.iter().flat_map(|ahead| ahead.iter().copied()).take(room).collect();
             room -= ahead.len();
-            Shelf { author: author.author, prefix: author.prefix, ahead }
+            DigestBucket { author: author.author, prefix: author.prefix, ahead }
         });
         Self { low, high, shelves: shelves.collect(), answer }
     }
@@ -79,13 +80,13 @@ impl Summary {
         ordered && in_range && ahead && self.low <= self.high
     }
 
-    fn shelf(&self, author: PeerId) -> Option<&Shelf> {
+    fn bucket(&self, author: PeerId) -> Option<&DigestBucket> {
         let place = self.shelves.binary_search_by_key(&author, |shelf| shelf.author).ok()?;
         self.shelves.get(place)
     }
 }
 
-impl Shelf {
+impl DigestBucket {
     fn contains(&self, number: u32) -> bool {
         number <= self.prefix || self.ahead.binary_search(&number).is_ok()
     }
@@ -113,7 +114,7 @@ impl Flood {
         within(&self.held, theirs.low, theirs.high)
             .iter()
             .flat_map(|held| {
-                let shelf = theirs.shelf(held.author);
+                let shelf = theirs.bucket(held.author);
                 let numbers = held.numbers().filter(move |&number| !shelf.is_some_and(|shelf| shelf.contains(number)));
                 numbers.map(|number| ItemId { author: held.author, number })
             })

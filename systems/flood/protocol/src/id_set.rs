@@ -1,4 +1,4 @@
-//! Which messages a peer has: a compact set of (author, number).
+//! The ids of the messages that a peer has, as a compact set of (author, sequence number).
 
 use std::collections::BTreeSet;
 
