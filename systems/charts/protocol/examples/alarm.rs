@@ -1,8 +1,9 @@
-//! An alarm clock: a statechart that has another one as a part. The clock shows the time its own way, whatever the alarm does, and
-//! the alarm is off or on, whatever the clock shows: two charts with two states each, where one alone would need four.
+//! An alarm clock: a statechart with an orthogonal component. The clock's display mode and the alarm's on/off state are
+//! independent, so two charts of two states replace one chart of four.
 //!
-//! `cargo run --release -p rumormill-charts --example alarm` prints a day. The part is a machine in the data of the one around it,
-//! which hands it events and hears what it sends. Where it needs no life of its own, `State::region` has both in one chart.
+//! `cargo run --release -p rumormill-charts --example alarm` prints one day. The component is a machine stored in its
+//! container's data; the container dispatches events to it and receives its output. If the component needs no
+//! independent lifetime, `State::region` models both in one chart.
 
 use std::error::Error;
 

@@ -1,8 +1,8 @@
-//! Leader election as a statechart, in the simulator: whatever is lost and whoever is cut off, a term has one leader, and in the
-//! end there is one for all.
+//! Leader election as a statechart, in the simulator. Despite message loss and partitions, each term has at most one
+//! leader, and eventually all peers agree on one.
 //!
-//! `cargo run --release -p rumormill-charts --example election` holds elections in 200 networks, and shows one of them. A type with a
-//! chart is an [`Actor`], and [`Peer`] makes a protocol of it: so it runs wherever a protocol does.
+//! `cargo run --release -p rumormill-charts --example election` runs elections in 200 networks and prints one of them.
+//! A type with a chart is an [`Actor`], and [`Peer`] adapts it to a protocol, so it runs on every runtime.
 #![allow(clippy::unwrap_used, reason = "there is always room for the few events of an election")]
 
 use std::collections::BTreeSet;

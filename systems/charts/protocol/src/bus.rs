@@ -1,17 +1,18 @@
-//! Machines of one program that hear each other: the one with the highest priority that has an event takes it first, and is
-//! done with that before anybody else has a turn (Samek 2008, section 6.3.7: the cooperative kernel). Nothing here
-//! depends on threads or clocks.
+//! An in-process event bus with a cooperative scheduler. The highest-priority machine with a pending event processes it
+//! to completion before any other machine runs (Samek 2008, section 6.3.7: the cooperative kernel). The bus uses no
+//! threads or clocks.
 
 use std::any::Any;
 use std::fmt;
 
 use rumormill_core::Instant;
 
-use crate::{Event, Full, Machine, hears};
+use crate::{Event, Full, Machine, topic_matches};
 
 /// Machines over different data, whose events carry the same.
 ///
-/// What one [transmits](crate::Cx::transmit) goes to all others whose topic [holds](hears) for its key, as between programs.
+/// An event that one [transmits](crate::Cx::transmit) goes to all others whose topic [matches](topic_matches) its key, as
+/// between programs.
 ///
 /// ```
 /// use rumormill_charts::{Bus, Chart, Event, Machine, State};
@@ -113,7 +114,7 @@ impl<P: Clone + Send + 'static> Bus<P> {
     fn tell(&mut self, from: Option<usize>, key: &str, event: &Event<P>) -> usize {
         let mut taken = 0;
         for (nth, member) in self.members.iter_mut().enumerate() {
-            if from != Some(nth) && hears(&member.topic, key) {
+            if from != Some(nth) && topic_matches(&member.topic, key) {
                 match member.machine.take(event.clone()) {
                     Ok(()) => taken += 1,
                     Err(Full) => self.lost += 1,

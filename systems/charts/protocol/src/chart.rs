@@ -1,4 +1,4 @@
-//! A chart whose states are known to fit together.
+//! A validated statechart, and its builder.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -7,9 +7,9 @@ use std::sync::Arc;
 use rumormill_core::chart::Entry;
 
 use crate::Event;
-use crate::checks::ChartError;
 use crate::flat::Function;
 use crate::state::{Action, Guard, Reaction, State};
+use crate::validation::ChartError;
 
 /// A state's number in its chart.
 pub(crate) type Id = u16;
@@ -170,7 +170,7 @@ impl<D, P> Builder<D, P> {
         let has_functions = nodes.iter().any(|node| node.function.is_some());
         let mut chart = Chart { name: self.name, nodes: nodes.into(), start, is_region: false, has_functions };
         chart.check()?;
-        let heard: Vec<_> = chart.ids().map(|id| chart.heard(id)).collect();
+        let heard: Vec<_> = chart.ids().map(|id| chart.handlers(id)).collect();
         let nodes = Arc::get_mut(&mut chart.nodes).into_iter().flatten();
         nodes.zip(heard).for_each(|(node, heard)| node.heard = heard);
         Ok(chart)

@@ -1,4 +1,4 @@
-//! A chart as others see it: its published structure.
+//! Converts a chart to its published structure, which traces and exporters use.
 
 use std::borrow::Cow;
 

@@ -1,4 +1,4 @@
-//! What a chart hears.
+//! Events: a signal name and a payload.
 
 use std::borrow::Cow;
 

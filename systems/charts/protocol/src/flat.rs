@@ -1,4 +1,4 @@
-//! The flat form: a state as a function that answers events, for those who come from miros or from C.
+//! State handler functions: a state written as one function of the event, for users of miros or C.
 
 use crate::{Cx, Event};
 

@@ -1,8 +1,8 @@
-//! Hierarchical statecharts (Harel, "Statecharts: a visual formalism for complex systems", 1987) without I/O, that tell what
-//! they do.
+//! Sans-I/O hierarchical statecharts with built-in tracing (Harel, "Statecharts: a visual formalism for complex
+//! systems", 1987).
 //!
-//! A chart is declared: its states, what leads from one to another, and what is done on the way. So it can be checked and
-//! drawn before anything runs. A [`Machine`] is in one of its states, and takes one event after the other.
+//! A chart declares its states, transitions and actions, so it can be validated and drawn before it runs. A [`Machine`]
+//! is an instance of a chart and processes one event at a time.
 //!
 //! ```
 //! use rumormill_charts::{Chart, Machine, State};
@@ -24,23 +24,23 @@
 //! # Ok::<(), Box<dyn std::error::Error>>(())
 //! ```
 //!
-//! What is done in which order follows Samek's event processor ("Practical UML Statecharts in C/C++", 2008, chapter 4), with local
-//! transitions: a state is not left when the target lies in it. Python's miros does the same, and a test holds both to that,
-//! line by line.
+//! The order of actions follows Samek's event processor ("Practical UML Statecharts in C/C++", 2008, chapter 4), with
+//! local transitions: a state is not exited when it contains the target. Python's miros has the same semantics, and a
+//! test compares the two line by line.
 //!
-//! Regions, histories and final states, which that processor does not have, are as in SCXML (W3C, 2015).
+//! Orthogonal regions, history states and final states, which that processor lacks, follow SCXML (W3C, 2015).
 //!
-//! A [`Peer`] is a machine that talks to others: it runs wherever a protocol runs. On a [`Bus`], machines of one program talk
-//! to each other. A [`Snapshot`] is a machine as data, and [`export`] draws charts.
+//! A [`Peer`] is a machine that exchanges messages and runs on every protocol runtime. A [`Bus`] connects machines
+//! within one program. A [`Snapshot`] is a serializable machine state, and [`export`] draws charts.
 //!
-//! **Bounds.** Events that wait, events that were put off, and timers: [`QUEUE_MAX`] each. Lines of the spy and of the trace
-//! that are kept: [`LINES_MAX`] each, the newest.
+//! **Bounds.** Pending events, deferred events and timers: [`QUEUE_MAX`] each. The spy log and the trace each keep
+//! their newest [`LINES_MAX`] lines.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod bus;
 mod chart;
-mod checks;
-mod cx;
+mod context;
+mod deprecated;
 mod drawing;
 mod event;
 pub mod export;
@@ -53,12 +53,13 @@ mod spy;
 mod state;
 mod timers;
 mod topic;
-mod walk;
+mod transition;
+mod validation;
 
 pub use bus::{Bus, BusError};
 pub use chart::{Builder, Chart};
-pub use checks::ChartError;
-pub use cx::{Cx, Full, QUEUE_MAX};
+pub use context::{Cx, Full, QUEUE_MAX};
+pub use deprecated::*;
 pub use event::Event;
 pub use flat::{Answer, To};
 pub use machine::Machine;
@@ -67,4 +68,5 @@ pub use snapshot::{Snapshot, SnapshotError};
 pub use spy::{LINES_MAX, Step};
 pub use state::{On, State};
 pub use timers::TimerId;
-pub use topic::hears;
+pub use topic::topic_matches;
+pub use validation::ChartError;

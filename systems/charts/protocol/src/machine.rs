@@ -1,4 +1,4 @@
-//! A machine: in one state of its chart, with events that wait. One event is done with before the next begins.
+//! A running instance of a chart, with its event queue. Each event is processed to completion before the next.
 
 use std::borrow::Cow;
 use std::fmt;
@@ -8,16 +8,16 @@ use serde::ser::SerializeStruct as _;
 use serde::{Serialize, Serializer};
 
 use crate::chart::Chart;
-use crate::cx::{Cx, Full, Queues, put};
+use crate::context::{Cx, Full, Queues, put};
 use crate::event::Event;
-use crate::processor::{self, Place};
+use crate::processor::{self, Configuration};
 use crate::spy::{Spy, Step};
 use crate::timers::Timers;
 
 /// A machine in one state of a chart.
 pub struct Machine<D, P = ()> {
     pub(crate) chart: Chart<D, P>,
-    pub(crate) place: Place,
+    pub(crate) place: Configuration,
     pub(crate) data: D,
     pub(crate) queues: Queues<P>,
     pub(crate) timers: Timers<P>,

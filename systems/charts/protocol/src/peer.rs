@@ -1,4 +1,5 @@
-//! A peer whose behavior is a statechart: it runs in the simulator and as a real process, and talks to others by topics.
+//! A peer whose behavior is a statechart. It runs in the simulator or as a real process and communicates by
+//! publish/subscribe topics.
 
 use std::fmt::Debug;
 
@@ -7,7 +8,7 @@ use rumormill_core::{Context, Instant, Launch, ParameterError, Parameters, PeerI
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 
-use crate::{Chart, ChartError, Event, Machine, hears};
+use crate::{Chart, ChartError, Event, Machine, topic_matches};
 
 /// Data over which a chart says how a peer behaves.
 pub trait Actor: Clone + Debug + Serialize + Send + Sync + Sized + 'static {
@@ -23,7 +24,7 @@ pub trait Actor: Clone + Debug + Serialize + Send + Sync + Sized + 'static {
     /// The data of one peer when it boots.
     fn new(seat: Seat) -> Self;
 
-    /// The pattern of those keys that this peer hears: see [`hears`].
+    /// The pattern of those keys that this peer hears: see [`topic_matches`].
     fn topic(&self) -> &str {
         "#"
     }
@@ -122,7 +123,7 @@ impl<A: Actor> Protocol for Peer<A> {
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, message: Self::Message) {
-        let is_heard = |machine: &Machine<A, A::Payload>| hears(machine.data().topic(), &message.key);
+        let is_heard = |machine: &Machine<A, A::Payload>| topic_matches(machine.data().topic(), &message.key);
         if self.machine.as_ref().is_some_and(is_heard) {
             // A machine in whose queue there is no room has no time either: events may be lost, as messages may.
             self.drive(cx, |machine| _ = machine.post(Event::new(message.signal, message.payload)));

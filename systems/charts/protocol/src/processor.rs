@@ -1,8 +1,8 @@
-//! The event processor (Samek 2008, section 4.3). States are asked what they need not be asked here, for a declared chart knows
-//! it: the spy shows those questions, as it does where states are functions.
+//! The event processor (Samek 2008, section 4.3). It probes states for information that a declared chart already has,
+//! so that the spy log matches that of processors whose states are functions.
 //!
-//! A state may have regions: charts that run side by side while the machine is in it. They are machines within the machine,
-//! over the same data. An event is offered to them first, to each of them; when none does anything with it, to the state.
+//! A state may have orthogonal regions: nested machines that share its data and are active while the state is. An event
+//! is offered to every region first, and to the state itself only if no region handles it.
 
 use std::borrow::Cow;
 use std::collections::BTreeMap;
@@ -10,25 +10,25 @@ use std::collections::BTreeMap;
 use serde::Serialize;
 
 use crate::chart::{Chart, Id, Node, Target};
-use crate::cx::Cx;
+use crate::context::Cx;
 use crate::event::Event;
 use crate::flat::Answer;
-use crate::walk::{Restored, Walk};
+use crate::transition::{Restored, Traversal};
 
 const EMPTY: Cow<'static, str> = Cow::Borrowed("EMPTY_SIGNAL");
 
-/// Where a machine, or one of its regions, is in its chart; or was, when the region was left.
+/// The active state of a machine or of one of its regions. For an exited region, the last active state.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Place {
+pub(crate) struct Configuration {
     /// The innermost state.
     pub(crate) state: Id,
     /// The regions of each state that has been entered: those of the states around this one, and of itself, are active.
-    pub(crate) regions: BTreeMap<Id, Vec<Place>>,
+    pub(crate) regions: BTreeMap<Id, Vec<Configuration>>,
     /// The innermost state in which each state was left that somebody goes back to.
     pub(crate) left: BTreeMap<Id, Id>,
 }
 
-impl Place {
+impl Configuration {
     pub(crate) const fn new(state: Id) -> Self {
         Self { state, regions: BTreeMap::new(), left: BTreeMap::new() }
     }
@@ -36,7 +36,7 @@ impl Place {
 
 impl<D, P> Chart<D, P> {
     /// Is a machine that is here in a state of this name, or in one of a region?
-    pub(crate) fn is_at(&self, place: &Place, state: &str) -> bool {
+    pub(crate) fn is_at(&self, place: &Configuration, state: &str) -> bool {
         self.around(place.state).any(|id| {
             let mut regions = self.node(id).regions.iter().zip(place.regions.get(&id).into_iter().flatten());
             self.node(id).name == state || regions.any(|(region, place)| region.is_at(place, state))
@@ -44,22 +44,27 @@ impl<D, P> Chart<D, P> {
     }
 
     /// Is a machine that is here in a final state that lies in no other?
-    pub(crate) fn has_ended(&self, place: &Place) -> bool {
+    pub(crate) fn has_ended(&self, place: &Configuration) -> bool {
         let node = self.node(place.state);
         node.ends.is_some() && node.parent.is_none()
     }
 }
 
 /// Enters the state in which the chart begins, from the outside in.
-pub(crate) fn start<D, P>(chart: &Chart<D, P>, cx: &mut Cx<'_, D, P>) -> Place {
-    let mut place = Place::new(chart.start);
-    Walk { chart, cx, place: &mut place, restored: Restored::Nothing }.begin(chart.start);
+pub(crate) fn start<D, P>(chart: &Chart<D, P>, cx: &mut Cx<'_, D, P>) -> Configuration {
+    let mut place = Configuration::new(chart.start);
+    Traversal { chart, cx, place: &mut place, restored: Restored::Nothing }.begin(chart.start);
     place
 }
 
 /// Offers an event to the state in which the machine is, and to those around it, until one does something with it. Returns
 /// whether one did.
-pub(crate) fn dispatch<D, P>(chart: &Chart<D, P>, place: &mut Place, event: &Event<P>, cx: &mut Cx<'_, D, P>) -> bool {
+pub(crate) fn dispatch<D, P>(
+    chart: &Chart<D, P>,
+    place: &mut Configuration,
+    event: &Event<P>,
+    cx: &mut Cx<'_, D, P>,
+) -> bool {
     let (from, mut asked) = (place.state, Some(place.state));
     // Whoever does nothing with it need not be asked when nobody looks.
     let is_short = !cx.spy.is_on && place.regions.is_empty() && !chart.has_functions;
@@ -85,7 +90,7 @@ pub(crate) fn dispatch<D, P>(chart: &Chart<D, P>, place: &mut Place, event: &Eve
                 return true;
             }
             Reaction::Leads(target) => {
-                Walk { chart, cx, place, restored: Restored::Nothing }.follow(from, id, target);
+                Traversal { chart, cx, place, restored: Restored::Nothing }.follow(from, id, target);
                 cx.spy.step(Some(&event.signal), chart.node(from).name, chart.node(place.state).name);
                 return true;
             }
@@ -96,7 +101,12 @@ pub(crate) fn dispatch<D, P>(chart: &Chart<D, P>, place: &mut Place, event: &Eve
 
 /// Offers an event to all regions of a state; whether one did something with it.
 #[cold]
-fn offer<D, P>(node: &Node<D, P>, places: Option<&mut Vec<Place>>, event: &Event<P>, cx: &mut Cx<'_, D, P>) -> bool {
+fn offer<D, P>(
+    node: &Node<D, P>,
+    places: Option<&mut Vec<Configuration>>,
+    event: &Event<P>,
+    cx: &mut Cx<'_, D, P>,
+) -> bool {
     let Some(places) = places else { return false };
     let had_ended = have_ended(node, places);
     let each = node.regions.iter().zip(&mut *places);
@@ -108,12 +118,12 @@ fn offer<D, P>(node: &Node<D, P>, places: Option<&mut Vec<Place>>, event: &Event
 }
 
 /// Are all regions of a state, if it has any, in their final states?
-fn have_ended<D, P>(node: &Node<D, P>, places: &[Place]) -> bool {
+fn have_ended<D, P>(node: &Node<D, P>, places: &[Configuration]) -> bool {
     node.regions.iter().zip(places).all(|(chart, place)| chart.has_ended(place))
 }
 
 /// Tells a state when all its regions have ended.
-pub(crate) fn tell_end<D, P>(node: &Node<D, P>, places: &[Place], cx: &mut Cx<'_, D, P>) {
+pub(crate) fn tell_end<D, P>(node: &Node<D, P>, places: &[Configuration], cx: &mut Cx<'_, D, P>) {
     let last = node.regions.iter().zip(places).next_back().and_then(|(chart, place)| chart.node(place.state).ends);
     if let Some(ends) = last.filter(|_| have_ended(node, places)) {
         cx.tell_end(ends(node.name));

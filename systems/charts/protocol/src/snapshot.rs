@@ -1,4 +1,5 @@
-//! A machine as data, to be kept and gone on with later, elsewhere, or with a newer chart: states have their names in it.
+//! Serializable machine state. States are stored by name, so a snapshot can be restored later, in another process, or
+//! with a newer chart.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,8 +8,8 @@ use rumormill_core::Instant;
 use serde::{Deserialize, Serialize};
 
 use crate::chart::{Chart, Id};
-use crate::cx::{QUEUE_MAX, Queues};
-use crate::processor::Place;
+use crate::context::{QUEUE_MAX, Queues};
+use crate::processor::Configuration;
 use crate::spy::Spy;
 use crate::timers::{Timer, Timers};
 use crate::{Event, Machine, TimerId};
@@ -30,13 +31,13 @@ pub struct Snapshot<D, P = ()> {
     deferred: Vec<Event<P>>,
     sent: Vec<(String, Event<P>)>,
     now: Instant,
-    timers: Vec<Ahead<P>>,
+    timers: Vec<PendingTimer<P>>,
     last_timer: u64,
 }
 
-/// A timer.
+/// A timer that has not fired yet.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
-struct Ahead<P> {
+struct PendingTimer<P> {
     id: TimerId,
     due: Instant,
     every: Option<Duration>,
@@ -92,7 +93,7 @@ impl<D: Clone, P: Clone> Machine<D, P> {
     pub fn snapshot(&self) -> Snapshot<D, P> {
         let (mut regions, mut left) = (BTreeMap::new(), BTreeMap::new());
         note(&self.chart, &self.place, &mut regions, &mut left);
-        let ahead = self.timers.ahead.iter().map(|(&(due, id), timer)| Ahead {
+        let ahead = self.timers.ahead.iter().map(|(&(due, id), timer)| PendingTimer {
             id,
             due,
             every: timer.every,
@@ -139,7 +140,7 @@ impl<D, P> Machine<D, P> {
         let queues = Queues { ends: ends.into(), next: next.into(), deferred: deferred.into(), sent };
         let last = timers.iter().map(|timer| timer.id.0).max().unwrap_or(0).max(last_timer);
         let mut restored = Timers { last, ..Timers::new(now) };
-        for Ahead { id, due, every, event } in timers {
+        for PendingTimer { id, due, every, event } in timers {
             restored.ahead.insert((due, id), Timer::new(event, every));
         }
         Ok(Self { chart: chart.clone(), place, data, queues, timers: restored, spy: Spy::new(machine.into()) })
@@ -150,7 +151,7 @@ impl<D, P> Machine<D, P> {
 type Names = BTreeMap<String, String>;
 
 /// Writes down where regions are, and where states were left.
-fn note<D, P>(chart: &Chart<D, P>, place: &Place, regions: &mut Names, left: &mut Names) {
+fn note<D, P>(chart: &Chart<D, P>, place: &Configuration, regions: &mut Names, left: &mut Names) {
     let name = |id: Id| chart.node(id).name.to_string();
     left.extend(place.left.iter().map(|(&id, &inner)| (name(id), name(inner))));
     for (&id, places) in &place.regions {
@@ -162,12 +163,17 @@ fn note<D, P>(chart: &Chart<D, P>, place: &Place, regions: &mut Names, left: &mu
 }
 
 /// Where a machine or a region is, by names.
-fn place<D, P>(chart: &Chart<D, P>, state: &str, regions: &Names, left: &Names) -> Result<Place, SnapshotError> {
+fn place<D, P>(
+    chart: &Chart<D, P>,
+    state: &str,
+    regions: &Names,
+    left: &Names,
+) -> Result<Configuration, SnapshotError> {
     let find = |name: &str| {
         let found = chart.ids().find(|&id| chart.node(id).name == name);
         found.ok_or_else(|| SnapshotError::Missing(name.into()))
     };
-    let mut place = Place::new(find(state)?);
+    let mut place = Configuration::new(find(state)?);
     let innermost = chart.node(place.state);
     if let Some(initial) = innermost.initial {
         return Err(SnapshotError::Passed { state: innermost.name, initial: chart.node(initial).name });

@@ -1,5 +1,5 @@
-//! What a machine tells of itself: each thing that a state was asked, and each step that led to another state. The lines are
-//! those of Python's miros, so that whoever reads one can read the other.
+//! Instrumentation: the spy log records every call to a state, and the trace records every transition. Both use the
+//! line format of Python's miros.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;

@@ -1,4 +1,4 @@
-//! Declaring a state: where it lies, what is done on entering and leaving it, and what it does with events.
+//! Declares a state: its parent, its entry and exit actions, and its event handlers.
 
 use std::fmt;
 
@@ -86,6 +86,7 @@ impl<D, P> State<D, P> {
 
     /// Once it is entered, the state around it has come to its end, and hears `done.state.` with its own name (SCXML, section
     /// 3.7). In a region that is the region's name, and once all regions of a state have ended, the state hears its own.
+    #[doc(alias = "final")]
     #[must_use]
     pub fn ends(mut self) -> Self
     where
@@ -170,12 +171,14 @@ impl<D, P> On<D, P> {
 
     /// Goes to a state, and in it to the one where it was when it was left, which begins anew. When it was never there, as
     /// [`go`](On::go).
+    #[doc(alias = "history")]
     pub fn go_back(self, target: &'static str) -> State<D, P> {
         self.to(target, Entry::ShallowHistory)
     }
 
     /// Goes to a state, and in it to the innermost one in which it was when it was left. When it was never there, as
     /// [`go`](On::go).
+    #[doc(alias = "deep_history")]
     pub fn go_back_deep(self, target: &'static str) -> State<D, P> {
         self.to(target, Entry::DeepHistory)
     }
@@ -186,6 +189,7 @@ impl<D, P> On<D, P> {
     }
 
     /// Does this, and stays in whatever state the machine is.
+    #[doc(alias = "internal_transition")]
     pub fn hook(self, reaction: impl Fn(&mut Cx<'_, D, P>, &Event<P>) + Send + Sync + 'static) -> State<D, P> {
         self.run(reaction).end()
     }

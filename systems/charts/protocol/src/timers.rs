@@ -1,4 +1,4 @@
-//! Events that come later, once or again and again. There is no clock here: whoever runs a machine tells it the time.
+//! One-shot and periodic time events. There is no clock: the caller supplies the current time.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use rumormill_core::Instant;
 use serde::{Deserialize, Serialize};
 
 use crate::Event;
-use crate::cx::{Full, QUEUE_MAX};
+use crate::context::{Full, QUEUE_MAX};
 
 /// Which timer: to end it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]

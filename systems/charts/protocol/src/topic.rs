@@ -1,16 +1,16 @@
-//! Who hears what: keys of words with dots between them, and patterns for them, as AMQP's topic exchanges have them (AMQP 0-9-1,
-//! section 3.1.3.3).
+//! Topic matching: dot-separated routing keys and wildcard patterns, as in AMQP topic exchanges (AMQP 0-9-1, section
+//! 3.1.3.3).
 
-/// Does a pattern hold for a key? `*` stands for exactly one word, `#` for any number of words, also none.
+/// Whether a routing key matches a pattern. `*` matches exactly one word, and `#` matches zero or more words.
 ///
 /// ```
-/// use rumormill_charts::hears;
+/// use rumormill_charts::topic_matches;
 ///
-/// assert!(hears("#.man", "heya.man") && hears("#.man", "man") && hears("a.*.c", "a.b.c"));
-/// assert!(!hears("a.*", "a") && !hears("a", "a.b"));
+/// assert!(topic_matches("#.man", "heya.man") && topic_matches("#.man", "man") && topic_matches("a.*.c", "a.b.c"));
+/// assert!(!topic_matches("a.*", "a") && !topic_matches("a", "a.b"));
 /// ```
 #[must_use]
-pub fn hears(pattern: &str, key: &str) -> bool {
+pub fn topic_matches(pattern: &str, key: &str) -> bool {
     let key: Vec<&str> = words(key).collect();
     // For each place in the key: can the pattern so far end before it?
     let mut ends = vec![false; key.len() + 1];
@@ -56,17 +56,17 @@ mod tests {
             pattern in prop::collection::vec(prop::sample::select(vec!["a", "b", "*", "#"]), 0..7),
             key in prop::collection::vec(prop::sample::select(vec!["a", "b"]), 0..7),
         ) {
-            prop_assert_eq!(hears(&pattern.join("."), &key.join(".")), slowly(&pattern, &key));
+            prop_assert_eq!(topic_matches(&pattern.join("."), &key.join(".")), slowly(&pattern, &key));
         }
 
         #[test]
         fn no_text_makes_it_panic(pattern: String, key: String) {
-            let _ = hears(&pattern, &key);
+            let _ = topic_matches(&pattern, &key);
         }
     }
 
     #[test]
     fn many_patterns_of_any_length_take_no_exponential_time() {
-        assert!(!hears(&"#.a.".repeat(2_000), &"a.".repeat(1_999)));
+        assert!(!topic_matches(&"#.a.".repeat(2_000), &"a.".repeat(1_999)));
     }
 }

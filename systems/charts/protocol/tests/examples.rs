@@ -1,4 +1,4 @@
-//! The examples do what they say.
+//! Checks that the examples behave as documented.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 use std::collections::BTreeSet;

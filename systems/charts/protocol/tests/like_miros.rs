@@ -1,6 +1,7 @@
-//! Random charts, run by this crate and by Python's miros: their spies and traces are the same, line by line.
+//! Differential test against Python's miros: random charts produce identical spy logs and traces.
 //!
-//! `cargo xtask test` installs miros from PyPI into `target/miros`, and says so when it cannot; then this is skipped.
+//! `cargo xtask test` installs miros from PyPI into `target/miros`. If that fails, it reports the failure and this test
+//! is skipped.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 use std::collections::BTreeSet;

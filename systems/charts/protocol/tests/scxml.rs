@@ -1,8 +1,8 @@
-//! What SCXML asks of a processor: the tests of the W3C's implementation report that can be put to these charts, as cases of our
-//! own that bear the tests' numbers, and why the others cannot.
+//! SCXML conformance: the applicable tests of the W3C implementation report, rewritten for these charts under their
+//! original numbers, and the reason why each other test does not apply.
 //!
-//! Two things are Samek's and not SCXML's. A transition's action comes before any state is left, not between leaving and
-//! entering; and a state is not left when the target lies in it, unless the transition says so.
+//! Two behaviors follow Samek rather than SCXML. A transition's action runs before any state is exited, not between
+//! exit and entry. A state that contains the target is not exited unless the transition requests it.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 use std::collections::BTreeSet;

@@ -1,4 +1,4 @@
-//! A machine that is stopped at any moment and gone on with from its snapshot does what it would have done.
+//! A machine restored from a snapshot taken at any point behaves as if it had never stopped.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 use std::time::Duration;

@@ -1,11 +1,11 @@
-//! States beside each other, and the ways between them: dagre's algorithm (Gansner, Koutsofios, North, Vo: "A technique for
-//! drawing directed graphs", 1993) says where they lie.
+//! Places sibling states and routes the edges between them with dagre's algorithm (Gansner, Koutsofios, North, Vo: "A
+//! technique for drawing directed graphs", 1993).
 
 use dugong::graphlib::{Graph, GraphOptions};
 use dugong::{EdgeLabel, GraphLabel, NodeLabel, Point};
 
 use super::SvgError;
-use super::layout::{Area, Frame, LINE, Piece, Shape, Way, size};
+use super::layout::{Area, Edge, Frame, LINE, Piece, Shape, size};
 use super::outline::Outline;
 
 /// The states directly in a state, or in one of its regions, or in none.
@@ -107,7 +107,7 @@ fn gather(plan: &Plan, links: &[Link<'_>], states: Vec<(usize, Piece)>) -> Piece
         }
         // A way without a label has no place for one.
         let at = edge.x.zip(edge.y).or(points.first().copied()).unwrap_or_default();
-        all.ways.push(Way { points, label: link.label.into(), at });
+        all.ways.push(Edge { points, label: link.label.into(), at });
     }
     fit(all)
 }

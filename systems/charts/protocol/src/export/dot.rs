@@ -1,5 +1,5 @@
-//! Graphs for Graphviz. A state that has others in it is a cluster, and in it lies a point for its beginning: edges go from and to
-//! that, for clusters have none of their own.
+//! Graphviz export. A compound state is a cluster containing a point for its initial pseudostate. Its edges attach to
+//! that point, because clusters cannot have edges.
 
 use std::fmt::{self, Display};
 

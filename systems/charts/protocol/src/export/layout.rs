@@ -1,5 +1,5 @@
-//! Where everything of a chart lies in a picture. It is [arranged](super::arrange) from the inside out: a state with all that
-//! lies in it is one box for what is around it.
+//! Lays out a whole chart. States are [arranged](super::arrange) from the innermost level outwards, and a compound
+//! state is a single box at its parent's level.
 
 use rumormill_core::chart::{Chart, State};
 
@@ -42,8 +42,8 @@ pub(super) struct Frame {
     pub(super) state: Option<usize>,
 }
 
-/// A line from one to another, and the middle of its label.
-pub(super) struct Way {
+/// A line between two states, and the center of its label.
+pub(super) struct Edge {
     pub(super) points: Vec<(f64, f64)>,
     pub(super) label: String,
     pub(super) at: (f64, f64),
@@ -56,7 +56,7 @@ pub(super) struct Piece {
     pub(super) height: f64,
     /// From the outside in.
     pub(super) frames: Vec<Frame>,
-    pub(super) ways: Vec<Way>,
+    pub(super) ways: Vec<Edge>,
 }
 
 /// A state that is not over yet.
@@ -134,7 +134,7 @@ impl Piece {
         }));
         self.ways.extend(inner.ways.into_iter().map(|way| {
             let points = way.points.into_iter().map(moved).collect();
-            Way { points, at: moved(way.at), ..way }
+            Edge { points, at: moved(way.at), ..way }
         }));
     }
 

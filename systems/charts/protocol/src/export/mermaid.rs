@@ -1,4 +1,4 @@
-//! State diagrams of Mermaid's.
+//! Mermaid state diagram export.
 
 use std::fmt::{self, Display};
 

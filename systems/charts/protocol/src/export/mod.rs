@@ -1,5 +1,5 @@
-//! Charts in formats that other programs read: any [published structure](Chart), be it of a declared chart
-//! ([`drawing`](crate::Chart::drawing)), of a protocol, or of a recorded run.
+//! Exports a chart's [published structure](Chart) to other formats. The structure may come from a declared chart
+//! ([`drawing`](crate::Chart::drawing)), a protocol or a recorded run.
 //!
 //! ```
 //! use rumormill_charts::{Chart, State, export};

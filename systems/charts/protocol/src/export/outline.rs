@@ -1,4 +1,4 @@
-//! The states of a chart as they lie in each other, in the order in which formats write them.
+//! A chart's state hierarchy, in the order in which exporters write it.
 
 use std::collections::BTreeMap;
 

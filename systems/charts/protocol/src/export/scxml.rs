@@ -1,4 +1,4 @@
-//! SCXML (W3C, "State Chart XML: state machine notation for control abstraction", 2015).
+//! SCXML export (W3C, "State Chart XML: state machine notation for control abstraction", 2015).
 
 use std::fmt::{self, Display, Write};
 

@@ -1,4 +1,4 @@
-//! Pictures: a [layout](super::layout) as SVG.
+//! Renders a [layout](super::layout) as SVG.
 
 use std::fmt::{self, Display, Write as _};
 

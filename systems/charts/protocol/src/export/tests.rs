@@ -1,4 +1,4 @@
-//! Charts in other formats.
+//! Tests of the export formats.
 
 use proptest::prelude::*;
 use rumormill_core::chart::{Chart, Entry, State, Transition};

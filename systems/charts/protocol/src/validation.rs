@@ -1,4 +1,4 @@
-//! What is wrong with a chart is found before anything runs.
+//! Static validation of a chart, before any machine runs it.
 
 use std::collections::BTreeSet;
 
@@ -39,8 +39,8 @@ pub enum ChartError {
 }
 
 impl<D, P> Chart<D, P> {
-    /// Where a machine can stay and do nothing with a signal, by the names of state and signal. A rule with a guard counts as
-    /// one that does something. Of regions, those states are named in which none of them does anything with it.
+    /// The (state, signal) pairs for which a machine can rest in the state and ignore the signal. A guarded rule counts
+    /// as handling it. For a state with regions, the states are listed in which no region handles it.
     ///
     /// ```
     /// use rumormill_charts::{Chart, State};
@@ -49,17 +49,20 @@ impl<D, P> Chart<D, P> {
     ///     .state(State::new("shut").on("OPEN").go("open").on("KNOCK").hook(|_, _| {}))
     ///     .state(State::new("open").on("SHUT").go("shut"))
     ///     .begin("shut")?;
-    /// assert_eq!(chart.unheard(&["KNOCK", "SHUT"]), [("open", "KNOCK"), ("shut", "SHUT")]);
-    /// assert_eq!(chart.unheard(&chart.signals()).len(), 3);
+    /// assert_eq!(chart.unhandled(&["KNOCK", "SHUT"]), [("open", "KNOCK"), ("shut", "SHUT")]);
+    /// assert_eq!(chart.unhandled(&chart.signals()).len(), 3);
     /// # Ok::<(), rumormill_charts::ChartError>(())
     /// ```
     #[must_use]
-    pub fn unheard<'a>(&self, signals: &[&'a str]) -> Vec<(&'static str, &'a str)> {
-        signals.iter().flat_map(|signal| self.deaf(signal).into_iter().map(move |state| (state, *signal))).collect()
+    pub fn unhandled<'a>(&self, signals: &[&'a str]) -> Vec<(&'static str, &'a str)> {
+        signals
+            .iter()
+            .flat_map(|signal| self.states_ignoring(signal).into_iter().map(move |state| (state, *signal)))
+            .collect()
     }
 
-    /// The states in which a machine can stay and does nothing with a signal.
-    fn deaf(&self, signal: &str) -> Vec<&'static str> {
+    /// The states in which a machine can rest and ignore a signal.
+    fn states_ignoring(&self, signal: &str) -> Vec<&'static str> {
         let mut deaf = Vec::new();
         for id in self.ids().filter(|&id| self.node(id).initial.is_none()) {
             // What a function hears, only that knows.
@@ -71,7 +74,7 @@ impl<D, P> Chart<D, P> {
                 continue;
             }
             let regions: Vec<_> = self.around(id).flat_map(|id| &self.node(id).regions).collect();
-            let each: Vec<_> = regions.iter().map(|region| region.deaf(signal)).collect();
+            let each: Vec<_> = regions.iter().map(|region| region.states_ignoring(signal)).collect();
             match each.as_slice() {
                 [] => deaf.push(self.node(id).name),
                 each if each.iter().any(Vec::is_empty) => {}
@@ -115,8 +118,8 @@ impl<D, P> Chart<D, P> {
         self.nodes.iter().map(|node| node.name).chain(inner).collect()
     }
 
-    /// Who does something with which signal, in a state or around it.
-    pub(crate) fn heard(&self, id: Id) -> Vec<(&'static str, Id, usize)> {
+    /// The rules of a state and its ancestors, with the signal that each handles.
+    pub(crate) fn handlers(&self, id: Id) -> Vec<(&'static str, Id, usize)> {
         let mut heard: Vec<(&'static str, Id, usize)> = Vec::new();
         for at in self.around(id) {
             for (nth, (signal, _)) in self.node(at).rules.iter().enumerate() {
@@ -180,7 +183,7 @@ mod tests {
         let chart =
             Chart::build("it").state(both.on("GO").go("outer")).state(outer).state(State::new("inner").within("outer"));
         let chart = chart.begin("both").unwrap();
-        let unheard = chart.unheard(&["A", "B", "OUTER", "GO"]);
+        let unheard = chart.unhandled(&["A", "B", "OUTER", "GO"]);
         assert_eq!(unheard, [("inner", "A"), ("inner", "B"), ("a", "OUTER"), ("b", "OUTER"), ("inner", "GO")]);
         assert_eq!(chart.signals(), ["A", "B", "GO", "OUTER"]);
     }

@@ -1,13 +1,13 @@
-//! The way between states: which are left and entered, and in which order (Samek 2008, section 4.3.7). Regions are as in SCXML
-//! (section 3.13): entered in their order, left in the opposite one.
+//! Executes a transition: which states are exited and entered, and in which order (Samek 2008, section 4.3.7). As in
+//! SCXML (section 3.13), regions are entered in document order and exited in reverse order.
 
 use std::borrow::Cow;
 
 use rumormill_core::chart::Entry;
 
 use crate::chart::{Chart, Id, Node, Target};
-use crate::cx::Cx;
-use crate::processor::{Place, tell_end};
+use crate::context::Cx;
+use crate::processor::{Configuration, tell_end};
 
 const ENTRY: Cow<'static, str> = Cow::Borrowed("ENTRY_SIGNAL");
 const EXIT: Cow<'static, str> = Cow::Borrowed("EXIT_SIGNAL");
@@ -23,15 +23,15 @@ pub(crate) enum Restored {
     All,
 }
 
-/// On the way between states.
-pub(crate) struct Walk<'a, 'b, 'c, D, P> {
+/// A transition in progress.
+pub(crate) struct Traversal<'a, 'b, 'c, D, P> {
     pub(crate) chart: &'a Chart<D, P>,
     pub(crate) cx: &'b mut Cx<'c, D, P>,
-    pub(crate) place: &'b mut Place,
+    pub(crate) place: &'b mut Configuration,
     pub(crate) restored: Restored,
 }
 
-impl<'a, D, P> Walk<'a, '_, '_, D, P> {
+impl<'a, D, P> Traversal<'a, '_, '_, D, P> {
     fn node(&self, id: Id) -> &'a Node<D, P> {
         self.chart.node(id)
     }
@@ -94,11 +94,12 @@ impl<'a, D, P> Walk<'a, '_, '_, D, P> {
             Restored::All => true,
         };
         let before = self.place.regions.remove(&id);
-        let mut places = before.unwrap_or_else(|| regions.iter().map(|region| Place::new(region.start)).collect());
+        let mut places =
+            before.unwrap_or_else(|| regions.iter().map(|region| Configuration::new(region.start)).collect());
         for (chart, place) in regions.iter().zip(&mut places) {
             let (target, restored) =
                 if is_restored { (place.state, Restored::All) } else { (chart.start, Restored::Nothing) };
-            Walk { chart, cx: self.cx, place, restored }.begin(target);
+            Traversal { chart, cx: self.cx, place, restored }.begin(target);
         }
         tell_end(self.node(id), &places, self.cx);
         self.place.regions.insert(id, places);
@@ -127,7 +128,7 @@ impl<'a, D, P> Walk<'a, '_, '_, D, P> {
         let mut places = self.place.regions.remove(&id).unwrap_or_default();
         for (chart, place) in self.node(id).regions.iter().zip(&mut places).rev() {
             let mut at = Some(place.state);
-            let mut walk = Walk { chart, cx: self.cx, place, restored: Restored::Nothing };
+            let mut walk = Traversal { chart, cx: self.cx, place, restored: Restored::Nothing };
             while let Some(id) = at {
                 at = walk.exit_to_parent(id);
             }

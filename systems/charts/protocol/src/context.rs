@@ -1,4 +1,4 @@
-//! What a chart's actions can do, and the events that wait for their turn.
+//! The context available to a chart's actions, and the queues of pending and deferred events.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -132,7 +132,7 @@ impl<D, P> Cx<'_, D, P> {
         self.timers.end(|_, event| event.signal == signal)
     }
 
-    /// An event for other machines: those that [hear](crate::hears) this key.
+    /// An event for other machines: those that [hear](crate::topic_matches) this key.
     ///
     /// # Errors
     /// When too many are to be sent in one step.
