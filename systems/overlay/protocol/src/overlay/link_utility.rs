@@ -1,0 +1,68 @@
+//! Records the utility of each of a node's links in the trace. The page shows each note with its link.
+
+use std::cell::OnceCell;
+use std::fmt;
+
+use rumormill_core::{Context, PeerId};
+
+use super::Overlay;
+use super::map::Map;
+use super::wiring::{Explanation, Metric, Objective, Reason, UNREACHABLE, explain};
+
+/// An explanation that is computed only when it is formatted, since most runs are not recorded.
+struct LazyExplanation<'a> {
+    map: &'a Map,
+    explained: &'a OnceCell<Explanation>,
+    explain: &'a dyn Fn() -> Explanation,
+    nth: usize,
+    number: &'a dyn Fn(PeerId) -> u32,
+    metric: Metric,
+}
+
+impl Overlay {
+    /// Records the utility of each link in the trace.
+    pub(super) fn trace_link_utility(&self, cx: &mut Context<'_, Self>, map: &Map) {
+        let explained = OnceCell::new();
+        let view = map.view(cx);
+        let (neighbors, me, metric) = (cx.neighbors, self.seat.peerid, cx.config.metric);
+        // Neighbors come in the order of their numbers, without this node's own.
+        let number = |peer: PeerId| {
+            let place = neighbors.iter().position(|neighbor| *neighbor == peer).map_or(0, |place| place as u32 + 1);
+            place + u32::from(place >= me)
+        };
+        let explain = || explain(&view, Objective::Sum);
+        let links = view.links.len();
+        let (explained, explain, number) = (&explained, &explain, &number);
+        for nth in 0..links {
+            cx.note(LazyExplanation { map, explained, explain, nth, number, metric });
+        }
+    }
+}
+
+impl fmt::Display for LazyExplanation<'_> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let Explanation { cost, links } = self.explained.get_or_init(self.explain);
+        // Whoever is down since has no reason to be a link.
+        let Some(Reason { to, direct, carries, without, instead }) = links.get(self.nth) else { return Ok(()) };
+        // What links cost, in words, and what more of it is.
+        let (costs, unit, cost_more, more) = match self.metric {
+            Metric::Delay => ("costs", " ms", "cost", "more"),
+            Metric::Load => ("costs", "", "cost", "more"),
+            Metric::Bandwidth => ("carries", " Mbit/s", "get", "less"),
+        };
+        let (name, direct) = ((self.number)(self.map.nodes[*to]), direct.abs());
+        write!(f, "link to {name}: {costs} {direct:.1}{unit}, first hop for {carries}; ")?;
+        if *without < UNREACHABLE / 2.0 {
+            write!(f, "without it, all others {cost_more} {:.1}{unit} {more}", without - cost)?;
+        } else {
+            f.write_str("without it, some are not reached")?;
+        }
+        match instead.filter(|(_, with)| *with < UNREACHABLE / 2.0) {
+            Some((other, with)) => {
+                let other = (self.number)(self.map.nodes[other]);
+                write!(f, "; with one to {other} in its place, {:.1}{unit} {more}", with - cost)
+            }
+            None => Ok(()),
+        }
+    }
+}

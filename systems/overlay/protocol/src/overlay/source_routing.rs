@@ -1,0 +1,191 @@
+//! Source routing of packets over the overlay. The sender chooses the whole path, which prevents loops, and retransmits
+//! over another path when no acknowledgement arrives.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+use std::time::Duration;
+
+use rumormill_core::{Context, Instant, PeerId};
+use serde::Serialize;
+use smallvec::SmallVec;
+
+use super::map::Map;
+use super::{Indication, Message, Overlay, Timer};
+
+/// Parcels that a node has under way, at most; further ones are not taken.
+const OPEN_MAX: usize = 4_096;
+
+/// How often a parcel is sent before it is given up.
+const TRIES_MAX: u32 = 10;
+
+/// The timeout for the first acknowledgement. It doubles with each retransmission.
+const INITIAL_TIMEOUT: Duration = Duration::from_millis(1_500);
+
+/// Parcels that a node remembers to have got, so that it gets none twice.
+const SEEN_MAX: usize = 4_096;
+
+/// The most hops of a way.
+const HOPS_MAX: usize = 64;
+
+/// The hops of a packet, ending with the receiver.
+type Path = SmallVec<[PeerId; 4]>;
+
+/// Those by whom a way goes; when it goes straight to the receiver, that one.
+fn between(way: &[PeerId]) -> &[PeerId] {
+    match way {
+        [between @ .., _] if !between.is_empty() => between,
+        direct => direct,
+    }
+}
+
+/// Parcels that a node has sent.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Traffic {
+    open: BTreeMap<u64, Open>,
+    next: u64,
+    /// The best paths, as long as nobody's links change: `ways_for` is the sum of all.
+    ways: BTreeMap<PeerId, Option<Path>>,
+    ways_for: u64,
+    /// Those that it got last, by who sent them and their numbers, the oldest first.
+    seen: BTreeSet<(PeerId, u64)>,
+    order: VecDeque<(PeerId, u64)>,
+    /// Parcels of the made-up load that were sent, and that are over.
+    sent: u64,
+    pub(super) over: u64,
+}
+
+/// A parcel that is under way.
+#[derive(Clone, Debug, Serialize)]
+struct Open {
+    to: PeerId,
+    bytes: Vec<u8>,
+    tries: u32,
+    /// Nodes by which it did not get there.
+    avoided: Vec<PeerId>,
+    /// Whom it went by last, and the receiver.
+    way: Path,
+    since: Instant,
+    is_load: bool,
+}
+
+impl Traffic {
+    /// Numbers of an earlier life are not used again: answers to them may still be under way.
+    pub(super) fn begin_at(&mut self, number: u64) {
+        self.next = number;
+    }
+
+    /// Is this the first time that this parcel comes?
+    fn is_new(&mut self, parcel: (PeerId, u64)) -> bool {
+        if !self.seen.insert(parcel) {
+            return false;
+        }
+        self.order.push_back(parcel);
+        if self.order.len() > SEEN_MAX
+            && let Some(oldest) = self.order.pop_front()
+        {
+            self.seen.remove(&oldest);
+        }
+        true
+    }
+}
+
+impl Overlay {
+    /// Sends something over the best path.
+    pub(super) fn send(&mut self, cx: &mut Context<'_, Self>, to: PeerId, bytes: Vec<u8>, is_load: bool) {
+        if self.traffic.open.len() >= OPEN_MAX {
+            return cx.indicate(Indication::Lost { to });
+        }
+        self.traffic.next += 1;
+        let number = self.traffic.next;
+        let open = Open { to, bytes, tries: 0, avoided: Vec::new(), way: Path::new(), since: cx.now, is_load };
+        self.traffic.open.insert(number, open);
+        self.transmit_packet(cx, number);
+    }
+
+    /// Sends or retransmits a packet. A retransmission uses a path that is node-disjoint from the earlier ones, if one
+    /// exists.
+    pub(super) fn transmit_packet(&mut self, cx: &mut Context<'_, Self>, number: u64) {
+        let Some(mut open) = self.traffic.open.remove(&number) else { return };
+        if open.tries >= TRIES_MAX {
+            cx.indicate(Indication::Lost { to: open.to });
+            return self.finish_packet(cx, open.is_load);
+        }
+        open.avoided.extend(between(&std::mem::take(&mut open.way)));
+        let mut way = self.best_path(cx, open.to, &open.avoided);
+        if way.is_none() && !open.avoided.is_empty() {
+            // All have been tried: what failed may work again.
+            open.avoided.clear();
+            way = self.best_path(cx, open.to, &[]);
+        }
+        let mut used = open.avoided.clone();
+        for copy in 1..=cx.config.copies {
+            let Some(next) = way.take() else { break };
+            open.way.extend(between(&next).iter().copied());
+            used.extend(between(&next));
+            self.forward(cx, (cx.me, number), next, open.bytes.clone());
+            if copy < cx.config.copies {
+                way = self.best_path(cx, open.to, &used);
+            }
+        }
+        cx.set_timer(INITIAL_TIMEOUT * (1 << open.tries.min(4)), Timer::Parcel(number));
+        open.tries += 1;
+        self.traffic.open.insert(number, open);
+    }
+
+    /// The cheapest path to `to` that passes none of the nodes in `avoided`.
+    fn best_path(&mut self, cx: &Context<'_, Self>, to: PeerId, avoided: &[PeerId]) -> Option<Path> {
+        let find = |this: &Self| Map::of(this, cx).path(cx, to, avoided).filter(|way| way.len() <= HOPS_MAX);
+        if !avoided.is_empty() {
+            return find(self).map(Path::from);
+        }
+        if std::mem::replace(&mut self.traffic.ways_for, self.states.sum()) != self.states.sum() {
+            self.traffic.ways.clear();
+        }
+        if let Some(known) = self.traffic.ways.get(&to) {
+            return known.clone();
+        }
+        let way = find(self).map(Path::from);
+        self.traffic.ways.insert(to, way.clone());
+        way
+    }
+
+    /// Hands a parcel to the next on its way, or has it.
+    pub(super) fn forward(&mut self, cx: &mut Context<'_, Self>, of: (PeerId, u64), path: Path, bytes: Vec<u8>) {
+        match path.first() {
+            Some(&next) if path.len() <= HOPS_MAX => cx.send(next, Message::Parcel { of, path, bytes }),
+            Some(_) => {}
+            None => {
+                if self.traffic.is_new(of) {
+                    cx.indicate(Indication::Got { from: of.0, bytes });
+                }
+                cx.send(of.0, Message::Arrived { number: of.1 });
+            }
+        }
+    }
+
+    /// A parcel is there.
+    pub(super) fn handle_arrived(&mut self, cx: &mut Context<'_, Self>, number: u64) {
+        let Some(open) = self.traffic.open.remove(&number) else { return };
+        cx.indicate(Indication::Arrived { to: open.to, tries: open.tries, took: cx.now.since(open.since) });
+        self.finish_packet(cx, open.is_load);
+    }
+
+    fn finish_packet(&mut self, cx: &mut Context<'_, Self>, is_load: bool) {
+        if is_load {
+            self.traffic.over += 1;
+            self.report(cx);
+        }
+    }
+
+    /// Sends the next parcel of the made-up load to anybody.
+    pub(super) fn think(&mut self, cx: &mut Context<'_, Self>) {
+        if self.traffic.sent >= cx.config.parcels {
+            return;
+        }
+        if let Some(&to) = cx.rng.choose(cx.neighbors) {
+            self.traffic.sent += 1;
+            self.send(cx, to, self.traffic.sent.to_be_bytes().to_vec(), true);
+        }
+        let pause = cx.rng.between(cx.config.think / 2, cx.config.think * 3 / 2);
+        cx.set_timer(pause, Timer::Think);
+    }
+}

@@ -1,0 +1,91 @@
+//! Prunes the candidates before the best-response search, keeping those that could be part of a sufficiently cheaper
+//! wiring.
+//!
+//! Savings are submodular: a set of links saves at most the sum of what each saves when added alone to the current
+//! links. One link's saving is computed by visiting only the nodes that it brings closer, whereas the search traverses
+//! the whole graph for each candidate. In a stable overlay most nodes can skip the search.
+
+use super::graph::UNREACHABLE;
+use super::k_median::{LEAST_GAIN, Objective};
+use super::view::View;
+
+/// Those candidates that could be part of a choice which saves more than this share of the cost. The first `present` candidates
+/// are the links now, of which the last `free` can be replaced. When none is left, no search finds anything.
+pub(super) fn promising(
+    view: &View<'_>,
+    candidates: &[usize],
+    present: usize,
+    free: usize,
+    objective: Objective,
+    epsilon: f64,
+) -> Vec<usize> {
+    let (present, others) = candidates.split_at(present);
+    let cheapened = |costs: &[f64], nodes: &[usize]| {
+        let mut costs = costs.to_vec();
+        view.graph.cheapen(view.metric, nodes.iter().map(|&to| (to, view.direct[to])), view.me, &mut costs);
+        costs
+    };
+    let now = cheapened(&vec![f64::INFINITY; view.graph.count()], present);
+    // Nothing is better than links to all at once.
+    let with_all = cheapened(&now, others);
+    // Whom nobody reaches costs the same whatever is chosen.
+    let counts = |to: &usize| *to != view.me && with_all[*to] < UNREACHABLE;
+    let counted: Vec<usize> = (0..now.len()).filter(counts).collect();
+    let total =
+        |costs: &[f64]| objective.total(counted.iter().map(|&to| (costs[to].min(UNREACHABLE), view.weights[to])));
+    let cost = total(&now);
+    let wanted = (epsilon + LEAST_GAIN) * cost.abs();
+    if cost - total(&with_all) <= wanted {
+        return Vec::new();
+    }
+    if objective == Objective::Worst {
+        return others.to_vec(); // the farthest may need several links to get nearer
+    }
+    let gains: Vec<f64> = others.iter().map(|&to| cost - total(&cheapened(&now, &[to]))).collect();
+    let mut greatest = gains.clone();
+    greatest.sort_by(|one, other| other.total_cmp(one));
+    greatest.truncate(free);
+    let (all, least) = (greatest.iter().sum::<f64>(), greatest.last().copied().unwrap_or(0.0));
+    // One that is not among the greatest takes the place of the least of those.
+    let best_with = |gain: f64| all - (least - gain).max(0.0);
+    others.iter().zip(gains).filter(|(_, gain)| best_with(*gain) > wanted).map(|(&to, _)| to).collect()
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use rumormill_core::Rng;
+
+    use super::super::{BestResponse, Graph, Metric, Offers, Policy as _};
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn what_is_left_out_is_in_no_choice_that_saves_enough(seed: u64, epsilon in 0.0..0.3, metric in 0..2, worst: bool) {
+            let (mut rng, nodes) = (Rng::new(seed), 14);
+            let metric = [Metric::Delay, Metric::Bandwidth][metric as usize];
+            let mut cost = || metric.heard(1 + rng.below(100_000) as u32);
+            let mut graph = Graph::new(nodes);
+            (1..nodes).for_each(|node| graph.set(node, [(node * 5 % nodes, cost()), (node * 3 % nodes, cost())]));
+            let direct: Vec<f64> = (0..nodes).map(|to| if to == 0 { f64::INFINITY } else { cost() }).collect();
+            let (graph, direct, weights, links) = (&graph, &direct, &vec![1.0; nodes], &[3, 9]);
+            let view = View { me: 0, graph, direct, weights, links, degree: 2, metric };
+            let objective = if worst { Objective::Worst } else { Objective::Sum };
+
+            let candidates: Vec<usize> = [3, 9].into_iter().chain((1..nodes).filter(|to| !links.contains(to))).collect();
+            let offers = Offers::of(&view, candidates.clone(), objective);
+            let (now, best) = (offers.cost(&[0, 1]), offers.cost(&offers.best(&[], 2)));
+            let kept = promising(&view, &candidates, 2, 2, objective, epsilon);
+            let policy = BestResponse { objective, epsilon, ..BestResponse::default() };
+            let chosen = policy.choose(&view, &mut Rng::new(1));
+            if best < now - (epsilon + 1e-6) * now.abs() {
+                let places = chosen.iter().map(|to| candidates.iter().position(|other| other == to).unwrap());
+                let cost = offers.cost(&places.collect::<Vec<_>>());
+                prop_assert!((cost - best).abs() <= 1e-6 * best.abs(), "{} where {} was possible", cost, best);
+                prop_assert!(chosen.iter().all(|to| links.contains(to) || kept.contains(to)));
+            } else if kept.is_empty() {
+                prop_assert_eq!(chosen, vec![3, 9]);
+            }
+        }
+    }
+}
