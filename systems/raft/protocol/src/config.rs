@@ -1,9 +1,9 @@
-//! What all members share.
+//! The configuration that all members share, and injected bugs.
 
 use std::time::Duration;
 
-/// Heartbeats within the least time that a follower waits: one or two may be lost.
-const BEATS: u32 = 4;
+/// Heartbeats per minimum election timeout, so that one or two may be lost.
+const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 
 /// What all members share.
 #[derive(Clone, Debug)]
@@ -11,7 +11,8 @@ pub struct Config {
     /// How long a follower waits for its leader, at least; at most twice as long. Also for how long after a word
     /// from its leader it votes for nobody else.
     pub timeout: Duration,
-    /// How often a leader tells that it is there, at least; each time is drawn, up to a quarter sooner.
+    /// Heartbeat interval. Each interval is drawn at random, up to a quarter shorter.
+    #[doc(alias = "heartbeat_interval")]
     pub beat_every: Duration,
     /// Messages with entries under way to one member, at most. What is proposed meanwhile goes together.
     pub window: usize,
@@ -20,14 +21,15 @@ pub struct Config {
     pub batch_bytes: usize,
     /// Entries that may wait to be committed; at this bound the leader refuses further commands.
     pub uncommitted_max: u64,
-    /// A mistake to make on purpose, so that tests and lessons can see it found.
-    pub flaw: Option<Flaw>,
+    /// Injected bug, so that tests and lessons can show the checkers finding it.
+    #[doc(alias = "injected_bug")]
+    pub flaw: Option<InjectedBug>,
 }
 
-/// A mistake that implementations of Raft have made.
+/// A bug that Raft implementations have had, injected to show that the checkers find it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum Flaw {
+pub enum InjectedBug {
     /// The vote is not on disk: a member that reboots votes a second time in a term.
     ForgetsVotes,
     /// Entries of earlier terms are committed by counting who has them (figure 8 of the paper).
@@ -42,7 +44,7 @@ impl Config {
     pub fn new(timeout: Duration) -> Self {
         Self {
             timeout,
-            beat_every: timeout / BEATS,
+            beat_every: timeout / HEARTBEATS_PER_TIMEOUT,
             window: 8,
             batch_bytes: 32 * 1024,
             uncommitted_max: 10_000,

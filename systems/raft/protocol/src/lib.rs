@@ -1,59 +1,63 @@
-//! Raft: a replicated log. Members agree on one order of commands, whatever crashes, is lost or cut off, as long
-//! as more than half of them can talk to each other and keep their disks.
+//! Raft consensus: a replicated log. Members agree on one order of commands despite crashes, message loss and
+//! partitions, as long as a quorum (a majority) can communicate and keeps its disks.
 //!
-//! Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (USENIX ATC 2014), with what
-//! Ongaro's dissertation ("Consensus: Bridging Theory and Practice", Stanford 2014) adds: a question before the
-//! vote (section 9.6), changes of membership one at a time (4.1 to 4.3), handing over leadership (3.10), the read
-//! index (6.4), and leaders who step down when no majority answers (6.2). Section numbers in this module are the
-//! dissertation's.
+//! The algorithm is that of Ongaro and Ousterhout, "In Search of an Understandable Consensus Algorithm" (USENIX ATC
+//! 2014), with extensions from Ongaro's dissertation ("Consensus: Bridging Theory and Practice", Stanford 2014):
+//! PreVote (section 9.6), single-server membership changes (4.1 to 4.3), leadership transfer (3.10), ReadIndex (6.4),
+//! and leaders that step down when no quorum responds (6.2). Section numbers in this crate refer to the dissertation.
 //!
-//! It is a machine without a will of its own, made to be embedded
-//! ([`Context::embed`](rumormill_core::Context::embed)): the layer above founds the group, proposes commands,
-//! applies what is [committed](Indication::Committed), lets members in and out, and keeps and transfers
-//! snapshots of what it has applied. [`Journal`] is a small such layer.
+//! [`Raft`] is a passive state machine that is meant to be embedded
+//! ([`Context::embed`](rumormill_core::Context::embed)). The layer above bootstraps the group, proposes commands,
+//! applies [committed](Indication::Committed) ones, adds and removes members, and stores and transfers snapshots of its
+//! applied state. [`ReplicatedLog`] is a small example of such a layer.
 //!
-//! **Incarnations.** A peer that lost its disk no longer knows for whom it voted and what it acknowledged. If it
-//! went on as before, two leaders could be elected in one term and committed entries could be lost. So it comes
-//! back as somebody else: a [`Member`] of the same peer in a fresh incarnation, which nobody counts until a
-//! leader has removed the old one and added the new one. The layer above hears that it
-//! [knocks](Indication::Knocks), and decides.
+//! **Incarnations.** A peer that has lost its disk no longer knows how it voted or which entries it acknowledged. If it
+//! continued as the same member, two leaders could be elected in one term and committed entries could be lost. It
+//! therefore returns as a different [`Member`]: the same peer in a fresh incarnation, which counts in no quorum until a
+//! leader has removed the old incarnation and added the new one. The layer above receives its [join
+//! request](Indication::Knocks) and decides whether to admit it.
 //!
-//! **Disk.** Nothing is answered before it is durable: the runtime holds back what an activation sends until its
-//! writes are. A leader counts itself at once, because nobody can acknowledge an entry that left it before its
-//! own write was done.
+//! **Durability.** A member responds only once its writes are durable: the runtime holds back an activation's messages
+//! until then. A leader counts itself towards a quorum at once, because an entry cannot leave it, and so cannot be
+//! acknowledged, before its own write completes.
 //!
-//! **Bounds.** Messages under way to a follower: [`Config::window`], each of [`Config::batch_bytes`]. Entries
-//! that wait to be committed: [`Config::uncommitted_max`]. Requests to confirm: [`CONFIRMS_MAX`]. Members:
+//! **Bounds.** Messages in flight to a follower: [`Config::window`], each of at most [`Config::batch_bytes`].
+//! Uncommitted entries: [`Config::uncommitted_max`]. Pending ReadIndex requests: [`READ_INDEX_MAX`]. Members:
 //! [`MEMBERS_MAX`]. The log grows until the layer above [compacts](Request::Compact) it.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod change;
+mod append_entries;
 mod config;
-mod confirm;
-mod disk;
-mod elect;
+mod deprecated;
 pub mod election;
-mod follow;
-mod follower;
-pub mod journal;
-mod lead;
+mod install_snapshot;
+mod leader_state;
+mod leadership_transfer;
 mod log;
+mod membership;
 mod message;
-mod replicate;
+mod persistent_state;
+mod progress;
+mod read_index;
+pub mod replicated_log;
+mod replication;
 mod request;
+mod request_vote;
 
 use std::collections::BTreeSet;
 
 use rumormill_core::{Context, Duration, Instant, PeerId, Protocol};
 use serde::Serialize;
 
-pub use config::{Config, Flaw};
-pub use confirm::CONFIRMS_MAX;
-use disk::{Id, Stored, Vote};
-pub use journal::Journal;
-use lead::Lead;
+pub use config::{Config, InjectedBug};
+#[allow(deprecated)]
+pub use deprecated::{CONFIRMS_MAX, Flaw, Journal, Mark, journal};
+use leader_state::LeaderState;
 use log::Log;
-pub use message::{Body, Command, Entry, MEMBERS_MAX, Mark, Member, Message, Payload};
+pub use message::{Body, Command, Entry, MEMBERS_MAX, Member, Message, Payload, SnapshotMetadata};
+use persistent_state::{Id, Stored, Vote};
+pub use read_index::READ_INDEX_MAX;
+pub use replicated_log::ReplicatedLog;
 pub use request::{Change, Indication, Refusal, Request};
 
 /// One member, or a peer that would like to be one.
@@ -81,7 +85,7 @@ enum State {
     Learner,
     Follower,
     Candidate(Ballot),
-    Leader(Box<Lead>),
+    Leader(Box<LeaderState>),
 }
 
 /// An election as its candidate sees it.
@@ -109,9 +113,11 @@ pub enum Role {
 /// What a timer hands back.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// Look whether there is still a leader. There is always one such timer.
+    /// Election timeout check. Exactly one such timer is always set.
+    #[doc(alias = "ElectionTimeout")]
     Patience,
-    /// The leader of this term tells that it is there.
+    /// Heartbeat of the leader of this term.
+    #[doc(alias = "Heartbeat")]
     Beat(u64),
 }
 
@@ -165,28 +171,28 @@ impl<C: Command> Protocol for Raft<C> {
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         match Stored::load(cx) {
             Ok(Some(Stored { id, vote, log })) => (self.id, self.vote, self.log) = (id, vote, log),
-            Ok(None) => self.be_new(cx),
+            Ok(None) => self.init_incarnation(cx),
             // As good as lost: what it promised is not known.
-            Err(disk::Unreadable) => {
+            Err(persistent_state::Unreadable) => {
                 cx.note("the disk cannot be read, and is emptied");
                 Stored::<C>::wipe(cx);
-                self.be_new(cx);
+                self.init_incarnation(cx);
             }
         }
-        self.commit = self.log.mark().index;
+        self.commit = self.log.snapshot_metadata().index;
         if self.is_member(cx.me) {
             self.state = State::Follower;
         }
         cx.enter(self.role().name());
         self.heard_at = cx.now;
-        self.wait_anew(cx);
+        self.reset_election_timeout(cx);
         cx.set_timer(self.patience, Timer::Patience);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message<C>) {
         let Message { incarnation, term, body } = message;
         let sender = Member { peer: from, incarnation };
-        if self.would_disturb(cx, &body) {
+        if self.is_disruptive(cx, &body) {
             let beforehand = matches!(body, Body::Ask { beforehand: true, .. });
             return self.tell(cx, from, Body::Vote { beforehand, granted: false });
         }
@@ -195,20 +201,20 @@ impl<C: Command> Protocol for Raft<C> {
             self.follow(cx, None);
         }
         match body {
-            Body::Hello => self.hear_knock(cx, sender),
+            Body::Hello => self.on_join_request(cx, sender),
             Body::Ask { beforehand, last_index, last_term, .. } => {
-                self.answer_ask(cx, sender, term, beforehand, (last_term, last_index));
+                self.on_request_vote(cx, sender, term, beforehand, (last_term, last_index));
             }
             Body::Vote { beforehand, granted } => self.count_vote(cx, sender, term, beforehand, granted),
             Body::Append { round, prev_index, prev_term, commit, entries } => {
-                let append = follow::Append { round, prev_index, prev_term, commit, entries };
-                self.hear_leader(cx, sender, term, append);
+                let append = append_entries::AppendEntries { round, prev_index, prev_term, commit, entries };
+                self.on_append_entries(cx, sender, term, append);
             }
-            Body::Appended { round, index } => self.hear_appended(cx, sender, term, round, index),
+            Body::Appended { round, index } => self.on_append_accepted(cx, sender, term, round, index),
             Body::Missing { round, prev_index, hint_index, hint_term } => {
-                self.hear_missing(cx, sender, term, round, prev_index, (hint_index, hint_term));
+                self.on_append_rejected(cx, sender, term, round, prev_index, (hint_index, hint_term));
             }
-            Body::TakeOver => self.take_over(cx, sender, term),
+            Body::TakeOver => self.on_timeout_now(cx, sender, term),
         }
     }
 
@@ -216,30 +222,30 @@ impl<C: Command> Protocol for Raft<C> {
         match timer {
             Timer::Patience => {
                 if cx.now >= self.deadline {
-                    self.lose_patience(cx);
+                    self.on_election_timeout(cx);
                 }
                 // At most as long as anybody waits, also when the clock was set back.
                 let rest = self.deadline.since(cx.now).min(cx.config.timeout * 2);
                 cx.set_timer(rest.max(Duration::from_millis(1)), Timer::Patience);
             }
-            Timer::Beat(term) if term == self.vote.term => self.beat(cx),
+            Timer::Beat(term) if term == self.vote.term => self.heartbeat(cx),
             Timer::Beat(_) => {}
         }
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request<C>) {
         match request {
-            Request::Found { members } => self.found(cx, members),
+            Request::Found { members } => self.bootstrap(cx, members),
             Request::Propose(command) => self.propose(cx, command),
-            Request::Change(change) => self.change(cx, change),
+            Request::Change(change) => self.change_membership(cx, change),
             Request::Compact { upto } => {
                 let upto = upto.min(self.commit);
                 self.log.compact(cx, upto);
             }
-            Request::Installed(mark) => self.install(cx, mark),
-            Request::Confirm { id } => self.confirm(cx, id),
+            Request::Installed(mark) => self.install_snapshot(cx, mark),
+            Request::Confirm { id } => self.read_index(cx, id),
             Request::Campaign => self.campaign(cx),
-            Request::HandOver { to } => self.hand_over(cx, to),
+            Request::HandOver { to } => self.transfer_leadership(cx, to),
             Request::StartOver => self.start_over(cx),
         }
     }
@@ -296,15 +302,15 @@ impl<C: Command> Raft<C> {
 
     /// Up to here its log is compacted.
     #[must_use]
-    pub fn compacted(&self) -> &Mark {
-        self.log.mark()
+    pub fn compacted(&self) -> &SnapshotMetadata {
+        self.log.snapshot_metadata()
     }
 
-    /// What a snapshot of the layer above goes with when that has applied everything up to `index`: up to
-    /// [`Raft::commit`], and not before [`Raft::compacted`].
+    /// The metadata for a snapshot of the layer above that has applied everything up to `index`, which must lie between
+    /// [`Raft::compacted`] and [`Raft::commit`].
     #[must_use]
-    pub fn mark_at(&self, index: u64) -> Option<Mark> {
-        self.log.mark_at(index).filter(|_| index <= self.commit)
+    pub fn snapshot_metadata_at(&self, index: u64) -> Option<SnapshotMetadata> {
+        self.log.snapshot_metadata_at(index).filter(|_| index <= self.commit)
     }
 
     /// The term of an entry of its log; none when it has none there, or no longer.
@@ -348,10 +354,10 @@ impl<C: Command> Raft<C> {
         self.log.members().binary_search(&self.me(peer)).is_ok()
     }
 
-    /// The peer's first boot, or its first with an empty disk.
-    fn be_new(&mut self, cx: &mut Context<'_, Self>) {
+    /// Begins an incarnation, at the peer's first boot or its first with an empty disk.
+    fn init_incarnation(&mut self, cx: &mut Context<'_, Self>) {
         let fresh = 1 + cx.rng.below(u64::from(u32::MAX)) as u32;
-        let incarnation = if cx.config.flaw == Some(Flaw::ReusesIncarnations) { 0 } else { fresh };
+        let incarnation = if cx.config.flaw == Some(InjectedBug::ReusesIncarnations) { 0 } else { fresh };
         self.id = Id { incarnation, removed: false };
         self.id.save(cx);
     }
@@ -360,24 +366,23 @@ impl<C: Command> Raft<C> {
     fn start_over(&mut self, cx: &mut Context<'_, Self>) {
         Stored::<C>::wipe(cx);
         (self.vote, self.log, self.commit) = (Vote::default(), Log::default(), 0);
-        self.be_new(cx);
+        self.init_incarnation(cx);
         self.follow(cx, None);
-        self.wait_anew(cx);
+        self.reset_election_timeout(cx);
     }
 
     fn tell(&self, cx: &mut Context<'_, Self>, to: PeerId, body: Body<C>) {
         cx.send(to, Message { incarnation: self.id.incarnation, term: self.vote.term, body });
     }
 
-    /// Waits for a leader or a candidate; for how long is drawn anew each time, or votes would be split again
-    /// and again.
-    fn wait_anew(&mut self, cx: &mut Context<'_, Self>) {
+    /// Restarts the election timeout. It is randomized each time to avoid repeated split votes.
+    fn reset_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
         self.patience = cx.rng.between(cx.config.timeout, cx.config.timeout * 2);
         self.deadline = cx.now + self.patience;
     }
 
-    /// Becomes something else; what it was before.
-    fn turn(&mut self, cx: &mut Context<'_, Self>, state: State) -> State {
+    /// Enters a state and returns the previous one.
+    fn set_state(&mut self, cx: &mut Context<'_, Self>, state: State) -> State {
         let (before, after) = (self.role(), state.role());
         if before != after {
             cx.exit(before.name());
@@ -386,8 +391,8 @@ impl<C: Command> Raft<C> {
         std::mem::replace(&mut self.state, state)
     }
 
-    /// Hears who leads, or that nobody does yet.
-    fn learn(&mut self, cx: &mut Context<'_, Self>, leader: Option<Member>) {
+    /// Records the leader, or that there is none yet.
+    fn set_leader(&mut self, cx: &mut Context<'_, Self>, leader: Option<Member>) {
         if self.leader != leader {
             self.leader = leader;
             cx.indicate(Indication::LeaderIs { member: leader, term: self.vote.term });
@@ -398,18 +403,18 @@ impl<C: Command> Raft<C> {
     fn follow(&mut self, cx: &mut Context<'_, Self>, leader: Option<Member>) {
         let state = if self.is_member(cx.me) { State::Follower } else { State::Learner };
         if self.role() != state.role() {
-            let before = self.turn(cx, state);
-            self.learn(cx, leader);
+            let before = self.set_state(cx, state);
+            self.set_leader(cx, leader);
             if let State::Leader(lead) = before {
-                self.wait_anew(cx);
-                self.disappoint(cx, *lead);
+                self.reset_election_timeout(cx);
+                self.fail_pending(cx, *lead);
             }
         }
-        self.learn(cx, leader);
+        self.set_leader(cx, leader);
     }
 
-    /// Answers what waited for a leader that leads no more.
-    fn disappoint(&mut self, cx: &mut Context<'_, Self>, lead: Lead) {
+    /// Fails the requests that were pending when this peer lost leadership.
+    fn fail_pending(&mut self, cx: &mut Context<'_, Self>, lead: LeaderState) {
         let leader = self.leader.map(|leader| leader.peer);
         for (id, _) in lead.confirms {
             cx.indicate(Indication::Unconfirmed { id, leader });

@@ -1,8 +1,8 @@
-//! The log: entries after a mark, in memory and on disk, a key each.
+//! The log and its compaction: the entries after the last snapshot, in memory and on disk, with one key per entry.
 //!
-//! A crash may keep any prefix of what was being written, so the order of writes matters: entries are removed
-//! from the last one down and appended from the first one up, which leaves no gap; a mark is written before
-//! what it replaces is forgotten.
+//! A crash may keep any prefix of the pending writes, so their order matters. Entries are truncated from the last one
+//! down and appended from the first one up, which leaves no gap. Snapshot metadata is written before the entries that
+//! it replaces are deleted.
 
 use std::collections::VecDeque;
 
@@ -10,19 +10,19 @@ use rumormill_core::Context;
 use serde::Serialize;
 
 use super::Raft;
-use super::disk::{Unreadable, decode, encode};
-use super::message::{Command, Entry, Mark, Member, Payload};
+use super::message::{Command, Entry, Member, Payload, SnapshotMetadata};
+use super::persistent_state::{Unreadable, decode, encode};
 
 /// Before the index of an entry (8 bytes, big-endian) in its key.
 const ENTRY: &[u8] = b"entry/";
 
-/// Where the mark is.
-const MARK: &[u8] = b"mark";
+/// The disk key of the snapshot metadata.
+const SNAPSHOT_METADATA: &[u8] = b"mark";
 
 /// The log.
 #[derive(Clone, Debug, Serialize)]
 pub(super) struct Log<C> {
-    mark: Mark,
+    mark: SnapshotMetadata,
     /// The entries after the mark.
     slots: VecDeque<Slot<C>>,
     /// Where among them membership changes, ascending.
@@ -38,7 +38,7 @@ struct Slot<C> {
 
 impl<C> Default for Log<C> {
     fn default() -> Self {
-        Self { mark: Mark::default(), slots: VecDeque::new(), changes: Vec::new() }
+        Self { mark: SnapshotMetadata::default(), slots: VecDeque::new(), changes: Vec::new() }
     }
 }
 
@@ -46,7 +46,7 @@ impl<C: Command> Log<C> {
     /// The log on the disk.
     pub fn load(cx: &mut Context<'_, Raft<C>>) -> Result<Self, Unreadable> {
         let mut log = Self::default();
-        if let Some(bytes) = cx.stored(MARK) {
+        if let Some(bytes) = cx.stored(SNAPSHOT_METADATA) {
             log.mark = decode(&bytes)?;
         }
         let (mut stale, mut sound) = (Vec::new(), true);
@@ -67,11 +67,11 @@ impl<C: Command> Log<C> {
         let mut keys = Vec::new();
         cx.scan(ENTRY, |key, _| keys.push(key.to_vec()));
         keys.iter().rev().for_each(|key| cx.forget(key));
-        cx.forget(MARK);
+        cx.forget(SNAPSHOT_METADATA);
     }
 
-    /// What was compacted.
-    pub fn mark(&self) -> &Mark {
+    /// The metadata of the compacted prefix.
+    pub fn snapshot_metadata(&self) -> &SnapshotMetadata {
         &self.mark
     }
 
@@ -109,12 +109,12 @@ impl<C: Command> Log<C> {
         self.changes.last().map_or(self.mark.index, |(index, _)| *index)
     }
 
-    /// What a snapshot of everything up to this entry goes with.
-    pub fn mark_at(&self, index: u64) -> Option<Mark> {
+    /// The metadata for a snapshot of everything up to this entry.
+    pub fn snapshot_metadata_at(&self, index: u64) -> Option<SnapshotMetadata> {
         let term = self.term_at(index)?;
         let change = self.changes.iter().rev().find(|(at, _)| *at <= index);
         let members = change.map_or(&self.mark.members, |(_, members)| members).clone();
-        Some(Mark { index, term, members })
+        Some(SnapshotMetadata { index, term, members })
     }
 
     /// Entries from `index` on, of at most so many bytes together, but at least one when there is one.
@@ -165,14 +165,14 @@ impl<C: Command> Log<C> {
 
     /// Forgets the entries up to `index`, of which the layer above has a snapshot.
     pub fn compact(&mut self, cx: &mut Context<'_, Raft<C>>, index: u64) {
-        if let Some(mark) = self.mark_at(index).filter(|mark| mark.index > self.mark.index) {
+        if let Some(mark) = self.snapshot_metadata_at(index).filter(|mark| mark.index > self.mark.index) {
             self.replace(cx, mark);
         }
     }
 
     /// Takes another member's mark, with whose snapshot the layer above goes on. What follows it stays when the
     /// logs agree there.
-    pub fn install(&mut self, cx: &mut Context<'_, Raft<C>>, mark: Mark) {
+    pub fn install(&mut self, cx: &mut Context<'_, Raft<C>>, mark: SnapshotMetadata) {
         if self.term_at(mark.index) != Some(mark.term) {
             // From there on nothing here is committed. What is before may be: it goes after the mark is written.
             self.truncate(cx, mark.index);
@@ -181,8 +181,8 @@ impl<C: Command> Log<C> {
     }
 
     /// Writes the mark and forgets what is up to it.
-    fn replace(&mut self, cx: &mut Context<'_, Raft<C>>, mark: Mark) {
-        cx.persist(MARK, &encode(&mark));
+    fn replace(&mut self, cx: &mut Context<'_, Raft<C>>, mark: SnapshotMetadata) {
+        cx.persist(SNAPSHOT_METADATA, &encode(&mark));
         let covered = (mark.index - self.mark.index).min(self.slots.len() as u64);
         for offset in 1..=covered {
             cx.forget(&key_of(self.mark.index + offset));

@@ -1,4 +1,4 @@
-//! What members send each other, and what their logs are made of.
+//! Raft's RPCs (RequestVote, AppendEntries, TimeoutNow and the join request), log entries and snapshot metadata.
 
 use std::fmt;
 
@@ -36,9 +36,9 @@ impl fmt::Debug for Member {
     }
 }
 
-/// A place in the log, and who was a member there: what a snapshot of the layer above goes with.
+/// Snapshot metadata: the last included index and term, and the membership at that entry.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Mark {
+pub struct SnapshotMetadata {
     /// The last entry that the snapshot contains; 0 for none.
     pub index: u64,
     /// The term of that entry.
@@ -47,7 +47,7 @@ pub struct Mark {
     pub members: Vec<Member>,
 }
 
-impl Mark {
+impl SnapshotMetadata {
     /// Can a correct member have made it?
     #[must_use]
     pub fn is_sound(&self) -> bool {
@@ -75,7 +75,8 @@ pub struct Entry<C> {
 /// What an entry says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Payload<C> {
-    /// Nothing: a leader's first entry, by which it commits those of the terms before its own.
+    /// No-op: a leader's first entry, through which it commits the entries of earlier terms.
+    #[doc(alias = "no-op")]
     Nothing,
     /// A command of the layer above.
     Command(C),
@@ -97,27 +98,34 @@ pub struct Message<C> {
 /// What a message says.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body<C> {
-    /// The sender is no member, and would like to be one.
+    /// Join request: the sender is not a member and asks to become one.
+    #[doc(alias = "JoinRequest")]
     Hello,
-    /// The sender wants to lead: the message's term, or when it only asks beforehand the one after it.
+    /// RequestVote for the message's term. A PreVote probes for `term + 1` without incrementing the term.
+    #[doc(alias = "RequestVote")]
     Ask {
-        /// Does it ask whether it would be voted for (Ongaro's dissertation, section 9.6)?
+        /// PreVote: the sender only asks whether it would get the vote (Ongaro's dissertation, section 9.6).
+        #[doc(alias = "PreVote")]
         beforehand: bool,
-        /// Did the leader itself ask it to take over? Then it is voted for although there is a leader.
+        /// Leadership transfer: the leader asked the sender to campaign, so voters do not reject it as disruptive.
+        #[doc(alias = "leadership_transfer")]
         handed_over: bool,
         /// The last entry of its log.
         last_index: u64,
         /// The term of that entry.
         last_term: u64,
     },
-    /// The answer.
+    /// RequestVote response.
+    #[doc(alias = "RequestVoteResponse")]
     Vote {
-        /// Answers a question beforehand.
+        /// PreVote: whether this responds to a PreVote.
+        #[doc(alias = "PreVote")]
         beforehand: bool,
         /// Does it vote for the receiver?
         granted: bool,
     },
-    /// The sender leads the message's term, and these are entries of its log; none in a mere heartbeat.
+    /// AppendEntries from the leader of the message's term. A heartbeat carries no entries.
+    #[doc(alias = "AppendEntries")]
     Append {
         /// Which of the leader's rounds this belongs to; the answer says it again.
         round: u64,
@@ -130,14 +138,16 @@ pub enum Body<C> {
         /// The entries.
         entries: Vec<Entry<C>>,
     },
-    /// The answer: the sender's log is the leader's up to here.
+    /// AppendEntries response, success: the sender's log matches the leader's up to `index`.
+    #[doc(alias = "AppendEntriesResponse")]
     Appended {
         /// The round of the leader's message.
         round: u64,
         /// How far the logs are the same.
         index: u64,
     },
-    /// The answer: the sender's log has another entry or none where the leader's entries begin.
+    /// AppendEntries response, rejection: the sender has a different entry, or none, at `prev_index`.
+    #[doc(alias = "AppendEntriesResponse")]
     Missing {
         /// The round of the leader's message.
         round: u64,
@@ -148,7 +158,8 @@ pub enum Body<C> {
         /// The term of the sender's entry there.
         hint_term: u64,
     },
-    /// The sender, who leads, asks the receiver to lead.
+    /// TimeoutNow: the leader transfers leadership to the receiver.
+    #[doc(alias = "TimeoutNow")]
     TakeOver,
 }
 

@@ -1,16 +1,17 @@
-//! What the layer above asks of a member, and what it is told.
+//! The interface to the layer above: requests and indications.
 
 use rumormill_core::PeerId;
 
-use super::message::{Mark, Member};
+use super::message::{Member, SnapshotMetadata};
 
 /// What the layer above asks of a member.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request<C> {
-    /// This boot is the founding: these peers, and this one among them, are the members from the beginning, all
-    /// in incarnation 0. To be asked of each founder once in the life of the group, with the same peers, right
-    /// after it booted. A member that already has a log ignores it, so that repeating it does no harm; but
-    /// never ask it of a peer that has lost its disk: it would vote and count twice.
+    /// Bootstrap: these peers, including this one, are the initial members, all in incarnation 0. Send it to each
+    /// initial member once in the lifetime of the group, with the same peers, right after it boots. A member that
+    /// already has a log ignores it, so repeating it is harmless. Never send it to a peer that has lost its disk: that
+    /// peer would vote and count twice.
+    #[doc(alias = "Bootstrap")]
     Found {
         /// The founders, in any order.
         members: Vec<PeerId>,
@@ -26,20 +27,23 @@ pub enum Request<C> {
         /// The last entry that it no longer needs.
         upto: u64,
     },
-    /// The layer above has on its disk another member's snapshot, which goes with this mark
-    /// ([`super::Raft::mark_at`] at that member). Ignored when this member's log is further, and at a leader.
-    Installed(Mark),
-    /// Is this member still the leader, after this moment? It asks a majority, and answers
-    /// [`Indication::Confirmed`] or [`Indication::Unconfirmed`] with this number (the read index of the
-    /// dissertation's section 6.4: no clock is relied on).
+    /// InstallSnapshot: the layer above has stored another member's snapshot, which has this metadata
+    /// ([`super::Raft::snapshot_metadata_at`] at that member). Ignored by a leader, and if this member's log is further
+    /// ahead.
+    #[doc(alias = "InstallSnapshot")]
+    Installed(SnapshotMetadata),
+    /// ReadIndex (the dissertation's section 6.4): checks with a quorum, without relying on clocks, that this member is
+    /// still the leader. The response is [`Indication::Confirmed`] or [`Indication::Unconfirmed`] with this id.
+    #[doc(alias = "ReadIndex")]
     Confirm {
         /// Comes back in the answer.
         id: u64,
     },
     /// Wait no longer for a leader. Those who have one still refuse their vote.
     Campaign,
-    /// Hand leadership over to this member as soon as it has the whole log (the dissertation's section 3.10).
-    /// Ignored when this member is not the leader or that one is far behind.
+    /// Leadership transfer to this member, as soon as it has the whole log (the dissertation's section 3.10). Ignored
+    /// if this member is not the leader or the target is far behind.
+    #[doc(alias = "TransferLeadership")]
     HandOver {
         /// To whom.
         to: PeerId,
@@ -116,29 +120,32 @@ pub enum Indication<C> {
         /// The change.
         change: Change,
     },
-    /// This member was the leader at a moment after [`Request::Confirm`], and everything committed before that
-    /// is among what it has reported: what it reads now is not older than the request.
+    /// ReadIndex succeeded: this member was the leader at some moment after [`Request::Confirm`] and has reported
+    /// everything committed before that moment, so a read now is no older than the request.
+    #[doc(alias = "ReadIndex")]
     Confirmed {
         /// The number of the request.
         id: u64,
         /// Up to here entries are committed and reported.
         index: u64,
     },
-    /// This member does not lead, or no longer.
+    /// ReadIndex failed: this member is not the leader, or is no longer.
+    #[doc(alias = "ReadIndex")]
     Unconfirmed {
         /// The number of the request.
         id: u64,
         /// Who leads, as far as it knows.
         leader: Option<PeerId>,
     },
-    /// Reported by the leader, again and again: this peer is no member and would like to be. A
-    /// [`Change::Add`] lets it in.
+    /// Join request, which the leader reports repeatedly: this peer asks to become a member. A [`Change::Add`] admits
+    /// it.
+    #[doc(alias = "JoinRequest")]
     Knocks {
         /// As what it would come in.
         member: Member,
     },
     /// Reported by the leader, from time to time until it is so no longer: what this member lacks is compacted.
-    /// Send it a snapshot together with its mark ([`super::Raft::mark_at`]).
+    /// Send it a snapshot together with its mark ([`super::Raft::snapshot_metadata_at`]).
     NeedsSnapshot {
         /// The member, or one who is to become one.
         member: Member,

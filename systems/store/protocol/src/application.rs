@@ -1,4 +1,4 @@
-//! What is replicated: any state machine with updates and queries.
+//! The replicated application: any state machine with updates and queries.
 
 use std::collections::BTreeSet;
 use std::fmt::Debug;
@@ -8,7 +8,7 @@ use rumormill_check::history::Kind;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{SessionId, Stamp};
+use super::{HlcTimestamp, SessionId};
 
 /// What travels as an operation or an answer.
 pub trait Operation: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static {}
@@ -33,14 +33,15 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
 
     /// Executes an update and returns its answer: what its caller would see of it here and now. Notes the keys
     /// of the parts that it changed.
-    fn update(&mut self, stamp: Stamp, update: &Self::Update, changed: &mut Changed) -> Self::Answer;
+    fn update(&mut self, stamp: HlcTimestamp, update: &Self::Update, changed: &mut Changed) -> Self::Answer;
 
     /// Answers a query.
     fn query(&self, query: &Self::Query) -> Self::Answer;
 
-    /// From now on no update with an earlier time than `floor` will be executed: what was kept only to order
-    /// such updates (graves of what was deleted, single increments) can go. Notes the parts that it changed;
-    /// does a bounded amount of work, so that it may have to be called again.
+    /// Compaction: no update with a time before the low watermark `floor` will be executed from now on, so state that
+    /// is kept only to order such updates (tombstones, individual increments) can be dropped. Records the parts that it
+    /// changes. It does a bounded amount of work, so it may have to be called again.
+    #[doc(alias = "compact")]
     fn settle(&mut self, floor: u64, changed: &mut Changed);
 
     /// The part with this key, encoded; `None` when there is none (any more).
@@ -179,8 +180,8 @@ impl Changed {
     }
 }
 
-/// An application that can make up a load for itself, and say what its operations mean to a checker.
-pub trait Exercise: Application {
+/// An application that can generate a synthetic workload and translate its operations for the history checkers.
+pub trait Workload: Application {
     /// A made-up operation of a client: an update in a fraction `updates` of all cases. `nth` counts the
     /// client's operations from 1; written values must be unique, so that a reader's source is known: `session`
     /// and `nth` together are. It uses only keys that have these numbers.
@@ -192,7 +193,7 @@ pub trait Exercise: Application {
         keys: Range<u32>,
     ) -> Op<Self::Update, Self::Query>;
 
-    /// Queries that together see everything that [`Exercise::draw`] may have written to these keys.
+    /// Queries that together see everything that [`Workload::draw`] may have written to these keys.
     fn survey(keys: Range<u32>) -> Vec<Self::Query>;
 
     /// What was done, as checkers of histories understand it. Of an update, the answer may be missing. Several

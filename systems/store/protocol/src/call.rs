@@ -1,4 +1,5 @@
-//! Who called, which of its calls it was, and when: what makes an update one update, however often it arrives.
+//! Session ids and call ids, which identify duplicates of an update, and the ordering and acknowledgement modes of
+//! calls.
 
 use std::fmt;
 
@@ -67,24 +68,6 @@ pub struct CallId {
 impl fmt::Debug for CallId {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}#{}", self.session, self.number)
-    }
-}
-
-/// Places an update in the one order by which concurrent overwrites are resolved: the greater stamp wins.
-///
-/// A hybrid logical clock (Kulkarni et al., OPODIS 2014) and, where two are equal, the call's name. An update
-/// that may have seen another one has the greater stamp.
-#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
-pub struct Stamp {
-    /// Nanoseconds on the caller's clock, or one more than the greatest that it had heard of.
-    pub time: u64,
-    /// Tells apart what happened in the same nanosecond.
-    pub call: CallId,
-}
-
-impl fmt::Debug for Stamp {
-    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{:.6}s {:?}", self.time as f64 / 1e9, self.call)
     }
 }
 

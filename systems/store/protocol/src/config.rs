@@ -1,4 +1,4 @@
-//! What all peers of a store share.
+//! The configuration that all peers of a store share, its synthetic load, and injected bugs.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -17,8 +17,9 @@ pub struct Config {
     pub front_ends: u32,
     /// Replicas that are not members yet: the numbers after.
     pub spares: u32,
-    /// A replica that boots with an empty disk before this moment (on its clock) founds the store; later, it
-    /// has lost its disk.
+    /// Bootstrap deadline, on the replica's clock: a replica that boots with an empty disk before it bootstraps the
+    /// store. A later one has lost its disk.
+    #[doc(alias = "bootstrap")]
     pub founding: Instant,
     /// How often a replica gossips with the others, on average; drawn anew each time, between half and one and
     /// a half of it.
@@ -31,7 +32,8 @@ pub struct Config {
     pub delta: Duration,
     /// When updates are answered.
     pub ack: Ack,
-    /// The group of replicas that orders forced and immediate calls, and changes who is a member.
+    /// Consensus group that orders forced and immediate calls and changes the membership.
+    #[doc(alias = "consensus")]
     pub council: raft::Config,
     /// A replica that has not heard from the primary for so long takes no updates, so that it may be evicted.
     /// `None`: it always takes them, and whoever evicts a replica vouches that it is dead.
@@ -40,13 +42,14 @@ pub struct Config {
     pub retry_after: Duration,
     /// The share of calls that a replica refuses as overloaded, 0 to 1.
     pub overload: f64,
-    /// What front ends' made-up clients do; none outside of experiments.
+    /// Synthetic load of the front ends; `None` outside experiments.
     pub load: Option<Load>,
-    /// A known mistake, planted to show that checkers find it.
-    pub flaw: Option<Flaw>,
+    /// Injected bug, to show that the checkers find it.
+    #[doc(alias = "injected_bug")]
+    pub flaw: Option<InjectedBug>,
 }
 
-/// What made-up clients do.
+/// The synthetic load of an experiment.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Load {
     /// Clients at each front end, each with a session of its own and one call at a time.
@@ -77,9 +80,9 @@ impl Load {
     }
 }
 
-/// Known mistakes in implementations of lazy replication. Each is found by a checker: that is their use.
+/// Known bugs in implementations of lazy replication, injected to show that a checker finds each one.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
-pub enum Flaw {
+pub enum InjectedBug {
     /// Updates and queries do not wait for what they depend on.
     NoPrev,
     /// Calls are not remembered: copies are executed again.
@@ -96,7 +99,7 @@ pub enum Flaw {
     CallersTime,
 }
 
-impl Flaw {
+impl InjectedBug {
     /// All of them, with the names that experiments use.
     pub const ALL: [(Self, &'static str); 7] = [
         (Self::NoPrev, "no-prev"),

@@ -1,11 +1,11 @@
-//! A store as an experiment: its clients are made up, and checkers judge what they saw.
+//! The store as an experiment: synthetic clients make calls, and checkers verify their histories.
 
 use std::time::Duration;
 
 use rumormill_core::property::Property;
 use rumormill_core::{Launch, ParameterError, Parameters, PeerId, Seat};
 
-use super::{Ask, Config, Errand, Exercise, Order, Request, Service, SessionId, Store, properties};
+use super::{AdminCommand, ClientCall, Config, Order, Request, Service, SessionId, Store, Workload, properties};
 
 /// The session of whoever types at a front end.
 const TYPED: SessionId = SessionId(0);
@@ -13,7 +13,7 @@ const TYPED: SessionId = SessionId(0);
 /// How long a typed call is tried.
 const PATIENCE: Duration = Duration::from_secs(5);
 
-impl<A: Exercise> Launch for Store<A> {
+impl<A: Workload> Launch for Store<A> {
     fn config(parameters: &Parameters) -> Result<Config, ParameterError> {
         Config::from_parameters(parameters)
     }
@@ -22,7 +22,7 @@ impl<A: Exercise> Launch for Store<A> {
         let mut peer = Self::new(config, seat);
         // A real server makes nothing up, and keeps no journal of what its clients do.
         if let (Self::FrontEnd(front), Some(_)) = (&mut peer, &config.load) {
-            front.exercise(A::draw);
+            front.set_workload(A::draw);
         }
         peer
     }
@@ -39,9 +39,9 @@ impl<A: Exercise> Launch for Store<A> {
             ("overloaded", None, None) => Some(Request::Switch(Service::Overloaded)),
             ("gossip", None, None) => Some(Request::Gossip),
             ("status", None, None) => Some(Request::Status),
-            ("add", Some(Some(peer)), None) => Some(Request::Change(Errand::Add(peer))),
-            ("remove", Some(Some(peer)), None) => Some(Request::Change(Errand::Remove(peer))),
-            ("evict", Some(Some(peer)), None) => Some(Request::Change(Errand::Evict(peer))),
+            ("add", Some(Some(peer)), None) => Some(Request::Change(AdminCommand::Add(peer))),
+            ("remove", Some(Some(peer)), None) => Some(Request::Change(AdminCommand::Remove(peer))),
+            ("evict", Some(Some(peer)), None) => Some(Request::Change(AdminCommand::Evict(peer))),
             _ => call(text),
         }
     }
@@ -59,7 +59,7 @@ fn peer_id(text: &str) -> Option<PeerId> {
 }
 
 /// A call that somebody typed at a front end.
-fn call<A: Exercise>(text: &str) -> Option<Request<A>> {
+fn call<A: Workload>(text: &str) -> Option<Request<A>> {
     let text = text.trim();
     let (order, text) = match text.split_once(char::is_whitespace) {
         Some(("forced", rest)) => (Order::Forced, rest),
@@ -67,5 +67,13 @@ fn call<A: Exercise>(text: &str) -> Option<Request<A>> {
         _ => (Order::Causal, text),
     };
     let op = A::parse(text.trim())?;
-    Some(Request::Calls(vec![Ask { ticket: 0, session: TYPED, seen: None, order, wait: true, op, patience: PATIENCE }]))
+    Some(Request::Calls(vec![ClientCall {
+        ticket: 0,
+        session: TYPED,
+        seen: None,
+        order,
+        wait: true,
+        op,
+        patience: PATIENCE,
+    }]))
 }

@@ -1,59 +1,69 @@
-//! The gossip store: lazy replication, with causal, forced and immediate updates.
+//! The gossip store: lazy replication with causal, forced and immediate updates.
 //!
-//! Ladin, Liskov, Shrira and Ghemawat, "Providing High Availability Using Lazy Replication", ACM TOCS 10(4),
-//! 1992. Replicas answer calls by themselves and tell each other of updates later, by gossip. A front end
-//! keeps a label for each session: the updates that the session has seen. An update or query carries the
-//! label as what it must come after, and each answer adds to it. So sessions never see an effect without its
-//! cause, whichever replica they ask.
+//! Ladin, Liskov, Shrira and Ghemawat, "Providing High Availability Using Lazy Replication", ACM TOCS 10(4), 1992.
+//! Replicas answer calls locally and propagate updates later by gossip. A front end keeps a label for each session: a
+//! vector clock ([`Timestamp`]) of the updates that the session has seen. Every update or query carries the label as
+//! its dependencies, and every answer is merged into it. A session therefore never sees an effect without its cause,
+//! whichever replica it calls.
 //!
-//! What is replicated is any [`Application`]. Peers 1 to `replicas` are replicas, the next are front ends.
+//! An [`HlcTimestamp`] orders concurrent writes. Forced updates, immediate calls and membership changes go through a
+//! Raft consensus group ([`LogCommand`]); immediate calls also need a barrier across all members.
+//!
+//! The replicated state is any [`Application`]. Peers 1 to `replicas` are replicas, and the next ones are front ends.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod admin;
 mod application;
 pub mod apps;
-mod by_session;
 mod call;
+mod client_history;
 mod config;
-mod decree;
+mod deprecated;
+mod execution_history;
 mod front;
+mod hlc;
 mod launch;
-mod lines;
-mod manage;
+mod log_command;
 mod message;
 mod packed;
 mod parameters;
-mod past;
 mod properties;
 mod replica;
 mod request;
+mod retired_incarnations;
+mod session_map;
 mod snapshot;
-mod timestamp;
 mod token;
-mod trail;
+mod vector_clock;
 
 use rumormill_core::{Context, Link, PeerId, Protocol, Seat};
 use serde::Serialize;
 
-pub use application::{Application, Changed, Exercise, Op, OpOf, Operation, PartError};
-pub use call::{Ack, CallId, Order, SessionId, Stamp};
-pub use config::{Config, Flaw, Load};
-pub use decree::{Decree, Minutes, Ordered, Round};
-pub use front::changes::{Change, Verb};
+pub use admin::{AdminCommand, Role, Status};
+pub use application::{Application, Changed, Op, OpOf, Operation, PartError, Workload};
+pub use call::{Ack, CallId, Order, SessionId};
+pub use config::{Config, InjectedBug, Load};
+#[allow(deprecated)]
+pub use deprecated::{
+    Ask, Decree, Ended, Errand, Exercise, Flaw, Minutes, Piece, Roam, Round, Seal, Stamp, Trail, council,
+};
+pub use execution_history::{Executed, ExecutionHistory};
+pub use front::membership_changes::{Change, Verb};
 pub use front::{End, Entry, FrontEnd};
-pub use lines::Ended;
-pub use manage::{Errand, Role, Status};
+pub use hlc::HlcTimestamp;
+pub use log_command::{BarrierId, BarrierResult, LogCommand, Ordered};
 pub use message::{
-    Call, Calls, Gossip, MAX_MESSAGE_BYTES, MAX_OPERATION_BYTES, Message, Record, Refusal, Replicas, Replies, Reply,
-    Roam,
+    Call, Calls, ClientMigration, Gossip, MAX_MESSAGE_BYTES, MAX_OPERATION_BYTES, Message, Record, Refusal, Replicas,
+    Replies, Reply,
 };
 pub use packed::Packed;
-pub use parameters::council;
-pub use replica::{Replica, Seal};
-pub use request::{Answered, Ask, Failure, Indication, Request, Service};
-pub use snapshot::{Content, Head, Piece, Place};
-pub use timestamp::{MAX_SLOTS, Slot, Timestamp};
+pub use parameters::consensus_config;
+pub use replica::{Replica, SnapshotMetadata};
+pub use request::{Answered, ClientCall, Failure, Indication, Request, Service};
+pub use retired_incarnations::RetiredIncarnation;
+pub use snapshot::{Content, Head, Place, SnapshotChunk};
 pub use token::{MAX_TOKEN_BYTES, Token, TokenError};
-pub use trail::{Executed, Trail};
+pub use vector_clock::{MAX_SLOTS, Slot, Timestamp};
 
 /// A peer of a store.
 #[derive(Clone, Debug, Serialize)]
@@ -107,14 +117,14 @@ impl<A: Application> Protocol for Store<A> {
             (Self::Replica(replica), Message::Gossip(gossip)) => replica.on_gossip(cx, from, *gossip),
             (Self::Replica(replica), Message::Pull { have }) => replica.on_pull(cx, from, &have),
             (Self::Replica(replica), Message::WantPiece { from: line, snapshot, place }) => {
-                replica.on_want_piece(cx, from, (line, snapshot), &place);
+                replica.on_chunk_request(cx, from, (line, snapshot), &place);
             }
-            (Self::Replica(replica), Message::Piece(piece)) => replica.on_piece(cx, from, piece),
+            (Self::Replica(replica), Message::Piece(piece)) => replica.on_chunk(cx, from, piece),
             (Self::Replica(replica), Message::Manage { ticket, errand }) => replica.on_manage(cx, from, ticket, errand),
-            (Self::Replica(replica), Message::Council(message)) => replica.on_council(cx, from, *message),
+            (Self::Replica(replica), Message::Council(message)) => replica.on_consensus_message(cx, from, *message),
             (Self::Replica(replica), Message::Stop(round)) => replica.on_stop(cx, from, round),
             (Self::Replica(replica), Message::Stopped { round, line, held, time }) => {
-                replica.on_stopped(cx, from, round, replica::Standing { line, held, time });
+                replica.on_stopped(cx, from, round, replica::StopReport { line, held, time });
             }
             (Self::Replica(replica), Message::Dismissed { version }) => replica.on_dismissed(cx, from, version),
             (Self::Replica(replica), Message::Alive { at, is_answer }) => replica.on_alive(cx, from, at, is_answer),
@@ -128,7 +138,7 @@ impl<A: Application> Protocol for Store<A> {
                 cx.indicate(Indication::Told { ticket, result, status });
             }
             (Self::FrontEnd(front), Message::Replies(replies)) => front.on_replies(cx, from, replies),
-            (Self::FrontEnd(front), Message::Roam(roam)) => front.on_roam(cx, from, roam),
+            (Self::FrontEnd(front), Message::Roam(roam)) => front.on_migration(cx, from, roam),
             (Self::FrontEnd(front), Message::Arrived { client, moves }) => front.on_arrived(cx, client, moves),
             _ => cx.indicate(Indication::Misbehaved { peer: from, why: "a message for another role" }),
         }

@@ -1,4 +1,4 @@
-//! What replicas and front ends send each other.
+//! The messages between replicas and front ends.
 
 use std::sync::Arc;
 
@@ -6,7 +6,8 @@ use rumormill_core::{Instant, PeerId, Wire};
 use serde::{Deserialize, Serialize};
 
 use super::{
-    Application, CallId, Decree, Ended, Errand, Op, Order, Packed, Piece, Place, Round, Slot, Stamp, Status, Timestamp,
+    AdminCommand, Application, BarrierId, CallId, HlcTimestamp, LogCommand, Op, Order, Packed, Place,
+    RetiredIncarnation, Slot, SnapshotChunk, Status, Timestamp,
 };
 use rumormill_raft_protocol as raft;
 
@@ -29,9 +30,10 @@ pub enum Message<A: Application> {
         /// Comes back with the answer.
         ticket: u64,
         /// What to do.
-        errand: Errand,
+        errand: AdminCommand,
     },
-    /// Replica to front end: it is done.
+    /// Admin response, replica to front end.
+    #[doc(alias = "AdminResponse")]
     Told {
         /// The one of [`Message::Manage`].
         ticket: u64,
@@ -40,22 +42,29 @@ pub enum Message<A: Application> {
         /// How far the replica is.
         status: Box<Status>,
     },
-    /// Replica to replica: what the group says that agrees on [`Decree`]s.
-    Council(Box<raft::Message<Decree<A>>>),
-    /// Primary to replica: a round begins. Take no calls until it is over, and tell me what you hold.
-    Stop(Round),
-    /// Replica to primary: it takes no calls now.
+    /// Consensus, replica to replica: a Raft message of the group that agrees on [`LogCommand`]s.
+    #[doc(alias = "Consensus")]
+    Council(Box<raft::Message<LogCommand<A>>>),
+    /// Barrier request, primary to replica: accept no calls until the barrier is over, and report the replica
+    /// timestamp.
+    #[doc(alias = "BeginBarrier")]
+    Stop(BarrierId),
+    /// Barrier acknowledgement, replica to primary: the replica has stopped accepting calls.
+    #[doc(alias = "BarrierAck")]
     Stopped {
-        /// Which round it stopped for.
-        round: Round,
-        /// Its life.
+        /// Barrier that it stopped for.
+        #[doc(alias = "barrier")]
+        round: BarrierId,
+        /// Incarnation of the replica.
+        #[doc(alias = "incarnation")]
         line: Slot,
         /// All that it holds: until the round is over it takes in no more.
         held: Timestamp,
         /// The latest stamp's time that it has heard of.
         time: u64,
     },
-    /// Replica to primary: it is there, and asks for a lease; and the answer.
+    /// Lease request, replica to primary, or the primary's grant.
+    #[doc(alias = "Lease")]
     Alive {
         /// The time on the replica's clock when it asked.
         at: Instant,
@@ -76,8 +85,9 @@ pub enum Message<A: Application> {
         /// What the sender holds.
         have: Timestamp,
     },
-    /// Replica to replica: what I lack is no longer in your log, so gossip does not help: send me a piece of your
-    /// state.
+    /// Snapshot chunk request, replica to replica: the updates that the sender lacks have been truncated from the
+    /// receiver's log, so gossip cannot supply them.
+    #[doc(alias = "RequestSnapshotChunk")]
     WantPiece {
         /// The life of the sender.
         from: Slot,
@@ -86,10 +96,12 @@ pub enum Message<A: Application> {
         /// Which piece of it.
         place: Place,
     },
-    /// Replica to replica: a piece of a snapshot.
-    Piece(Piece<A>),
-    /// Front end to front end: a made-up client moves there.
-    Roam(Roam),
+    /// Snapshot chunk, replica to replica.
+    #[doc(alias = "SnapshotChunk")]
+    Piece(SnapshotChunk<A>),
+    /// Client migration, front end to front end: a synthetic client moves to the receiver.
+    #[doc(alias = "ClientMigration")]
+    Roam(ClientMigration),
     /// Front end to front end: the client has arrived with this move.
     Arrived {
         /// Which client.
@@ -106,8 +118,8 @@ pub struct Calls<A: Application> {
     /// The labels that calls refer to.
     pub labels: Vec<Timestamp>,
     /// The calls. Those of one session stand together and are a chain: each comes after the ones before it, as though
-    /// its label named their timestamps; when one is refused, so are the rest of its session's. A front end has one such
-    /// chain of a session under way at a time, so that clients may send many commands without waiting.
+    /// its label named their timestamps; when one is refused, so are the rest of its session's. A front end has one
+    /// such chain of a session under way at a time, so that clients may send many commands without waiting.
     pub calls: Vec<Call<A>>,
     /// Acknowledgements: of these sessions' updates no copy of one with a number up to this is sent any more.
     pub finished: Vec<CallId>,
@@ -134,9 +146,9 @@ pub struct Call<A: Application> {
     pub op: Op<A::Update, A::Query>,
 }
 
-/// A made-up client that moves to another front end: all that it takes along.
+/// A synthetic client that migrates to another front end, with all of its state.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
-pub struct Roam {
+pub struct ClientMigration {
     /// Its number.
     pub client: u32,
     /// The how manieth move it is.
@@ -159,9 +171,10 @@ pub struct Replies<A: Application> {
     pub time: u64,
     /// The replicas as this one knows them, when it thinks that the front end's list is old.
     pub replicas: Option<Replicas>,
-    /// Of lines that the calls' labels name: those that are executed by all members that take calls, and need not be
-    /// named.
-    pub ended: Vec<Ended>,
+    /// Retired incarnations that the calls' labels name but no longer need to: every member that accepts calls has
+    /// executed them.
+    #[doc(alias = "retired")]
+    pub ended: Vec<RetiredIncarnation>,
 }
 
 /// The replicas of a store.
@@ -240,8 +253,9 @@ pub struct Record<A: Application> {
     pub slot: Slot,
     /// See `slot`.
     pub number: u64,
-    /// Its name, and its place among concurrent ones.
-    pub stamp: Stamp,
+    /// HLC timestamp: the update's call id and its position among concurrent updates.
+    #[doc(alias = "hlc_timestamp")]
+    pub stamp: HlcTimestamp,
     /// How it is ordered.
     pub order: Order,
     /// What it does.
@@ -272,8 +286,9 @@ pub struct Gossip<A: Application> {
     pub held: Timestamp,
     /// What the sender's state has executed.
     pub value: Timestamp,
-    /// The sender takes no more updates with an earlier time, and has put all it took into its line up to its
-    /// part of `held`.
+    /// Low watermark: the sender accepts no more updates with an earlier time, and its own entry in `held` covers all
+    /// that it accepted.
+    #[doc(alias = "low_watermark")]
     pub floor: u64,
     /// The latest stamp's time that the sender has heard of.
     pub time: u64,

@@ -1,4 +1,4 @@
-//! Updates in their encoding, which is made once: replicas keep it, and write and tell it as it came.
+//! Updates with their encoding, which is computed once: replicas keep it, and write and gossip it unchanged.
 
 use std::ops::Deref;
 

@@ -1,17 +1,17 @@
-//! How an experiment's parameters become a store's configuration.
+//! Builds a store's configuration from an experiment's parameters.
 
 use std::time::Duration;
 
 use rumormill_core::{Instant, ParameterError, Parameters};
 
-use super::{Ack, Change, Config, Flaw, Load};
+use super::{Ack, Change, Config, InjectedBug, Load};
 use rumormill_raft_protocol as raft;
 
 /// The most replicas and spares: each is a slot of timestamps, and lives of them are more.
 const MAX_REPLICAS: u64 = 64;
 
-/// How long members of the council wait for their leader, when an experiment does not say.
-const COUNCIL_TIMEOUT: Duration = Duration::from_secs(1);
+/// The default election timeout of the consensus group.
+const ELECTION_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// So many bytes of updates are little: the states of experiments are written often, so that crashes meet that.
 const CHECKPOINT_AFTER: u64 = 4 << 10;
@@ -46,7 +46,7 @@ impl Config {
             checkpoint_after: read.count("checkpoint_after", CHECKPOINT_AFTER, 1..=u64::MAX)?,
             delta,
             ack: read.ack(replicas)?,
-            council: council(read.span("council_timeout", COUNCIL_TIMEOUT, Duration::from_millis(10))?),
+            council: consensus_config(read.span("council_timeout", ELECTION_TIMEOUT, Duration::from_millis(10))?),
             lease: (!lease.is_zero()).then_some(lease),
             retry_after: read.span("retry_after", Duration::from_millis(250), Duration::from_millis(1))?,
             overload: read.share("overload", 0.0)?,
@@ -56,9 +56,9 @@ impl Config {
     }
 }
 
-/// The council whose members wait so long for their leader, at least.
+/// The configuration of a consensus group with this minimum election timeout.
 #[must_use]
-pub fn council(timeout: Duration) -> raft::Config {
+pub fn consensus_config(timeout: Duration) -> raft::Config {
     // An entry may be the updates of a whole round.
     raft::Config { batch_bytes: 3 << 19, ..raft::Config::new(timeout) }
 }
@@ -146,14 +146,14 @@ impl Reader<'_> {
     }
 
     /// `flaw`: a mistake by its name, or `none`.
-    fn flaw(&self) -> Result<Option<Flaw>, ParameterError> {
+    fn flaw(&self) -> Result<Option<InjectedBug>, ParameterError> {
         let name = self.text("flaw", "none")?;
         if name == "none" {
             return Ok(None);
         }
-        let found = Flaw::ALL.into_iter().find(|(_, known)| *known == name);
+        let found = InjectedBug::ALL.into_iter().find(|(_, known)| *known == name);
         found.map(|(flaw, _)| Some(flaw)).ok_or_else(|| {
-            let names = Flaw::ALL.map(|(_, name)| name).join(", ");
+            let names = InjectedBug::ALL.map(|(_, name)| name).join(", ");
             ParameterError::Range { name: "flaw".into(), why: format!("\"{name}\" is not none, {names}") }
         })
     }
@@ -195,7 +195,7 @@ mod tests {
         let config = config.unwrap();
         assert_eq!((config.replicas, config.front_ends, config.spares), (5, 3, 1));
         assert_eq!((config.ack, config.lease), (Ack::Replicas(2), Some(Duration::from_secs(3))));
-        assert_eq!(config.flaw, Some(Flaw::NoPrev));
+        assert_eq!(config.flaw, Some(InjectedBug::NoPrev));
     }
 
     #[test]

@@ -1,9 +1,9 @@
-//! What a store promises, judged from what its made-up clients saw and what its replicas did.
+//! The store's consistency properties, checked against the histories of its synthetic clients and its replicas.
 
 use rumormill_check::history::{self, History, Verdict, causal, linear, session};
 use rumormill_core::property::{Property, World};
 
-use super::{Exercise, Store, past};
+use super::{Store, Workload, client_history};
 
 /// A checker of histories.
 type Check = fn(&History) -> Verdict;
@@ -29,9 +29,9 @@ const PROMISES: [(&str, &str, Check); 11] = [
 
 /// All of them; they are judged at the end of a run, from the journals of its front ends: times are those of
 /// their clocks, so that `linearizable` is of use only when these are right.
-pub(super) fn properties<A: Exercise>() -> Vec<Property<Store<A>>> {
+pub(super) fn properties<A: Workload>() -> Vec<Property<Store<A>>> {
     let promised = PROMISES.map(|(name, about, check)| {
-        Property::eventually(name, about, move |world: &World<'_, Store<A>>| check(&past::history(world)))
+        Property::eventually(name, about, move |world: &World<'_, Store<A>>| check(&client_history::history(world)))
     });
     let log_empties = Property::eventually_each(
         "log_empties",
@@ -42,7 +42,7 @@ pub(super) fn properties<A: Exercise>() -> Vec<Property<Store<A>>> {
         },
     );
     let answered = Property::eventually("answered", "no call of a client fails", |world: &World<'_, Store<A>>| {
-        past::failure(world).map_or(Ok(()), Err)
+        client_history::failure(world).map_or(Ok(()), Err)
     });
     promised.into_iter().chain([log_empties, answered]).collect()
 }

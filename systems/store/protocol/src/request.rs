@@ -1,16 +1,16 @@
-//! What is asked of replicas and front ends from above, and what they report.
+//! The interface of replicas and front ends to the layer above: requests and indications.
 
 use std::time::Duration;
 
 use rumormill_core::PeerId;
 
-use super::{Application, Errand, Op, Order, Refusal, SessionId, Status, Token};
+use super::{AdminCommand, Application, Op, Order, Refusal, SessionId, Status, Token};
 
 /// What is asked of a replica or a front end.
 #[derive(Clone, Debug)]
 pub enum Request<A: Application> {
     /// Of a front end: make these calls.
-    Calls(Vec<Ask<A>>),
+    Calls(Vec<ClientCall<A>>),
     /// Of a front end: the session is over.
     Close(SessionId),
     /// Of a replica: answer calls, or do not.
@@ -18,7 +18,7 @@ pub enum Request<A: Application> {
     /// Of a replica: tell all others the news now.
     Gossip,
     /// Of the primary: take a replica in, or let one go; report [`Indication::Changed`] when that has begun.
-    Change(Errand),
+    Change(AdminCommand),
     /// Of a replica or a front end: report [`Indication::Status`].
     Status,
     /// Of a front end: pass this on to a replica, and report [`Indication::Told`] when it has answered.
@@ -28,13 +28,13 @@ pub enum Request<A: Application> {
         /// Which replica.
         replica: PeerId,
         /// What it shall do.
-        errand: Errand,
+        errand: AdminCommand,
     },
 }
 
-/// One call, as a client makes it.
+/// One call, as a client submits it to a front end.
 #[derive(Clone, Debug)]
-pub struct Ask<A: Application> {
+pub struct ClientCall<A: Application> {
     /// Comes back with the answer.
     pub ticket: u64,
     /// The session; it begins with its first call.
@@ -47,7 +47,8 @@ pub struct Ask<A: Application> {
     pub wait: bool,
     /// What to do.
     pub op: Op<A::Update, A::Query>,
-    /// Give up after so long; until then it is tried again. Zero: try every replica once.
+    /// Timeout: the call is retried until it expires. With zero, every replica is tried once.
+    #[doc(alias = "timeout")]
     pub patience: Duration,
 }
 
@@ -74,13 +75,14 @@ pub enum Indication<A: Application> {
     /// Replica: it has begun to change who is a member, or does not.
     Changed {
         /// Who was to come or go.
-        errand: Errand,
+        errand: AdminCommand,
         /// Why it does not.
         result: Result<(), Refusal>,
     },
     /// How far it is.
     Status(Box<Status>),
-    /// Front end: a replica has done what it was asked, and is as far as this.
+    /// Admin response, at a front end: a replica's result for an administrative command, and its status.
+    #[doc(alias = "AdminResponse")]
     Told {
         /// [`Request::Manage`]'s.
         ticket: u64,
@@ -101,7 +103,7 @@ pub enum Indication<A: Application> {
 /// The end of a call.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Answered<A: Application> {
-    /// [`Ask::ticket`].
+    /// [`ClientCall::ticket`].
     pub ticket: u64,
     /// Whose call it was.
     pub session: SessionId,

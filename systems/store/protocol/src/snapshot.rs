@@ -1,11 +1,11 @@
-//! Snapshots: a replica's state in pieces, for one that cannot be brought up to date by gossip.
+//! The snapshot format: a replica's state in chunks, for a replica that gossip cannot bring up to date.
 
 use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
-use super::replica::Seal;
-use super::{Application, Ended, Packed, SessionId, Stamp, Timestamp};
+use super::replica::SnapshotMetadata;
+use super::{Application, HlcTimestamp, Packed, RetiredIncarnation, SessionId, Timestamp};
 
 /// A place in a snapshot, from which a piece of it goes on.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
@@ -23,10 +23,10 @@ pub enum Place {
     End,
 }
 
-/// A piece of a replica's state.
+/// One chunk of a snapshot of a replica's state.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(bound = "")]
-pub struct Piece<A: Application> {
+pub struct SnapshotChunk<A: Application> {
     /// Which snapshot: the number that the asker made up.
     pub snapshot: u64,
     /// Where the piece stands in it.
@@ -60,14 +60,18 @@ pub struct Head {
     pub executed: Timestamp,
     /// What the replica holds.
     pub held: Timestamp,
-    /// No update before this time is executed any more: such ones may be forgotten.
+    /// Low watermark: no update before this time will be executed, so such updates may have been compacted.
+    #[doc(alias = "low_watermark")]
     pub floor: u64,
     /// The latest stamp's time that the replica has heard of.
     pub time: u64,
-    /// How far decrees are carried out, and who the members are.
-    pub seal: Seal,
-    /// Lines that have ended, in that order.
-    pub ended: Vec<Ended>,
-    /// What the state has executed, call by call, where a [`Trail`](super::Trail) is kept.
-    pub trail: Vec<Stamp>,
+    /// Snapshot metadata: the applied position in the consensus log, and the membership.
+    #[doc(alias = "snapshot_metadata")]
+    pub seal: SnapshotMetadata,
+    /// Retired incarnations, in the order of their retirement.
+    #[doc(alias = "retired")]
+    pub ended: Vec<RetiredIncarnation>,
+    /// Execution history of the state, call by call, if an [`ExecutionHistory`](super::ExecutionHistory) is recorded.
+    #[doc(alias = "history")]
+    pub trail: Vec<HlcTimestamp>,
 }

@@ -1,4 +1,4 @@
-//! Session tokens: what a session has seen, as text that a client carries from one front end to another.
+//! Session tokens: a session's label as text, which a client carries from one front end to another.
 
 use std::fmt;
 use std::str::FromStr;
@@ -29,7 +29,7 @@ pub struct Token {
 }
 
 impl Token {
-    /// Boxed, unless it names nothing: for [`Ask::seen`](super::Ask::seen).
+    /// Boxed, unless it names nothing: for [`ClientCall::seen`](super::ClientCall::seen).
     #[must_use]
     pub fn into_seen(self) -> Option<Box<Self>> {
         (self.time > 0 || !self.label.is_empty()).then(|| Box::new(self))

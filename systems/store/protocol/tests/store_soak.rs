@@ -1,5 +1,5 @@
-//! A million updates from many sessions through three replicas that talk: afterwards nothing is left of them but
-//! what they wrote. In a process of its own, for it looks at how much memory that has.
+//! Soak test: after a million updates from many sessions through three gossiping replicas, only the written values
+//! remain in memory. It runs in its own process because it measures that process's memory.
 #![allow(clippy::unwrap_used)]
 
 use std::collections::{BTreeMap, VecDeque};

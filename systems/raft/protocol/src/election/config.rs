@@ -1,11 +1,11 @@
-//! What all voters share.
+//! The configuration that all voters share.
 
 use std::time::Duration;
 
 use rumormill_core::{ParameterError, Parameters};
 
-/// Heartbeats within the least time that a follower waits: one or two may be lost.
-const BEATS: u32 = 4;
+/// Heartbeats per minimum election timeout, so that one or two may be lost.
+const HEARTBEATS_PER_TIMEOUT: u32 = 4;
 
 /// What all voters share.
 #[derive(Clone, Debug)]
@@ -14,7 +14,8 @@ pub struct Config {
     pub peers: u32,
     /// How long a follower waits for its leader, at least; at most twice as long.
     pub timeout: Duration,
-    /// How often a leader tells that it is there.
+    /// Heartbeat interval.
+    #[doc(alias = "heartbeat_interval")]
     pub beat_every: Duration,
     /// A peer is done when its leader has not changed for so long.
     pub settle: Duration,
@@ -34,7 +35,7 @@ impl Config {
         Ok(Self {
             peers: parameters.peers()?,
             timeout,
-            beat_every: timeout / BEATS,
+            beat_every: timeout / HEARTBEATS_PER_TIMEOUT,
             settle: span("settle", Duration::from_secs(3))?,
         })
     }

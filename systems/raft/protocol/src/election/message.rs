@@ -1,4 +1,4 @@
-//! What voters send each other.
+//! The messages of the election: RequestVote, its response, and heartbeats.
 
 use rumormill_core::Wire;
 use serde::{Deserialize, Serialize};
@@ -6,19 +6,22 @@ use serde::{Deserialize, Serialize};
 /// What voters send each other.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
-    /// The sender wants to lead this term.
+    /// RequestVote for this term.
+    #[doc(alias = "RequestVote")]
     Ask {
         /// The term.
         term: u64,
     },
-    /// The answer: also tells the sender's term.
+    /// RequestVote response, with the voter's term.
+    #[doc(alias = "RequestVoteResponse")]
     Vote {
         /// The term of the voter.
         term: u64,
         /// Does it vote for the receiver?
         granted: bool,
     },
-    /// The sender leads this term.
+    /// Heartbeat: the sender is the leader of this term.
+    #[doc(alias = "Heartbeat")]
     Beat {
         /// The term.
         term: u64,

@@ -1,10 +1,10 @@
-//! Election: peers agree on one leader, and on another one when they no longer hear from it.
+//! Leader election: peers agree on one leader, and elect another when its heartbeats stop.
 //!
-//! The leader election of Raft (Ongaro and Ousterhout, USENIX ATC 2014, section 5.2): time is divided into
-//! terms, a peer votes once in a term, and whoever has the votes of a majority leads it. Term and vote are on
-//! disk before anybody hears of them, so that a peer that crashes and comes back votes no second time. So
-//! there is at most one leader in a term; of two leaders, the one of the lower term does not know yet. Every
-//! peer must know all others.
+//! This is the leader election of Raft (Ongaro and Ousterhout, USENIX ATC 2014, section 5.2). Time is divided into
+//! terms, a peer votes once per term, and the candidate with a quorum of votes leads the term. A peer persists its term
+//! and vote before it sends them, so it cannot vote twice after a crash. A term therefore has at most one leader; of
+//! two leaders, the one with the lower term has not yet learned that it was deposed. Every peer must know all the
+//! others.
 
 mod config;
 mod message;
@@ -65,9 +65,11 @@ pub struct Vote {
 /// What a timer hands back.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub enum Timer {
-    /// No leader was heard of, since this many changes of mind.
+    /// Election timeout. The number identifies the timeout, so that a superseded one is ignored.
+    #[doc(alias = "ElectionTimeout")]
     Patience(u32),
-    /// The leader of this term tells that it is there.
+    /// Heartbeat of the leader of this term.
+    #[doc(alias = "Heartbeat")]
     Beat(u64),
     /// The leader has not changed, since this many changes.
     Calm(u32),
@@ -163,7 +165,7 @@ impl Protocol for Election {
         }
         cx.enter(self.role.name());
         cx.progress(TARGET, 0, 1);
-        self.wait(cx);
+        self.reset_election_timeout(cx);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
@@ -172,7 +174,7 @@ impl Protocol for Election {
             self.follow(cx, None);
         }
         match message {
-            Message::Ask { term } => self.answer(cx, from, term),
+            Message::Ask { term } => self.on_request_vote(cx, from, term),
             Message::Vote { term, granted } => self.count(cx, from, term, granted),
             // The sender has missed a term: the answer tells it.
             Message::Beat { term } if term < self.vote.term => self.reply(cx, from, false),
@@ -181,7 +183,7 @@ impl Protocol for Election {
             }
             Message::Beat { .. } => {
                 self.follow(cx, Some(from));
-                self.wait(cx);
+                self.reset_election_timeout(cx);
             }
         }
     }
@@ -189,7 +191,7 @@ impl Protocol for Election {
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
             Timer::Patience(patience) if patience == self.patience && self.role != Role::Leader => self.campaign(cx),
-            Timer::Beat(term) if term == self.vote.term && self.role == Role::Leader => self.beat(cx),
+            Timer::Beat(term) if term == self.vote.term && self.role == Role::Leader => self.heartbeat(cx),
             Timer::Calm(calm) if calm == self.calm => cx.done(),
             _ => {}
         }
@@ -200,7 +202,7 @@ impl Protocol for Election {
             Request::Campaign => self.campaign(cx),
             Request::StepDown if self.role == Role::Leader => {
                 self.follow(cx, None);
-                self.wait(cx);
+                self.reset_election_timeout(cx);
             }
             Request::StepDown => {}
         }
@@ -226,9 +228,8 @@ impl Election {
         self.leader
     }
 
-    /// Waits for a leader or a candidate; for how long is drawn anew each time, or votes would be split again
-    /// and again.
-    fn wait(&mut self, cx: &mut Context<'_, Self>) {
+    /// Restarts the election timeout. It is randomized each time to avoid repeated split votes.
+    fn reset_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
         self.patience = self.patience.wrapping_add(1);
         let patience = cx.rng.between(cx.config.timeout, cx.config.timeout * 2);
         cx.set_timer(patience, Timer::Patience(self.patience));
@@ -241,17 +242,17 @@ impl Election {
         self.votes = BTreeSet::from([cx.me]);
         self.turn(cx, Role::Candidate);
         self.learn(cx, None);
-        self.wait(cx);
+        self.reset_election_timeout(cx);
         cx.send_all(cx.neighbors.iter().copied(), &Message::Ask { term });
         self.lead_with_majority(cx);
     }
 
-    /// Votes, for the first who asks in a term.
-    fn answer(&mut self, cx: &mut Context<'_, Self>, candidate: PeerId, term: u64) {
+    /// Grants the term's vote to the first candidate that requests it.
+    fn on_request_vote(&mut self, cx: &mut Context<'_, Self>, candidate: PeerId, term: u64) {
         let granted = term == self.vote.term && self.vote.candidate.is_none_or(|chosen| chosen == candidate);
         if granted {
             self.begin_term(cx, term, Some(candidate));
-            self.wait(cx);
+            self.reset_election_timeout(cx);
         }
         self.reply(cx, candidate, granted);
     }
@@ -273,12 +274,12 @@ impl Election {
             self.turn(cx, Role::Leader);
             self.learn(cx, Some(cx.me));
             cx.indicate(Indication::Elected { term: self.vote.term });
-            self.beat(cx);
+            self.heartbeat(cx);
         }
     }
 
-    /// Tells everybody that this peer leads.
-    fn beat(&self, cx: &mut Context<'_, Self>) {
+    /// Sends a heartbeat to every peer.
+    fn heartbeat(&self, cx: &mut Context<'_, Self>) {
         let term = self.vote.term;
         cx.send_all(cx.neighbors.iter().copied(), &Message::Beat { term });
         cx.set_timer(cx.config.beat_every, Timer::Beat(term));
@@ -292,7 +293,7 @@ impl Election {
         }
         self.learn(cx, leader);
         if led {
-            self.wait(cx);
+            self.reset_election_timeout(cx);
         }
     }
 

@@ -1,4 +1,4 @@
-//! What must hold in every election.
+//! The safety and liveness properties of leader election.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A voter alone.
+//! Unit tests of a single voter.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{PeerId, Seat, Value};

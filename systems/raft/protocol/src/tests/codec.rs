@@ -1,4 +1,4 @@
-//! Messages come back from their bytes, and bytes that are none are refused.
+//! Messages survive an encoding round trip, and malformed bytes are rejected.
 
 use proptest::prelude::*;
 use rumormill_core::Wire;

@@ -1,4 +1,4 @@
-//! Votes, leaders and their successors.
+//! Voting, leader election and changes of leader.
 
 use super::*;
 
@@ -68,7 +68,7 @@ fn nobody_votes_while_there_is_a_leader_unless_it_hands_over() {
 
 #[test]
 fn a_voter_votes_once_in_a_term_even_when_it_crashes_in_between() {
-    for flaw in [None, Some(Flaw::ForgetsVotes)] {
+    for flaw in [None, Some(InjectedBug::ForgetsVotes)] {
         let mut group = Group::founded(3);
         group.peer(1).config.flaw = flaw;
         group.wait(TIMEOUT);

@@ -1,4 +1,4 @@
-//! Entries: how they spread, are committed, differ and are mended.
+//! Log replication: commitment, conflicting entries and their repair.
 
 use super::*;
 

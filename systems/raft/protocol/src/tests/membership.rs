@@ -1,4 +1,4 @@
-//! Who comes and goes, and who counts.
+//! Membership changes, and which members count towards a quorum.
 
 use super::*;
 

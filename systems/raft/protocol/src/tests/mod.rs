@@ -1,10 +1,10 @@
-//! A few members that talk to each other by hand.
+//! A test harness of a few members whose messages the test delivers.
 
 mod codec;
-mod disks;
 mod elections;
 mod logs;
 mod membership;
+mod persistence;
 
 use std::collections::{BTreeSet, VecDeque};
 

@@ -1,4 +1,5 @@
-//! Elections under faults, over many seeds: at most one leader in a term, and in the end one for all.
+//! Leader election under faults, over many seeds: a term has at most one leader, and eventually all peers follow the
+//! same one.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Raft under every fault, over many seeds: what must hold holds, and mistakes made on purpose are found.
+//! Raft under every kind of fault, over many seeds: its properties hold, and injected bugs are found.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
@@ -7,7 +7,7 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Network, Peers,
 use rumormill_core::property::Violation;
 use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Launch, Outcome, Parameters, Rng, Topology, Value};
-use rumormill_raft_protocol::{Journal, Role};
+use rumormill_raft_protocol::{ReplicatedLog, Role};
 use rumormill_sim::{Checks, Settings, Simulation};
 
 const SEEDS: u64 = 120;
@@ -178,7 +178,7 @@ fn weather(rng: &mut Rng, peers: u32, plan: Plan, mut parameters: BTreeMap<&str,
     Weather { peers, plan, parameters }
 }
 
-fn simulation(seed: u64, flaw: &str, weather: Weather) -> Simulation<Journal, Vec<Event>> {
+fn simulation(seed: u64, flaw: &str, weather: Weather) -> Simulation<ReplicatedLog, Vec<Event>> {
     let Weather { peers, plan, mut parameters } = weather;
     parameters.0.insert("flaw".into(), Value::Text(flaw.into()));
     let settings = Settings {
@@ -189,11 +189,11 @@ fn simulation(seed: u64, flaw: &str, weather: Weather) -> Simulation<Journal, Ve
         check_codec: true,
         ..Settings::new(seed, peers)
     };
-    let config = Journal::config(&parameters).unwrap();
-    Simulation::checked(config, settings, &Checks::new(Journal::properties()), Vec::new()).unwrap()
+    let config = ReplicatedLog::config(&parameters).unwrap();
+    Simulation::checked(config, settings, &Checks::new(ReplicatedLog::properties()), Vec::new()).unwrap()
 }
 
-fn finish(mut simulation: Simulation<Journal, Vec<Event>>) -> Shown {
+fn finish(mut simulation: Simulation<ReplicatedLog, Vec<Event>>) -> Shown {
     let report = simulation.run();
     Shown { outcome: report.outcome, violations: report.violations, events: simulation.into_sink() }
 }
@@ -205,9 +205,10 @@ fn run(seed: u64, flaw: &str) -> Shown {
 }
 
 /// Somebody who watches the peers and does the worst: cuts off a leader just after its election or a little later
-/// and lets the one before it back in, makes voters reboot before others ask them, and urges all to ask, or two to take over.
+/// and lets the one before it back in, makes voters reboot before others ask them, and urges all to ask, or two to take
+/// over.
 struct Nemesis {
-    simulation: Simulation<Journal, Vec<Event>>,
+    simulation: Simulation<ReplicatedLog, Vec<Event>>,
     rng: Rng,
     now: Duration,
     /// When it last did something to a leader.

@@ -1,4 +1,4 @@
-//! The one application of real servers: a key-value store and the ratings of movies, side by side.
+//! The application that real servers run: the key-value store and the movie ratings, side by side.
 
 use std::fmt;
 use std::ops::Range;
@@ -8,7 +8,7 @@ use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};
 
 use super::{KeyValue, Ratings, kv, ratings, text};
-use crate::{Application, Changed, Exercise, Op, OpOf, PartError, SessionId, Stamp};
+use crate::{Application, Changed, HlcTimestamp, Op, OpOf, PartError, SessionId, Workload};
 
 /// A key-value store and the ratings of movies.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -66,7 +66,7 @@ impl Application for Bundle {
     type Query = Query;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: Stamp, update: &Update, changed: &mut Changed) -> Answer {
+    fn update(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
         match update {
             Update::Kv(update) => Answer::Kv(changed.under(KV, |changed| self.kv.update(stamp, update, changed))),
             Update::Ratings(update) => {
@@ -137,7 +137,7 @@ impl Application for Bundle {
 const SHARE: f64 = 0.2;
 
 /// A client's first call imports movies; then most calls are on the key-value store.
-impl Exercise for Bundle {
+impl Workload for Bundle {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         if nth == 1 || rng.chance(SHARE) {
             match Ratings::draw(rng, session, nth, updates, keys) {
@@ -191,11 +191,11 @@ mod tests {
         for nth in 1..=2_000 {
             let session = SessionId(u128::from(nth % 3));
             if let Op::Update(update) = Bundle::draw(&mut rng, session, nth.min(2), 0.7, 0..10) {
-                state.update(Stamp { time: nth, call: CallId { session, number: nth } }, &update, &mut changed);
+                state.update(HlcTimestamp { time: nth, call: CallId { session, number: nth } }, &update, &mut changed);
             }
             if nth == 1 || nth % 500 == 0 {
                 let Op::Update(update) = Bundle::draw(&mut rng, session, 1, 0.7, 0..10) else { panic!("no import") };
-                state.update(Stamp { time: nth, call: CallId { session, number: 0 } }, &update, &mut changed);
+                state.update(HlcTimestamp { time: nth, call: CallId { session, number: 0 } }, &update, &mut changed);
                 state.settle(nth / 2, &mut changed);
             }
         }

@@ -1,4 +1,4 @@
-//! Applications: a key-value store, the ratings of movies, and both together, which is what servers run.
+//! Applications: a key-value store, movie ratings, and the bundle of both that servers run.
 
 pub mod bundle;
 pub mod kv;

@@ -1,4 +1,4 @@
-//! Operations as a person types them: `set x 5`, `get x`, `rate 1 4.5`.
+//! A parser for typed operations: `set x 5`, `get x`, `rate 1 4.5`.
 
 use super::bundle;
 use super::ratings::{Movie, MovieId, Score, UserId, rows};
@@ -68,19 +68,19 @@ pub fn key_value(text: &str) -> Result<OpOf<KeyValue>, TextError> {
 type Meaning<A> = (&'static str, Option<OpOf<A>>);
 
 fn strings(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
-    use kv::{Query as Ask, Update as Do};
+    use kv::{Query as ClientCall, Update as Do};
     match (command, arguments) {
         ("set", [key, value]) => ("", Some(Op::Update(Do::Set([(bytes(key), bytes(value))].into())))),
         ("set", _) => ("set KEY VALUE", None),
-        ("get", [key]) => ("", Some(Op::Query(Ask::Get(bytes(key))))),
+        ("get", [key]) => ("", Some(Op::Query(ClientCall::Get(bytes(key))))),
         ("get", _) => ("get KEY", None),
         ("del", [_, ..]) => ("", Some(Op::Update(Do::Delete(all(arguments))))),
         ("del", _) => ("del KEY...", None),
-        ("exists", [_, ..]) => ("", Some(Op::Query(Ask::Exists(all(arguments))))),
+        ("exists", [_, ..]) => ("", Some(Op::Query(ClientCall::Exists(all(arguments))))),
         ("exists", _) => ("exists KEY...", None),
-        ("type", [key]) => ("", Some(Op::Query(Ask::Kind(bytes(key))))),
+        ("type", [key]) => ("", Some(Op::Query(ClientCall::Kind(bytes(key))))),
         ("type", _) => ("type KEY", None),
-        (_, []) => ("", Some(Op::Query(Ask::Size))),
+        (_, []) => ("", Some(Op::Query(ClientCall::Size))),
         _ => ("dbsize", None),
     }
 }
@@ -103,28 +103,28 @@ fn numbers(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
 }
 
 fn hashes(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
-    use kv::{Query as Ask, Update as Do};
+    use kv::{Query as ClientCall, Update as Do};
     match (command, arguments) {
         ("hset", [key, field, value]) => {
             let fields = vec![(bytes(field), bytes(value))];
             ("", Some(Op::Update(Do::HashSet { key: bytes(key), fields })))
         }
         ("hset", _) => ("hset KEY FIELD VALUE", None),
-        ("hget", [key, field]) => ("", Some(Op::Query(Ask::HashGet { key: bytes(key), field: bytes(field) }))),
+        ("hget", [key, field]) => ("", Some(Op::Query(ClientCall::HashGet { key: bytes(key), field: bytes(field) }))),
         ("hget", _) => ("hget KEY FIELD", None),
         ("hdel", [key, fields @ ..]) if !fields.is_empty() => {
             ("", Some(Op::Update(Do::HashDelete { key: bytes(key), fields: all(fields) })))
         }
         ("hdel", _) => ("hdel KEY FIELD...", None),
-        ("hlen", [key]) => ("", Some(Op::Query(Ask::HashLen(bytes(key))))),
+        ("hlen", [key]) => ("", Some(Op::Query(ClientCall::HashLen(bytes(key))))),
         ("hlen", _) => ("hlen KEY", None),
-        (_, [key]) => ("", Some(Op::Query(Ask::HashAll(bytes(key))))),
+        (_, [key]) => ("", Some(Op::Query(ClientCall::HashAll(bytes(key))))),
         _ => ("hgetall KEY", None),
     }
 }
 
 fn sets(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
-    use kv::{Query as Ask, Update as Do};
+    use kv::{Query as ClientCall, Update as Do};
     match (command, arguments) {
         ("sadd", [key, members @ ..]) if !members.is_empty() => {
             ("", Some(Op::Update(Do::SetAdd { key: bytes(key), members: all(members) })))
@@ -134,11 +134,13 @@ fn sets(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
             ("", Some(Op::Update(Do::SetRemove { key: bytes(key), members: all(members) })))
         }
         ("srem", _) => ("srem KEY MEMBER...", None),
-        ("sismember", [key, member]) => ("", Some(Op::Query(Ask::IsMember { key: bytes(key), member: bytes(member) }))),
+        ("sismember", [key, member]) => {
+            ("", Some(Op::Query(ClientCall::IsMember { key: bytes(key), member: bytes(member) })))
+        }
         ("sismember", _) => ("sismember KEY MEMBER", None),
-        ("smembers", [key]) => ("", Some(Op::Query(Ask::Members(bytes(key))))),
+        ("smembers", [key]) => ("", Some(Op::Query(ClientCall::Members(bytes(key))))),
         ("smembers", _) => ("smembers KEY", None),
-        (_, [key]) => ("", Some(Op::Query(Ask::MemberCount(bytes(key))))),
+        (_, [key]) => ("", Some(Op::Query(ClientCall::MemberCount(bytes(key))))),
         _ => ("scard KEY", None),
     }
 }
@@ -148,7 +150,7 @@ fn sets(command: &str, arguments: &[&str]) -> Meaning<KeyValue> {
 /// # Errors
 /// When it means none; the error says what was expected.
 pub fn movies(text: &str) -> Result<OpOf<Ratings>, TextError> {
-    use ratings::{Query as Ask, Update as Do};
+    use ratings::{Query as ClientCall, Update as Do};
     let (command, arguments) = words(text)?;
     let arguments = arguments.as_slice();
     let (usage, operation) = match command.as_str() {
@@ -159,16 +161,16 @@ pub fn movies(text: &str) -> Result<OpOf<Ratings>, TextError> {
             ("unrate [USER] MOVIE", user_and_movie(arguments).map(operation))
         }
         "view" => {
-            let operation = |(user, movie)| Op::Query(Ask::View { user, movie });
+            let operation = |(user, movie)| Op::Query(ClientCall::View { user, movie });
             ("view [USER] MOVIE", user_and_movie(arguments).map(operation))
         }
         "average" => {
             let movie = arguments.first().filter(|_| arguments.len() == 1).and_then(|movie| movie.parse().ok());
-            ("average MOVIE", movie.map(|id| Op::Query(Ask::Average(MovieId(id)))))
+            ("average MOVIE", movie.map(|id| Op::Query(ClientCall::Average(MovieId(id)))))
         }
         "find" => {
             let title = (!arguments.is_empty()).then(|| arguments.join(" "));
-            ("find TITLE", title.map(|title| Op::Query(Ask::Find(title))))
+            ("find TITLE", title.map(|title| Op::Query(ClientCall::Find(title))))
         }
         _ => return Err(TextError::Command(command)),
     };

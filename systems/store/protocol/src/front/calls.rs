@@ -1,4 +1,4 @@
-//! The course of a call: asked, sent, refused or not answered, tried again, over.
+//! The life cycle of a call at a front end: submission, sending, refusal or timeout, retry and completion.
 
 use std::time::Duration;
 
@@ -8,9 +8,10 @@ use super::chain::Chain;
 use super::outbox::Outbox;
 use super::session::{Caller, MAX_SESSION_CALLS, Session, Waiting, Who, merge_bounded};
 use super::{FrontEnd, MAX_CALLS};
-use crate::lines::EndedLines;
+use crate::retired_incarnations::RetiredIncarnations;
 use crate::{
-    Answered, Application, Ask, Call, CallId, Failure, MAX_OPERATION_BYTES, Op, Order, Refusal, Store, Timestamp, Token,
+    Answered, Application, Call, CallId, ClientCall, Failure, MAX_OPERATION_BYTES, Op, Order, Refusal, Store,
+    Timestamp, Token,
 };
 
 /// The first pause after all replicas refused; it doubles each time, up to `retry_after`.
@@ -22,11 +23,11 @@ impl<A: Application> FrontEnd<A> {
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         out: &mut Outbox<A>,
-        ask: Ask<A>,
+        ask: ClientCall<A>,
         who: Who,
     ) -> Option<u32> {
         let admitted = self.admit(cx, &ask);
-        let Ask { session: handle, seen, order, wait, op, patience, .. } = ask;
+        let ClientCall { session: handle, seen, order, wait, op, patience, .. } = ask;
         match admitted {
             Ok((place, bytes)) => {
                 let session = self.sessions.at(place)?;
@@ -55,7 +56,7 @@ impl<A: Application> FrontEnd<A> {
     }
 
     /// The place of the session of a call that can be taken in, and the bytes of its operation.
-    fn admit(&mut self, cx: &mut Context<'_, Store<A>>, ask: &Ask<A>) -> Result<(u32, usize), Failure> {
+    fn admit(&mut self, cx: &mut Context<'_, Store<A>>, ask: &ClientCall<A>) -> Result<(u32, usize), Failure> {
         let bytes = postcard::experimental::serialized_size(&ask.op).unwrap_or(usize::MAX);
         if bytes > MAX_OPERATION_BYTES {
             return Err(Failure::Large);
@@ -153,13 +154,13 @@ impl<A: Application> FrontEnd<A> {
         let Some(session) = self.sessions.at(place) else { return };
         let Some(first) = session.calls.front() else { return };
         let (order, is_patient) = (first.order, first.give_up.is_some());
-        let to = Self::whom(&mut self.routes, cx.now, order, is_patient);
+        let to = Self::first_target(&mut self.routes, cx.now, order, is_patient);
         session.chain = Some(Chain::of(&session.calls, to, cx.now));
         self.send(cx, out, place);
     }
 
-    /// Whom to ask first.
-    fn whom(routes: &mut super::Routes, now: Instant, order: Order, is_patient: bool) -> PeerId {
+    /// The replica to try first.
+    fn first_target(routes: &mut super::Routes, now: Instant, order: Order, is_patient: bool) -> PeerId {
         let to = match order {
             Order::Causal if is_patient => routes.nearest(now),
             Order::Causal => routes.first(),
@@ -244,15 +245,15 @@ impl<A: Application> FrontEnd<A> {
             session.forget_times(&chain, fence);
         }
         if is_round_over {
-            self.rest(cx, place, chain);
+            self.back_off(cx, place, chain);
         } else {
             session.chain = Some(chain);
             self.send(cx, out, place);
         }
     }
 
-    /// No replica takes the chain: it waits, or is over.
-    fn rest(&mut self, cx: &mut Context<'_, Store<A>>, place: u32, mut chain: Chain) {
+    /// Handles a chain that no replica accepts: it either waits or fails.
+    fn back_off(&mut self, cx: &mut Context<'_, Store<A>>, place: u32, mut chain: Chain) {
         let Some(session) = self.sessions.at(place) else { return };
         let Some(first) = session.calls.front() else { return };
         let (order, is_patient, is_update) = (first.order, first.give_up.is_some(), first.is_update());
@@ -269,14 +270,20 @@ impl<A: Application> FrontEnd<A> {
         let pause = FIRST_PAUSE.saturating_mul(1 << chain.rounds.min(20)).min(most);
         // Every other time somebody else is asked, unless it is known who is in the way.
         let stranger = if chain.missing.is_none() && chain.rounds % 2 == 1 { self.routes.stranger() } else { None };
-        chain.to = stranger.unwrap_or_else(|| Self::whom(&mut self.routes, cx.now, order, is_patient));
+        chain.to = stranger.unwrap_or_else(|| Self::first_target(&mut self.routes, cx.now, order, is_patient));
         (chain.tried, chain.rounds, chain.is_resting) = (0, chain.rounds + 1, true);
         chain.retry_at = cx.now + cx.rng.between(pause / 2, pause);
         self.watch(place, chain);
     }
 
-    /// It is time to look at a session's chain: patience ends, a pause is over, or the replica is silent.
-    pub(super) fn look(&mut self, cx: &mut Context<'_, Store<A>>, out: &mut Outbox<A>, place: u32, now: Instant) {
+    /// Handles a deadline of a session's chain: the call timed out, a backoff ended, or the replica did not respond.
+    pub(super) fn on_deadline(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        out: &mut Outbox<A>,
+        place: u32,
+        now: Instant,
+    ) {
         let Some(session) = self.sessions.at(place) else { return };
         let Some(chain) = session.chain.take() else { return };
         for call in session.calls.iter_mut().take(chain.len) {
@@ -381,7 +388,11 @@ impl<A: Application> Session<A> {
 
 /// A chain comes after what its session has seen, here and elsewhere. False when a label with so many parts
 /// could not travel: then somebody made one up.
-fn name_what_was_seen<A: Application>(session: &mut Session<A>, chain: &mut Chain, ended: &EndedLines) -> bool {
+fn name_what_was_seen<A: Application>(
+    session: &mut Session<A>,
+    chain: &mut Chain,
+    ended: &RetiredIncarnations,
+) -> bool {
     ended.shorten_need(&mut session.label, u64::MAX);
     if !chain.is_told {
         return true;

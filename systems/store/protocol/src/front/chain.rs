@@ -1,4 +1,4 @@
-//! The calls of a session that are under way, together: a chain, sent in one message.
+//! A chain: the in-flight calls of one session, sent in one message.
 
 use std::collections::VecDeque;
 

@@ -1,18 +1,18 @@
-//! A front end: makes calls for clients, keeps their labels, and tries again.
+//! The front end: makes calls for clients, keeps their labels, and retries.
 //!
-//! A session has one chain of calls under way at a time ([`Calls`](super::Calls)); what its client asks for
-//! meanwhile waits for it, so that each call comes after the ones before, whoever answers them. A chain goes
-//! to one replica, and when that does not answer or refuses, to the next, under the same names. All chains
-//! that one activation sends to a replica are one message.
+//! A session has one chain of calls in flight at a time ([`Calls`](super::Calls)). Calls that the client submits
+//! meanwhile wait, so each call is ordered after the earlier ones, whichever replica answers it. A chain goes to one
+//! replica and, after a timeout or refusal, to the next one with the same call ids. All chains that one activation
+//! sends to a replica travel in one message.
 
 mod calls;
 mod chain;
-pub(super) mod changes;
-mod journal;
-mod load;
+mod history;
+pub(super) mod membership_changes;
 mod outbox;
 mod route;
 mod session;
+mod synthetic_load;
 #[cfg(test)]
 mod tests;
 
@@ -21,14 +21,14 @@ use std::collections::BTreeSet;
 use rumormill_core::{Context, Instant, PeerId, Seat};
 use serde::Serialize;
 
-use self::load::Clients;
 use self::outbox::Outbox;
 use self::route::Routes;
 use self::session::{Heard, Sessions, Who};
-use super::lines::EndedLines;
+use self::synthetic_load::Clients;
+use super::retired_incarnations::RetiredIncarnations;
 use super::{Application, Config, Indication, Message, Replicas, Replies, Request, Role, Status, Store};
 
-pub use journal::{End, Entry};
+pub use history::{End, Entry};
 
 /// The most calls at a front end that are not over; more are refused as [`Failure::Full`](super::Failure).
 const MAX_CALLS: usize = 1 << 16;
@@ -41,7 +41,7 @@ pub struct FrontEnd<A: Application> {
     /// Whom it asks.
     routes: Routes,
     /// Lines that need not be named any more.
-    ended: EndedLines,
+    ended: RetiredIncarnations,
     /// Its sessions, with their calls.
     sessions: Sessions<A>,
     /// When to look at which session's chain; each session has one.
@@ -56,7 +56,7 @@ pub struct FrontEnd<A: Application> {
     /// Updates and queries that were answered.
     answered: [u64; 2],
     /// Members that come and go, in experiments.
-    changes: changes::Changes,
+    changes: membership_changes::Changes,
     /// Made-up clients, and a journal of what was done here: only of experiments.
     clients: Option<Box<Clients<A>>>,
 }
@@ -92,7 +92,7 @@ impl<A: Application> FrontEnd<A> {
         Self {
             seat,
             routes: Routes::new(place(config, seat) as usize),
-            ended: EndedLines::default(),
+            ended: RetiredIncarnations::default(),
             sessions: Sessions::new(),
             deadlines: BTreeSet::new(),
             alarm: None,
@@ -100,14 +100,14 @@ impl<A: Application> FrontEnd<A> {
             heard: 0,
             waiting: 0,
             answered: [0; 2],
-            changes: changes::Changes::default(),
+            changes: membership_changes::Changes::default(),
             clients: None,
         }
     }
 
-    /// What was done here, when the front end has a made-up load: for checkers.
+    /// The calls made at this front end, for the checkers. Recorded only under a synthetic load.
     #[must_use]
-    pub fn journal(&self) -> &[Entry<A>] {
+    pub fn history(&self) -> &[Entry<A>] {
         self.clients.as_ref().map_or(&[], |clients| clients.journal.entries())
     }
 
@@ -154,7 +154,7 @@ impl<A: Application> FrontEnd<A> {
             Timer::Retry(number) if number == self.alarms => self.retry(cx, &mut out),
             Timer::Retry(_) => {}
             Timer::Think { client, asked } => self.client_asks(cx, &mut out, client, asked),
-            Timer::Roam { client, moves } => self.tell_again(cx, client, moves),
+            Timer::Roam { client, moves } => self.resend_migration(cx, client, moves),
             Timer::Change { start } => self.ask_for_change(cx, start),
         }
         self.send_all(cx, out);
@@ -213,7 +213,7 @@ impl<A: Application> FrontEnd<A> {
             // The place may be another session's by now.
             if let Some(session) = self.sessions.at(place).filter(|session| session.look_at == Some(at)) {
                 session.look_at = None;
-                self.look(cx, out, place, now);
+                self.on_deadline(cx, out, place, now);
             }
         }
     }

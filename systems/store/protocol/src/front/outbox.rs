@@ -1,4 +1,4 @@
-//! What one activation has for others: calls for replicas, and answers for the layer above.
+//! The output buffer of one activation: calls for replicas and answers for the layer above.
 
 use rumormill_core::{Context, PeerId};
 

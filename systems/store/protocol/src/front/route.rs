@@ -1,4 +1,4 @@
-//! Which replica to ask.
+//! Replica selection and failover.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The sessions of a front end: what each has seen, and its calls in their order.
+//! A front end's sessions: the label of each and its queue of calls.
 
 use std::collections::VecDeque;
 
@@ -6,7 +6,7 @@ use rumormill_core::{Instant, PeerId, Rng};
 use serde::Serialize;
 
 use super::chain::Chain;
-use crate::by_session::BySession;
+use crate::session_map::BySession;
 use crate::{Application, CallId, Failure, MAX_SLOTS, Op, Order, Refusal, Reply, SessionId, Timestamp, Token};
 
 /// The most sessions that a front end keeps. Beyond, one that has no call under way makes room.
@@ -15,9 +15,9 @@ pub(super) const MAX_SESSIONS: usize = 1 << 17;
 /// The most calls of one session that are not over; more are refused as [`Failure::Full`].
 pub(super) const MAX_SESSION_CALLS: usize = 1 << 13;
 
-/// The most acknowledgements of closed sessions that wait for a message to travel with. More are dropped:
-/// replicas forget the calls anyway, only later.
-const MAX_FAREWELLS: usize = 1 << 12;
+/// The maximum number of acknowledgements of closed sessions that wait to be piggybacked on a message. Further ones are
+/// dropped: replicas forget the calls anyway, only later.
+const MAX_CLOSED_ACKS: usize = 1 << 12;
 
 /// One session.
 #[derive(Clone, Debug, Serialize)]
@@ -273,7 +273,7 @@ impl<A: Application> Sessions<A> {
     /// Ends a session that has no calls.
     pub fn close(&mut self, place: u32) {
         let Some(session) = self.slots.get_mut(place as usize).and_then(Option::take) else { return };
-        if session.owes && self.farewells.len() < MAX_FAREWELLS {
+        if session.owes && self.farewells.len() < MAX_CLOSED_ACKS {
             self.farewells.push(CallId { session: session.id, number: session.finished });
         }
         self.by_handle.remove(session.handle);

@@ -1,4 +1,4 @@
-//! A front end with scripted replicas.
+//! Tests of a front end against scripted replicas.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -9,9 +9,9 @@ use serde::Serialize;
 
 use super::session::{MAX_SESSION_CALLS, MAX_SESSIONS};
 use crate::{
-    Ack, Answered, Application, Ask, Call, Calls, Changed, Config, Ended, Failure, Indication, MAX_OPERATION_BYTES,
-    MAX_SLOTS, Message, Op, Order, PartError, Refusal, Replicas, Replies, Reply, Request, SessionId, Slot, Stamp,
-    Store, Timestamp, Token,
+    Ack, Answered, Application, Call, Calls, Changed, ClientCall, Config, Failure, HlcTimestamp, Indication,
+    MAX_OPERATION_BYTES, MAX_SLOTS, Message, Op, Order, PartError, Refusal, Replicas, Replies, Reply, Request,
+    RetiredIncarnation, SessionId, Slot, Store, Timestamp, Token,
 };
 
 /// How a call ended.
@@ -26,7 +26,7 @@ impl Application for Registers {
     type Query = u8;
     type Answer = Vec<u8>;
 
-    fn update(&mut self, _: Stamp, (key, value): &Self::Update, _: &mut Changed) -> Vec<u8> {
+    fn update(&mut self, _: HlcTimestamp, (key, value): &Self::Update, _: &mut Changed) -> Vec<u8> {
         self.0.insert(*key, value.clone()).unwrap_or_default()
     }
 
@@ -146,7 +146,7 @@ impl Bench {
         Did(effects)
     }
 
-    fn ask(&mut self, asks: Vec<Ask<Registers>>) -> Did {
+    fn ask(&mut self, asks: Vec<ClientCall<Registers>>) -> Did {
         let effects = self.peer.request(Request::Calls(asks));
         self.did(effects)
     }
@@ -201,16 +201,16 @@ fn answers(calls: &[Call<Registers>], label: &Timestamp) -> Replies<Registers> {
     }
 }
 
-fn ask(ticket: u64, session: u128, op: Op<(u8, Vec<u8>), u8>) -> Ask<Registers> {
+fn ask(ticket: u64, session: u128, op: Op<(u8, Vec<u8>), u8>) -> ClientCall<Registers> {
     let (session, seen, order) = (SessionId(session), None, Order::Causal);
-    Ask { ticket, session, seen, order, wait: true, op, patience: Duration::from_secs(1) }
+    ClientCall { ticket, session, seen, order, wait: true, op, patience: Duration::from_secs(1) }
 }
 
-fn set(ticket: u64, session: u128) -> Ask<Registers> {
+fn set(ticket: u64, session: u128) -> ClientCall<Registers> {
     ask(ticket, session, Op::Update((1, b"new".to_vec())))
 }
 
-fn get(ticket: u64, session: u128) -> Ask<Registers> {
+fn get(ticket: u64, session: u128) -> ClientCall<Registers> {
     ask(ticket, session, Op::Query(1))
 }
 
@@ -227,6 +227,6 @@ fn old() -> Result<Option<Vec<u8>>, Failure> {
     Ok(Some(b"old".to_vec()))
 }
 
-mod course;
 mod limits;
+mod retries;
 mod sessions;

@@ -1,8 +1,8 @@
-//! The disk: batches of records as they come, and now and then the state, so that a restart begins there.
+//! The disk layout: a write-ahead log of record batches, and periodic checkpoints from which a restart begins.
 //!
-//! `meta` says what the rest is of. `log/` has the records in batches, one for each activation that took some.
-//! `state/` has the state in [`Slice`]s, which are written one after the other while calls go on; they count when
-//! `meta` names their generation. So a crash at any moment leaves the state before, and the records since.
+//! `meta` describes the rest. `log/` holds the records, in one batch per activation that accepted any. `state/` holds
+//! the checkpoint as [`Slice`]s, which are written one at a time while calls continue and take effect when `meta` names
+//! their generation. A crash at any moment therefore leaves the previous checkpoint and the records since.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
@@ -10,20 +10,20 @@ use std::sync::Arc;
 use rumormill_core::Context;
 use serde::{Deserialize, Serialize};
 
-use super::council::{self, Cursor};
-use super::slice::Slice;
-use crate::{Application, Ended, Executed, Packed, SessionId, Store, Timestamp};
+use super::checkpoint_slice::Slice;
+use super::consensus::{self, AppliedState};
+use crate::{Application, Executed, Packed, RetiredIncarnation, SessionId, Store, Timestamp};
 
 /// The key of [`Meta`].
 pub(super) const META: &[u8] = b"meta";
-/// The key of [`Life`].
-pub(super) const LIFE: &[u8] = b"life";
-/// The key of the floor that the others were told.
-pub(super) const FLOOR: &[u8] = b"floor";
+/// The key of [`Incarnation`].
+pub(super) const INCARNATION: &[u8] = b"life";
+/// The key of the low watermark that was gossiped to the other replicas.
+pub(super) const LOW_WATERMARK: &[u8] = b"floor";
 /// This key is there when the replica was let go, and has not been taken in since: then it founds nothing.
 pub(super) const DISMISSED: &[u8] = b"dismissed";
-/// The key of what must not be forgotten of the last round.
-pub(super) const ROUND: &[u8] = b"round";
+/// The key of the persistent state of the last barrier.
+pub(super) const BARRIER: &[u8] = b"round";
 /// What the keys of batches of records begin with.
 const LOG: &[u8] = b"log/";
 /// What the keys of slices begin with; then comes their generation, and their place in it.
@@ -47,9 +47,9 @@ pub(super) struct Meta {
     /// No update before this time is executed any more.
     pub(super) settled: u64,
     /// The decrees that are carried out in it.
-    pub(super) cursor: Cursor,
+    pub(super) cursor: AppliedState,
     /// Lines that have ended, in that order.
-    pub(super) ended: Vec<Ended>,
+    pub(super) ended: Vec<RetiredIncarnation>,
     /// Which slices are its.
     pub(super) slices: Slices,
 }
@@ -65,9 +65,9 @@ pub(super) struct Slices {
     pub(super) bytes: u64,
 }
 
-/// Which life of the replica the disk belongs to.
+/// The incarnation of the replica that the disk belongs to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
-pub(super) struct Life {
+pub(super) struct Incarnation {
     /// See [`Slot::incarnation`](crate::Slot::incarnation).
     pub(super) incarnation: u32,
     /// Had the replica lost its disk, and not yet heard from as many others as it takes?
@@ -103,7 +103,7 @@ pub(super) struct Disk {
 /// What a disk held when the replica booted.
 pub(super) struct Image<A: Application> {
     pub(super) meta: Meta,
-    pub(super) life: Life,
+    pub(super) life: Incarnation,
     pub(super) floor: u64,
     pub(super) parts: BTreeMap<Vec<u8>, Vec<u8>>,
     pub(super) rows: BTreeMap<SessionId, Vec<u8>>,
@@ -238,10 +238,10 @@ pub(super) fn wipe<A: Application>(cx: &mut Context<'_, Store<A>>) {
     [LOG, STATE].into_iter().for_each(|prefix| wipe_under(cx, prefix));
 }
 
-/// Removes what the council keeps: as good as another peer comes back.
-pub(super) fn wipe_council<A: Application>(cx: &mut Context<'_, Store<A>>) {
-    cx.forget(ROUND);
-    wipe_under(cx, council::PREFIX.as_bytes());
+/// Deletes the consensus group's state, so that the replica returns as a new member.
+pub(super) fn wipe_consensus<A: Application>(cx: &mut Context<'_, Store<A>>) {
+    cx.forget(BARRIER);
+    wipe_under(cx, consensus::PREFIX.as_bytes());
 }
 
 fn wipe_under<A: Application>(cx: &mut Context<'_, Store<A>>, prefix: &[u8]) {
@@ -257,9 +257,9 @@ fn wipe_under<A: Application>(cx: &mut Context<'_, Store<A>>, prefix: &[u8]) {
 pub(super) fn read<A: Application>(cx: &mut Context<'_, Store<A>>) -> Result<Option<Image<A>>, &'static str> {
     let Some(meta) = cx.stored(META) else { return Ok(None) };
     let meta: Meta = postcard::from_bytes(&meta).map_err(|_| "its description of the state is malformed")?;
-    let life = cx.stored(LIFE).ok_or("it does not say which life it belongs to")?;
+    let life = cx.stored(INCARNATION).ok_or("it does not say which life it belongs to")?;
     let life = postcard::from_bytes(&life).map_err(|_| "its life is malformed")?;
-    let floor = match cx.stored(FLOOR).map(<[u8; 8]>::try_from) {
+    let floor = match cx.stored(LOW_WATERMARK).map(<[u8; 8]>::try_from) {
         Some(bytes) => bytes.map(u64::from_be_bytes).map_err(|_| "its floor is no number")?,
         None => 0,
     };

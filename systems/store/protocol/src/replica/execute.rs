@@ -1,4 +1,4 @@
-//! Taking records into the log, and executing them when what they depend on is executed.
+//! Appends records to the log and executes each once its dependencies are executed.
 
 use std::sync::Arc;
 
@@ -6,11 +6,11 @@ use rumormill_core::Context;
 use smallvec::SmallVec;
 
 use super::Replica;
-use super::answer::holders;
+use super::dependencies::{Waiter, shortfall};
+use super::handle_calls::write_quorum;
 use super::log::{Entry, Misfit};
 use super::outbox::Seen;
-use super::ready::{Waiter, shortfall};
-use crate::{Application, Ended, Flaw, Packed, Record, Slot, Store, Timestamp};
+use crate::{Application, InjectedBug, Packed, Record, RetiredIncarnation, Slot, Store, Timestamp};
 
 impl<A: Application> Replica<A> {
     /// Takes the next record of a line into the log, and executes it if it can be. Returns what it returned
@@ -64,7 +64,7 @@ impl<A: Application> Replica<A> {
     /// Executes a record of the log, or lets it wait for the first thing that it lacks.
     pub(super) fn offer(&mut self, cx: &mut Context<'_, Store<A>>, record: &Arc<Packed<A>>) -> Option<A::Answer> {
         // Flaw: the record does not wait.
-        if let Some(lacking) = self.lacks(&record.prev).filter(|_| cx.config.flaw != Some(Flaw::NoPrev)) {
+        if let Some(lacking) = self.lacks(&record.prev).filter(|_| cx.config.flaw != Some(InjectedBug::NoPrev)) {
             let (slot, number) = (record.slot, record.number);
             self.calls.log(record.stamp.call, (slot, number));
             self.waiting.wait(lacking, Waiter::Record { slot, number });
@@ -81,7 +81,7 @@ impl<A: Application> Replica<A> {
             return None;
         }
         // Flaw: copies are executed again.
-        let executes_copies = cx.config.flaw == Some(Flaw::NoCallTable);
+        let executes_copies = cx.config.flaw == Some(InjectedBug::NoCallTable);
         let mut answer = None;
         if let Some(session) = self.calls.execute(record.stamp, executes_copies) {
             let returned = self.value.update(record.stamp, &record.update, &mut self.changed);
@@ -94,10 +94,10 @@ impl<A: Application> Replica<A> {
         }
         let is_copy = answer.is_none();
         // Flaw: what waits for a copy's timestamp waits for ever.
-        if !(is_copy && cx.config.flaw == Some(Flaw::DuplicateNotMerged)) {
+        if !(is_copy && cx.config.flaw == Some(InjectedBug::DuplicateNotMerged)) {
             self.raise_value(record);
         }
-        self.pay(cx, record);
+        self.send_owed_answers(cx, record);
         answer
     }
 
@@ -108,7 +108,7 @@ impl<A: Application> Replica<A> {
             self.wake(record.slot, record.number);
         }
         if !self.members.ended.is_empty() {
-            self.pass_lines();
+            self.advance_retired();
         }
     }
 
@@ -125,33 +125,34 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// A line has ended: all members agree that there are only so many updates of it. Nothing waits for more.
-    pub(super) fn end_line(&mut self, cx: &mut Context<'_, Store<A>>, slot: Slot, last: u64) {
+    /// Retires an incarnation: all members agree on the final length of its update stream, so nothing waits for more.
+    pub(super) fn retire_incarnation(&mut self, cx: &mut Context<'_, Store<A>>, slot: Slot, last: u64) {
         let nth = self.members.ended.count().saturating_add(1);
-        self.members.ended.learn(Ended { slot, last, nth });
+        self.members.ended.learn(RetiredIncarnation { slot, last, nth });
         self.wake(slot, u64::MAX);
-        self.pass_lines();
+        self.advance_retired();
         self.execute_ready(cx);
     }
 
     /// So many of the lines that have ended are executed here, one after the other, with all that there is of them.
     pub(super) fn passed(&self) -> u64 {
-        self.value_timestamp.get(Slot::ENDED)
+        self.value_timestamp.get(Slot::RETIRED)
     }
 
-    /// Passes the ended lines that are executed now.
-    pub(super) fn pass_lines(&mut self) {
+    /// Advances past the retired incarnations whose updates have now all been executed.
+    pub(super) fn advance_retired(&mut self) {
         while let Some(ended) = self.passed().checked_add(1).and_then(|next| self.members.ended.nth(next))
             && self.log.executed().get(ended.slot) >= ended.last
         {
-            self.value_timestamp.raise(Slot::ENDED, ended.nth);
+            self.value_timestamp.raise(Slot::RETIRED, ended.nth);
             self.log.pass(ended.nth);
-            self.wake(Slot::ENDED, ended.nth);
+            self.wake(Slot::RETIRED, ended.nth);
         }
     }
 
-    /// Lines that are passed, and which nobody can ask for any more, are named no longer.
-    pub(super) fn drop_lines(&mut self) {
+    /// Drops the vector-clock entries of fully executed retired incarnations whose updates no replica can request any
+    /// more.
+    pub(super) fn prune_retired(&mut self) {
         if self.members.ended.is_empty() {
             return;
         }
@@ -200,7 +201,7 @@ impl<A: Application> Replica<A> {
 
     /// Is a record on so many disks that it may be executed?
     pub(super) fn is_stable(&self, cx: &Context<'_, Store<A>>, slot: Slot, number: u64) -> bool {
-        let holders = holders(cx.config.ack);
+        let holders = write_quorum(cx.config.ack);
         // What the council agreed on is on the disks of more than half of the members.
         let is_agreed = slot == Slot::FORCED && holders <= self.members.replicas.members.len() / 2 + 1;
         holders == 1 || is_agreed || number <= self.stable.get(slot)
@@ -208,12 +209,12 @@ impl<A: Application> Replica<A> {
 
     /// Others hold more than was known: executes what is now on enough disks.
     pub(super) fn stabilize(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let holders = holders(cx.config.ack);
+        let holders = write_quorum(cx.config.ack);
         if holders == 1 {
             return;
         }
         let held: Vec<(Slot, u64)> = self.log.held().parts().collect();
-        for (slot, own) in held.into_iter().filter(|&(slot, _)| slot != Slot::ENDED) {
+        for (slot, own) in held.into_iter().filter(|&(slot, _)| slot != Slot::RETIRED) {
             let (before, stable) = (self.stable.get(slot), self.members.held_by(holders, slot, own));
             if stable <= before {
                 continue;

@@ -1,4 +1,4 @@
-//! Gossip: telling the others of updates, and hearing of theirs.
+//! Gossip: sends updates to the other replicas and merges theirs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -7,9 +7,9 @@ use rumormill_core::{Context, Instant, PeerId};
 use serde::Serialize;
 use smallvec::SmallVec;
 
-use super::answer::holders;
+use super::handle_calls::write_quorum;
 use super::log::Misfit;
-use super::members::{Members, Row};
+use super::timestamp_table::{Members, Row};
 use super::{Replica, Timer};
 use crate::{Application, CallId, Gossip, Indication, Message, Packed, Slot, Store, Timestamp};
 
@@ -32,12 +32,13 @@ const RESEND_AFTER: Duration = Duration::from_millis(250);
 /// A round without news is left out, but not so many in a row.
 const SILENT_ROUNDS: u32 = 10;
 
-/// Who was not heard of for so long (or for the silent rounds, if that is longer) gets no updates before it is.
-const DEAF_AFTER: Duration = Duration::from_secs(2);
+/// A member that has been silent for this long (or for the skipped gossip rounds, if that is longer) is sent no updates
+/// until it responds.
+const UNRESPONSIVE_AFTER: Duration = Duration::from_secs(2);
 
-/// How long that is, when so much time is between rounds.
-pub(super) fn deaf_after(every: Duration) -> Duration {
-    DEAF_AFTER.max(every * SILENT_ROUNDS)
+/// That period, for this interval between gossip rounds.
+pub(super) fn unresponsive_after(every: Duration) -> Duration {
+    UNRESPONSIVE_AFTER.max(every * SILENT_ROUNDS)
 }
 
 /// Why a replica is told something.
@@ -105,7 +106,7 @@ impl<A: Application> Replica<A> {
     /// until others hold them.
     pub(super) fn spread(&mut self, cx: &mut Context<'_, Store<A>>) {
         let untold = self.counts.taken - self.told_of;
-        if untold == 0 || (untold < cx.config.gossip_after as u64 && holders(cx.config.ack) == 1) {
+        if untold == 0 || (untold < cx.config.gossip_after as u64 && write_quorum(cx.config.ack) == 1) {
             return;
         }
         for peer in self.members.others() {
@@ -122,14 +123,14 @@ impl<A: Application> Replica<A> {
     /// Asks for what calls and records wait for: of each line the replica whose line it is, or all, if that is
     /// none of the others.
     pub(super) fn pull(&mut self, cx: &mut Context<'_, Store<A>>) {
-        let to_go_on = self.wants_to_go_on();
+        let to_go_on = self.needed_to_resume();
         if self.waiting.is_empty() && to_go_on.is_none() {
             return;
         }
         let held = self.log.held();
         let lacks = self.waiting.lacks().into_iter().chain(to_go_on);
         // That lines have ended, the council says.
-        let short = lacks.filter(|&(slot, count)| slot != Slot::ENDED && held.get(slot) < count);
+        let short = lacks.filter(|&(slot, count)| slot != Slot::RETIRED && held.get(slot) < count);
         let owners: SmallVec<[Slot; 4]> = short.map(|(slot, _)| slot).collect();
         for slot in owners {
             let others = self.members.others();
@@ -152,8 +153,9 @@ impl<A: Application> Replica<A> {
         }
     }
 
-    /// A primary wants all that this member has: it sends what is not on its way, and more as that is taken in.
-    pub(super) fn hand_in(&mut self, cx: &mut Context<'_, Store<A>>, primary: PeerId) {
+    /// Sends the primary everything that this member holds and that is not yet in flight. More follows as it is
+    /// acknowledged.
+    pub(super) fn send_all_to_primary(&mut self, cx: &mut Context<'_, Store<A>>, primary: PeerId) {
         self.tell(cx, primary, None, Why::Updates, Vec::new());
     }
 
@@ -167,10 +169,11 @@ impl<A: Application> Replica<A> {
         why: Why,
         mut finished: Vec<CallId>,
     ) {
-        let is_waited_for = holders(cx.config.ack) > 1;
+        let is_waited_for = write_quorum(cx.config.ack) > 1;
         let Some(row) = self.members.row(peer) else { return };
         let mut since = since.cloned().unwrap_or_else(|| row.expected());
-        let is_mute = why != Why::Asked && (row.in_flight >= WINDOW || row.is_deaf(cx.now, cx.config.gossip_every));
+        let is_mute =
+            why != Why::Asked && (row.in_flight >= WINDOW || row.is_unresponsive(cx.now, cx.config.gossip_every));
         loop {
             let batch = if is_mute { self.nothing(&since) } else { self.batch(&since, why) };
             let Batch { records, bytes, upto, complete } = batch;
@@ -233,7 +236,7 @@ impl<A: Application> Replica<A> {
         if self.is_stopped() || matches!(why, Why::Asked | Why::Hello) {
             return all;
         }
-        let is_own = |slot: Slot| slot == self.line || slot == Slot::FORCED || slot == Slot::ENDED;
+        let is_own = |slot: Slot| slot == self.line || slot == Slot::FORCED || slot == Slot::RETIRED;
         for (slot, count) in held.parts().filter(|&(slot, _)| !is_own(slot) && self.members.ended.get(slot).is_none()) {
             all.set(slot, count.min(self.relay.held.get(slot).max(since.get(slot))));
         }
@@ -257,20 +260,20 @@ impl<A: Application> Replica<A> {
             let version = self.members.replicas.version;
             return cx.send(from, Message::Dismissed { version });
         };
-        if !row.hear(gossip.from.incarnation, cx.now, deaf_after(cx.config.gossip_every) * 2) {
+        if !row.hear(gossip.from.incarnation, cx.now, unresponsive_after(cx.config.gossip_every) * 2) {
             return;
         }
         row.heard_of(&gossip.held, &gossip.value);
         self.counts.gossip_received += 1;
         self.heard = self.heard.max(gossip.time);
         self.calls.finish(&gossip.finished, false);
-        if self.is_empty_handed() || !self.takes_records() {
+        if self.has_no_state() || !self.takes_records() {
             return;
         }
         for record in gossip.records {
             self.hear_record(cx, from, record);
         }
-        self.hear_floor(from, gossip.floor, &gossip.held);
+        self.on_low_watermark(from, gossip.floor, &gossip.held);
         self.stabilize(cx);
         self.answer_ready(cx);
         self.collect();
@@ -278,7 +281,7 @@ impl<A: Application> Replica<A> {
         if self.members.ended.covers(self.log.held(), &gossip.held) {
             self.met(cx, from);
         }
-        let goes_on = self.members.row(from).is_some_and(|row| row.more) || holders(cx.config.ack) > 1;
+        let goes_on = self.members.row(from).is_some_and(|row| row.more) || write_quorum(cx.config.ack) > 1;
         if gossip.answer {
             self.tell(cx, from, None, Why::Asked, Vec::new());
         } else if goes_on {
@@ -308,7 +311,7 @@ impl<A: Application> Replica<A> {
         let mut upto = upto.clone();
         ended.spell_out(&mut upto, ended.after(self.passed()));
         // Of ordered updates, and of lines that have ended, the council tells.
-        let is_told = |slot: Slot| slot != self.line && slot != Slot::FORCED && slot != Slot::ENDED;
+        let is_told = |slot: Slot| slot != self.line && slot != Slot::FORCED && slot != Slot::RETIRED;
         let is_lacking = |&(slot, count): &(Slot, u64)| is_told(slot) && !ended.names(held, slot, count);
         let mut short = upto.parts().filter(is_lacking).peekable();
         if short.peek().is_none() {
@@ -360,9 +363,9 @@ impl Row {
         expected
     }
 
-    /// Was it not heard of for so long that there is no use in sending it updates?
-    fn is_deaf(&self, now: Instant, every: Duration) -> bool {
-        now.since(self.heard_at) > deaf_after(every)
+    /// Whether the member has been silent for so long that sending it updates is pointless.
+    fn is_unresponsive(&self, now: Instant, every: Duration) -> bool {
+        now.since(self.heard_at) > unresponsive_after(every)
     }
 
     /// It was sent a message: then it holds `upto`, and knows that the sender holds `held`.
@@ -376,7 +379,7 @@ impl Row {
         if updates {
             self.sent.merge(upto);
             // Of how many lines it has all, only it can say.
-            self.sent.set(Slot::ENDED, 0);
+            self.sent.set(Slot::RETIRED, 0);
             self.sent_at = now;
         }
         self.more = !complete;

@@ -1,4 +1,4 @@
-//! The log: updates that some replica may still lack, line by line.
+//! The update log: the updates that some replica may still lack, in one stream per incarnation.
 
 use std::collections::vec_deque::Iter;
 use std::collections::{BTreeMap, VecDeque};
@@ -102,7 +102,7 @@ impl<A: Application> Log<A> {
     /// All of so many ended lines is executed here.
     pub(super) fn pass(&mut self, ended: u64) {
         for timestamp in [&mut self.replica_timestamp, &mut self.executed, &mut self.collected] {
-            timestamp.raise(Slot::ENDED, ended);
+            timestamp.raise(Slot::RETIRED, ended);
         }
     }
 

@@ -1,40 +1,41 @@
-//! A replica: holds the log and the value, answers calls, and gossips.
+//! The replica: holds the log and the value, answers calls, and gossips.
 //!
-//! An update that it takes joins the replica's own line in the [`log`], is written to its disk ([`disk`],
-//! [`keep`], now and then with the state: [`save`]), executed when all that it depends on is ([`execute`], [`ready`]), and told to the others
-//! ([`gossip`]). What all members hold leaves the log, and what no call can refer to any more leaves the call
-//! table ([`calls`], [`floors`]). A replica that cannot be brought up to date by gossip takes a snapshot of
-//! another one ([`give`], [`recover`]). What cannot be done by each alone, all do together ([`council`]).
+//! An accepted update ([`handle_calls`]) is appended to the replica's own stream in the [`log`] and written to disk
+//! ([`disk`], [`recovery`], and periodically a [`checkpoint`]). It is executed once its [`dependencies`] are
+//! ([`execute`]), and propagated by [`gossip`]. Records that all members hold are truncated from the log, and calls
+//! that can no longer be duplicated leave the [`call_table`] ([`low_watermark`]). A replica that gossip cannot bring up
+//! to date installs another's snapshot ([`snapshot_send`], [`snapshot_install`]). Decisions that no replica can make
+//! alone go through the [`consensus`] group.
 
-mod answer;
-mod calls;
-mod council;
+mod call_table;
+mod checkpoint;
+mod checkpoint_slice;
+mod consensus;
+mod dependencies;
 mod disk;
 mod execute;
-mod floors;
-mod give;
 mod gossip;
-mod keep;
+mod handle_calls;
 mod log;
-mod members;
-mod numbers;
+mod low_watermark;
 mod outbox;
 mod parked;
-mod ready;
-mod recover;
-mod save;
-mod slice;
+mod range_set;
+mod recovery;
+mod snapshot_install;
+mod snapshot_send;
 mod status;
+mod timestamp_table;
 
-pub use council::Seal;
-pub(super) use council::Standing;
+pub use consensus::SnapshotMetadata;
+pub(super) use consensus::StopReport;
 use rumormill_core::{Context, PeerId, Seat};
 use serde::Serialize;
 
-use super::lines::EndedLines;
+use super::retired_incarnations::RetiredIncarnations;
 use super::{
-    Application, Calls, Changed, Config, Errand, Executed, Gossip, Indication, Message, Piece, Place, Refusal, Request,
-    Service, Slot, Store, Timestamp, Trail,
+    AdminCommand, Application, Calls, Changed, Config, Executed, ExecutionHistory, Gossip, Indication, Message, Place,
+    Refusal, Request, Service, Slot, SnapshotChunk, Store, Timestamp,
 };
 use rumormill_raft_protocol as raft;
 
@@ -45,7 +46,7 @@ pub struct Replica<A: Application> {
     seat: Seat,
     /// The line of the updates that it takes: its life.
     line: Slot,
-    members: members::Members,
+    members: timestamp_table::Members,
     log: log::Log<A>,
     /// What is executed.
     value_timestamp: Timestamp,
@@ -53,35 +54,35 @@ pub struct Replica<A: Application> {
     value: A,
     /// What of it has changed since it was written, while it is being written.
     changed: Changed,
-    calls: calls::CallTable<A>,
+    calls: call_table::CallTable<A>,
     /// What is executed in the state that came from a disk or a snapshot.
     adopted: Timestamp,
     /// What is on so many members' disks that it may be executed.
     stable: Timestamp,
-    waiting: ready::Waiting,
+    waiting: dependencies::Waiting,
     /// What need not wait any longer; empty between activations.
-    ready: ready::Ready,
+    ready: dependencies::Ready,
     parked: parked::Parked<A>,
     #[serde(skip)]
     outbox: outbox::Outbox<A>,
     /// Which updates of others it passes on.
     relay: gossip::Relay,
-    floors: floors::Floors,
+    floors: low_watermark::LowWatermarks,
     /// The floor must not rise beyond this: calls of that time may yet be ordered.
     floor_limit: Option<u64>,
     /// The latest stamp's time that it has heard of.
     heard: u64,
     disk: disk::Disk,
     /// The state that is being written, if one is.
-    saving: Option<save::Saving>,
+    saving: Option<checkpoint::Checkpoint>,
     service: Service,
-    recovery: Option<recover::Recovery<A>>,
-    giving: Option<Box<give::Giving<A>>>,
-    council: council::Council<A>,
+    recovery: Option<snapshot_install::Recovery<A>>,
+    giving: Option<Box<snapshot_send::OutgoingSnapshot<A>>>,
+    council: consensus::ConsensusGroup<A>,
     /// Of the updates that it took, the others were told of so many, or messages to them are on their way.
     told_of: u64,
     /// What it executed, for checkers.
-    trail: Trail,
+    trail: ExecutionHistory,
     counts: status::Counts,
     measured: status::Measured,
 }
@@ -93,11 +94,13 @@ pub enum Timer {
     Gossip,
     /// It is time to write what nobody waits for.
     Flush,
-    /// It is time to write the next slice of the state.
+    /// Checkpoint: write the next slice.
+    #[doc(alias = "Checkpoint")]
     Save,
     /// It is time to ask for a piece of a snapshot again.
     Recover,
-    /// The council's.
+    /// Consensus: a Raft timer.
+    #[doc(alias = "Consensus")]
     Council(raft::Timer),
 }
 
@@ -108,20 +111,20 @@ impl<A: Application> Replica<A> {
         Self {
             seat,
             line: Slot { replica: PeerId(u64::from(seat.peerid)), incarnation: 0 },
-            members: members::Members::default(),
+            members: timestamp_table::Members::default(),
             log: log::Log::default(),
             value_timestamp: Timestamp::new(),
             value: A::default(),
             changed,
-            calls: calls::CallTable::default(),
+            calls: call_table::CallTable::default(),
             adopted: Timestamp::new(),
             stable: Timestamp::new(),
-            waiting: ready::Waiting::default(),
-            ready: ready::Ready::default(),
+            waiting: dependencies::Waiting::default(),
+            ready: dependencies::Ready::default(),
             parked: parked::Parked::default(),
             outbox: outbox::Outbox::default(),
             relay: gossip::Relay::default(),
-            floors: floors::Floors::default(),
+            floors: low_watermark::LowWatermarks::default(),
             floor_limit: None,
             heard: 0,
             disk: disk::Disk::default(),
@@ -129,9 +132,9 @@ impl<A: Application> Replica<A> {
             service: Service::default(),
             recovery: None,
             giving: None,
-            council: council::Council::default(),
+            council: consensus::ConsensusGroup::default(),
             told_of: 0,
-            trail: Trail::default(),
+            trail: ExecutionHistory::default(),
             counts: status::Counts::default(),
             measured: status::Measured::default(),
         }
@@ -156,7 +159,7 @@ impl<A: Application> Replica<A> {
     }
 
     /// Lines that have ended, as far as it knows.
-    pub(super) fn ended(&self) -> &EndedLines {
+    pub(super) fn ended(&self) -> &RetiredIncarnations {
         &self.members.ended
     }
 
@@ -219,18 +222,20 @@ impl<A: Application> Replica<A> {
         self.hear_pull(cx, from, have);
     }
 
-    pub(super) fn on_want_piece(
+    /// Handles a request for a snapshot chunk.
+    pub(super) fn on_chunk_request(
         &mut self,
         cx: &mut Context<'_, Store<A>>,
         from: PeerId,
         snapshot: (Slot, u64),
         place: &Place,
     ) {
-        self.give(cx, from, snapshot, place);
+        self.send_chunk(cx, from, snapshot, place);
     }
 
-    pub(super) fn on_piece(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, piece: Piece<A>) {
-        self.take_piece(cx, from, piece);
+    /// Handles a snapshot chunk.
+    pub(super) fn on_chunk(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, piece: SnapshotChunk<A>) {
+        self.receive_chunk(cx, from, piece);
         self.finish(cx);
     }
 
@@ -238,17 +243,17 @@ impl<A: Application> Replica<A> {
         match timer {
             Timer::Gossip => self.tick(cx),
             Timer::Flush => self.flush(cx),
-            Timer::Save => self.save_on(cx),
-            Timer::Recover => self.recover_on(cx),
-            Timer::Council(timer) => self.on_council_timer(cx, timer),
+            Timer::Save => self.continue_checkpoint(cx),
+            Timer::Recover => self.retry_snapshot(cx),
+            Timer::Council(timer) => self.on_consensus_timer(cx, timer),
         }
         self.finish(cx);
     }
 
     pub(super) fn on_request(&mut self, cx: &mut Context<'_, Store<A>>, request: Request<A>) {
         match request {
-            Request::Switch(service) => drop(self.manage(cx, Errand::Switch(service))),
-            Request::Gossip => drop(self.manage(cx, Errand::Gossip)),
+            Request::Switch(service) => drop(self.manage(cx, AdminCommand::Switch(service))),
+            Request::Gossip => drop(self.manage(cx, AdminCommand::Gossip)),
             Request::Status => cx.indicate(Indication::Status(Box::new(self.status_now(cx)))),
             Request::Change(errand) => {
                 let result = self.manage(cx, errand);
@@ -264,26 +269,34 @@ impl<A: Application> Replica<A> {
     ///
     /// # Errors
     /// When it does not, and somebody else may.
-    pub(super) fn manage(&mut self, cx: &mut Context<'_, Store<A>>, errand: Errand) -> Result<(), Refusal> {
+    pub(super) fn manage(&mut self, cx: &mut Context<'_, Store<A>>, errand: AdminCommand) -> Result<(), Refusal> {
         match errand {
-            Errand::Status => {}
-            Errand::Switch(service) => {
+            AdminCommand::Status => {}
+            AdminCommand::Switch(service) => {
                 self.measure_service(cx, service);
                 self.service = service;
                 if service == Service::Offline {
                     // A primary that answers no calls is none.
-                    self.hand_over(cx);
+                    self.transfer_leadership(cx);
                 }
                 cx.indicate(Indication::Switched(service));
             }
-            Errand::Gossip => self.gossip_now(cx),
-            Errand::Add(_) | Errand::Remove(_) | Errand::Evict(_) => return self.change_members(cx, errand),
+            AdminCommand::Gossip => self.gossip_now(cx),
+            AdminCommand::Add(_) | AdminCommand::Remove(_) | AdminCommand::Evict(_) => {
+                return self.change_members(cx, errand);
+            }
         }
         Ok(())
     }
 
     /// Somebody asks for something through a front end.
-    pub(super) fn on_manage(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, ticket: u64, errand: Errand) {
+    pub(super) fn on_manage(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        from: PeerId,
+        ticket: u64,
+        errand: AdminCommand,
+    ) {
         let result = self.manage(cx, errand);
         let status = Box::new(self.status_now(cx));
         cx.send(from, Message::Told { ticket, result, status });
@@ -294,12 +307,12 @@ impl<A: Application> Replica<A> {
     fn tick(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.schedule_gossip(cx);
         self.collect();
-        self.council_tick(cx);
-        self.raise_floor(cx);
-        self.settle();
+        self.consensus_tick(cx);
+        self.raise_low_watermark(cx);
+        self.compact_state();
         self.expire(cx, self.floors.own());
         self.gossip_round(cx);
-        self.stop_giving(cx.now);
+        self.expire_snapshot(cx.now);
         self.checkpoint(cx);
         self.measure_round(cx);
     }
@@ -307,7 +320,7 @@ impl<A: Application> Replica<A> {
     /// The end of every activation: what became ready is done, what was taken is written, answers and news leave.
     fn finish(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.answer_ready(cx);
-        while self.preside(cx) || self.go_on(cx) || self.leave(cx) {
+        while self.advance_barriers(cx) || self.try_resume(cx) || self.leave(cx) {
             self.answer_ready(cx);
         }
         self.write(cx);

@@ -1,10 +1,12 @@
-//! Answers that one activation gives, gathered for each front end.
+//! The answers of one activation, batched per front end.
 
 use std::collections::BTreeMap;
 
 use rumormill_core::{Context, PeerId};
 
-use crate::{Application, CallId, Ended, Message, Refusal, Replicas, Replies, Reply, Slot, Store, Timestamp};
+use crate::{
+    Application, CallId, Message, Refusal, Replicas, Replies, Reply, RetiredIncarnation, Slot, Store, Timestamp,
+};
 
 /// The most bytes of answers in one message, about.
 const REPLIES_BYTES: usize = 1 << 20;
@@ -39,7 +41,7 @@ struct Draft<A: Application> {
     /// What it does not know of the members.
     replicas: Option<Replicas>,
     /// Lines that it need not name any more.
-    ended: BTreeMap<Slot, Ended>,
+    ended: BTreeMap<Slot, RetiredIncarnation>,
 }
 
 /// What an answer says that its caller has seen.
@@ -90,7 +92,7 @@ impl<A: Application> Outbox<A> {
     }
 
     /// A front end shall know that it need not name a line.
-    pub(super) fn tell_ended(&mut self, front: PeerId, ended: Ended) {
+    pub(super) fn tell_ended(&mut self, front: PeerId, ended: RetiredIncarnation) {
         self.drafts.entry(front).or_default().ended.insert(ended.slot, ended);
     }
 

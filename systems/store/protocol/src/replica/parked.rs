@@ -1,5 +1,5 @@
-//! Calls that wait: chains whose next query depends on updates that are not executed here, and updates whose
-//! answers are not known yet.
+//! Parked calls: chains whose next query depends on updates that are not executed here, and updates whose answers are
+//! not known yet.
 
 use std::collections::{BTreeMap, VecDeque};
 

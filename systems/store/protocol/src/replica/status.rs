@@ -1,4 +1,4 @@
-//! How far a replica is.
+//! A replica's status, progress and metrics.
 
 use std::mem;
 
@@ -56,7 +56,7 @@ fn by_number<A: Application>(cx: &Context<'_, Store<A>>, seat: Seat, slot: Slot)
 
 /// What a timestamp says of lines of updates, one by one.
 fn counted(timestamp: &Timestamp) -> impl Iterator<Item = (Slot, u64)> {
-    timestamp.parts().filter(|&(slot, _)| slot != Slot::ENDED)
+    timestamp.parts().filter(|&(slot, _)| slot != Slot::RETIRED)
 }
 
 impl<A: Application> Replica<A> {

@@ -1,5 +1,5 @@
-//! Front ends and replicas side by side in one process, without a network: many calls at once, and what a
-//! server that is overloaded one time in five does to its clients.
+//! Front ends and replicas in one process without a network: many concurrent calls, and the effect on clients of a
+//! server that is overloaded one time in five.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -9,8 +9,8 @@ use rumormill_core::{Instant, PeerId, Seat};
 use rumormill_store_protocol::apps::KeyValue;
 use rumormill_store_protocol::apps::kv::{Query, Update};
 use rumormill_store_protocol::{
-    Ack, Answered, Ask, Config, Errand, Failure, Indication, Message, Op, Order, Refusal, Replies, Reply, Request,
-    SessionId, Store, Timestamp,
+    Ack, AdminCommand, Answered, ClientCall, Config, Failure, Indication, Message, Op, Order, Refusal, Replies, Reply,
+    Request, SessionId, Store, Timestamp,
 };
 
 type Peer = Store<KeyValue>;
@@ -44,12 +44,12 @@ fn peer(config: &Config, number: u32) -> TestPeer<Peer> {
     peer
 }
 
-fn ask(ticket: u64, session: u128, op: Op<Update, Query>, patience: Duration) -> Ask<KeyValue> {
+fn ask(ticket: u64, session: u128, op: Op<Update, Query>, patience: Duration) -> ClientCall<KeyValue> {
     let (session, seen, order) = (SessionId(session), None, Order::Causal);
-    Ask { ticket, session, seen, order, wait: true, op, patience }
+    ClientCall { ticket, session, seen, order, wait: true, op, patience }
 }
 
-fn set(ticket: u64, session: u128) -> Ask<KeyValue> {
+fn set(ticket: u64, session: u128) -> ClientCall<KeyValue> {
     let pair = ("key".to_string().into(), ticket.to_string().into());
     ask(ticket, session, Op::Update(Update::Set([pair].into())), Duration::from_secs(5))
 }
@@ -173,8 +173,11 @@ fn a_typed_request_is_a_call_or_a_word_to_a_replica() {
     assert_eq!(order("set x 5"), Order::Causal);
     assert_eq!(order("forced set x 5"), Order::Forced);
     assert_eq!(order(" immediate  get x "), Order::Immediate);
-    assert!(matches!(request("remove 2"), Some(Request::Change(Errand::Remove(PeerId(2))))));
-    assert!(matches!(request("evict 00000000deadbeef"), Some(Request::Change(Errand::Evict(PeerId(0xdead_beef))))));
+    assert!(matches!(request("remove 2"), Some(Request::Change(AdminCommand::Remove(PeerId(2))))));
+    assert!(matches!(
+        request("evict 00000000deadbeef"),
+        Some(Request::Change(AdminCommand::Evict(PeerId(0xdead_beef))))
+    ));
     assert!(matches!(request("gossip"), Some(Request::Gossip)));
     for nonsense in ["", "  ", "offline now", "add", "add x", "evict deadbeef", "fly"] {
         assert!(request(nonsense).is_none(), "{nonsense}");

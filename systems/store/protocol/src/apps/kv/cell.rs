@@ -1,11 +1,11 @@
-//! A place for one value: a string, a field of a hash, or a member of a set.
+//! A cell holds one value: a string, a hash field or a set member.
 
 use serde::{Deserialize, Serialize};
 
 use super::Error;
 use super::ops::Ops;
 use crate::apps::Bytes;
-use crate::{SessionId, Stamp};
+use crate::{HlcTimestamp, SessionId};
 
 /// What a write does to a cell.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -36,7 +36,7 @@ pub(super) struct Tail {
     /// written is, for it decides of what kind the key was at the time.
     pub(super) ops: Ops,
     /// The newest of those that put or remove, and what it put.
-    newest: Option<(Stamp, Option<Bytes>)>,
+    newest: Option<(HlcTimestamp, Option<Bytes>)>,
     /// How many additions come after `newest`, and the sums of those up and of those down.
     adds: u64,
     plus: i128,
@@ -44,8 +44,8 @@ pub(super) struct Tail {
 }
 
 /// The least stamp of a time.
-pub(super) fn beginning(time: u64) -> Stamp {
-    Stamp { time, call: crate::CallId { session: SessionId(0), number: 0 } }
+pub(super) fn beginning(time: u64) -> HlcTimestamp {
+    HlcTimestamp { time, call: crate::CallId { session: SessionId(0), number: 0 } }
 }
 
 impl Cell {
@@ -87,7 +87,7 @@ impl Cell {
     }
 
     /// Keeps a write in its place; what is seen stays as it is.
-    pub(super) fn record(&mut self, stamp: Stamp, action: Action, value: Option<&Bytes>) {
+    pub(super) fn record(&mut self, stamp: HlcTimestamp, action: Action, value: Option<&Bytes>) {
         let base = &self.seen;
         let tail = self.tail.get_or_insert_with(|| Box::new(Tail { base: base.clone(), ..Tail::default() }));
         tail.record(stamp, action, value);
@@ -99,7 +99,7 @@ impl Cell {
     }
 
     /// Drops all writes up to this one and what came before them: the key was set or deleted then.
-    pub(super) fn prune(&mut self, upto: Stamp) {
+    pub(super) fn prune(&mut self, upto: HlcTimestamp) {
         self.tail = self.tail.take().and_then(|mut tail| {
             tail.base = None;
             tail.ops.remove_upto(upto);
@@ -112,7 +112,7 @@ impl Cell {
     /// Drops the writes in this range of times, as if they had never been; says whether there were any.
     pub(super) fn drop_range(&mut self, from: u64, to: u64) -> bool {
         let Some(tail) = &mut self.tail else { return false };
-        let stamps: Vec<Stamp> = tail.between(from, to).map(|(stamp, _)| stamp).collect();
+        let stamps: Vec<HlcTimestamp> = tail.between(from, to).map(|(stamp, _)| stamp).collect();
         for &stamp in &stamps {
             tail.ops.remove(stamp);
         }
@@ -125,7 +125,7 @@ impl Cell {
 
     /// Takes the writes before `floor` away, at most `most` of them, the oldest. The caller says what they came
     /// to by [`Cell::set_base`], and then calls [`Cell::close`].
-    pub(super) fn take_before(&mut self, floor: u64, most: usize) -> Vec<(Stamp, Action)> {
+    pub(super) fn take_before(&mut self, floor: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
         let mut old = Vec::new();
         let Some(tail) = &mut self.tail else { return old };
         while old.len() < most
@@ -137,8 +137,9 @@ impl Cell {
         old
     }
 
-    /// Settles its writes before `floor`, at most `most` of them, if all of its writes count; returns them.
-    pub(super) fn settle(&mut self, floor: u64, most: usize) -> Vec<(Stamp, Action)> {
+    /// Compacts up to `most` writes before the low watermark `floor` and returns them. All of the cell's writes must be
+    /// effective.
+    pub(super) fn compact(&mut self, floor: u64, most: usize) -> Vec<(HlcTimestamp, Action)> {
         let old = self.take_before(floor, most);
         let Some(tail) = &mut self.tail else { return old };
         let mut cell = Self::settled(tail.base.take());
@@ -163,16 +164,16 @@ impl Cell {
 
 impl Tail {
     /// The writes from one time on, and before another.
-    pub(super) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = (Stamp, Action)> {
+    pub(super) fn between(&self, from: u64, to: u64) -> impl Iterator<Item = (HlcTimestamp, Action)> {
         self.ops.since(beginning(from)).take_while(move |(stamp, _)| stamp.time < to)
     }
 
     /// The value that this write put, if it is the newest.
-    pub(super) fn value_at(&self, stamp: Stamp) -> Option<&Bytes> {
+    pub(super) fn value_at(&self, stamp: HlcTimestamp) -> Option<&Bytes> {
         self.newest.as_ref().filter(|(newest, _)| *newest == stamp).and_then(|(_, value)| value.as_ref())
     }
 
-    fn record(&mut self, stamp: Stamp, action: Action, value: Option<&Bytes>) {
+    fn record(&mut self, stamp: HlcTimestamp, action: Action, value: Option<&Bytes>) {
         self.ops.insert(stamp, action);
         let is_newer = self.newest.as_ref().is_none_or(|(newest, _)| *newest <= stamp);
         match action {
@@ -216,7 +217,7 @@ impl Tail {
         self.minus -= i128::from(by.min(0));
     }
 
-    fn uncount(&mut self, stamp: Stamp, action: Action) {
+    fn uncount(&mut self, stamp: HlcTimestamp, action: Action) {
         let counts = self.newest.as_ref().is_none_or(|(newest, _)| *newest < stamp);
         if let (Action::Add(by), true) = (action, counts) {
             self.adds -= 1;

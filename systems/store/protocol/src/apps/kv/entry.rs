@@ -1,4 +1,4 @@
-//! One key: what is seen of it, and the writes that are not settled.
+//! One key: its visible value, and its uncompacted writes and tombstones.
 
 use std::collections::VecDeque;
 
@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 use super::cell::{Action, Cell};
 use super::table::{Key, Table};
 use super::{Error, Kind};
-use crate::Stamp;
+use crate::HlcTimestamp;
 use crate::application::fingerprint;
 use crate::apps::Bytes;
 
@@ -56,7 +56,7 @@ pub(super) struct Entry {
     /// Fields and members.
     pub(super) rest: Table<Register, Cell>,
     /// When it was last set or deleted, if that is not settled: what is older counts no more.
-    pub(super) born: Option<Stamp>,
+    pub(super) born: Option<HlcTimestamp>,
     /// About later writes that are not settled.
     pub(super) later: Option<Box<Later>>,
 }
@@ -65,9 +65,9 @@ pub(super) struct Entry {
 #[derive(Clone, Debug, Default)]
 pub(super) struct Later {
     /// The greatest stamp of one.
-    last: Option<Stamp>,
+    last: Option<HlcTimestamp>,
     /// The least, which may be settled by now, and to what kind of cell it was.
-    first: Option<(Stamp, Kind)>,
+    first: Option<(HlcTimestamp, Kind)>,
     /// To which of [`KINDS`] of cells there were any.
     written: [bool; 3],
     /// Of what kind the key was, or may have been, before all of them.
@@ -109,11 +109,11 @@ impl Entry {
     }
 
     /// Was the key set or deleted since a write with this stamp?
-    pub(super) fn is_void(&self, stamp: Stamp) -> bool {
+    pub(super) fn is_void(&self, stamp: HlcTimestamp) -> bool {
         self.born.is_some_and(|born| stamp <= born)
     }
 
-    fn last(&self) -> Option<Stamp> {
+    fn last(&self) -> Option<HlcTimestamp> {
         self.later.as_ref().map_or(self.born, |later| later.last)
     }
 
@@ -130,7 +130,7 @@ impl Entry {
     }
 
     /// Sets the key to a string, or deletes it.
-    pub(super) fn reset(&mut self, stamp: Stamp, value: Option<&Bytes>) {
+    pub(super) fn reset(&mut self, stamp: HlcTimestamp, value: Option<&Bytes>) {
         if self.born.is_some_and(|born| stamp < born) {
             return;
         }
@@ -157,7 +157,7 @@ impl Entry {
     /// finds its place, and then the seen state tells what it came to.
     pub(super) fn write(
         &mut self,
-        stamp: Stamp,
+        stamp: HlcTimestamp,
         register: &Register,
         action: Action,
         value: Option<&Bytes>,
@@ -184,7 +184,7 @@ impl Entry {
     }
 
     /// Keeps a write in its place.
-    fn record(&mut self, stamp: Stamp, register: &Register, action: Action, value: Option<&Bytes>) {
+    fn record(&mut self, stamp: HlcTimestamp, register: &Register, action: Action, value: Option<&Bytes>) {
         self.later_mut();
         let cell = self.cell_mut(register);
         let is_new = cell.tail.is_none();
@@ -293,7 +293,7 @@ impl Entry {
     }
 
     /// Does the writes of which `which` is true, in order of their stamps.
-    fn run(&mut self, registers: &[Register], which: impl Fn(Stamp) -> bool) {
+    fn run(&mut self, registers: &[Register], which: impl Fn(HlcTimestamp) -> bool) {
         let mut ops = Vec::new();
         for register in registers {
             let Some(tail) = self.cell(register).and_then(|cell| cell.tail.as_ref()) else { continue };
@@ -309,8 +309,8 @@ impl Entry {
         }
     }
 
-    /// Settles all writes before `floor` of a key whose kind changes among them; returns those of each cell.
-    pub(super) fn settle_all(&mut self, floor: u64) -> Vec<(Register, Vec<(Stamp, Action)>)> {
+    /// Compacts all writes before `floor` of a key whose kind changes among them, and returns those of each cell.
+    pub(super) fn compact_all(&mut self, floor: u64) -> Vec<(Register, Vec<(HlcTimestamp, Action)>)> {
         let registers = self.clear();
         self.show_bases(&registers);
         self.run(&registers, |stamp| stamp.time < floor);
@@ -353,7 +353,7 @@ impl Entry {
 }
 
 impl Later {
-    fn note(&mut self, stamp: Stamp, register: &Register, action: Action) {
+    fn note(&mut self, stamp: HlcTimestamp, register: &Register, action: Action) {
         let this = (stamp, register.kind());
         self.first = Some(self.first.map_or(this, |first| first.min(this)));
         for (kind, written) in KINDS.into_iter().zip(&mut self.written) {

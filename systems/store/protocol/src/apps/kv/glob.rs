@@ -1,4 +1,4 @@
-//! Patterns of keys, as in Redis.
+//! Redis-style glob patterns for keys.
 
 /// Does the pattern match all of the text? `*` is any bytes, `?` any one, `[a-z]` one of these, `[^a-z]` one
 /// of all others, and after `\` each stands for itself. Takes at most time in proportion to the product of the

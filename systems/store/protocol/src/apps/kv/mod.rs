@@ -1,42 +1,43 @@
-//! A key-value store with strings, counters, hashes and sets, as in Redis.
+//! A key-value store with Redis's strings, counters, hashes and sets.
 //!
-//! **What it comes to.** The state is what Redis would have if it had executed all updates, one after the
-//! other, in the order of their stamps. So replicas that have executed the same updates hold the same, in
-//! whatever order these came. Three things follow:
+//! **Convergence.** The state is the one that Redis would have after executing all updates sequentially in HLC
+//! timestamp order. Replicas that have executed the same updates therefore have the same state, whatever the order of
+//! arrival. This has three consequences:
 //!
-//! - Of concurrent writes to one string, field or member, the greatest stamp wins, a deletion like any other;
-//!   increments all count, unless a SET or DEL with a greater stamp came after them.
-//! - When a key is written as two kinds concurrently, SET and DEL always take effect, and of the other
-//!   writes those of the kind that the key is of at their place in the order; the others are void.
-//! - An update in the past of others is refused, or takes effect, as it would have then.
+//! - Among concurrent writes to one string, field or member, including deletions, the greatest timestamp wins. All
+//!   increments count, unless a SET or DEL with a greater timestamp follows them.
+//! - When a key is written as two kinds concurrently, SET and DEL always take effect. Any other write takes effect only
+//!   if the key is of its kind at its position in the order.
+//! - An update that arrives after later ones is refused, or takes effect, as it would have at its position.
 //!
-//! **Answers.** An update that comes after all others that touched its keys here is answered as by Redis. One
-//! that comes in between is answered by what it changed in what is seen here: an increment by the number that
-//! is now seen (0 when none is), HSET and SADD by how many fields or members are seen that were not, HDEL,
-//! SREM and DEL by how many are seen no more, and `WRONGTYPE` when the key is now seen to be of another kind.
-//! As usual among replicas, an answer tells of here and now: an update that was answered may turn out void
-//! when an older one arrives. Who cannot live with that makes forced or immediate calls.
+//! **Answers.** An update that is ordered after all others that touched its keys at this replica is answered as Redis
+//! would answer it. An update that is ordered between others is answered by its effect on the visible state: an
+//! increment returns the number now visible (0 if there is none); HSET and SADD, how many fields or members became
+//! visible; HDEL, SREM and DEL, how many ceased to be visible; and the answer is `WRONGTYPE` if the key is now of
+//! another kind. An answer describes one replica at one moment: an answered update may lose its effect when an older
+//! one arrives. Clients that cannot accept this use forced or immediate calls.
 //!
-//! **What it costs.** A key that was not written recently holds its value alone. Until [`Application::settle`]
-//! says that nothing older can come, a write of a string or a deletion leaves a stamp, every increment and
-//! every write to a hash or set 48 bytes. Writes in any order take logarithmic time, except to a key that has
-//! been written as two kinds recently and from which something was removed: those replay its recent writes.
+//! **Cost.** A key that was not written recently holds only its value. Until compaction ([`Application::settle`])
+//! establishes that no older update can arrive, a string write keeps its timestamp, a deletion keeps a tombstone with
+//! its timestamp, and each increment or write to a hash or set keeps 48 bytes. Writes take logarithmic time in any
+//! order. The exception is a key that was recently written as two kinds and had something removed: writes to it replay
+//! its recent writes.
 
 mod cell;
+mod compaction;
+mod display;
 mod entry;
-mod exercise;
 mod glob;
-mod hints;
+mod hash_index;
 mod operation;
 mod ops;
 mod part;
 mod query;
-mod settle;
 mod table;
 #[cfg(test)]
 mod tests;
 mod update;
-mod words;
+mod workload;
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -47,15 +48,15 @@ use self::entry::{Entry, Register};
 use self::part::PartKey;
 use self::table::{Key, Table};
 use crate::apps::Bytes;
-use crate::{Application, Changed, PartError, Stamp};
+use crate::{Application, Changed, HlcTimestamp, PartError};
 
 pub use operation::{Answer, Error, Kind, Pairs, Query, Update};
 
 /// The most keys that one [`Query::Scan`] looks at.
 pub const MAX_SCAN: u32 = 10_000;
 
-/// About the most writes that one call of [`Application::settle`] folds.
-const MAX_SETTLED: usize = 20_000;
+/// The approximate maximum number of writes that one call of [`Application::settle`] compacts.
+const MAX_COMPACTED: usize = 20_000;
 
 /// A key-value store.
 #[derive(Clone, Debug, Default)]
@@ -92,7 +93,7 @@ impl Application for KeyValue {
     type Query = Query;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: Stamp, update: &Update, changed: &mut Changed) -> Answer {
+    fn update(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
         self.execute(stamp, update, changed)
     }
 
@@ -101,12 +102,12 @@ impl Application for KeyValue {
     }
 
     fn settle(&mut self, floor: u64, changed: &mut Changed) {
-        let mut left = MAX_SETTLED;
+        let mut left = MAX_COMPACTED;
         while left > 0
             && let Some((_, place)) = self.due.pop_front_if(|(time, _)| *time < floor)
         {
             let entry = self.entries.or_default(&place);
-            let (next, settled) = settle::settle(entry, floor, left, &mut |register, bucket| {
+            let (next, settled) = compaction::compact(entry, floor, left, &mut |register, bucket| {
                 changed.part_with(|| part::encode(&place, register, bucket));
             });
             left = left.saturating_sub(settled.max(1));
@@ -179,7 +180,7 @@ impl KeyValue {
         let (was_seen, was_due) = (entry.kind != Kind::None, !entry.is_settled());
         let result = work(entry);
         self.size = self.size + usize::from(entry.kind != Kind::None) - usize::from(was_seen);
-        if !was_due && let Some(oldest) = settle::oldest(entry) {
+        if !was_due && let Some(oldest) = compaction::oldest(entry) {
             self.due.push_back((oldest, place.clone()));
         }
         if entry.is_vacant() {

@@ -1,4 +1,4 @@
-//! What a key-value store is asked, and what it answers.
+//! The key-value store's updates, queries and answers.
 
 use std::ops::Deref;
 

@@ -1,26 +1,26 @@
-//! The writes of one cell, in the order of their stamps.
+//! The writes of one cell, in HLC timestamp order.
 //!
-//! Most cells have one or a few, each newer than the one before: those lie in a short list. A counter may have millions,
-//! and get as many in between when a partition heals: so a list that is full goes into a tree, as it is.
+//! Most cells have one or a few writes that arrive in order, and keep them in a short list. A counter may have
+//! millions, and receive as many out of order when a partition heals, so a full list is moved unchanged into a tree.
 
 use std::collections::BTreeMap;
 
 use smallvec::SmallVec;
 
 use super::cell::Action;
-use crate::Stamp;
+use crate::HlcTimestamp;
 
 /// The most writes in a list.
 const FEW: usize = 64;
 
 /// Writes in order.
-type List = SmallVec<[(Stamp, Action); 1]>;
+type List = SmallVec<[(HlcTimestamp, Action); 1]>;
 
 /// Writes by their stamps.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Ops {
     /// Each list has the writes up to its bound and after the bound before it. None is empty.
-    older: BTreeMap<Stamp, List>,
+    older: BTreeMap<HlcTimestamp, List>,
     /// Those after all bounds.
     newer: List,
 }
@@ -31,7 +31,7 @@ impl Ops {
     }
 
     /// Keeps a write, in place of one with the same stamp.
-    pub(super) fn insert(&mut self, stamp: Stamp, action: Action) {
+    pub(super) fn insert(&mut self, stamp: HlcTimestamp, action: Action) {
         if let Some(&(last, _)) = self.newer.last()
             && last < stamp
         {
@@ -52,22 +52,22 @@ impl Ops {
         }
     }
 
-    pub(super) fn contains(&self, stamp: Stamp) -> bool {
+    pub(super) fn contains(&self, stamp: HlcTimestamp) -> bool {
         self.since(stamp).next().is_some_and(|(next, _)| next == stamp)
     }
 
-    pub(super) fn remove(&mut self, stamp: Stamp) {
+    pub(super) fn remove(&mut self, stamp: HlcTimestamp) {
         self.retain_around(stamp, |other| other != stamp);
     }
 
     /// Removes this one and all before it.
-    pub(super) fn remove_upto(&mut self, upto: Stamp) {
+    pub(super) fn remove_upto(&mut self, upto: HlcTimestamp) {
         self.older = self.older.split_off(&upto);
         self.retain_around(upto, |other| other > upto);
     }
 
     /// Takes the oldest one, if it is of before this time.
-    pub(super) fn pop_before(&mut self, time: u64) -> Option<(Stamp, Action)> {
+    pub(super) fn pop_before(&mut self, time: u64) -> Option<(HlcTimestamp, Action)> {
         self.oldest().filter(|oldest| oldest.time < time)?;
         Some(match self.older.first_entry() {
             Some(list) if list.get().len() == 1 => list.remove()[0],
@@ -76,16 +76,16 @@ impl Ops {
         })
     }
 
-    pub(super) fn oldest(&self) -> Option<Stamp> {
+    pub(super) fn oldest(&self) -> Option<HlcTimestamp> {
         self.iter().next().map(|(stamp, _)| stamp)
     }
 
-    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (Stamp, Action)> {
+    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (HlcTimestamp, Action)> {
         self.older.values().flatten().chain(&self.newer).copied()
     }
 
     /// This one, if it is there, and all after it.
-    pub(super) fn since(&self, first: Stamp) -> impl Iterator<Item = (Stamp, Action)> {
+    pub(super) fn since(&self, first: HlcTimestamp) -> impl Iterator<Item = (HlcTimestamp, Action)> {
         // From the end: most often the newest is asked for, and the others need not be fetched.
         let start = self.newer.iter().rposition(|(stamp, _)| *stamp < first).map_or(0, |before| before + 1);
         let lists = if start == 0 { self.older.range(first..) } else { Default::default() };
@@ -94,12 +94,12 @@ impl Ops {
     }
 
     /// The list in which a write with this stamp belongs.
-    fn list_mut(&mut self, stamp: Stamp) -> &mut List {
+    fn list_mut(&mut self, stamp: HlcTimestamp) -> &mut List {
         self.older.range_mut(stamp..).next().map_or(&mut self.newer, |(_, list)| list)
     }
 
     /// Keeps only these of the list in which `stamp` belongs.
-    fn retain_around(&mut self, stamp: Stamp, stays: impl Fn(Stamp) -> bool) {
+    fn retain_around(&mut self, stamp: HlcTimestamp, stays: impl Fn(HlcTimestamp) -> bool) {
         self.list_mut(stamp).retain(|(other, _)| stays(*other));
         if let Some((&bound, _)) = self.older.range(stamp..).next().filter(|(_, list)| list.is_empty()) {
             self.older.remove(&bound);
@@ -107,7 +107,7 @@ impl Ops {
     }
 }
 
-fn find(list: &List, stamp: Stamp) -> Result<usize, usize> {
+fn find(list: &List, stamp: HlcTimestamp) -> Result<usize, usize> {
     list.binary_search_by_key(&stamp, |(stamp, _)| *stamp)
 }
 
@@ -123,7 +123,7 @@ mod tests {
         fn they_are_in_order_however_they_come_and_go(
             steps in prop::collection::vec((0..100_i64, prop_oneof![0..3_u64, 0..300_u64]), 0..6 * FEW),
         ) {
-            let (mut ops, mut model) = (Ops::default(), BTreeMap::<Stamp, Action>::new());
+            let (mut ops, mut model) = (Ops::default(), BTreeMap::<HlcTimestamp, Action>::new());
             for (now, (what, ago)) in (300..).zip(steps) {
                 let stamp = beginning(now - ago);
                 prop_assert_eq!(ops.contains(stamp), model.contains_key(&stamp));

@@ -1,23 +1,23 @@
-//! The parts of the state: what a change writes to disk, and what a snapshot consists of.
+//! The parts of the state: the units of disk writes and snapshots.
 //!
-//! A key has a part for its string and when it was last set or deleted, one for each field or member, and one
-//! for the writes of each of these in a span of time: so a counter that is incremented a million times before
-//! any of it is settled rewrites little each time, and no part grows large.
+//! A key has one part for its string and the time when it was last set or deleted, one for each field or member, and
+//! one for each time bucket of writes to any of these. A counter that is incremented a million times before compaction
+//! therefore rewrites little each time, and no part grows large.
 
 use serde::{Deserialize, Serialize};
 
 use super::cell::{Action, beginning};
+use super::compaction::fits;
 use super::entry::{Entry, Register};
-use super::settle::fits;
 use super::{Kind, Place};
 use crate::apps::{Bytes, decode_part};
-use crate::{PartError, Stamp};
+use crate::{HlcTimestamp, PartError};
 
 /// A part holds the writes of 2²⁶ ns, 67 ms: at 300,000 a second, half a megabyte.
 const SPAN_BITS: u32 = 26;
 
 /// Which span of time a write belongs to.
-pub(super) fn bucket(stamp: Stamp) -> u64 {
+pub(super) fn bucket(stamp: HlcTimestamp) -> u64 {
     stamp.time >> SPAN_BITS
 }
 
@@ -33,12 +33,12 @@ pub(super) struct PartKey {
 /// What a key has besides fields and members.
 #[derive(Serialize, Deserialize)]
 struct Head {
-    born: Option<Stamp>,
+    born: Option<HlcTimestamp>,
     text: Option<Bytes>,
 }
 
 /// A write of a tail, and what it put if that is still of use.
-type Write = (Stamp, Action, Option<Bytes>);
+type Write = (HlcTimestamp, Action, Option<Bytes>);
 
 /// The bytes of a part's name: the place, the register and the span, so that they sort as these do.
 pub(super) fn encode(place: &Place, register: &Register, bucket: Option<u64>) -> Vec<u8> {
@@ -229,7 +229,7 @@ impl Entry {
     fn restore_tail(&mut self, register: &Register, bucket: u64, value: &[u8]) -> Result<(), PartError> {
         let writes: Vec<Write> = decode_part(value)?;
         let in_order = writes.windows(2).all(|pair| pair[0].0 < pair[1].0);
-        let here = |stamp: Stamp| stamp.time >> SPAN_BITS == bucket && stamp.time < u64::MAX;
+        let here = |stamp: HlcTimestamp| stamp.time >> SPAN_BITS == bucket && stamp.time < u64::MAX;
         if !in_order || !writes.iter().all(|(stamp, action, _)| here(*stamp) && fits(register, *action)) {
             return Err(PartError { why: "writes out of order, or of another cell or time".into() });
         }

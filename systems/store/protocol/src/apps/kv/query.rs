@@ -1,4 +1,4 @@
-//! Answering queries.
+//! Query execution for the key-value store.
 
 use super::entry::{Entry, Register};
 use super::{Answer, Error, KeyValue, Kind, MAX_SCAN, Place, Query, glob};

@@ -1,13 +1,13 @@
-//! A map in order that finds most of its keys by a hash.
+//! An ordered map that finds most keys through a hash index.
 //!
-//! In a tree of 100,000 keys a search misses the processor's cache a dozen times. A hash table would not, but it has no
-//! order, and its hash must be the same in every run, so that anybody could choose keys that collide. So a tree has all
-//! keys, and [`Hints`] spare most searches the way through it: keys that collide take as long as the tree does.
+//! A search in a tree of 100,000 keys misses the CPU cache a dozen times. A hash table would not, but it has no order,
+//! and its hash function must be the same in every run, so an attacker could choose colliding keys. The tree therefore
+//! holds all keys, and a [`HashIndex`] lets most searches skip it. Colliding keys cost only a tree search.
 
 use std::collections::BTreeMap;
 use std::ops::RangeBounds;
 
-use super::hints::Hints;
+use super::hash_index::HashIndex;
 
 /// Rows that lie together. A table grows by so many, and never moves all that it has.
 const CHUNK: usize = 1 << 10;
@@ -27,7 +27,7 @@ pub(super) struct Table<K, V>(Option<Box<Rows<K, V>>>);
 struct Rows<K, V> {
     chunks: Vec<Vec<(K, V)>>,
     numbers: BTreeMap<K, u32>,
-    hints: Hints,
+    hints: HashIndex,
 }
 
 impl<K, V> Default for Table<K, V> {
@@ -49,7 +49,7 @@ impl<K: Key, V: Default> Table<K, V> {
 
     /// The value of a key; if there is none, it is made.
     pub(super) fn or_default(&mut self, key: &K) -> &mut V {
-        let empty = || Box::new(Rows { chunks: Vec::new(), numbers: BTreeMap::new(), hints: Hints::default() });
+        let empty = || Box::new(Rows { chunks: Vec::new(), numbers: BTreeMap::new(), hints: HashIndex::default() });
         let (rows, tag) = (self.0.get_or_insert_with(empty), key.tag());
         let number = rows.hinted(tag, key).unwrap_or_else(|| rows.seat(tag, key));
         &mut rows.at_mut(number).1

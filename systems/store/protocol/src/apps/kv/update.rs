@@ -1,10 +1,10 @@
-//! Executing updates.
+//! Update execution for the key-value store.
 
 use super::cell::{Action, integer};
 use super::entry::{Entry, Register};
 use super::{Answer, Error, KeyValue, Kind, Place, Update, part};
 use crate::apps::Bytes;
-use crate::{Changed, Stamp};
+use crate::{Changed, HlcTimestamp};
 
 impl Update {
     /// Its name in traces.
@@ -26,7 +26,7 @@ impl Update {
 type Write<'a> = (Register, Action, Option<&'a Bytes>);
 
 impl KeyValue {
-    pub(super) fn execute(&mut self, stamp: Stamp, update: &Update, changed: &mut Changed) -> Answer {
+    pub(super) fn execute(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
         match update {
             Update::Set(pairs) => {
                 for (key, value) in pairs.iter() {
@@ -60,7 +60,7 @@ impl KeyValue {
     }
 
     /// Sets a key to a string, or deletes it; says whether it was there and is no more.
-    fn reset(&mut self, stamp: Stamp, key: &Bytes, value: Option<&Bytes>, changed: &mut Changed) -> bool {
+    fn reset(&mut self, stamp: HlcTimestamp, key: &Bytes, value: Option<&Bytes>, changed: &mut Changed) -> bool {
         let place = Place::of(key.clone());
         changed.part_with(|| part::encode(&place, &Register::Text, None));
         self.with(&place, |entry| {
@@ -71,7 +71,7 @@ impl KeyValue {
         })
     }
 
-    fn add(&mut self, stamp: Stamp, key: &Bytes, register: &Register, by: i64, changed: &mut Changed) -> Answer {
+    fn add(&mut self, stamp: HlcTimestamp, key: &Bytes, register: &Register, by: i64, changed: &mut Changed) -> Answer {
         let place = Place::of(key.clone());
         changed.part_with(|| part::encode(&place, register, Some(part::bucket(stamp))));
         let result = self.with(&place, |entry| {
@@ -88,7 +88,7 @@ impl KeyValue {
     /// Writes to a hash or a set; the answer is how many more, or fewer, of its cells are seen to hold something.
     fn write<'a>(
         &mut self,
-        stamp: Stamp,
+        stamp: HlcTimestamp,
         key: &Bytes,
         kind: Kind,
         writes: impl Iterator<Item = Write<'a>>,

@@ -1,20 +1,20 @@
-//! The ratings of movies: a catalogue, and the stars that users gave.
+//! Movie ratings: a catalogue, and the stars that users gave.
 //!
-//! Movies are known by their ids: titles repeat, some have no year, and some movies have no ratings.
+//! Movies are identified by id, because titles repeat, some have no year, and some movies have no ratings.
 //!
-//! **What it comes to.** The state is that of all updates executed in the order of their stamps. A user's
-//! newest rating or deletion counts; imported rows count where the user has done neither here, and of these
-//! the one with the latest time in the data, whenever it was imported. So data can be imported again and
-//! again, and neither overwrites what users did since nor brings back what they deleted. A rating of a movie
-//! that was not in the catalogue at its place in the order is refused; an imported one waits for the movie.
-//! Of two catalogue rows of one movie, that of the later import counts.
+//! **Convergence.** The state is that of all updates executed in HLC timestamp order. A user's latest rating or
+//! deletion wins. Imported rows apply only where the user has done neither in this store, and among them the row with
+//! the latest time in the data wins, whenever it was imported. Data can therefore be imported repeatedly without
+//! overwriting users' later changes or restoring their deletions. A rating is refused if its movie was not in the
+//! catalogue at its position in the order; an imported rating waits for the movie. Of two catalogue rows for one movie,
+//! the later import wins.
 //!
-//! **Answers** tell what is seen here and now; see [`kv`](super::kv).
+//! **Answers** describe the state of one replica at one moment; see [`kv`](super::kv).
 //!
-//! **What it costs.** A rating is a row, and so is a deleted one: it is what keeps imports from bringing it
-//! back, so that deletions are never forgotten. Averages are kept up to date, as whole numbers.
+//! **Cost.** Each rating is a row, and a deleted rating leaves a tombstone. Tombstones are never dropped, because they
+//! keep imports from restoring the rating. Averages are maintained incrementally, as integers.
 
-mod exercise;
+mod display;
 mod operation;
 mod part;
 mod query;
@@ -22,14 +22,14 @@ pub mod rows;
 #[cfg(test)]
 mod tests;
 mod titles;
-mod words;
+mod workload;
 
 use std::collections::{BTreeMap, VecDeque};
 
 use serde::{Deserialize, Serialize, Serializer};
 
 use self::titles::Titles;
-use crate::{Application, Changed, PartError, Stamp};
+use crate::{Application, Changed, HlcTimestamp, PartError};
 
 pub use operation::{Answer, Average, Counts, Movie, MovieId, Query, Row, Score, ScoreError, Update, UserId};
 
@@ -39,8 +39,8 @@ pub const MAX_FOUND: usize = 50;
 /// The most titles that one [`Query::Titles`] returns.
 pub const MAX_TITLES: usize = 100;
 
-/// The most movies and ratings that one call of [`Application::settle`] looks at.
-const MAX_SETTLED: usize = 10_000;
+/// The maximum number of movies and ratings that one call of [`Application::settle`] examines.
+const MAX_COMPACTED: usize = 10_000;
 
 /// The ratings of movies.
 #[derive(Clone, Debug, Default)]
@@ -66,9 +66,9 @@ struct Known {
 struct Listed {
     movie: Movie,
     /// The newest import of it; `None`: settled.
-    newest: Option<Stamp>,
+    newest: Option<HlcTimestamp>,
     /// The oldest import of it: since when it is known; `None`: settled.
-    since: Option<Stamp>,
+    since: Option<HlcTimestamp>,
 }
 
 /// A user's rating of a movie.
@@ -84,7 +84,7 @@ struct Rating {
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 struct Own {
     /// When; `None`: settled.
-    stamp: Option<Box<Stamp>>,
+    stamp: Option<Box<HlcTimestamp>>,
     /// Rated so; `None`: deleted.
     score: Option<Score>,
 }
@@ -98,7 +98,7 @@ enum Due {
 
 impl Rating {
     /// What is seen of it, of a movie known since then (`None`: it is not known).
-    fn seen(&self, since: Option<Option<Stamp>>) -> Option<Score> {
+    fn seen(&self, since: Option<Option<HlcTimestamp>>) -> Option<Score> {
         let since = since?;
         match &self.own {
             Some(own) if own.counts(since) => own.score,
@@ -109,7 +109,7 @@ impl Rating {
 
 impl Own {
     /// Was the movie known when the user did it?
-    fn counts(&self, since: Option<Stamp>) -> bool {
+    fn counts(&self, since: Option<HlcTimestamp>) -> bool {
         self.stamp.as_ref().is_none_or(|stamp| since.is_none_or(|since| since < **stamp))
     }
 }
@@ -119,7 +119,7 @@ impl Application for Ratings {
     type Query = Query;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: Stamp, update: &Update, changed: &mut Changed) -> Answer {
+    fn update(&mut self, stamp: HlcTimestamp, update: &Update, changed: &mut Changed) -> Answer {
         match update {
             Update::Import { movies, ratings } => {
                 let movies = movies.iter().filter(|movie| self.import_movie(stamp, movie, changed)).count();
@@ -142,11 +142,11 @@ impl Application for Ratings {
     }
 
     fn settle(&mut self, floor: u64, changed: &mut Changed) {
-        for _ in 0..MAX_SETTLED {
+        for _ in 0..MAX_COMPACTED {
             let Some((_, due)) = self.due.pop_front_if(|(time, _)| *time < floor) else { return };
             let next = match due {
-                Due::Movie(id) => self.settle_movie(id, floor, changed),
-                Due::Rating(movie, user) => self.settle_rating(movie, user, floor, changed),
+                Due::Movie(id) => self.compact_movie(id, floor, changed),
+                Due::Rating(movie, user) => self.compact_rating(movie, user, floor, changed),
             };
             if let Some(stamp) = next {
                 self.due.push_back((stamp.time, due));
@@ -200,12 +200,12 @@ impl Application for Ratings {
 
 impl Ratings {
     /// Since when a movie is known; `None`: it is not.
-    fn since(&self, movie: MovieId) -> Option<Option<Stamp>> {
+    fn since(&self, movie: MovieId) -> Option<Option<HlcTimestamp>> {
         self.movies.get(&movie).map(|known| known.row.since)
     }
 
     /// Takes in a row of the catalogue; says whether the movie is new.
-    fn import_movie(&mut self, stamp: Stamp, movie: &Movie, changed: &mut Changed) -> bool {
+    fn import_movie(&mut self, stamp: HlcTimestamp, movie: &Movie, changed: &mut Changed) -> bool {
         let mut row = Listed { movie: movie.clone(), newest: Some(stamp), since: Some(stamp) };
         if let Some(Known { row: old, .. }) = self.movies.get(&movie.id) {
             row.since = old.since.min(row.since);
@@ -259,7 +259,7 @@ impl Ratings {
     /// Rates or deletes; returns what was seen before, or `None` when the movie was not known.
     fn own(
         &mut self,
-        stamp: Stamp,
+        stamp: HlcTimestamp,
         user: UserId,
         movie: MovieId,
         score: Option<Score>,
@@ -314,9 +314,9 @@ impl Ratings {
         self.counts.rated = self.counts.rated + u64::from(after.count > 0) - u64::from(before.count > 0);
     }
 
-    /// Forgets stamps before `floor`; returns one that is left.
-    fn settle_movie(&mut self, id: MovieId, floor: u64, changed: &mut Changed) -> Option<Stamp> {
-        let is_old = |stamp: &Stamp| stamp.time < floor;
+    /// Drops a movie's timestamps before the low watermark `floor`, and returns one that remains.
+    fn compact_movie(&mut self, id: MovieId, floor: u64, changed: &mut Changed) -> Option<HlcTimestamp> {
+        let is_old = |stamp: &HlcTimestamp| stamp.time < floor;
         let row = &mut self.movies.get_mut(&id)?.row;
         changed.part(&part::movie_key(id));
         if let Some(since) = row.since.take_if(|since| is_old(since)) {
@@ -338,8 +338,14 @@ impl Ratings {
         row.newest.or(row.since)
     }
 
-    /// See [`Self::settle_movie`].
-    fn settle_rating(&mut self, movie: MovieId, user: UserId, floor: u64, changed: &mut Changed) -> Option<Stamp> {
+    /// Like [`Self::compact_movie`], for a rating.
+    fn compact_rating(
+        &mut self,
+        movie: MovieId,
+        user: UserId,
+        floor: u64,
+        changed: &mut Changed,
+    ) -> Option<HlcTimestamp> {
         let since = self.since(movie);
         let rating = self.ratings.get_mut(&(movie, user))?;
         let stamp = **rating.own.as_ref()?.stamp.as_ref()?;

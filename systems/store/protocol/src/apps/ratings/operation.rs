@@ -1,4 +1,4 @@
-//! What the ratings of movies are asked, and what they answer.
+//! The updates, queries and answers of the movie ratings.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,4 +1,4 @@
-//! The parts of the state: one for each movie, and one for each rating.
+//! The parts of the state: one per movie and one per rating.
 
 use super::{Listed, MovieId, Rating, Ratings, UserId};
 use crate::PartError;

@@ -1,4 +1,4 @@
-//! Answering queries.
+//! Query execution for the movie ratings.
 
 use super::{Answer, Known, MAX_FOUND, MAX_TITLES, MovieId, Query, Ratings};
 

@@ -1,4 +1,4 @@
-//! Rows of data as updates: small ones, so that an import is no hold-up for others.
+//! Turns data rows into updates that are small enough for an import not to delay other calls.
 
 use super::{Movie, Row, Update};
 

@@ -1,4 +1,4 @@
-//! Ratings beside a plain table of them, and particular answers.
+//! Tests of the movie ratings against a reference table, and of specific answers.
 
 use std::collections::BTreeMap;
 
@@ -7,8 +7,8 @@ use proptest::prelude::*;
 use super::*;
 use crate::{CallId, SessionId};
 
-fn stamp(time: u64) -> Stamp {
-    Stamp { time, call: CallId { session: SessionId(u128::from(time % 3)), number: time } }
+fn stamp(time: u64) -> HlcTimestamp {
+    HlcTimestamp { time, call: CallId { session: SessionId(u128::from(time % 3)), number: time } }
 }
 
 fn movie(id: u32, title: &str, year: impl Into<Option<u16>>) -> Movie {

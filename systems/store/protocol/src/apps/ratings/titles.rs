@@ -1,4 +1,4 @@
-//! Movies by their titles.
+//! An index of movies by title.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Bounds, and what happens at them.
+//! The front end's bounds and its behaviour at them.
 
 use super::*;
 

@@ -1,4 +1,4 @@
-//! What sessions see, and in which order.
+//! What sessions observe, and in which order.
 
 use super::*;
 
@@ -71,7 +71,7 @@ fn the_label_of_every_reply_counts_also_of_late_ones() {
 fn a_token_brings_what_was_seen_elsewhere() {
     let mut bench = Bench::new();
     let seen = Token { label: label(&[(3, 9)]), time: 5_000 };
-    let did = bench.ask(vec![Ask { seen: seen.clone().into_seen(), ..set(1, 7) }]);
+    let did = bench.ask(vec![ClientCall { seen: seen.clone().into_seen(), ..set(1, 7) }]);
     let (_, calls) = did.only();
     assert_eq!(calls.labels, [label(&[(3, 9)])]);
     assert!(calls.calls[0].time > 5_000, "later than all that the token knows of");
@@ -87,10 +87,10 @@ fn a_token_brings_what_was_seen_elsewhere() {
 fn a_made_up_token_harms_only_its_own_call() {
     let mut bench = Bench::new();
     let late = Token { label: Timestamp::new(), time: u64::MAX };
-    let did = bench.ask(vec![Ask { seen: late.into_seen(), ..set(1, 7) }]);
+    let did = bench.ask(vec![ClientCall { seen: late.into_seen(), ..set(1, 7) }]);
     assert_eq!(did.answered(), [(1, Err(Failure::Refused(Refusal::Early)))]);
     let seen = Token { label: label(&[(99, 1_000)]), time: 0 };
-    let calls = bench.ask(vec![Ask { seen: seen.into_seen(), ..set(2, 7) }]).only().1.calls.clone();
+    let calls = bench.ask(vec![ClientCall { seen: seen.into_seen(), ..set(2, 7) }]).only().1.calls.clone();
     let did = bench.refuse(1, &calls, Refusal::Unknown);
     assert_eq!(did.answered(), [(2, Err(Failure::Refused(Refusal::Unknown)))]);
     let did = bench.ask(vec![set(3, 7)]);
@@ -104,7 +104,7 @@ fn labels_that_together_cannot_travel_are_refused() {
     let calls = bench.ask(vec![set(1, 7)]).only().1.calls.clone();
     bench.answer(1, &calls, &many(1));
     let seen = Token { label: many(1_000), time: 0 };
-    let did = bench.ask(vec![Ask { seen: seen.into_seen(), ..set(2, 7) }]);
+    let did = bench.ask(vec![ClientCall { seen: seen.into_seen(), ..set(2, 7) }]);
     assert!(did.sent().is_empty());
     assert_eq!(did.answered(), [(2, Err(Failure::Refused(Refusal::Unknown)))]);
     // A replica that says such a thing is not believed.
@@ -150,9 +150,10 @@ fn lines_that_are_passed_are_named_together() {
     bench.answer(1, &calls, &label(&[(4, 2), (5, 9)]));
     let calls = bench.ask(vec![set(2, 7)]).only().1.calls.clone();
     let slot = |replica| Slot { replica: PeerId(replica), incarnation: 0 };
-    let ended = [(4, 3), (5, 8)].map(|(replica, last)| Ended { slot: slot(replica), last, nth: replica + 10 });
+    let ended =
+        [(4, 3), (5, 8)].map(|(replica, last)| RetiredIncarnation { slot: slot(replica), last, nth: replica + 10 });
     bench.reply(1, Replies { ended: ended.to_vec(), ..answers(&calls, &label(&[(1, 1)])) });
     let sent = bench.ask(vec![set(3, 7)]).only().1.labels[0].clone();
-    let expected = [(Slot::ENDED, 14), (slot(1), 1), (slot(5), 9)].into_iter().collect::<Timestamp>();
+    let expected = [(Slot::RETIRED, 14), (slot(1), 1), (slot(5), 9)].into_iter().collect::<Timestamp>();
     assert_eq!(sent, expected, "what is lost of line 5 is named, so that the replica can say so");
 }

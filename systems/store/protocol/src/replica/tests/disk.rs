@@ -1,4 +1,4 @@
-//! What is on disk, and what a replica without one does.
+//! Persistence, and recovery from disk loss.
 
 use super::*;
 use crate::Request;
@@ -116,7 +116,7 @@ fn what_is_only_in_memory_may_be_lost_so_a_reboot_begins_another_line() {
 #[test]
 fn who_lost_the_disk_takes_calls_only_with_the_state_of_another() {
     let mut replicas = three(Ack::Fsync);
-    preside(&mut replicas, 1);
+    make_primary(&mut replicas, 1);
     (1..=9).for_each(|number| drop(write(&mut replicas[0], number)));
     (0..3).for_each(|_| drop(round(&mut replicas)));
     assert_eq!(inner(&replicas[1]).log_len(), 0, "gossip cannot bring them back");
@@ -182,8 +182,8 @@ fn asked(replica: &Replica) -> PeerId {
     inner(replica).recovery.as_ref().and_then(|recovery| recovery.source()).unwrap_or(PeerId(1))
 }
 
-fn stamp() -> Stamp {
-    Stamp { time: 1, call: id(1, 1) }
+fn stamp() -> HlcTimestamp {
+    HlcTimestamp { time: 1, call: id(1, 1) }
 }
 
 #[test]
@@ -205,7 +205,7 @@ fn a_disk_with_something_else_on_it_counts_as_lost() {
 #[test]
 fn who_lost_the_disk_takes_calls_only_when_its_new_life_is_decided() {
     let mut replicas = three(Ack::Fsync);
-    preside(&mut replicas, 1);
+    make_primary(&mut replicas, 1);
     replicas[0].host.disk.borrow_mut().clear();
     let effects = reboot(&mut replicas[0]);
     talk(&mut replicas, 0, effects);

@@ -1,6 +1,6 @@
-//! What replicas tell each other.
+//! Gossip between replicas.
 
-use super::traps::gossip;
+use super::pitfalls::gossip;
 use super::*;
 use crate::{Indication, Request, Service};
 

@@ -1,13 +1,13 @@
-//! Replicas by themselves, and some that talk by hand.
+//! A test harness of single replicas and of small groups whose messages the test delivers.
 
-mod council;
+mod consensus;
 mod disk;
 mod gossip;
 #[path = "../../../tests/scenarios/store_replica/ledger.rs"]
 mod ledger;
 mod orders;
+mod pitfalls;
 mod tables;
-mod traps;
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -17,8 +17,8 @@ use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Instant, PeerId, Protocol as _, Seat};
 
 use crate::{
-    Ack, Application, Call, CallId, Calls, Changed, Config, Message, Op, Order, Packed, PartError, Record, Refusal,
-    Reply, SessionId, Slot, Stamp, Store, Timestamp,
+    Ack, Application, Call, CallId, Calls, Changed, Config, HlcTimestamp, Message, Op, Order, Packed, PartError,
+    Record, Refusal, Reply, SessionId, Slot, Store, Timestamp,
 };
 use rumormill_raft_protocol as raft;
 
@@ -111,7 +111,7 @@ fn named(parts: &[(u64, u64)]) -> Timestamp {
 }
 
 fn record(slot: Slot, number: u64, prev: Timestamp, call: CallId) -> Record<Ledger> {
-    let stamp = Stamp { time: 100 * SECOND + number, call };
+    let stamp = HlcTimestamp { time: 100 * SECOND + number, call };
     let update = Write { key: 1, value: number, seen: Vec::new() };
     Record { prev, slot, number, stamp, order: Order::Causal, update }
 }
@@ -171,12 +171,12 @@ fn round(replicas: &mut [Replica]) -> Effects {
     rest
 }
 
-/// Has this one preside over the council.
-fn preside(replicas: &mut [Replica], place: usize) {
+/// Makes this replica the primary.
+fn make_primary(replicas: &mut [Replica], place: usize) {
     pass(replicas, Duration::from_secs(3));
     let effects = replicas[place].activate(|state, cx| {
         let Store::Replica(replica) = state else { panic!("a front end") };
-        replica.counsel(cx, |raft, cx| raft.on_request(cx, raft::Request::Campaign));
+        replica.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Campaign));
         replica.finish(cx);
     });
     talk(replicas, place, effects);

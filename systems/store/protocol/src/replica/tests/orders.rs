@@ -1,8 +1,8 @@
-//! What other orders need of the log: forced records, and lines that end.
+//! The log's support for non-causal orders: forced records and retired incarnations.
 
 use std::sync::Arc;
 
-use super::traps::gossip;
+use super::pitfalls::gossip;
 use super::*;
 
 fn forced(number: u64, mut prev: Timestamp, call: CallId) -> Record<Ledger> {
@@ -44,7 +44,7 @@ fn nothing_waits_for_more_than_there_is_of_a_line_that_has_ended() {
     assert_eq!(inner(&replica).value().len(), 0);
     let effects = replica.activate(|state, cx| {
         let Store::Replica(replica) = state else { panic!("a front end") };
-        replica.end_line(cx, line(3), 0);
+        replica.retire_incarnation(cx, line(3), 0);
         replica.finish(cx);
     });
     assert_eq!(inner(&replica).value().len(), 1, "what it depends on is lost for good");

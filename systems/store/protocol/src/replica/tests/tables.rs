@@ -1,8 +1,8 @@
-//! The log, the call table, and what waits, each by itself.
+//! Unit tests of the log, the call table and dependency tracking.
 
 use std::sync::Arc;
 
-use super::super::calls::{CallTable, Known};
+use super::super::call_table::{CallTable, Known};
 use super::super::log::{Entry, Log, Misfit};
 use super::super::outbox::{Outbox, Seen};
 use super::super::parked::{Chain, Owed, Parked};
@@ -49,7 +49,7 @@ fn what_lies_between_timestamps_comes_in_the_order_of_stamps() {
 }
 
 fn executed(table: &mut CallTable<Ledger>, session_number: u64, number: u64, seconds: u64) {
-    let stamp = Stamp { time: seconds * SECOND, call: id(session_number, number) };
+    let stamp = HlcTimestamp { time: seconds * SECOND, call: id(session_number, number) };
     if let Some(session) = table.execute(stamp, false) {
         session.keep(number, (line(1), number), Answer::Written);
     }
@@ -66,9 +66,9 @@ fn a_call_is_known_until_no_copy_can_come() {
     assert!(matches!(table.find(id(1, 1)), Known::Executed(None)), "its answer need not be kept");
     assert!(matches!(table.find(id(1, 2)), Known::Finished));
     assert_eq!((table.news(), table.news()), (vec![id(1, 2)], vec![]), "the others are told once");
-    table.settle(20 * SECOND);
+    table.compact(20 * SECOND);
     assert_eq!(table.len(), 1, "an update of that very time may come");
-    table.settle(20 * SECOND + 1);
+    table.compact(20 * SECOND + 1);
     assert_eq!(table.len(), 0);
 }
 
@@ -78,7 +78,7 @@ fn gaps_close_when_what_is_missing_cannot_come_any_more() {
     let mut table = CallTable::default();
     for number in 1..=4000 {
         executed(&mut table, 1, 2 * number, number);
-        table.settle(number.saturating_sub(10) * SECOND);
+        table.compact(number.saturating_sub(10) * SECOND);
         assert!(table.has_room(session(1)), "after {number}");
     }
     assert!(matches!(table.find(id(1, 7)), Known::Executed(_)), "an odd number of long ago counts as done");
@@ -93,7 +93,7 @@ fn rows_come_back_from_their_encoding_and_others_are_refused() {
     table.note(true);
     executed(&mut table, 5, 2, 10);
     executed(&mut table, 6, 1, 10);
-    table.settle(0);
+    table.compact(0);
     let rows: Vec<_> = std::iter::from_fn(|| table.pop_changed()).collect();
     assert_eq!(rows.len(), 2);
     let mut other: CallTable<Ledger> = CallTable::default();
@@ -102,7 +102,7 @@ fn rows_come_back_from_their_encoding_and_others_are_refused() {
     }
     assert!(matches!(other.find(id(6, 1)), Known::Executed(Some(_))));
     assert!(other.restore(session(7), &[1, 9, 3, 0, 0, 0, 0]).is_err(), "numbers from 9 to 3");
-    table.settle(11 * SECOND);
+    table.compact(11 * SECOND);
     let gone: Vec<_> = std::iter::from_fn(|| table.pop_changed()).collect();
     assert!(gone.len() == 2 && gone.iter().all(|(_, row)| row.is_none()), "they leave the disk, too: {gone:?}");
 }
@@ -149,7 +149,7 @@ fn answers_to_updates_with_one_label_share_one() {
 #[test]
 fn an_answer_that_is_too_large_for_a_message_is_refused_at_once() {
     let mut replica = replica(1, Ack::Fsync);
-    let entries = |count| Ok(Some(Answer::Entries(vec![Stamp { time: 0, call: id(1, 0) }; count])));
+    let entries = |count| Ok(Some(Answer::Entries(vec![HlcTimestamp { time: 0, call: id(1, 0) }; count])));
     let size = |count| postcard::to_stdvec(&entries(count).unwrap()).unwrap().len();
     let (fits, large) = (100_000, 120_000);
     assert!(size(fits) < 2 << 20 && size(large) > 2 << 20, "{} and {}", size(fits), size(large));

@@ -1,12 +1,12 @@
-//! The smallest application with one of everything that a checker can judge: registers, counters and sets. What
-//! a simulation finds is then the store's doing, not the application's.
+//! A minimal application with each data type that the checkers support: registers, counters and sets. A violation in a
+//! simulation is then due to the store, not the application.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::ops::Range;
 
 use rumormill_check::history::Kind;
 use rumormill_core::Rng;
-use rumormill_store_protocol::{Application, Changed, Exercise, Op, PartError, SessionId, Stamp};
+use rumormill_store_protocol::{Application, Changed, HlcTimestamp, Op, PartError, SessionId, Workload};
 use serde::{Deserialize, Serialize};
 
 /// Registers, counters and sets, by number.
@@ -17,7 +17,7 @@ pub struct Cells(BTreeMap<u32, Cell>);
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 enum Cell {
     /// The last write wins; a delete is one.
-    Register(Stamp, Option<String>),
+    Register(HlcTimestamp, Option<String>),
     Counter(i64),
     Set(BTreeSet<String>),
 }
@@ -41,7 +41,7 @@ impl Application for Cells {
     type Query = u32;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: Stamp, update: &Change, changed: &mut Changed) -> Answer {
+    fn update(&mut self, stamp: HlcTimestamp, update: &Change, changed: &mut Changed) -> Answer {
         let (Change::Write(key, _) | Change::Add(key, _) | Change::Insert(key, _)) = update;
         changed.part(&key.to_be_bytes());
         match (update, self.0.get_mut(key)) {
@@ -96,7 +96,7 @@ impl Application for Cells {
     }
 }
 
-impl Exercise for Cells {
+impl Workload for Cells {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> Op<Change, u32> {
         let key = keys.start + rng.below(u64::from(keys.end - keys.start)) as u32;
         if !rng.chance(updates) {

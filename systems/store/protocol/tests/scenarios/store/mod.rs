@@ -1,16 +1,16 @@
-//! Stores in simulations: what they promise is kept whatever happens, and each known mistake breaks a promise.
+//! Simulated stores: the properties hold under all faults, and each injected bug violates one.
 
 mod cells;
-mod lives;
-mod planted;
+mod incarnations;
+mod injected_bug;
 mod world;
 
-use planted::{LOST, Planted, TAKES_MORE};
+use injected_bug::{LOST, Planted, TAKES_MORE};
 use rumormill_core::plan::{Conditions, Fault, Peers};
 use rumormill_core::{Launch, Outcome, Topology, Value};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_store_protocol::apps::{Bundle, KeyValue};
-use rumormill_store_protocol::{Exercise, Store};
+use rumormill_store_protocol::{Store, Workload};
 use world::{World, first_wrong, first_wrong_of, millis, seconds};
 
 use rumormill_test_kit::world::one;
@@ -127,7 +127,7 @@ fn members_that_are_removed_are_judged() {
 }
 
 /// Do clients see the mistake, and not only who compares the replicas' states?
-fn clients_see<A: Exercise>() -> bool {
+fn clients_see<A: Workload>() -> bool {
     let by = ["causal", "read_your_writes", "monotonic_reads", "exactly_once"];
     (1..=60)
         .filter_map(|seed| first_wrong_of::<A>(seed..=seed, with_sets))
@@ -245,7 +245,7 @@ fn typed(world: World, calls: &[&str]) -> Simulation<Store<KeyValue>> {
 /// Whether the calls that were typed succeeded.
 fn succeeded(simulation: &Simulation<Store<KeyValue>>) -> Vec<bool> {
     let Some(Store::FrontEnd(front)) = simulation.state(4) else { panic!("a front end") };
-    let typed = front.journal().iter().filter(|entry| !entry.is_of_client());
+    let typed = front.history().iter().filter(|entry| !entry.is_of_client());
     typed.map(|entry| entry.end.as_ref().unwrap().result.is_ok()).collect()
 }
 

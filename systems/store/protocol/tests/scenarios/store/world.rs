@@ -1,4 +1,4 @@
-//! A store in a simulation, with everything that can go wrong, and its promises judged at the end.
+//! A simulated store with every kind of fault, whose properties are checked at the end.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
@@ -8,7 +8,7 @@ use std::time::Duration;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Network, Peers, Plan, Timed};
 use rumormill_core::{Launch, Outcome, Parameters, Rng, Topology, Value};
 use rumormill_sim::{Checks, Settings, Simulation, Verdict, explore};
-use rumormill_store_protocol::{Exercise, Store};
+use rumormill_store_protocol::{Store, Workload};
 
 use super::cells::Cells;
 use rumormill_test_kit::world::one;
@@ -127,7 +127,7 @@ impl World {
     }
 
     /// Runs it with a seed. What is wrong with it, if something is.
-    pub fn judge<A: Exercise>(&self, seed: u64) -> Result<(), String> {
+    pub fn judge<A: Workload>(&self, seed: u64) -> Result<(), String> {
         let config = Store::<A>::config(&self.parameters).unwrap();
         let settings = Settings {
             topology: Topology::Full,
@@ -151,10 +151,10 @@ impl World {
 
 impl World {
     /// A call that took longer than it may.
-    fn late<A: Exercise>(&self, simulation: &Simulation<Store<A>>) -> Option<String> {
+    fn late<A: Workload>(&self, simulation: &Simulation<Store<A>>) -> Option<String> {
         let (front_end, longest) = self.prompt?;
         let Some(Store::FrontEnd(front)) = simulation.state(front_end) else { panic!("no front end {front_end}") };
-        front.journal().iter().find_map(|entry| {
+        front.history().iter().find_map(|entry| {
             let took = entry.end.as_ref()?.returned.since(entry.invoked);
             (took > longest).then(|| format!("prompt: call {} took {took:?}: {:?}", entry.operation, entry.op))
         })
@@ -163,11 +163,11 @@ impl World {
 
 impl World {
     /// A client that did not make each of its calls once, wherever it was: one that is in two places, or nowhere.
-    fn miscounted<A: Exercise>(&self, simulation: &Simulation<Store<A>>) -> Option<String> {
+    fn miscounted<A: Workload>(&self, simulation: &Simulation<Store<A>>) -> Option<String> {
         let mut made: BTreeMap<u64, Vec<u64>> = BTreeMap::new();
         for front_end in 4..=5 {
             let Some(Store::FrontEnd(front)) = simulation.state(front_end) else { panic!("no front end {front_end}") };
-            for entry in front.journal() {
+            for entry in front.history() {
                 made.entry(entry.operation.session).or_default().push(entry.operation.number);
             }
         }
@@ -187,7 +187,7 @@ pub fn first_wrong(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sy
 }
 
 /// The same of another application.
-pub fn first_wrong_of<A: Exercise>(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) -> Option<String> {
+pub fn first_wrong_of<A: Workload>(seeds: RangeInclusive<u64>, world: impl Fn(u64) -> World + Sync) -> Option<String> {
     let judge = |seed| match world(seed).judge::<A>(seed) {
         Ok(()) => Verdict::Holds,
         Err(why) => Verdict::Fails(why),

@@ -1,12 +1,12 @@
-//! A client that calls replicas itself, as a front end would: one call at a time, the same call again to another
-//! replica when there is no answer. It knows what it has seen, and notices when an answer shows less.
+//! A client that calls replicas directly, as a front end would: one call at a time, retried at another replica after a
+//! timeout. It tracks what it has seen and detects an answer that shows less.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
 
 use rumormill_core::{Context, PeerId};
 use rumormill_store_protocol::{
-    Call, CallId, Calls, Message, Op, Order, Refusal, Replies, SessionId, Stamp, Timestamp,
+    Call, CallId, Calls, HlcTimestamp, Message, Op, Order, Refusal, Replies, SessionId, Timestamp,
 };
 
 use super::Peer;
@@ -28,7 +28,7 @@ pub struct Client {
     /// The call that is under way, and its how manieth try.
     open: Option<(Call<Ledger>, u32)>,
     /// What it has seen of each key.
-    seen: BTreeSet<(u8, Stamp)>,
+    seen: BTreeSet<(u8, HlcTimestamp)>,
     /// Its acknowledged updates.
     pub acknowledged: Vec<CallId>,
     /// Updates whose fate it does not know.
@@ -121,10 +121,10 @@ impl Client {
             match (call.op, answer) {
                 (Op::Update(write), _) => {
                     self.acknowledged.push(call.id);
-                    self.seen.insert((write.key, Stamp { time: call.time, call: call.id }));
+                    self.seen.insert((write.key, HlcTimestamp { time: call.time, call: call.id }));
                 }
                 (Op::Query(Read(key)), Some(Answer::Entries(entries))) => {
-                    let entries: BTreeSet<(u8, Stamp)> = entries.into_iter().map(|stamp| (key, stamp)).collect();
+                    let entries: BTreeSet<(u8, HlcTimestamp)> = entries.into_iter().map(|stamp| (key, stamp)).collect();
                     let mine = self.seen.iter().filter(|(seen, _)| *seen == key);
                     self.backwards += mine.filter(|seen| !entries.contains(seen)).count() as u64;
                     self.seen.extend(entries);

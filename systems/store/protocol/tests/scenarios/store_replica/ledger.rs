@@ -1,11 +1,11 @@
-//! An application for tests that notices what a replica may not do: each key keeps the names of all updates that
-//! it got, and the value of the one with the greatest stamp.
+//! A test application that detects replica errors: each key keeps the call ids of all its updates and the value of the
+//! one with the greatest HLC timestamp.
 
 use std::collections::BTreeMap;
 
 use serde::{Deserialize, Serialize};
 
-use super::{Application, CallId, Changed, PartError, Stamp};
+use super::{Application, CallId, Changed, HlcTimestamp, PartError};
 
 /// The keys, and what was noticed.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -14,7 +14,7 @@ pub struct Ledger {
     /// Updates that were executed more than once: not a part of the state.
     pub twice: u64,
     /// Updates that were not there when one was executed whose caller had seen them: not a part of the state.
-    missed: Vec<Stamp>,
+    missed: Vec<HlcTimestamp>,
     /// The greatest floor that was told: not a part of the state.
     pub floor: u64,
     /// Updates with an earlier time than a floor that had been told: not a part of the state.
@@ -25,7 +25,7 @@ pub struct Ledger {
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 pub struct Page {
     /// All updates, how often each was executed, in the order of their stamps.
-    entries: BTreeMap<Stamp, u8>,
+    entries: BTreeMap<HlcTimestamp, u8>,
     /// What the last one wrote.
     value: u64,
 }
@@ -38,7 +38,7 @@ pub struct Write {
     /// What.
     pub value: u64,
     /// Updates that the caller had seen, with their keys.
-    pub seen: Vec<(u8, Stamp)>,
+    pub seen: Vec<(u8, HlcTimestamp)>,
 }
 
 /// Reads a key.
@@ -51,7 +51,7 @@ pub enum Answer {
     /// It was written.
     Written,
     /// All updates of the key.
-    Entries(Vec<Stamp>),
+    Entries(Vec<HlcTimestamp>),
 }
 
 impl Ledger {
@@ -79,7 +79,7 @@ impl Application for Ledger {
     type Query = Read;
     type Answer = Answer;
 
-    fn update(&mut self, stamp: Stamp, write: &Write, changed: &mut Changed) -> Answer {
+    fn update(&mut self, stamp: HlcTimestamp, write: &Write, changed: &mut Changed) -> Answer {
         let is_there = |key, stamp| self.pages.get(key).is_some_and(|page| page.entries.contains_key(stamp));
         self.missed.extend(write.seen.iter().filter(|(key, stamp)| !is_there(key, stamp)).map(|(_, stamp)| *stamp));
         self.below_floor += u64::from(stamp.time < self.floor);

@@ -1,4 +1,4 @@
-//! How much a replica bears: many unread updates, and how many it executes in a second.
+//! A replica under load: many unread updates, and its update throughput.
 
 use std::collections::VecDeque;
 use std::time::{Duration, Instant as Clock};
@@ -6,8 +6,8 @@ use std::time::{Duration, Instant as Clock};
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Instant, PeerId, Seat};
 use rumormill_store_protocol::{
-    Ack, Application, Call, CallId, Calls, Changed, Config, Message, Op, Order, PartError, Request, SessionId, Stamp,
-    Store, Timestamp,
+    Ack, Application, Call, CallId, Calls, Changed, Config, HlcTimestamp, Message, Op, Order, PartError, Request,
+    SessionId, Store, Timestamp,
 };
 use serde::Serialize;
 
@@ -20,7 +20,7 @@ impl Application for Tally {
     type Query = ();
     type Answer = u64;
 
-    fn update(&mut self, _: Stamp, add: &u64, changed: &mut Changed) -> u64 {
+    fn update(&mut self, _: HlcTimestamp, add: &u64, changed: &mut Changed) -> u64 {
         self.0 += add;
         changed.part(b"tally");
         self.0

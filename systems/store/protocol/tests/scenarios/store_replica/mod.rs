@@ -1,5 +1,5 @@
-//! Replicas under faults, over many seeds: what was acknowledged stays, no session reads backwards, nothing is
-//! executed twice or too early, all end with the same state, and logs and call tables empty.
+//! Replicas under faults, over many seeds: acknowledged updates survive, reads are monotonic, no update is executed
+//! twice or before its dependencies, all replicas converge, and logs and call tables drain.
 
 mod client;
 mod ledger;
@@ -15,7 +15,7 @@ use rumormill_core::{
 };
 use rumormill_sim::{Settings, Simulation, StopRule};
 use rumormill_store_protocol::{
-    self as store, Ack, Application, CallId, Changed, Config, Flaw, Message, PartError, Stamp, Store,
+    self as store, Ack, Application, CallId, Changed, Config, HlcTimestamp, InjectedBug, Message, PartError, Store,
 };
 
 /// A replica, or a client that calls replicas itself.
@@ -129,7 +129,7 @@ struct Case {
     ack: Ack,
     restarts: Restarts,
     skew: bool,
-    flaw: Option<Flaw>,
+    flaw: Option<InjectedBug>,
 }
 
 /// What crashes do to disks.
@@ -375,12 +375,12 @@ fn all_end_the_same_when_memory_is_lost() {
     all_hold(3000..3200, case, true);
 }
 
-/// Each known mistake shows within a few seeds: these tests can fail. One of them is made with forced updates, which this
-/// load has not.
+/// Each known mistake shows within a few seeds: these tests can fail. One of them is made with forced updates, which
+/// this load has not.
 #[test]
 fn every_planted_mistake_is_found() {
-    for (flaw, name) in Flaw::ALL.into_iter().filter(|&(flaw, _)| flaw != Flaw::CallersTime) {
-        let restarts = if flaw == Flaw::ReusedIncarnation { Restarts::Lost } else { Restarts::None };
+    for (flaw, name) in InjectedBug::ALL.into_iter().filter(|&(flaw, _)| flaw != InjectedBug::CallersTime) {
+        let restarts = if flaw == InjectedBug::ReusedIncarnation { Restarts::Lost } else { Restarts::None };
         let case = |seed| Case { seed, replicas: 3, ack: Ack::Fsync, restarts, skew: false, flaw: Some(flaw) };
         let may_lose = restarts == Restarts::Lost;
         let found = (5000..5100).find_map(|seed| run(&case(seed)).verdict(may_lose).err().map(|why| (seed, why)));

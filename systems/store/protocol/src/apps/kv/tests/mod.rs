@@ -1,4 +1,4 @@
-//! A key-value store beside a plain one that executes the same updates in the order of their stamps.
+//! Tests of the key-value store against a reference model that executes the same updates in HLC timestamp order.
 
 mod model;
 mod orders;
@@ -9,10 +9,10 @@ use std::collections::BTreeMap;
 use self::model::Value;
 use super::{KeyValue, Seen};
 use crate::apps::Bytes;
-use crate::{Application, CallId, SessionId, Stamp};
+use crate::{Application, CallId, HlcTimestamp, SessionId};
 
-fn stamp(time: u64) -> Stamp {
-    Stamp { time, call: CallId { session: SessionId(u128::from(time % 3)), number: time } }
+fn stamp(time: u64) -> HlcTimestamp {
+    HlcTimestamp { time, call: CallId { session: SessionId(u128::from(time % 3)), number: time } }
 }
 
 /// What is seen, in the form of the model.

@@ -1,4 +1,4 @@
-//! Redis's semantics, as plainly as they can be written.
+//! A minimal reference model of Redis's semantics.
 
 use std::collections::{BTreeMap, BTreeSet};
 

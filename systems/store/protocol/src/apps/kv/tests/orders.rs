@@ -1,4 +1,4 @@
-//! Whatever the order of execution, the state is that of the order of stamps.
+//! Every execution order gives the same state as HLC timestamp order.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Particular answers, limits and costs.
+//! Specific answers, limits and costs of the key-value store.
 
 use super::{seen, stamp};
 use crate::apps::Bytes;

@@ -1,0 +1,23 @@
+//! InstallSnapshot (chapter 5), receiver side. The layer above transfers and stores the snapshot; Raft then continues
+//! from its metadata.
+
+use rumormill_core::Context;
+
+use super::message::{Command, SnapshotMetadata};
+use super::{Raft, Role};
+
+impl<C: Command> Raft<C> {
+    /// Continues from another member's snapshot, which the layer above has installed.
+    pub(super) fn install_snapshot(&mut self, cx: &mut Context<'_, Self>, mark: SnapshotMetadata) {
+        if mark.index <= self.commit || self.role() == Role::Leader || !mark.is_sound() {
+            return;
+        }
+        let SnapshotMetadata { index, members, .. } = mark.clone();
+        let before = self.log.members().to_vec();
+        self.log.install(cx, mark);
+        self.commit = index;
+        cx.note(format_args!("goes on from a snapshot of everything up to {index}"));
+        self.commit_membership(cx, index, members, &before);
+        self.follow(cx, self.leader);
+    }
+}

@@ -1,0 +1,62 @@
+//! The messages of the replicated log: Raft's own, submitted entries, and snapshots.
+
+use std::fmt;
+
+use rumormill_core::{PeerId, Wire};
+use serde::{Deserialize, Serialize};
+
+use super::StateMachine;
+use crate::{self as raft, SnapshotMetadata};
+
+/// An entry that a peer submits to the replicated log.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct ClientEntry {
+    /// The number of the peer that wrote it.
+    pub author: u32,
+    /// That peer's count of lines, from 1.
+    pub number: u32,
+}
+
+impl fmt::Debug for ClientEntry {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{}.{}", self.author, self.number)
+    }
+}
+
+/// What peers that keep a journal send each other.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub enum Message {
+    /// Raft's.
+    Raft(raft::Message<ClientEntry>),
+    /// Entries that the sender submits to the leader.
+    #[doc(alias = "Entries")]
+    Lines(Vec<ClientEntry>),
+    /// InstallSnapshot: the leader's state machine and its snapshot metadata.
+    #[doc(alias = "InstallSnapshot")]
+    Snapshot {
+        /// Snapshot metadata.
+        #[doc(alias = "snapshot_metadata")]
+        mark: SnapshotMetadata,
+        /// State machine.
+        #[doc(alias = "state_machine")]
+        kept: StateMachine,
+    },
+}
+
+impl Wire for Message {
+    fn kind(&self) -> &'static str {
+        match self {
+            Self::Raft(message) => message.kind(),
+            Self::Lines(_) => "lines",
+            Self::Snapshot { .. } => "snapshot",
+        }
+    }
+
+    fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
+        match self {
+            Self::Raft(message) => message.mentions(visit),
+            Self::Lines(_) => {}
+            Self::Snapshot { mark, .. } => mark.members.iter().for_each(|member| visit(member.peer)),
+        }
+    }
+}

@@ -1,0 +1,139 @@
+//! Leader election: RequestVote (section 3.4) and PreVote (section 9.6). PreVote keeps a partitioned member from
+//! deposing the leader when it rejoins.
+
+use std::collections::BTreeSet;
+
+use rumormill_core::Context;
+
+use super::leader_state::LeaderState;
+use super::message::{Body, Command, Member, Payload};
+use super::persistent_state::Vote;
+use super::{Ballot, InjectedBug, Raft, Role, State};
+
+impl<C: Command> Raft<C> {
+    /// Whether this is a RequestVote that arrives while there is a current leader. Even its term is then ignored.
+    pub(super) fn is_disruptive(&self, cx: &Context<'_, Self>, body: &Body<C>) -> bool {
+        let Body::Ask { handed_over: false, .. } = body else { return false };
+        self.role() == Role::Leader || cx.now.since(self.heard_at) < cx.config.timeout
+    }
+
+    /// Handles an election timeout.
+    pub(super) fn on_election_timeout(&mut self, cx: &mut Context<'_, Self>) {
+        match self.role() {
+            Role::Leader => self.reset_election_timeout(cx),
+            Role::Learner => {
+                self.reset_election_timeout(cx);
+                self.request_join(cx);
+            }
+            Role::Follower | Role::Candidate => self.campaign(cx),
+        }
+    }
+
+    /// Asks whether it would be voted for, if it may lead at all and does not.
+    pub(super) fn campaign(&mut self, cx: &mut Context<'_, Self>) {
+        if matches!(self.role(), Role::Follower | Role::Candidate) && self.is_member(cx.me) {
+            self.request_votes(cx, true, false);
+        }
+    }
+
+    /// Sends RequestVote in a new term, or PreVote in the current one.
+    pub(super) fn request_votes(&mut self, cx: &mut Context<'_, Self>, beforehand: bool, handed_over: bool) {
+        let me = self.me(cx.me);
+        if !beforehand {
+            let Some(term) = self.vote.term.checked_add(1) else { return };
+            self.begin_term(cx, term, Some(me));
+        }
+        let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
+        let doing = if beforehand { "asks whether it would be voted for after" } else { "asks for votes in" };
+        cx.note(format_args!("{doing} term {}, its log ends at {last_index} of term {last_term}", self.vote.term));
+        self.set_state(cx, State::Candidate(Ballot { beforehand, votes: BTreeSet::from([me]) }));
+        self.set_leader(cx, None);
+        self.reset_election_timeout(cx);
+        for member in self.log.members().iter().filter(|member| **member != me) {
+            self.tell(cx, member.peer, Body::Ask { beforehand, handed_over, last_index, last_term });
+        }
+        self.advance_on_quorum(cx);
+    }
+
+    /// Grants the term's vote to the first candidate whose log is up to date. For a PreVote, only reports whether it
+    /// would. `ends` is the candidate's last entry, as (term, index).
+    pub(super) fn on_request_vote(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        candidate: Member,
+        term: u64,
+        beforehand: bool,
+        ends: (u64, u64),
+    ) {
+        let is_behind = ends < (self.log.last_term(), self.log.last_index());
+        let is_free = beforehand || self.vote.candidate.is_none_or(|chosen| chosen == candidate);
+        let granted = term == self.vote.term && !is_behind && is_free && self.role() != Role::Leader;
+        if granted && !beforehand {
+            self.begin_term(cx, term, Some(candidate));
+            self.reset_election_timeout(cx);
+        }
+        self.tell(cx, candidate.peer, Body::Vote { beforehand, granted });
+    }
+
+    /// Counts a vote, when it comes from a member.
+    pub(super) fn count_vote(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        voter: Member,
+        term: u64,
+        beforehand: bool,
+        granted: bool,
+    ) {
+        let State::Candidate(ballot) = &mut self.state else { return };
+        if granted && term == self.vote.term && beforehand == ballot.beforehand {
+            ballot.votes.insert(voter);
+            self.advance_on_quorum(cx);
+        }
+    }
+
+    /// With a quorum of votes, goes from PreVote to the election, or from the election to leadership.
+    fn advance_on_quorum(&mut self, cx: &mut Context<'_, Self>) {
+        let State::Candidate(ballot) = &self.state else { return };
+        let members = self.log.members();
+        let votes = members.iter().filter(|member| ballot.votes.contains(member)).count();
+        if votes <= members.len() / 2 {
+            return;
+        }
+        if ballot.beforehand {
+            self.request_votes(cx, false, false);
+        } else {
+            cx.note(format_args!("is elected in term {} by {votes} of {}", self.vote.term, members.len()));
+            self.become_leader(cx);
+        }
+    }
+
+    /// Becomes the leader of the current term and appends a no-op entry.
+    fn become_leader(&mut self, cx: &mut Context<'_, Self>) {
+        let lead = LeaderState::new(self.log.last_index() + 1, cx.now);
+        self.set_state(cx, State::Leader(Box::new(lead)));
+        self.set_leader(cx, Some(self.me(cx.me)));
+        self.track_members(cx);
+        // What earlier terms left behind is committed together with this.
+        self.append(cx, Payload::Nothing);
+        self.heartbeat(cx);
+    }
+
+    /// Leads no more, and waits for another.
+    pub(super) fn step_down(&mut self, cx: &mut Context<'_, Self>, why: &str) {
+        cx.note(format_args!("leads term {} no more: {why}", self.vote.term));
+        self.follow(cx, None);
+    }
+
+    /// Goes to a term, and votes in it or not yet; on disk before anybody hears of it.
+    pub(super) fn begin_term(&mut self, cx: &mut Context<'_, Self>, term: u64, candidate: Option<Member>) {
+        let vote = Vote { term, candidate };
+        if self.vote == vote {
+            return;
+        }
+        self.vote = vote;
+        match cx.config.flaw {
+            Some(InjectedBug::ForgetsVotes) => Vote { candidate: None, ..vote }.save(cx),
+            _ => vote.save(cx),
+        }
+    }
+}

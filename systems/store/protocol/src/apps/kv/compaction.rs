@@ -1,0 +1,105 @@
+//! Compaction: folds writes below the low watermark into their result, which also drops their tombstones.
+
+use super::Kind;
+use super::cell::Action;
+use super::entry::{Entry, Register};
+use super::part::bucket;
+use crate::HlcTimestamp;
+
+/// Compacts the writes older than the low watermark `floor`: about `most` at most, or more if the key's kind changes
+/// among them. Reports the parts that changed. Returns the time of the oldest remaining write and the number compacted.
+pub(super) fn compact(
+    entry: &mut Entry,
+    floor: u64,
+    most: usize,
+    changed: &mut impl FnMut(&Register, Option<u64>),
+) -> (Option<u64>, usize) {
+    if entry.born.take_if(|born| born.time < floor).is_some() {
+        // Of a string, that would write all of them twice: a stamp that stays on disk does no harm, for all
+        // that comes is newer.
+        if entry.later.is_some() || entry.kind != Kind::String {
+            changed(&Register::Text, None);
+        }
+    }
+    let settled = if entry.sole_kind().is_some() {
+        compact_cells(entry, floor, most, changed)
+    } else {
+        let all = entry.compact_all(floor);
+        all.iter().for_each(|(register, old)| note(register, old, changed));
+        all.iter().map(|(_, old)| old.len()).sum()
+    };
+    (oldest(entry), settled)
+}
+
+/// Compacts independent cells, starting with the one that has the oldest write.
+fn compact_cells(
+    entry: &mut Entry,
+    floor: u64,
+    most: usize,
+    changed: &mut impl FnMut(&Register, Option<u64>),
+) -> usize {
+    let Some(kind) = entry.sole_kind() else { return 0 };
+    let mut settled = 0;
+    while settled < most
+        && let Some(later) = &mut entry.later
+    {
+        let Some((_, register)) = later.cells.pop_front_if(|(time, _)| *time < floor) else { break };
+        let cell = entry.cell_mut(&register);
+        let old = if register.kind() == kind {
+            cell.compact(floor, most - settled)
+        } else {
+            // Void: the key was of another kind then.
+            let old = cell.take_before(floor, most - settled);
+            cell.close();
+            old
+        };
+        let has_base = cell.base().is_some();
+        let next = cell.tail.as_ref().and_then(|tail| tail.ops.oldest()).map(|stamp| stamp.time);
+        if cell.is_vacant() {
+            entry.rest.remove(&register);
+        }
+        let later = entry.later_mut();
+        if has_base {
+            later.raise_base(kind);
+        }
+        // What was not finished goes on first: otherwise a cell that is always written would keep others waiting.
+        match next {
+            Some(time) if time < floor => later.cells.push_front((time, register.clone())),
+            Some(time) => later.cells.push_back((time, register.clone())),
+            None => {}
+        }
+        settled += old.len().max(1);
+        note(&register, &old, changed);
+    }
+    entry.later.take_if(|later| later.cells.is_empty());
+    settled
+}
+
+fn note(register: &Register, writes: &[(HlcTimestamp, Action)], changed: &mut impl FnMut(&Register, Option<u64>)) {
+    let mut last = None;
+    for (stamp, _) in writes {
+        let bucket = Some(bucket(*stamp));
+        if last.is_none() {
+            changed(register, None);
+        }
+        if last != bucket {
+            changed(register, bucket);
+        }
+        last = bucket;
+    }
+}
+
+/// When the oldest write was made that is not settled.
+pub(super) fn oldest(entry: &Entry) -> Option<u64> {
+    let cells = entry.later.iter().filter_map(|later| later.cells.front().map(|(time, _)| *time));
+    cells.chain(entry.born.map(|born| born.time)).min()
+}
+
+/// Can this write be one of such a cell?
+pub(super) fn fits(register: &Register, action: Action) -> bool {
+    match register {
+        Register::Text => matches!(action, Action::Add(_)),
+        Register::Field(_) => true,
+        Register::Member(_) => !matches!(action, Action::Add(_)),
+    }
+}

@@ -1,0 +1,72 @@
+//! The hash index of a [`Table`](super::table::Table): a set-associative cache from a key's hash to candidate rows.
+
+/// Hints of a set: a line of the processor's cache. Keys for which there is no room in theirs have none.
+const WAYS: usize = 8;
+
+/// A key's hash and the number of its row.
+type IndexEntry = (u32, u32);
+
+/// No row has this number.
+const FREE: IndexEntry = (0, u32::MAX);
+
+#[derive(Clone, Copy, Debug)]
+#[repr(align(64))]
+struct Set([IndexEntry; WAYS]);
+
+/// An index from hashes to rows that covers most keys.
+#[derive(Clone, Debug)]
+pub(super) struct HashIndex {
+    /// A power of two of them.
+    sets: Vec<Set>,
+}
+
+impl Default for HashIndex {
+    fn default() -> Self {
+        Self::with_sets(1)
+    }
+}
+
+impl HashIndex {
+    fn with_sets(count: usize) -> Self {
+        Self { sets: vec![Set([FREE; WAYS]); count] }
+    }
+
+    /// Rows whose keys have this hash; perhaps not all of them.
+    #[inline]
+    pub(super) fn of(&self, tag: u32) -> impl Iterator<Item = u32> {
+        let Set(hints) = &self.sets[self.set(tag)];
+        hints.iter().filter(move |hint| hint.0 == tag && **hint != FREE).map(|&(_, row)| row)
+    }
+
+    /// Notes a row that has no hint, if there is room.
+    pub(super) fn add(&mut self, tag: u32, row: u32) {
+        self.replace(tag, FREE, (tag, row));
+    }
+
+    pub(super) fn remove(&mut self, tag: u32, row: u32) {
+        self.replace(tag, (tag, row), FREE);
+    }
+
+    /// Grows or shrinks for so many keys: sets that are half full on average have no room for one key in a hundred.
+    pub(super) fn fit(&mut self, keys: usize) {
+        let needed = keys.div_ceil(WAYS / 2).next_power_of_two();
+        if (needed..=4 * needed).contains(&self.sets.len()) {
+            return;
+        }
+        let before = std::mem::replace(self, Self::with_sets(needed));
+        for (tag, row) in before.sets.into_iter().flat_map(|set| set.0).filter(|hint| *hint != FREE) {
+            self.add(tag, row);
+        }
+    }
+
+    fn set(&self, tag: u32) -> usize {
+        tag as usize & (self.sets.len() - 1)
+    }
+
+    fn replace(&mut self, tag: u32, old: IndexEntry, new: IndexEntry) {
+        let set = self.set(tag);
+        if let Some(hint) = self.sets[set].0.iter_mut().find(|hint| **hint == old) {
+            *hint = new;
+        }
+    }
+}

@@ -1,0 +1,25 @@
+//! Hybrid logical clock (HLC) timestamps, which order concurrent updates.
+
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::CallId;
+
+/// An update's position in the total order that resolves concurrent writes: the greater timestamp wins.
+///
+/// It is a hybrid logical clock (Kulkarni et al., OPODIS 2014) with the call id as tie-breaker. An update that may have
+/// observed another has the greater timestamp.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+pub struct HlcTimestamp {
+    /// Nanoseconds on the caller's clock, or one more than the greatest that it had heard of.
+    pub time: u64,
+    /// Tells apart what happened in the same nanosecond.
+    pub call: CallId,
+}
+
+impl fmt::Debug for HlcTimestamp {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        write!(f, "{:.6}s {:?}", self.time as f64 / 1e9, self.call)
+    }
+}

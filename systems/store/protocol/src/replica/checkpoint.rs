@@ -1,0 +1,164 @@
+//! Incremental checkpoints: writes the state one slice at a time while calls continue, so that no call waits long.
+//!
+//! All parts of the application's state are written in order, then all rows of the call table. Parts and rows that
+//! change after they were written are tracked and written again. When at most one slice of changes remains, that slice
+//! is the last, and the checkpoint on disk is the state at that moment.
+
+use std::time::Duration;
+
+use rumormill_core::Context;
+use serde::Serialize;
+
+use super::checkpoint_slice::Slice;
+use super::disk::{self, encode};
+use super::{Replica, Timer};
+use crate::{Application, Config, SessionId, Store};
+
+/// The most bytes of a slice, about: a millisecond's work.
+const SLICE_BYTES: u64 = 64 << 10;
+
+/// A state that has to be written after so many bytes of records is written in about so many slices.
+const SLICES: u64 = 1 << 10;
+
+/// Between two slices, others have their turn.
+const PAUSE: Duration = Duration::from_millis(2);
+
+/// The number of slices of changes after which the slice size doubles.
+const SLICES_PER_DOUBLING: u32 = 16;
+
+/// The weight, in bytes of records, of each log command since the last checkpoint: the consensus group retains it, also
+/// in memory.
+const LOG_COMMAND_BYTES: u64 = 512;
+
+/// The progress of a checkpoint.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+pub(super) enum Checkpoint {
+    /// The application's parts after this key come next, or the first.
+    Parts(Option<Vec<u8>>),
+    /// The rows of the call table after this one, or the first.
+    Rows(Option<SessionId>),
+    /// What has changed meanwhile; so many slices of that are written.
+    Changes(u32),
+}
+
+/// About how many bytes a slice has.
+fn slice_bytes(config: &Config) -> usize {
+    (config.checkpoint_after / SLICES).clamp(1, SLICE_BYTES) as usize
+}
+
+impl<A: Application> Replica<A> {
+    /// Begins to write the state when its records take more of the disk than it does itself, and more than a little; or
+    /// when others are members, so that after a reboot nobody counts on those who were.
+    pub(super) fn checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
+        self.disk.remove_spent(cx);
+        let decrees = self.council.cursor.index.saturating_sub(self.disk.decree);
+        let log = self.disk.bytes + decrees * LOG_COMMAND_BYTES;
+        let is_long = log >= cx.config.checkpoint_after.max(self.disk.state.bytes);
+        let is_changed = self.disk.members != self.council.cursor.replicas.version;
+        if self.saving.is_none() && !self.has_no_state() && (is_long || is_changed) {
+            self.disk.begin_state();
+            self.saving = Some(Checkpoint::Parts(None));
+            self.continue_checkpoint(cx);
+        }
+    }
+
+    /// Writes the next slice of the checkpoint.
+    pub(super) fn continue_checkpoint(&mut self, cx: &mut Context<'_, Store<A>>) {
+        let Some(saving) = self.saving.take() else { return };
+        let (mut slice, most) = (Slice::default(), slice_bytes(cx.config));
+        let next = match saving {
+            Checkpoint::Parts(after) => self.checkpoint_parts(&mut slice, after, most),
+            Checkpoint::Rows(after) => self.checkpoint_rows(&mut slice, after, most),
+            Checkpoint::Changes(count) => {
+                // If much is written meanwhile, slices grow: so it ends.
+                self.checkpoint_changes(&mut slice, most << (count / SLICES_PER_DOUBLING).min(30));
+                if self.changed.is_empty() && !self.calls.has_changed() {
+                    self.commit_checkpoint(cx, slice);
+                    return self.compact_raft_log(cx);
+                }
+                Checkpoint::Changes(count + 1)
+            }
+        };
+        self.disk.write_slice(cx, &slice);
+        self.saving = Some(next);
+        cx.set_timer(PAUSE, crate::Timer::Replica(Timer::Save));
+    }
+
+    /// Adds the next parts of the application's state to a slice.
+    fn checkpoint_parts(&mut self, slice: &mut Slice, mut last: Option<Vec<u8>>, most: usize) -> Checkpoint {
+        while slice.bytes < most {
+            let Some(key) = self.value.next_part(last.as_deref()) else {
+                self.changed.note_all();
+                return Checkpoint::Rows(None);
+            };
+            slice.part(key.clone(), self.value.part(&key));
+            last = Some(key);
+        }
+        self.changed.note_upto(last.clone().unwrap_or_default());
+        Checkpoint::Parts(last)
+    }
+
+    /// Adds the next rows of the call table to a slice.
+    fn checkpoint_rows(&mut self, slice: &mut Slice, mut last: Option<SessionId>, most: usize) -> Checkpoint {
+        self.calls.note(true);
+        for (id, session) in self.calls.rows(last) {
+            if slice.bytes >= most {
+                return Checkpoint::Rows(last);
+            }
+            slice.row(id, Some(encode(session)));
+            last = Some(id);
+        }
+        Checkpoint::Changes(0)
+    }
+
+    /// Adds to a slice the parts and rows that changed after they were written.
+    fn checkpoint_changes(&mut self, slice: &mut Slice, most: usize) {
+        while slice.bytes < most
+            && let Some(key) = self.changed.pop()
+        {
+            let part = self.value.part(&key);
+            slice.part(key, part);
+        }
+        while slice.bytes < most
+            && let Some((id, row)) = self.calls.pop_changed()
+        {
+            slice.row(id, row);
+        }
+    }
+
+    /// Makes the finished checkpoint the current one.
+    fn commit_checkpoint(&mut self, cx: &mut Context<'_, Store<A>>, mut slice: Slice) {
+        slice.trail = self.trail.steps().to_vec();
+        self.disk.write_slice(cx, &slice);
+        self.disk.end_state(cx, self.meta());
+        self.stop_checkpoint();
+    }
+
+    /// Stops tracking changes for a checkpoint.
+    pub(super) fn stop_checkpoint(&mut self) {
+        self.saving = None;
+        self.changed.note_nothing();
+        self.calls.note(false);
+    }
+
+    /// Writes all of the state at once, in place of all that is there.
+    pub(super) fn write_all(&mut self, cx: &mut Context<'_, Store<A>>) {
+        cx.forget(disk::DISMISSED);
+        disk::wipe(cx);
+        self.disk.begin_state();
+        let (mut place, most) = (Checkpoint::Parts(None), SLICE_BYTES as usize);
+        loop {
+            let mut slice = Slice::default();
+            place = match place {
+                Checkpoint::Parts(after) => self.checkpoint_parts(&mut slice, after, most),
+                Checkpoint::Rows(after) => self.checkpoint_rows(&mut slice, after, most),
+                Checkpoint::Changes(_) => {
+                    cx.persist(disk::LOW_WATERMARK, &self.floors.own().to_be_bytes());
+                    self.write_incarnation(cx);
+                    return self.commit_checkpoint(cx, slice);
+                }
+            };
+            self.disk.write_slice(cx, &slice);
+        }
+    }
+}

@@ -1,0 +1,56 @@
+//! The on-disk format of one slice of a checkpoint.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+
+use crate::apps::Bytes;
+use crate::{Executed, SessionId};
+
+/// Some of a state: parts of the application's, and rows of the call table, by their keys. What is none was removed.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Slice {
+    parts: Vec<(Bytes, Option<Bytes>)>,
+    rows: Vec<(SessionId, Option<Bytes>)>,
+    /// What the whole state has executed, where a trail is kept: only in the last slice.
+    pub(super) trail: Vec<Executed>,
+    /// About the bytes of all of them.
+    #[serde(skip)]
+    pub(super) bytes: usize,
+}
+
+impl Slice {
+    /// Adds a part of the application's state.
+    pub(super) fn part(&mut self, key: Vec<u8>, part: Option<Vec<u8>>) {
+        self.bytes += key.len() + part.as_ref().map_or(0, Vec::len);
+        self.parts.push((key.into(), part.map(Bytes::from)));
+    }
+
+    /// Adds a row of the call table.
+    pub(super) fn row(&mut self, id: SessionId, row: Option<Vec<u8>>) {
+        self.bytes += size_of::<SessionId>() + row.as_ref().map_or(0, Vec::len);
+        self.rows.push((id, row.map(Bytes::from)));
+    }
+
+    /// Puts it in the place of what earlier slices of the state say.
+    pub(super) fn lay_over(
+        self,
+        parts: &mut BTreeMap<Vec<u8>, Vec<u8>>,
+        rows: &mut BTreeMap<SessionId, Vec<u8>>,
+        trail: &mut Vec<Executed>,
+    ) {
+        for (key, part) in self.parts {
+            match part {
+                Some(part) => drop(parts.insert(key.to_vec(), part.to_vec())),
+                None => drop(parts.remove(&key[..])),
+            }
+        }
+        for (id, row) in self.rows {
+            match row {
+                Some(row) => drop(rows.insert(id, row.to_vec())),
+                None => drop(rows.remove(&id)),
+            }
+        }
+        trail.extend(self.trail);
+    }
+}

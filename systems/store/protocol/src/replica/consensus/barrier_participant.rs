@@ -1,0 +1,227 @@
+//! The global barrier, participant side: a member stops, and resumes when the barrier is over.
+//!
+//! A stopped member answers no calls and accepts no updates, even from gossip, so its reported replica timestamp stays
+//! accurate until the barrier's result is committed. The stop survives a crash. After the decision, the member first
+//! executes all collected and ordered updates, so that no later caller sees less. It then accepts calls again, starting
+//! with those that arrived meanwhile.
+
+use std::collections::VecDeque;
+
+use rumormill_core::{Context, PeerId, Protocol as _};
+use serde::{Deserialize, Serialize};
+
+use super::super::dependencies::shortfall;
+use super::super::{Replica, disk};
+use super::apply::AppliedState;
+use super::barrier_coordinator::StopReport;
+use crate::{Application, BarrierId, Calls, Indication, Message, Slot, Store, Timestamp};
+
+/// Calls that may wait for the end of a round; more are refused.
+const MAX_DELAYED: usize = 1 << 16;
+
+/// Messages with such calls, at most.
+const MAX_MESSAGES: usize = 1 << 10;
+
+/// Why a member takes no calls.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+pub(in crate::replica) struct Stop {
+    /// For which round.
+    round: BarrierId,
+    /// What must be executed before it goes on; none while the round is not decided.
+    until: Option<Timestamp>,
+}
+
+impl Stop {
+    /// For which round, if that is not decided?
+    pub(super) fn undecided(&self) -> Option<BarrierId> {
+        self.until.is_none().then_some(self.round)
+    }
+
+    /// Is the round decided?
+    pub(super) fn is_decided(&self) -> bool {
+        self.until.is_some()
+    }
+}
+
+/// The state of the last barrier that a member keeps across a crash.
+#[derive(Clone, Copy, Debug, Serialize, Deserialize)]
+struct PersistedBarrier {
+    round: BarrierId,
+    /// Does it take calls again?
+    is_over: bool,
+    /// See [`AppliedState`].
+    fence: u64,
+    fenced: u64,
+}
+
+/// Calls that came while the member had stopped.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct Delayed<A: Application> {
+    #[serde(skip)]
+    messages: VecDeque<(PeerId, Calls<A>)>,
+    /// How many calls are in them.
+    calls: usize,
+}
+
+impl<A: Application> Default for Delayed<A> {
+    fn default() -> Self {
+        Self { messages: VecDeque::new(), calls: 0 }
+    }
+}
+
+impl<A: Application> Delayed<A> {
+    pub(super) fn len(&self) -> usize {
+        self.calls
+    }
+}
+
+impl<A: Application> Replica<A> {
+    /// Does this member take no calls because of a round?
+    pub(in crate::replica) fn is_stopped(&self) -> bool {
+        self.council.stop.is_some()
+    }
+
+    /// May it take in updates of others? While a round is not decided, only the primary does, who gathers them.
+    pub(in crate::replica) fn takes_records(&self) -> bool {
+        let is_open = self.council.stop.as_ref().is_none_or(|stop| stop.until.is_some());
+        is_open || self.council.chair.as_ref().is_some_and(|chair| chair.is_gathering())
+    }
+
+    /// Calls that came while it had stopped.
+    pub(in crate::replica) fn delayed(&self) -> usize {
+        self.council.delayed.len()
+    }
+
+    /// Keeps calls until the round is over; gives them back when it has no room for them.
+    pub(in crate::replica) fn delay(&mut self, front: PeerId, calls: Calls<A>) -> Option<Calls<A>> {
+        let delayed = &mut self.council.delayed;
+        if delayed.calls + calls.calls.len() > MAX_DELAYED || delayed.messages.len() >= MAX_MESSAGES {
+            return Some(calls);
+        }
+        delayed.calls += calls.calls.len();
+        delayed.messages.push_back((front, calls));
+        None
+    }
+
+    /// Was it stopped when it went down? Then it is now.
+    pub(super) fn boot_stopped(&mut self, cx: &mut Context<'_, Store<A>>) {
+        self.on_barrier_decided();
+        let stored = cx.stored(disk::BARRIER).and_then(|bytes| postcard::from_bytes::<PersistedBarrier>(&bytes).ok());
+        let Some(noted) = stored else { return };
+        let cursor = &mut self.council.cursor;
+        cursor.fence = cursor.fence.max(noted.fence);
+        cursor.fenced = cursor.fenced.max(noted.fenced);
+        if !noted.is_over && noted.round > cursor.round {
+            self.council.stop = Some(Stop { round: noted.round, until: None });
+        }
+    }
+
+    /// The primary begins a round.
+    pub(crate) fn on_stop(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, round: BarrierId) {
+        let is_over = round <= self.council.cursor.round || round.term < self.council.raft.term();
+        if is_over || !self.members.replicas.members.contains(&from) || !self.is_member() {
+            return;
+        }
+        self.stop(cx, round);
+        if self.council.stop.as_ref().is_some_and(|stop| stop.round == round && stop.until.is_none()) {
+            self.send_all_to_primary(cx, from);
+            let (held, time) = (self.log.held().clone(), self.heard);
+            cx.send(from, Message::Stopped { round, line: self.line, held, time });
+        }
+        self.finish(cx);
+    }
+
+    /// Takes no calls from now on, until the round is over.
+    pub(super) fn stop(&mut self, cx: &mut Context<'_, Store<A>>, round: BarrierId) {
+        if self.council.stop.as_ref().is_none_or(|stop| stop.round < round) {
+            self.persist_barrier(cx, round, false);
+            self.council.stop = Some(Stop { round, until: None });
+        }
+    }
+
+    /// Persists the barrier state that must survive a crash even though the checkpoint is older.
+    fn persist_barrier(&self, cx: &mut Context<'_, Store<A>>, round: BarrierId, is_over: bool) {
+        let AppliedState { fence, fenced, .. } = self.council.cursor;
+        cx.persist(disk::BARRIER, &disk::encode(&PersistedBarrier { round, is_over, fence, fenced }));
+    }
+
+    /// A member told what it holds.
+    pub(crate) fn on_stopped(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        from: PeerId,
+        round: BarrierId,
+        standing: StopReport,
+    ) {
+        if standing.line.replica != from {
+            return cx.indicate(Indication::Misbehaved { peer: from, why: "it stopped in the name of another" });
+        }
+        if let Some(chair) = self.council.chair.as_deref_mut() {
+            chair.hear_stopped(from, round, standing);
+        }
+        self.finish(cx);
+    }
+
+    /// Handles a decided barrier. A member resumes once it has executed all of the barrier's updates, even if it did
+    /// not know of the barrier.
+    pub(super) fn on_barrier_decided(&mut self) {
+        let AppliedState { round, found, .. } = &self.council.cursor;
+        if self.council.stop.as_ref().is_none_or(|stop| stop.round <= *round) {
+            self.council.stop = Some(Stop { round: *round, until: Some(found.clone()) });
+        }
+    }
+
+    /// Releases this barrier and all earlier ones, once the updates of the last decided one are executed. That may be
+    /// an earlier barrier than the one that this member stopped for.
+    pub(super) fn release_barriers(&mut self, round: BarrierId) {
+        if let Some(stop) = self.council.stop.as_mut().filter(|stop| stop.round <= round) {
+            stop.until.get_or_insert_with(|| self.council.cursor.found.clone());
+        }
+    }
+
+    /// The updates that a stopped member must execute before it resumes.
+    pub(in crate::replica) fn needed_to_resume(&self) -> Option<(Slot, u64)> {
+        let until = self.council.stop.as_ref()?.until.as_ref()?;
+        shortfall(until, &self.value_timestamp)?;
+        self.lacks(until)
+    }
+
+    /// Resumes accepting calls if the barrier is over and its updates are executed. Returns whether it did.
+    pub(in crate::replica) fn try_resume(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
+        let is_decided = self.council.stop.as_ref().is_some_and(|stop| stop.until.is_some());
+        if !is_decided || self.needed_to_resume().is_some() {
+            return false;
+        }
+        let Some(stop) = self.council.stop.take() else { return false };
+        self.persist_barrier(cx, stop.round, true);
+        self.answer_barrier_queries(cx, stop.round);
+        let delayed = std::mem::take(&mut self.council.delayed);
+        for (front, calls) in delayed.messages {
+            self.take_calls(cx, front, calls);
+        }
+        true
+    }
+
+    /// Somebody says that this peer is no member any more.
+    pub(crate) fn on_dismissed(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, version: u64) {
+        let known = &self.members.replicas;
+        self.council.leaving |= self.is_member() && known.members.contains(&from) && version > known.version;
+        self.finish(cx);
+    }
+
+    /// A member that was let go forgets everything, and is again a peer that may be taken in. True when it has.
+    pub(in crate::replica) fn leave(&mut self, cx: &mut Context<'_, Store<A>>) -> bool {
+        if !self.council.leaving {
+            return false;
+        }
+        cx.note("is no member any more, and forgets the store");
+        cx.persist(disk::DISMISSED, &[]);
+        let raft = std::mem::take(&mut self.council.raft);
+        self.members = super::super::timestamp_table::Members::default();
+        self.start_over(cx);
+        self.council.raft = raft;
+        self.drive_raft(cx, |raft, cx| raft.on_request(cx, rumormill_raft_protocol::Request::StartOver));
+        true
+    }
+}

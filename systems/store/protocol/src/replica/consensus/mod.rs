@@ -1,0 +1,297 @@
+//! The consensus group: a Raft group of all members that agrees on whatever cannot be done lazily.
+//!
+//! Its leader is the primary. [`forced`] orders forced updates. [`barrier_coordinator`] runs the global barriers that
+//! stop all members for immediate calls, for retiring incarnations and for removing members; [`barrier_participant`] is
+//! a member's side of a barrier. [`membership`] admits members, and a member whose [`lease`] has expired fences itself.
+//! Every member applies the committed commands in the same order ([`apply`]).
+
+mod apply;
+mod barrier_coordinator;
+mod barrier_participant;
+mod forced;
+mod lease;
+mod membership;
+
+use std::collections::{BTreeMap, VecDeque};
+
+use rumormill_core::{Context, Instant, PeerId, Protocol as _, Stacks};
+use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+use super::Replica;
+use super::parked::Owed;
+use crate::{Application, BarrierId, CallId, Config, Indication, LogCommand, Message, Refusal, Store};
+use rumormill_raft_protocol::{self as raft, Member, Raft};
+
+pub(super) use apply::AppliedState;
+pub(crate) use barrier_coordinator::StopReport;
+
+/// What the keys of the council's log begin with on the disk.
+pub(super) const PREFIX: &str = "council/";
+
+/// Entries that stay in the council's log after they were carried out, so that members who are a little behind
+/// need no snapshot.
+const SLACK: u64 = 1_024;
+
+/// The maximum number of pending join requests.
+const MAX_JOIN_REQUESTS: usize = 64;
+
+/// How a replica boots.
+#[derive(Clone, Debug, PartialEq, Eq)]
+pub(super) enum BootMode {
+    /// With what it has on its disk.
+    Again,
+    /// With nothing: it lost its disk, or was never there.
+    Anew,
+    /// As one of these founders of the store.
+    Founding(Vec<PeerId>),
+}
+
+/// This replica's view of the consensus group.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct ConsensusGroup<A: Application> {
+    pub(super) raft: Raft<LogCommand<A>>,
+    /// What has been carried out.
+    pub(super) cursor: AppliedState,
+    /// Who waits for calls that this replica, as the primary, is having ordered.
+    owed: BTreeMap<CallId, SmallVec<[Owed; 1]>>,
+    /// Members and the last word from each.
+    heard: BTreeMap<PeerId, Instant>,
+    /// Why this member takes no calls just now.
+    stop: Option<barrier_participant::Stop>,
+    /// Calls that came meanwhile.
+    delayed: barrier_participant::Delayed<A>,
+    /// What it does as the primary.
+    chair: Option<Box<barrier_coordinator::Coordinator<A>>>,
+    /// Peers that would like to be members.
+    knocking: BTreeMap<PeerId, Member>,
+    /// From when on its lease counts, on its own clock.
+    leased_at: Option<Instant>,
+    /// The council has counted this peer in its present life: what decrees before said of it was about another one.
+    counts: bool,
+    /// This peer is no member any more, and forgets everything when the activation ends.
+    leaving: bool,
+}
+
+impl<A: Application> Default for ConsensusGroup<A> {
+    fn default() -> Self {
+        Self {
+            raft: Raft::default(),
+            cursor: AppliedState::default(),
+            owed: BTreeMap::new(),
+            heard: BTreeMap::new(),
+            stop: None,
+            delayed: barrier_participant::Delayed::default(),
+            chair: None,
+            knocking: BTreeMap::new(),
+            leased_at: None,
+            counts: false,
+            leaving: false,
+        }
+    }
+}
+
+impl<A: Application> Stacks<Raft<LogCommand<A>>> for Store<A> {
+    const DISK_PREFIX: &'static str = PREFIX;
+
+    fn config(config: &Config) -> &raft::Config {
+        &config.council
+    }
+
+    fn message(inner: raft::Message<LogCommand<A>>) -> Message<A> {
+        Message::Council(Box::new(inner))
+    }
+
+    fn timer(inner: raft::Timer) -> crate::Timer {
+        crate::Timer::Replica(super::Timer::Council(inner))
+    }
+}
+
+impl<A: Application> ConsensusGroup<A> {
+    /// Who orders updates, as far as this member knows.
+    pub(super) fn primary(&self) -> Option<PeerId> {
+        self.raft.leader().map(|leader| leader.peer)
+    }
+
+    /// Succeeds if this member is the primary. Otherwise returns the primary, if one is known.
+    pub(super) fn check_primary(&self) -> Result<(), Option<PeerId>> {
+        if self.chair.is_some() { Ok(()) } else { Err(self.primary()) }
+    }
+
+    /// Was a member heard of in the council lately?
+    fn hears(&self, peer: PeerId, cx: &Context<'_, Store<A>>) -> bool {
+        self.heard.get(&peer).is_some_and(|&at| cx.now.since(at) < cx.config.council.timeout * 2)
+    }
+}
+
+impl<A: Application> Replica<A> {
+    /// Boots this replica's member of the consensus group.
+    pub(super) fn boot_consensus(&mut self, cx: &mut Context<'_, Store<A>>, birth: BootMode) {
+        if birth != BootMode::Anew {
+            self.boot_stopped(cx);
+        }
+        self.drive_raft(cx, |raft, cx| raft.on_start(cx));
+        let request = match birth {
+            BootMode::Again => {
+                // Of what is not compacted, the council tells again.
+                self.council.counts = self.council.raft.compacted().members.contains(&self.as_member(cx));
+                return;
+            }
+            BootMode::Founding(members) => raft::Request::Found { members },
+            // What is left of the council's log on the disk is only forgotten when this activation is over.
+            BootMode::Anew => raft::Request::StartOver,
+        };
+        self.drive_raft(cx, |raft, cx| raft.on_request(cx, request));
+    }
+
+    /// Handles a Raft message.
+    pub(crate) fn on_consensus_message(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        from: PeerId,
+        message: raft::Message<LogCommand<A>>,
+    ) {
+        if self.council.cursor.replicas.members.contains(&from) {
+            self.council.heard.insert(from, cx.now);
+        }
+        self.drive_raft(cx, |raft, cx| raft.on_message(cx, from, message));
+        self.finish(cx);
+    }
+
+    /// Handles a Raft timer.
+    pub(super) fn on_consensus_timer(&mut self, cx: &mut Context<'_, Store<A>>, timer: raft::Timer) {
+        self.drive_raft(cx, |raft, cx| raft.on_timer(cx, timer));
+    }
+
+    /// Activates Raft and handles its indications.
+    pub(super) fn drive_raft(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        activate: impl FnOnce(&mut Raft<LogCommand<A>>, &mut Context<'_, Raft<LogCommand<A>>>),
+    ) {
+        let mut heard: VecDeque<_> = cx.embed(|cx| activate(&mut self.council.raft, cx)).into();
+        while let Some(indication) = heard.pop_front() {
+            if let Some(request) = self.on_raft_indication(cx, indication) {
+                heard.extend(cx.embed(|cx| self.council.raft.on_request(cx, request)));
+            }
+        }
+    }
+
+    /// Handles an indication from Raft and returns the next request to it, if any.
+    fn on_raft_indication(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        indication: raft::Indication<LogCommand<A>>,
+    ) -> Option<raft::Request<LogCommand<A>>> {
+        match indication {
+            raft::Indication::Committed { index, command } => self.apply_command(cx, index, command),
+            raft::Indication::LeaderIs { member, term } => {
+                let is_me = member.is_some_and(|member| member.peer == cx.me);
+                return self.on_leader_change(cx, is_me.then_some(term));
+            }
+            raft::Indication::Members { members, .. } => self.hear_members(cx, &members),
+            raft::Indication::Knocks { member } => return self.on_join_request(member),
+            raft::Indication::Unchanged { change, .. } => self.hear_unchanged(change),
+            raft::Indication::NeedsSnapshot { member } => cx.send(member.peer, Message::Behind),
+            raft::Indication::NotLeader { leader, command } => {
+                return self.hear_refused(cx, command, Refusal::NotPrimary(leader));
+            }
+            raft::Indication::Refused { command, .. } => return self.hear_refused(cx, command, Refusal::Overloaded),
+            raft::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
+            // It is never asked.
+            raft::Indication::Confirmed { .. } | raft::Indication::Unconfirmed { .. } => {}
+        }
+        None
+    }
+
+    /// Periodic work: times out a barrier and advances membership changes.
+    pub(super) fn consensus_tick(&mut self, cx: &mut Context<'_, Store<A>>) {
+        self.limit_low_watermark();
+        self.ask_for_lease(cx);
+        self.coordinator_tick(cx);
+        self.look_for_dead_incarnations(cx);
+        self.reconcile(cx);
+    }
+
+    /// Keeps the low watermark from passing the calls in log commands that some member has not applied, so that
+    /// duplicates of those calls are still recognized.
+    fn limit_low_watermark(&mut self) {
+        let raft = &self.council.raft;
+        let open = (raft.commit() + 1..=raft.last_index()).filter_map(|index| match &raft.entry(index)?.payload {
+            raft::Payload::Command(decree) => decree.time(),
+            _ => None,
+        });
+        let asked = self.council.chair.as_ref().and_then(|chair| chair.earliest());
+        self.floor_limit = open.chain(asked).min();
+    }
+
+    /// Compacts the Raft log after a checkpoint of the current state.
+    pub(super) fn compact_raft_log(&mut self, cx: &mut Context<'_, Store<A>>) {
+        let index = self.council.cursor.index;
+        if index >= self.council.raft.compacted().index + 2 * SLACK {
+            let upto = index - SLACK;
+            self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Compact { upto }));
+        }
+    }
+
+    /// The metadata for a snapshot of the current state.
+    pub(super) fn snapshot_metadata(&self) -> SnapshotMetadata {
+        let cursor = self.council.cursor.clone();
+        let mark = self.council.raft.snapshot_metadata_at(cursor.index);
+        let stopped = self.council.stop.as_ref().and_then(barrier_participant::Stop::undecided);
+        SnapshotMetadata { cursor, mark, stopped }
+    }
+
+    /// Adopts the metadata of another member's state, which has applied more log commands.
+    pub(super) fn adopt_snapshot_metadata(&mut self, cx: &mut Context<'_, Store<A>>, seal: &SnapshotMetadata) {
+        if seal.cursor.index > self.council.cursor.index {
+            self.council.cursor = seal.cursor.clone();
+            self.adopt_members(cx, seal.cursor.replicas.clone());
+            self.on_barrier_decided();
+        }
+        // In an earlier life, this member may have stopped for it, too.
+        if let Some(round) = seal.stopped.filter(|&round| round > self.council.cursor.round) {
+            self.stop(cx, round);
+        }
+    }
+
+    /// Does the council count it in its present life, by a decision? Whoever lost the disk must wait for that before it
+    /// takes calls: else it could forget that it has stopped, and a round be decided without its knowing. Of two
+    /// members, the other one is all of the council that is left, and has told it.
+    pub(super) fn is_heard(&self) -> bool {
+        self.council.counts || self.members.replicas.members.len() <= 2
+    }
+
+    /// This peer in its present life, as the council counts members.
+    pub(super) fn as_member(&self, cx: &Context<'_, Store<A>>) -> Member {
+        Member { peer: cx.me, incarnation: self.council.raft.incarnation() }
+    }
+
+    /// Tells Raft that the snapshot is on disk, so that its log continues after it.
+    pub(super) fn install_raft_snapshot(&mut self, cx: &mut Context<'_, Store<A>>, seal: SnapshotMetadata) {
+        let is_further = |mark: &raft::SnapshotMetadata| mark.index > self.council.raft.commit() && mark.is_sound();
+        if let Some(mark) = seal.mark.filter(is_further) {
+            self.drive_raft(cx, |raft, cx| raft.on_request(cx, raft::Request::Installed(mark)));
+        }
+    }
+
+    /// The council's log no longer has what this member lacks; whoever says so has it.
+    pub(crate) fn on_behind(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId) {
+        if self.council.cursor.replicas.members.contains(&from) {
+            self.fall_behind(cx, from);
+        }
+        self.finish(cx);
+    }
+}
+
+/// Snapshot metadata: how far a state has applied the log of the consensus group.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+pub struct SnapshotMetadata {
+    /// How far decrees are carried out in it.
+    pub(super) cursor: AppliedState,
+    /// The same, as the council's log counts.
+    pub(super) mark: Option<raft::SnapshotMetadata>,
+    /// The round for which its owner has stopped, and which is not decided there.
+    pub(super) stopped: Option<BarrierId>,
+}

@@ -1,0 +1,146 @@
+//! Low watermarks, of one replica and of the store, with the compaction that they allow, and log truncation.
+
+use std::time::Duration;
+
+use rumormill_core::time::nanos;
+use rumormill_core::{Context, PeerId};
+use serde::Serialize;
+
+use super::timestamp_table::Members;
+use super::{Replica, disk};
+use crate::{Application, InjectedBug, Store, Timestamp};
+
+/// A replica's floor rises in steps of this part of δ: each step is a write to its disk.
+const STEPS: u32 = 16;
+
+/// Low watermarks: the times before which no more updates will arrive.
+///
+/// A replica accepts a call until δ after the call's time. At local time T it therefore rejects calls older than T − δ,
+/// and gossips that low watermark with its replica timestamp. A replica that has executed everything in that timestamp
+/// has executed all of the sender's updates before the watermark. The minimum over all members is the store's low
+/// watermark: no older update will be executed here. Clock skew does not affect this.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct LowWatermarks {
+    /// This replica takes no update before this time.
+    own: u64,
+    /// The same, and all such that it took are executed here.
+    settled: u64,
+    /// The same of a later time, once this is executed here.
+    next: Option<(u64, Timestamp)>,
+    /// No update before this time is executed here any more.
+    store: u64,
+}
+
+impl LowWatermarks {
+    /// This replica takes no update before this time.
+    pub(super) fn own(&self) -> u64 {
+        self.own
+    }
+
+    /// No update before this time is executed here any more.
+    pub(super) fn store(&self) -> u64 {
+        self.store
+    }
+
+    /// The floors of an earlier life of this replica.
+    pub(super) fn restored(own: u64, store: u64) -> Self {
+        Self { own: own.max(store), store, ..Self::default() }
+    }
+
+    /// The state comes from another replica, in which updates before this time have been forgotten.
+    pub(super) fn adopt(&mut self, store: u64) {
+        self.store = self.store.max(store);
+        self.own = self.own.max(store);
+        (self.settled, self.next) = (0, None);
+    }
+}
+
+/// Moves `floor` on to `told`, once all that was told with it is executed; keeps it in `next` until then. Returns
+/// how far it is.
+fn advance(
+    floor: &mut u64,
+    next: &mut Option<(u64, Timestamp)>,
+    told: Option<(u64, &Timestamp)>,
+    covers: impl Fn(&Timestamp) -> bool,
+) {
+    if let Some((time, needs)) = next
+        && covers(needs)
+    {
+        *floor = (*floor).max(*time);
+        *next = None;
+    }
+    let Some((time, needs)) = told.filter(|(time, _)| time > floor) else { return };
+    if covers(needs) {
+        *floor = time;
+        *next = None;
+    } else if next.is_none() {
+        *next = Some((time, needs.clone()));
+    }
+}
+
+impl<A: Application> Replica<A> {
+    /// Handles a member's low watermark and the replica timestamp that came with it.
+    pub(super) fn on_low_watermark(&mut self, from: PeerId, floor: u64, holds: &Timestamp) {
+        let executed = self.log.executed();
+        let Members { ended, rows, .. } = &mut self.members;
+        if let Some(row) = rows.get_mut(&from) {
+            let covers = |needs: &Timestamp| ended.covers(executed, needs);
+            advance(&mut row.floor, &mut row.next_floor, Some((floor, holds)), covers);
+        }
+    }
+
+    /// Raises this replica's low watermark to δ before its clock, if that is at least one step.
+    pub(super) fn raise_low_watermark(&mut self, cx: &mut Context<'_, Store<A>>) {
+        // Flaw: what is older than a moment is forgotten.
+        let short = cx.config.flaw == Some(InjectedBug::DeltaTooShort);
+        let delta = if short { Duration::ZERO } else { cx.config.delta };
+        let floor = cx.now.as_nanos().saturating_sub(nanos(delta)).min(self.floor_limit.unwrap_or(u64::MAX));
+        if floor > self.floors.own.saturating_add(nanos(delta / STEPS)) {
+            self.floors.own = floor;
+            cx.persist(disk::LOW_WATERMARK, &floor.to_be_bytes());
+        }
+    }
+
+    /// Drops state that was kept only for updates below the low watermark.
+    pub(super) fn compact_state(&mut self) {
+        let executed = self.log.executed();
+        let LowWatermarks { own, settled, next, store } = &mut self.floors;
+        let ended = &self.members.ended;
+        let covers = |needs: &Timestamp| ended.covers(executed, needs);
+        advance(settled, next, Some((*own, self.log.held())), covers);
+        for row in self.members.rows.values_mut() {
+            advance(&mut row.floor, &mut row.next_floor, None, covers);
+        }
+        *store = (*store).max(self.members.low_watermark(*settled));
+        self.calls.compact(*store);
+        self.value.settle(*store, &mut self.changed);
+    }
+
+    /// Removes from the log what is executed here and held by all members.
+    pub(super) fn collect(&mut self) {
+        let (members, disk) = (&self.members, &mut self.disk);
+        self.log.collect(|slot| members.known(slot), |entry| disk.collected(entry.batch));
+        self.prune_retired();
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Slot;
+
+    #[test]
+    fn a_floor_holds_once_what_was_told_with_it_is_executed() {
+        let named = |count| -> Timestamp { [(Slot::FORCED, count)].into_iter().collect() };
+        let (mut floor, mut next) = (0, None);
+        advance(&mut floor, &mut next, Some((10, &named(5))), |needs| named(4).covers(needs));
+        assert_eq!(floor, 0, "an update of before 10 may still be on its way");
+        advance(&mut floor, &mut next, Some((20, &named(9))), |needs| named(4).covers(needs));
+        advance(&mut floor, &mut next, None, |needs| named(5).covers(needs));
+        assert_eq!(floor, 10, "the earlier one is not displaced by one that may be long in coming");
+        advance(&mut floor, &mut next, Some((20, &named(9))), |needs| named(9).covers(needs));
+        assert_eq!((floor, next.is_none()), (20, true));
+        advance(&mut floor, &mut next, Some((15, &named(1))), |needs| named(9).covers(needs));
+        assert_eq!(floor, 20, "an old message does no harm");
+    }
+}

@@ -1,0 +1,148 @@
+//! Persistence and crash recovery: writes accepted updates to disk and restores the replica from it at boot.
+
+use rumormill_core::Context;
+use std::time::Duration;
+
+use super::consensus::BootMode;
+use super::disk::{self, Image, Incarnation, Meta};
+use super::log::Log;
+use super::low_watermark::LowWatermarks;
+use super::timestamp_table::Members;
+use super::{Replica, Timer};
+use crate::{Ack, Application, ExecutionHistory, InjectedBug, Slot, Store, numbers};
+
+/// How often records are written when answers do not wait for it ([`Ack::Memory`]).
+pub(super) const FLUSH_EVERY: Duration = Duration::from_secs(1);
+
+impl<A: Application> Replica<A> {
+    /// Boots: as a founder, with what the disk holds, or with nothing, after the disk was lost.
+    pub(super) fn boot(&mut self, cx: &mut Context<'_, Store<A>>) {
+        let founders = numbers(cx, self.seat, cx.config.replicas);
+        let was_let_go = cx.stored(disk::DISMISSED).is_some();
+        let is_founder = founders.contains(&cx.me) && cx.now < cx.config.founding && !was_let_go;
+        let mut birth = BootMode::Again;
+        self.council.cursor.replicas.members.clone_from(&founders);
+        if founders.contains(&cx.me) && !was_let_go {
+            self.members = Members::founders(cx.me, founders.clone());
+        }
+        self.line = Slot { replica: cx.me, incarnation: 0 };
+        self.trail = ExecutionHistory::of(cx.config.load.is_some(), Vec::new());
+        match disk::read::<A>(cx).and_then(|image| image.map(|image| self.restore(cx, image)).transpose()) {
+            Ok(Some(())) => {
+                // What was not written in time is lost, and its numbers may be in use.
+                if cx.config.ack == Ack::Memory {
+                    self.begin_incarnation(cx);
+                    self.write_incarnation(cx);
+                }
+            }
+            // A store of one replica has nobody to ask. Flaw: it goes on as though it had never been there.
+            Ok(None)
+                if is_founder
+                    || self.members.replicas.members == [cx.me]
+                    || cx.config.flaw == Some(InjectedBug::ReusedIncarnation) =>
+            {
+                self.write_incarnation(cx);
+                cx.persist(disk::META, &disk::encode(&self.meta()));
+                if is_founder || cx.config.flaw != Some(InjectedBug::ReusedIncarnation) {
+                    birth = BootMode::Founding(founders);
+                }
+            }
+            Ok(None) => {
+                self.start_over(cx);
+                birth = BootMode::Anew;
+            }
+            Err(why) => {
+                cx.note(format_args!("the disk cannot be read: {why}"));
+                self.start_over(cx);
+                birth = BootMode::Anew;
+            }
+        }
+        if cx.config.ack == Ack::Memory {
+            cx.set_timer(FLUSH_EVERY, crate::Timer::Replica(Timer::Flush));
+        }
+        self.boot_consensus(cx, birth);
+    }
+
+    /// The disk is lost. Nothing is written before there is a state: a reboot begins here again.
+    pub(super) fn start_over(&mut self, cx: &mut Context<'_, Store<A>>) {
+        disk::wipe(cx);
+        disk::wipe_consensus(cx);
+        *self = Self {
+            seat: self.seat,
+            members: std::mem::take(&mut self.members),
+            trail: ExecutionHistory::of(cx.config.load.is_some(), Vec::new()),
+            ..Self::new(cx.config, self.seat)
+        };
+        self.council.cursor.replicas.members = numbers(cx, self.seat, cx.config.replicas);
+        self.begin_incarnation(cx);
+        self.recover(cx);
+    }
+
+    /// Takes what the disk holds.
+    fn restore(&mut self, cx: &mut Context<'_, Store<A>>, mut image: Image<A>) -> Result<(), &'static str> {
+        self.disk = image.disk();
+        let Image { meta, life, floor, parts, rows, trail, records, .. } = image;
+        self.trail = ExecutionHistory::of(cx.config.load.is_some(), trail);
+        for (key, part) in parts {
+            self.value.restore(&key, &part).map_err(|_| "a part of the state is malformed")?;
+        }
+        for (id, row) in rows {
+            self.calls.restore(id, &row)?;
+        }
+        self.line.incarnation = life.incarnation;
+        if life.fenced {
+            self.stay_fenced();
+        }
+        self.council.cursor = meta.cursor;
+        self.adopt_members(cx, self.council.cursor.replicas.clone());
+        meta.ended.into_iter().for_each(|ended| self.members.ended.learn(ended));
+        self.floors = LowWatermarks::restored(floor, meta.settled);
+        self.heard = meta.heard;
+        self.log = Log::after(meta.collected);
+        (self.value_timestamp, self.adopted) = (meta.value.clone(), meta.value);
+        for (record, batch) in records {
+            if self.enter(cx, record, batch).is_ok() {
+                self.disk.kept(batch);
+            }
+        }
+        self.answer_ready(cx);
+        Ok(())
+    }
+
+    /// Writes what calls and gossip brought, before anybody hears that it is held.
+    pub(super) fn write(&mut self, cx: &mut Context<'_, Store<A>>) {
+        if cx.config.ack != Ack::Memory {
+            self.disk.write(cx);
+        } else if self.disk.is_long() {
+            self.disk.write_behind(cx);
+        }
+    }
+
+    /// Time to write what nobody waits for.
+    pub(super) fn flush(&mut self, cx: &mut Context<'_, Store<A>>) {
+        self.disk.write_behind(cx);
+        cx.set_timer(FLUSH_EVERY, crate::Timer::Replica(Timer::Flush));
+    }
+
+    /// Persists the current incarnation.
+    pub(super) fn write_incarnation(&self, cx: &mut Context<'_, Store<A>>) {
+        cx.persist(disk::INCARNATION, &disk::encode(&self.incarnation()));
+    }
+
+    fn incarnation(&self) -> Incarnation {
+        Incarnation { incarnation: self.line.incarnation, fenced: self.is_fenced() }
+    }
+
+    /// What the state is of. Only together with the state itself.
+    pub(super) fn meta(&self) -> Meta {
+        Meta {
+            value: self.value_timestamp.clone(),
+            collected: self.log.collected().clone(),
+            heard: self.heard,
+            settled: self.floors.store(),
+            cursor: self.council.cursor.clone(),
+            ended: self.members.ended.iter().collect(),
+            slices: self.disk.state,
+        }
+    }
+}

@@ -1,0 +1,157 @@
+//! Snapshot transfer, sender side: sends the state in chunks to a replica that gossip cannot bring up to date.
+
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_core::{Context, Instant, PeerId};
+use serde::Serialize;
+
+use super::Replica;
+use super::call_table::CallTable;
+use super::disk::encode;
+use super::gossip::unresponsive_after;
+use crate::{Application, Content, Head, Message, Packed, Place, Slot, SnapshotChunk, Store};
+
+/// The approximate maximum size of a snapshot chunk.
+const CHUNK_BYTES: usize = 512 << 10;
+
+/// A snapshot is kept for so long after its last piece was asked for. There is one at a time: until then others
+/// who ask get no answer, and ask somebody else.
+const KEPT_FOR: Duration = Duration::from_secs(5);
+
+/// A snapshot that is being sent: this replica's state at one moment.
+#[derive(Clone, Debug, Serialize)]
+#[serde(bound = "")]
+pub(super) struct OutgoingSnapshot<A: Application> {
+    to: PeerId,
+    snapshot: u64,
+    asked_at: Instant,
+    head: Head,
+    #[serde(skip)]
+    value: A,
+    #[serde(skip)]
+    calls: CallTable<A>,
+    #[serde(skip)]
+    records: Vec<Arc<Packed<A>>>,
+}
+
+impl<A: Application> Replica<A> {
+    /// Handles a replica's request for a snapshot chunk.
+    pub(super) fn send_chunk(
+        &mut self,
+        cx: &mut Context<'_, Store<A>>,
+        to: PeerId,
+        (line, snapshot): (Slot, u64),
+        place: &Place,
+    ) {
+        let may_come = self.may_come(to);
+        // From now on it is in its present life, and what it held before does not count: nothing that it lacks
+        // is removed from the log any more. Of who is no member yet, it may be: then it asks again.
+        let is_heard = self
+            .members
+            .row(to)
+            .map_or(may_come, |row| row.hear(line.incarnation, cx.now, unresponsive_after(cx.config.gossip_every) * 2));
+        if line.replica != to || !is_heard || self.has_no_state() {
+            return;
+        }
+        if *place == Place::Head {
+            let is_busy = |giving: &OutgoingSnapshot<A>| giving.to != to && cx.now.since(giving.asked_at) < KEPT_FOR;
+            if self.giving.as_deref().is_some_and(is_busy) {
+                return;
+            }
+            // A copy of the question must not make another snapshot: its pieces would not fit the first one's.
+            if self.giving.as_deref().is_none_or(|giving| (giving.to, giving.snapshot) != (to, snapshot)) {
+                self.giving = Some(Box::new(self.take_snapshot(to, snapshot, cx.now)));
+            }
+        }
+        let Some(giving) = self.giving.as_deref_mut().filter(|giving| (giving.to, giving.snapshot) == (to, snapshot))
+        else {
+            return;
+        };
+        giving.asked_at = cx.now;
+        if let Some((content, next)) = giving.piece(place) {
+            cx.send(to, Message::Piece(SnapshotChunk { snapshot, place: place.clone(), next, content }));
+        } else {
+            self.giving = None;
+        }
+    }
+
+    /// Drops an outgoing snapshot that is no longer being requested.
+    pub(super) fn expire_snapshot(&mut self, now: Instant) {
+        self.giving.take_if(|giving| now.since(giving.asked_at) >= KEPT_FOR);
+    }
+
+    /// Takes a snapshot of the current state, to be sent to this replica.
+    fn take_snapshot(&self, to: PeerId, snapshot: u64, now: Instant) -> OutgoingSnapshot<A> {
+        let head = Head {
+            value: self.value_timestamp.clone(),
+            executed: self.log.executed().clone(),
+            held: self.log.held().clone(),
+            floor: self.floors.store(),
+            time: self.heard,
+            seal: self.snapshot_metadata(),
+            ended: self.members.ended.iter().collect(),
+            trail: self.trail.updates(),
+        };
+        let records = self.log.between(&head.executed, &head.held).map(|entry| Arc::clone(&entry.record)).collect();
+        OutgoingSnapshot {
+            to,
+            snapshot,
+            asked_at: now,
+            head,
+            value: self.value.clone(),
+            calls: self.calls.clone(),
+            records,
+        }
+    }
+}
+
+impl<A: Application> OutgoingSnapshot<A> {
+    /// The piece at a place, and where the next one is; none at the end.
+    fn piece(&self, place: &Place) -> Option<(Content<A>, Place)> {
+        let mut bytes = 0;
+        match place {
+            Place::Head => Some((Content::Head(Box::new(self.head.clone())), Place::Parts(None))),
+            Place::Parts(after) => {
+                let (mut parts, mut last) = (Vec::new(), after.clone());
+                while let Some(key) = self.value.next_part(last.as_deref()) {
+                    if bytes >= CHUNK_BYTES {
+                        return Some((Content::Parts(parts), Place::Parts(last)));
+                    }
+                    if let Some(part) = self.value.part(&key) {
+                        bytes += key.len() + part.len();
+                        parts.push((key.clone(), part));
+                    }
+                    last = Some(key);
+                }
+                Some((Content::Parts(parts), Place::Calls(None)))
+            }
+            Place::Calls(after) => {
+                let (mut rows, mut last) = (Vec::new(), *after);
+                for (id, session) in self.calls.rows(*after) {
+                    if bytes >= CHUNK_BYTES {
+                        return Some((Content::Calls(rows), Place::Calls(last)));
+                    }
+                    let row = encode(session);
+                    bytes += row.len() + 16;
+                    rows.push((id, row));
+                    last = Some(id);
+                }
+                Some((Content::Calls(rows), Place::Records(0)))
+            }
+            Place::Records(after) => {
+                let mut records = Vec::new();
+                for record in self.records.iter().skip(usize::try_from(*after).unwrap_or(usize::MAX)) {
+                    if bytes >= CHUNK_BYTES {
+                        let next = after + records.len() as u64;
+                        return Some((Content::Records(records), Place::Records(next)));
+                    }
+                    bytes += record.encoded_len();
+                    records.push(Arc::clone(record));
+                }
+                Some((Content::Records(records), Place::End))
+            }
+            Place::End => None,
+        }
+    }
+}

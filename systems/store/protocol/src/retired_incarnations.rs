@@ -1,0 +1,242 @@
+//! Retired incarnations, and the pruning of their entries from vector clocks.
+//!
+//! A replica that loses its state begins a new incarnation with its own update stream, so a long-lived store
+//! accumulates many. Once the consensus group has fixed the length of a dead incarnation's stream, every member
+//! executes all of it, in the order of retirement. From then on "the first n retired incarnations" ([`Slot::RETIRED`]:
+//! n) says as much as their individual vector-clock entries, which are dropped. One set of updates can therefore have
+//! several representations: code that compares the vector clocks of different peers must know the retired incarnations.
+
+use std::collections::BTreeMap;
+
+use serde::{Deserialize, Serialize};
+use smallvec::SmallVec;
+
+use super::{Slot, Timestamp};
+
+/// The maximum number of retired incarnations that are remembered. A label that names an older one is rejected as
+/// unknown.
+const MAX_RETIRED: usize = 1 << 12;
+
+/// An incarnation whose update stream has a final length.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct RetiredIncarnation {
+    /// The incarnation's vector-clock entry.
+    pub slot: Slot,
+    /// The final length of its update stream. A dependency beyond it is a dependency on a lost update.
+    pub last: u64,
+    /// 1-based position in the order of retired incarnations, on which all members agree.
+    pub nth: u64,
+}
+
+/// The retired incarnations that one peer knows of.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct RetiredIncarnations {
+    lines: BTreeMap<Slot, RetiredIncarnation>,
+    order: BTreeMap<u64, Slot>,
+}
+
+impl RetiredIncarnations {
+    /// Has none ended?
+    #[inline]
+    pub(super) fn is_empty(&self) -> bool {
+        self.lines.is_empty()
+    }
+
+    /// How many have ended, those that are forgotten among them.
+    pub(super) fn count(&self) -> u64 {
+        self.order.last_key_value().map_or(0, |(&nth, _)| nth)
+    }
+
+    /// What is known of a line's end.
+    #[inline]
+    pub(super) fn get(&self, slot: Slot) -> Option<RetiredIncarnation> {
+        self.lines.get(&slot).copied()
+    }
+
+    /// The one that ended as the `nth`.
+    pub(super) fn nth(&self, nth: u64) -> Option<RetiredIncarnation> {
+        self.get(*self.order.get(&nth)?)
+    }
+
+    /// Those after the first `passed`.
+    pub(super) fn after(&self, passed: u64) -> impl Iterator<Item = Slot> {
+        self.order.range(passed.saturating_add(1)..).map(|(_, &slot)| slot)
+    }
+
+    /// All of them, in the order in which they ended.
+    pub(super) fn iter(&self) -> impl Iterator<Item = RetiredIncarnation> {
+        self.order.values().filter_map(|&slot| self.get(slot))
+    }
+
+    /// A line has ended. All members say the same of it: who says otherwise, later, is not believed.
+    pub(super) fn learn(&mut self, ended: RetiredIncarnation) {
+        if self.lines.contains_key(&ended.slot) || self.order.contains_key(&ended.nth) {
+            return;
+        }
+        self.lines.insert(ended.slot, ended);
+        self.order.insert(ended.nth, ended.slot);
+        if self.order.len() > MAX_RETIRED
+            && let Some((_, slot)) = self.order.pop_first()
+        {
+            self.lines.remove(&slot);
+        }
+    }
+
+    /// Does a timestamp name so many updates of a line, or all that there are?
+    pub(super) fn names(&self, timestamp: &Timestamp, slot: Slot, count: u64) -> bool {
+        let named = timestamp.get(slot);
+        named >= count
+            || self.get(slot).is_some_and(|ended| named >= ended.last || timestamp.get(Slot::RETIRED) >= ended.nth)
+    }
+
+    /// Does `have` name all that `need` names, in whatever form, and that is not lost?
+    pub(super) fn covers(&self, have: &Timestamp, need: &Timestamp) -> bool {
+        have.covers(need) || !self.is_empty() && need.parts().all(|(slot, count)| self.names(have, slot, count))
+    }
+
+    /// Adds the parts of those lines which the timestamp only names by how many have ended.
+    pub(super) fn spell_out(&self, timestamp: &mut Timestamp, slots: impl IntoIterator<Item = Slot>) {
+        let passed = timestamp.get(Slot::RETIRED);
+        for ended in slots.into_iter().filter_map(|slot| self.get(slot)).filter(|ended| ended.nth <= passed) {
+            timestamp.raise(ended.slot, ended.last);
+        }
+    }
+
+    /// Removes parts which the timestamp also names by how many have ended.
+    pub(super) fn shorten(&self, timestamp: &mut Timestamp) {
+        let passed = timestamp.get(Slot::RETIRED);
+        self.remove(timestamp, |ended, count| ended.nth <= passed && count <= ended.last);
+    }
+
+    /// The same, of what is needed: all of the first `passed` lines is to be had, and may as well be needed.
+    pub(super) fn shorten_need(&self, need: &mut Timestamp, passed: u64) {
+        if self.is_empty() {
+            return;
+        }
+        let removed = self.remove(need, |ended, count| ended.nth <= passed && count <= ended.last);
+        need.raise(Slot::RETIRED, removed);
+    }
+
+    /// Makes a timestamp name nothing that is lost for good, only that it is lost.
+    pub(super) fn without_lost(&self, timestamp: &mut Timestamp) {
+        if self.is_empty() {
+            return;
+        }
+        let is_lost = |(slot, count)| self.get(slot).filter(|ended| count > ended.last);
+        let lost: SmallVec<[RetiredIncarnation; 4]> = timestamp.parts().filter_map(is_lost).collect();
+        for RetiredIncarnation { slot, last, nth } in lost {
+            timestamp.set(slot, last);
+            timestamp.raise(Slot::RETIRED, nth);
+        }
+    }
+
+    /// Removes parts of ended lines; returns the greatest `nth` of those.
+    fn remove(&self, timestamp: &mut Timestamp, which: impl Fn(RetiredIncarnation, u64) -> bool) -> u64 {
+        if self.is_empty() {
+            return 0;
+        }
+        let of = |(slot, count)| self.get(slot).filter(|&ended| which(ended, count));
+        let gone: SmallVec<[RetiredIncarnation; 4]> = timestamp.parts().filter_map(of).collect();
+        gone.iter().for_each(|ended| timestamp.set(ended.slot, 0));
+        gone.iter().map(|ended| ended.nth).max().unwrap_or(0)
+    }
+}
+
+impl FromIterator<RetiredIncarnation> for RetiredIncarnations {
+    fn from_iter<I: IntoIterator<Item = RetiredIncarnation>>(ended: I) -> Self {
+        let mut lines = Self::default();
+        ended.into_iter().for_each(|ended| lines.learn(ended));
+        lines
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use proptest::prelude::*;
+    use rumormill_core::PeerId;
+
+    use super::*;
+
+    fn slot(number: u64) -> Slot {
+        Slot { replica: PeerId(number), incarnation: 1 }
+    }
+
+    /// Lines 1 to 3 have ended, in this order, with 2 updates each; 4 has not.
+    fn lines() -> RetiredIncarnations {
+        (1..=3).map(|nth| RetiredIncarnation { slot: slot(nth), last: 2, nth }).collect()
+    }
+
+    /// Timestamps that name nothing which is lost.
+    fn timestamps() -> impl Strategy<Value = Timestamp> {
+        let parts = prop::collection::vec((1..5_u64, 0..=2_u64), 0..6);
+        (parts, 0..=3_u64).prop_map(|(parts, passed)| {
+            let parts = parts.into_iter().map(|(number, count)| (slot(number), count));
+            parts.chain([(Slot::RETIRED, passed)]).collect()
+        })
+    }
+
+    /// The updates that a timestamp names.
+    fn meaning(timestamp: &Timestamp) -> Vec<u64> {
+        let passed = timestamp.get(Slot::RETIRED);
+        (1..5).map(|number| if number <= passed { 2 } else { timestamp.get(slot(number)) }).collect()
+    }
+
+    fn all() -> Vec<Slot> {
+        (1..5).map(slot).collect()
+    }
+
+    proptest! {
+        #[test]
+        fn one_covers_another_when_it_names_all_of_it(have in timestamps(), need in timestamps()) {
+            let names_all = meaning(&have).iter().zip(meaning(&need)).all(|(have, need)| *have >= need);
+            let passed = have.get(Slot::RETIRED) >= need.get(Slot::RETIRED);
+            prop_assert_eq!(lines().covers(&have, &need), names_all && passed);
+        }
+
+        #[test]
+        fn other_forms_mean_the_same(timestamp in timestamps()) {
+            let (mut long, mut short) = (timestamp.clone(), timestamp.clone());
+            lines().spell_out(&mut long, all());
+            lines().shorten(&mut short);
+            prop_assert_eq!(meaning(&long), meaning(&timestamp));
+            prop_assert_eq!(meaning(&short), meaning(&timestamp));
+            let passed = timestamp.get(Slot::RETIRED);
+            prop_assert!((1..=passed).all(|number| long.get(slot(number)) == 2 && short.get(slot(number)) == 0));
+        }
+
+        #[test]
+        fn a_short_need_asks_for_no_less(need in timestamps(), passed in 0..=3_u64) {
+            let mut short = need.clone();
+            lines().shorten_need(&mut short, passed);
+            prop_assert!(lines().covers(&short, &need));
+            prop_assert!(short.get(Slot::RETIRED) <= passed.max(need.get(Slot::RETIRED)));
+            prop_assert!((1..=passed).all(|number| short.get(slot(number)) == 0));
+        }
+    }
+
+    #[test]
+    fn what_is_lost_stays_in_a_need() {
+        let mut need: Timestamp = [(slot(1), 3)].into_iter().collect();
+        lines().shorten_need(&mut need, 3);
+        assert_eq!(need.get(slot(1)), 3);
+    }
+
+    #[test]
+    fn one_line_ends_once() {
+        let mut known = lines();
+        known.learn(RetiredIncarnation { slot: slot(3), last: 9, nth: 1 });
+        known.learn(RetiredIncarnation { slot: slot(3), last: 9, nth: 7 });
+        known.learn(RetiredIncarnation { slot: slot(7), last: 9, nth: 3 });
+        assert!(known.iter().eq(lines().iter()));
+        assert!((1..9).all(|nth| known.nth(nth).is_none_or(|ended| ended.nth == nth)), "else who counts comes round");
+    }
+
+    #[test]
+    fn only_so_many_are_remembered() {
+        let many = MAX_RETIRED as u64 + 10;
+        let lines: RetiredIncarnations =
+            (1..=many).map(|nth| RetiredIncarnation { slot: slot(nth), last: 1, nth }).collect();
+        assert_eq!((lines.iter().count(), lines.count()), (MAX_RETIRED, many));
+        assert_eq!((lines.get(slot(10)), lines.nth(11).map(|ended| ended.slot)), (None, Some(slot(11))));
+    }
+}

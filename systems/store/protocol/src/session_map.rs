@@ -1,0 +1,127 @@
+//! A map keyed by session. Every call looks up a session, so lookups are hashed; iteration, for the disk or for
+//! display, is in key order.
+
+use std::collections::BTreeSet;
+use std::ops::Bound;
+
+use hashbrown::HashTable;
+use hashbrown::hash_table::Entry;
+use rumormill_core::rng::mix;
+use serde::ser::{Serialize, SerializeMap as _, Serializer};
+
+use super::SessionId;
+
+/// One thing for each of some sessions.
+#[derive(Clone, Debug)]
+pub(super) struct BySession<T> {
+    things: HashTable<(SessionId, T)>,
+    order: BTreeSet<SessionId>,
+}
+
+/// The same in every run. Session ids are random: nobody can choose many with one hash.
+#[inline]
+fn hash(id: SessionId) -> u64 {
+    mix(id.0 as u64 ^ (id.0 >> 64) as u64)
+}
+
+impl<T> Default for BySession<T> {
+    fn default() -> Self {
+        Self { things: HashTable::new(), order: BTreeSet::new() }
+    }
+}
+
+impl<T> BySession<T> {
+    /// How many there are.
+    pub(super) fn len(&self) -> usize {
+        self.things.len()
+    }
+
+    /// The one of a session.
+    #[inline]
+    pub(super) fn get(&self, id: SessionId) -> Option<&T> {
+        self.things.find(hash(id), |(other, _)| *other == id).map(|(_, thing)| thing)
+    }
+
+    /// The same, to be changed.
+    #[inline]
+    pub(super) fn get_mut(&mut self, id: SessionId) -> Option<&mut T> {
+        self.things.find_mut(hash(id), |(other, _)| *other == id).map(|(_, thing)| thing)
+    }
+
+    /// The same; if there is none, it is made.
+    pub(super) fn get_or_insert_with(&mut self, id: SessionId, make: impl FnOnce() -> T) -> &mut T {
+        let order = &mut self.order;
+        let entry = self.things.entry(hash(id), |(other, _)| *other == id, |(other, _)| hash(*other));
+        let made = entry.or_insert_with(|| {
+            order.insert(id);
+            (id, make())
+        });
+        &mut made.into_mut().1
+    }
+
+    /// Puts one in the place of the one before.
+    pub(super) fn insert(&mut self, id: SessionId, thing: T) {
+        match self.things.entry(hash(id), |(other, _)| *other == id, |(other, _)| hash(*other)) {
+            Entry::Occupied(mut before) => before.get_mut().1 = thing,
+            Entry::Vacant(place) => {
+                self.order.insert(id);
+                place.insert((id, thing));
+            }
+        }
+    }
+
+    /// Takes one out.
+    pub(super) fn remove(&mut self, id: SessionId) -> Option<T> {
+        let found = self.things.find_entry(hash(id), |(other, _)| *other == id).ok()?;
+        self.order.remove(&id);
+        Some(found.remove().0.1)
+    }
+
+    /// Those after a session, or all, in order.
+    pub(super) fn after(&self, last: Option<SessionId>) -> impl Iterator<Item = (SessionId, &T)> {
+        let from = last.map_or(Bound::Unbounded, Bound::Excluded);
+        self.order.range((from, Bound::Unbounded)).filter_map(|&id| Some((id, self.get(id)?)))
+    }
+}
+
+/// As a map, in order.
+impl<T: Serialize> Serialize for BySession<T> {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        let mut map = serializer.serialize_map(Some(self.len()))?;
+        self.after(None).try_for_each(|(id, thing)| map.serialize_entry(&id, thing))?;
+        map.end()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use std::collections::BTreeMap;
+
+    use proptest::prelude::*;
+
+    use super::*;
+
+    proptest! {
+        #[test]
+        fn it_is_a_map_in_order(steps in prop::collection::vec((0..20_u128, prop::option::of(0..9_u8)), 0..200)) {
+            let (mut things, mut model) = (BySession::default(), BTreeMap::new());
+            for (number, thing) in steps {
+                // Ids whose halves differ by the same bits have one hash.
+                let id = SessionId(number << 64 | number);
+                match thing {
+                    Some(thing) => {
+                        things.insert(id, thing);
+                        model.insert(id, thing);
+                    }
+                    None => prop_assert_eq!(things.remove(id), model.remove(&id)),
+                }
+                prop_assert_eq!((things.get(id), things.len()), (model.get(&id), model.len()));
+            }
+            prop_assert!(things.after(None).eq(model.iter().map(|(&id, thing)| (id, thing))));
+            let middle = SessionId(10 << 64 | 10);
+            let after = model.iter().filter(|(id, _)| **id > middle).map(|(&id, thing)| (id, thing));
+            prop_assert!(things.after(Some(middle)).eq(after));
+            prop_assert_eq!(postcard::to_stdvec(&things).unwrap(), postcard::to_stdvec(&model).unwrap());
+        }
+    }
+}
