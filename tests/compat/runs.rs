@@ -1,0 +1,50 @@
+//! Run folders and a saved experiment that the release wrote are read, checked and replayed.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::fixture;
+use crate::support::{folder, run};
+
+/// Checks that `show`, `check` and `export` read the whole run in `runs/NAME`, and returns its `run.json` as stored.
+fn read(directory: &Path, name: &str, peers: u32) -> Value {
+    let stored = fs::read(directory.join("runs").join(name).join("run.json")).unwrap();
+    let stored: Value = serde_json::from_slice(&stored).unwrap();
+    let shown = run(directory, ["show", name, "--json"]).expect(0).json();
+    // A run takes the name of its folder, which was renamed for the fixture.
+    for (field, value) in stored.as_object().unwrap().iter().filter(|(field, _)| *field != "name") {
+        assert_eq!(&shown["run"][field], value, "{field} of run.json");
+    }
+    // The summary is computed from the Parquet segments.
+    let summary = &shown["summary"];
+    assert_eq!(summary["events"], stored["trace_events"], "{summary:#}");
+    assert_eq!((&summary["peers"], &summary["done"]), (&peers.into(), &peers.into()), "{summary:#}");
+    let checked = run(directory, ["check", name, "--json"]).expect(0).json();
+    assert_eq!(checked["events"], stored["trace_events"], "{checked:#}");
+    let table = run(directory, ["export", name, "--format", "csv"]).expect(0).out;
+    assert_eq!(stored["trace_events"], csv::Reader::from_reader(table.as_bytes()).records().count());
+    stored
+}
+
+#[test]
+fn a_simulated_run_is_read_and_replayed_to_the_same_digest() {
+    let directory = fixture::unpack("runs.tar.gz");
+    let stored = read(directory.path(), "simulated", 6);
+    let replay = run(directory.path(), ["replay", "simulated", "--json"]).expect(0).json();
+    assert_eq!(replay["replayed"].as_str().unwrap(), stored["digest"]);
+}
+
+#[test]
+fn a_run_of_processes_is_read() {
+    let directory = fixture::unpack("runs.tar.gz");
+    assert_eq!(read(directory.path(), "processes", 3)["mode"], "processes");
+}
+
+#[test]
+fn a_saved_failure_fails_in_the_same_way() {
+    let file = fixture::path("failure.star");
+    let words = ["run", file.to_str().unwrap(), "--seed", "1", "--no-record", "--json"];
+    assert_eq!(run(folder().path(), words).expect(1).json()["digest"], "5490d04b5f7c6062f9b18875b59ca692");
+}

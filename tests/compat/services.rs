@@ -1,0 +1,154 @@
+//! Servers start from the directories, tokens, invitations and keys that the release wrote, and serve their contents.
+
+use std::fs;
+use std::io::{Read as _, Write as _};
+use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
+
+use rumormill::protocols::store::Token;
+use rumormill_net::{Identity, Right};
+use rumormill_serve::ring::Invitation;
+use serde_json::{Value, json};
+
+use crate::fixture;
+use crate::server::{Server, TIMEOUT};
+use crate::support::{eventually, folder, run};
+
+/// The public key of the ring's founder.
+const FOUNDER: &str = "88c6861dee5564a1654f7c860d5f2af36c4ecd024800aafd2cfdcb8c26f4eab9";
+
+/// The ring key of the value that the founder signed.
+const SIGNED: &str = "d6ed711e8fd6e5fba3f5d3b497432bea023a7c334541c3f07369676e65640001";
+
+/// The hash of the file that the founder shares.
+const SHARED: &str = "b2118aeaa52e8f61674e938890f576fc90e3a57321bbc287d00c82a31d377b3b";
+
+/// Replaces each address in a cluster file with a free one, and keeps the port reserved in `reserved`.
+fn replace_addresses(value: &mut Value, reserved: &mut Vec<(TcpListener, UdpSocket)>) {
+    match value {
+        Value::Array(values) => values.iter_mut().for_each(|value| replace_addresses(value, reserved)),
+        Value::Object(fields) => fields.values_mut().for_each(|value| replace_addresses(value, reserved)),
+        Value::String(text) if text.parse::<SocketAddr>().is_ok() => loop {
+            let tcp = TcpListener::bind("127.0.0.1:0").unwrap();
+            let address = tcp.local_addr().unwrap();
+            if let Ok(udp) = UdpSocket::bind(address) {
+                *text = address.to_string();
+                break reserved.push((tcp, udp));
+            }
+        },
+        _ => {}
+    }
+}
+
+#[test]
+fn a_store_directory_serves_its_data_and_accepts_its_session_token() {
+    let directory = fixture::unpack("store.tar.gz");
+    let file = directory.path().join("store/cluster.json");
+    let mut cluster = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    replace_addresses(&mut cluster, &mut Vec::new());
+    fs::write(&file, cluster.to_string()).unwrap();
+    let store = Server::start(directory.path(), "store up --dir store --json");
+
+    // The token names every write, so this read waits until a replica has all of them.
+    let mut stream = TcpStream::connect(&store.http).unwrap();
+    let token = fixture::text("session-token.txt");
+    write!(stream, "GET /v1/keys/late?patience_ms=60000 HTTP/1.0\r\nRumormill-Session: {token}\r\n\r\n").unwrap();
+    let mut response = String::new();
+    stream.read_to_string(&mut response).unwrap();
+    assert!(response.starts_with("HTTP/1.0 200") && response.contains("in the journal"), "{response}");
+
+    // Written before the flush.
+    assert_eq!(store.get("/v1/keys/colour")["value"], "blue 🦀");
+    assert_eq!(store.get("/v1/keys/forced")["value"], "by consensus");
+    assert_eq!(store.get("/v1/keys/user/fields")["fields"], json!([["name", "Ada"], ["visits", "3"]]));
+    assert_eq!(store.get("/v1/keys/tags/members")["members"], json!(["a", "c"]));
+    assert_eq!(store.get("/v1/movies/1")["title"], "Fixture");
+    assert_eq!(store.get("/v1/movies/1/ratings/7")["stars"], 4.5);
+    // Written before the flush and changed after it.
+    assert_eq!(store.get("/v1/keys/counter")["value"], "42");
+    assert_eq!(store.request("GET", "/v1/keys/filler", None).status, 404);
+
+    let members = || {
+        let replicas = store.get("/v1/replicas");
+        replicas["replicas"].as_array().unwrap().iter().filter(|replica| replica["member"] == true).count()
+    };
+    assert!(eventually(TIMEOUT, || (members() == 2).then_some(())).is_some(), "the added spare is still a member");
+    assert_eq!(store.request("POST", "/v1/keys/counter/add", Some(&json!({ "by": 1 }))).json()["number"], 43);
+}
+
+#[test]
+fn a_session_token_is_decoded() {
+    let token: Token = fixture::text("session-token.txt").parse().unwrap();
+    let parts: Vec<_> = token.label.parts().map(|(slot, count)| (slot.replica.0, slot.incarnation, count)).collect();
+    assert_eq!(
+        parts,
+        [(0, 0, 1), (2_777_156_942_583_688_073, 2_657_321_093, 12), (15_116_160_862_035_573_427, 0, 136)]
+    );
+    assert_eq!(token.time, 1_798_232_335_365_994_866);
+}
+
+#[test]
+fn ring_node_folders_serve_their_data_and_accept_their_invitation() {
+    let directory = fixture::unpack("ring.tar.gz");
+    let start =
+        |flags: &str| Server::start(directory.path(), &format!("ring node --listen 127.0.0.1:0 --json {flags}"));
+    let ask = |node: &Server, command: &str| {
+        run(directory.path(), format!("ring {command} --server {}", node.http).split(' '))
+    };
+
+    let founder = start("--dir first --found");
+    let contact = founder.ready["contact"].as_str().unwrap();
+    assert!(contact.starts_with(FOUNDER), "{contact}");
+    assert_eq!(ask(&founder, "get greeting").expect(0).out, "hello");
+    assert_eq!(ask(&founder, &format!("get {SIGNED}")).expect(0).out, "signed by the founder");
+    ask(&founder, "get deleted").expect(1).complains(&["deleted was deleted"]);
+    ask(&founder, "get tree --output tree").expect(0);
+    assert_eq!(fs::read_to_string(directory.path().join("tree/sub/long.txt")).unwrap(), "0123456789".repeat(30_000));
+    assert_eq!(ask(&founder, &format!("get {SHARED}")).expect(0).out, "shared from disk");
+
+    // The second node rejoins the closed ring with its stored pass and contact list; only the founder's port is new.
+    let contacts = directory.path().join("second/ring");
+    let stored = fs::read_to_string(&contacts).unwrap();
+    let (key, _) = stored.split_once('@').unwrap();
+    fs::write(&contacts, format!("{key}@{}\n", contact.split_once('@').unwrap().1)).unwrap();
+    let second = start("--dir second");
+    assert_eq!(ask(&second, "get greeting").expect(0).out, "hello");
+
+    let mut invitation: Invitation = fixture::text("invitation.txt").parse().unwrap();
+    invitation.contacts = vec![contact.parse().unwrap()];
+    let guest = start(&format!("--dir guest --join {invitation}"));
+    assert_eq!(ask(&guest, "get greeting").expect(0).out, "hello");
+}
+
+#[test]
+fn an_invitation_is_decoded_and_its_signature_verifies() {
+    let Invitation { right, contacts } = fixture::text("invitation.txt").parse().unwrap();
+    assert_eq!(contacts.iter().map(ToString::to_string).collect::<Vec<_>>(), [format!("{FOUNDER}@127.0.0.1:39835")]);
+    assert_eq!(right.pass().network().to_string(), FOUNDER);
+    let granted = right.pass().check(&right.key(), 0, |_, _| false).unwrap();
+    assert_eq!((granted.right, granted.until), (Right::Write, 4_953_992_302));
+}
+
+#[test]
+fn a_key_file_gives_the_same_identity() {
+    let directory = folder();
+    fs::copy(fixture::path("key"), directory.path().join("key")).unwrap();
+    let identity = Identity::load_or_create(directory.path()).unwrap();
+    assert_eq!((identity.key().to_string(), identity.id().0), (FOUNDER.into(), 13_841_129_717_203_287_510));
+}
+
+#[test]
+fn a_tracker_journal_is_replayed_and_served() {
+    let directory = folder();
+    fs::copy(fixture::path("tracker.jsonl"), directory.path().join("tracker.jsonl")).unwrap();
+    let replayed = run(directory.path(), ["tracker", "--replay", ".", "--json"]).expect(0).out;
+    let last: Value = serde_json::from_str(replayed.lines().last().unwrap()).unwrap();
+    assert_eq!((&last["line"]["line"], &last["nodes"]), (&json!("UPT@127.0.0.1:7002@127.0.0.1:7000@31|"), &json!(2)));
+
+    // With this epoch the tracker neither probes nor expires the nodes, however old the journal is.
+    let tracker = Server::start(directory.path(), "tracker --listen 127.0.0.1:0 --dir . --epoch 50years --json");
+    let links = json!([
+        { "source": "127.0.0.1:7000", "target": "127.0.0.1:7002", "cost_ms": 20.5 },
+        { "source": "127.0.0.1:7002", "target": "127.0.0.1:7000", "cost_ms": 31.0 },
+    ]);
+    assert_eq!(tracker.get("/v1/overlay")["links"], links);
+}

@@ -1,0 +1,67 @@
+//! Simulator and statechart snapshots that the release wrote are restored and continue as they did.
+
+use std::fs;
+use std::time::Duration;
+
+use rumormill::core::{Instant, Launch as _, Outcome, Parameters, Value};
+use rumormill::protocols::Flood;
+use rumormill::sim::Simulation;
+use rumormill_charts::{Chart, Cx, Event, Machine, Snapshot, State};
+
+use crate::fixture;
+
+#[test]
+fn a_simulator_snapshot_runs_on_to_the_same_digest() {
+    let bytes = fs::read(fixture::path("flood.snapshot")).unwrap();
+    assert_eq!(bytes[0], 2, "the format version");
+    let values = [("peers", Value::Count(6)), ("messages", Value::PerPeer([2; 6].into()))];
+    let parameters = Parameters(values.map(|(name, value)| (name.into(), value)).into());
+    for threads in [1, 2] {
+        let mut simulation = Simulation::<Flood>::load(Flood::config(&parameters).unwrap(), &bytes, threads).unwrap();
+        assert_eq!(simulation.now(), Instant::ZERO + Duration::from_millis(60));
+        assert_eq!((simulation.is_up(1), simulation.is_up(2)), (true, false));
+        assert_eq!(simulation.state(1).unwrap().held().len(), 10);
+        let report = simulation.run();
+        assert_eq!(
+            (report.outcome, report.digest.to_string()),
+            (Outcome::Completed, "ba5556f4ff0ab7b14e96324ace2a4b45".into())
+        );
+        assert!((1..=6).all(|peer| simulation.state(peer).unwrap().held().len() == 12));
+    }
+}
+
+/// The chart of the snapshots, with a region, history, a periodic timer, a deferred event and an outgoing event.
+fn oven() -> Chart<u32, u32> {
+    let lamp = Chart::build("lamp").state(State::new("dark").on("LIGHT").go("lit")).state(State::new("lit"));
+    let start_timer = |cx: &mut Cx<'_, u32, u32>, event: &Event<u32>| {
+        cx.every(Duration::from_secs(1), Duration::from_secs(1), Event::new("TICK", event.payload)).unwrap();
+        cx.transmit("kitchen", Event::new("STARTED", event.payload)).unwrap();
+    };
+    let open = State::new("open").region(lamp.begin("dark").unwrap()).on("CLOSE").go_back_deep("closed");
+    let closed = State::new("closed").initial("idle").on("OPEN").go("open");
+    Chart::build("oven")
+        .state(closed.on("TICK").hook(|cx, event| *cx.data += event.payload))
+        .state(State::new("idle").within("closed").on("BAKE").run(start_timer).go("baking"))
+        .state(State::new("baking").within("closed").on("RECALL").hook(|cx, _| assert!(cx.recall().unwrap())))
+        .state(open.on("TICK").hook(|cx, event| cx.defer(event.clone()).unwrap()))
+        .begin("closed")
+        .unwrap()
+}
+
+#[test]
+fn a_chart_snapshot_is_restored_from_json_and_from_postcard() {
+    let json: Snapshot<u32, u32> = serde_json::from_str(&fixture::text("chart.json")).unwrap();
+    let binary: Snapshot<u32, u32> = postcard::from_bytes(&fs::read(fixture::path("chart.postcard")).unwrap()).unwrap();
+    assert_eq!(json, binary);
+
+    let mut oven = Machine::restore(&oven(), json).unwrap();
+    assert_eq!((oven.name(), oven.state(), *oven.data()), ("left oven", "open", 5));
+    assert!(oven.is_in("lit"));
+    assert_eq!(oven.take_sent(), [("kitchen".into(), Event::new("STARTED", 5))]);
+    oven.run();
+    assert_eq!(oven.state(), "baking", "the queued CLOSE returns to the history state");
+    oven.handle(Event::new("RECALL", 0));
+    oven.run();
+    assert_eq!(*oven.data(), 10, "the deferred TICK");
+    assert_eq!(oven.due(), Some(Instant::ZERO + Duration::from_secs(3)));
+}
