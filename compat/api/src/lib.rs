@@ -8,6 +8,7 @@
 #[macro_use]
 mod macros;
 mod paths;
+mod template;
 
 /// An expression of any type, for code that is type-checked and never run.
 fn value<T>() -> T {
