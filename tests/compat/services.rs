@@ -6,7 +6,7 @@ use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 
 use rumormill::protocols::store::Token;
 use rumormill_net::{Identity, Right};
-use rumormill_store_service::ring::Invitation;
+use rumormill_dht_service::ring::Invitation;
 use serde_json::{Value, json};
 
 use crate::fixture;
