@@ -1,6 +1,8 @@
-//! Events through a deep statechart, beside statig on an equal one: `cargo bench -p rumormill-benches --bench charts`.
+//! Event dispatch in a deep statechart, compared with statig on an equivalent chart:
+//! `cargo bench -p rumormill-benches --bench charts`.
 //!
-//! Two leaves lie five states deep. One event goes from one leaf to the other, the next is for the outermost state.
+//! Two leaf states are nested five levels deep. Events alternate between a transition from one leaf to the other and an
+//! event that the outermost state handles.
 
 use std::hint::black_box;
 

@@ -1,4 +1,5 @@
-//! How long the checkers take over a history of 10,000 operations: `cargo bench -p rumormill-benches --bench histories`.
+//! The time that the checkers take on a history of 10,000 operations:
+//! `cargo bench -p rumormill-benches --bench histories`.
 
 use rumormill_check::history::{Builder, History, Promise};
 use rumormill_core::Rng;

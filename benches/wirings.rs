@@ -1,8 +1,9 @@
-//! How long a node of an overlay takes to choose its links, and a simulation of 1,000 of them for ten hours:
+//! The time that an overlay node takes to select its neighbours, and to simulate 1,000 nodes for ten hours:
 //! `cargo bench -p rumormill-benches --bench wirings`.
 //!
-//! Nodes lie on a plane, a delay is a distance, and all others have links to the nearest and to random ones. With 3 links of 50
-//! nodes all combinations are compared; otherwise links are replaced one by one until that saves nothing.
+//! Nodes lie on a plane, delay equals distance, and the other nodes link to their nearest and to random nodes. With 3
+//! links among 50 nodes the search is exhaustive; otherwise local search swaps one link at a time until the cost stops
+//! falling.
 #![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
 
 use std::sync::Arc;

@@ -1,11 +1,12 @@
-//! Events between charts of two programs, beside plain clients of two brokers, on the same machine and in the same run:
-//! `cargo bench -p rumormill-benches --bench meshes`.
+//! Event delivery between the charts of two programs, compared with plain clients of two brokers on the same machine
+//! and in the same run: `cargo bench -p rumormill-benches --bench meshes`.
 //!
-//! Messages have 256 bytes. First they are sent as fast as they are taken, and all must come, in order; then one every millisecond,
-//! to see how long each takes. All are measured in turn, several times over, and the medians are shown. Both ends are in this
-//! process; RabbitMQ and NATS run beside it. What is not installed is left out, and that is said.
+//! Messages are 256 bytes. Throughput is measured by sending as fast as the receiver accepts, and all messages must
+//! arrive in order. Latency is measured at one message per millisecond. The systems are measured in turn, several
+//! times, and the medians are shown. Both endpoints are in this process; RabbitMQ and NATS are separate processes. A
+//! system that is not installed is reported as skipped.
 //!
-//! Python's miros takes its events within one process: it has no part in the table.
+//! Python's miros dispatches events within one process, so it is not part of the table.
 #![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
 
 mod miros;

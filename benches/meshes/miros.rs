@@ -1,4 +1,4 @@
-//! Python's miros: how many events a chart takes within its process.
+//! The in-process event throughput of a chart in Python's miros.
 
 use std::path::Path;
 use std::process::{Command, Stdio};

@@ -1,4 +1,4 @@
-//! NATS by its plain client: nothing is encrypted, and who is too slow for what comes loses it.
+//! NATS with its plain client: no encryption, and a slow consumer loses messages.
 
 use std::net::{TcpListener, TcpStream};
 use std::process::{Child, Command, Stdio};

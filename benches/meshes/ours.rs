@@ -1,4 +1,4 @@
-//! Charts' events, as `Speaker` and `Listener` carry them: over links from program to program, and through RabbitMQ.
+//! Chart events through `Publisher` and `Listener`, over direct links and through RabbitMQ.
 
 use std::path::Path;
 

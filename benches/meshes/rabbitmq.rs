@@ -1,4 +1,4 @@
-//! RabbitMQ by a plain client: nothing is encrypted, and nobody waits for a word of the broker.
+//! RabbitMQ with a plain client: no encryption and no publisher confirms.
 
 use amqprs::BasicProperties;
 use amqprs::channel::{

@@ -1,18 +1,18 @@
-//! Our hash table beside others, on the same machine and in the same run: `cargo bench -p rumormill-benches --bench rings`,
-//! after `cargo build --release`.
+//! Our DHT compared with others on the same machine and in the same run:
+//! `cargo bench -p rumormill-benches --bench rings`, after `cargo build --release`.
 //!
-//! Each has 24 nodes on loopback. One node more, in the process that measures, writes values of 100 bytes and reads them,
-//! one after the other, in another order. Ours and OpenDHT's nodes are processes; those of `mainline`, BitTorrent's hash
-//! table, are threads. A hit is a read that gives the right bytes.
+//! Each DHT has 24 nodes on loopback. One more node, in the measuring process, writes 100-byte values and reads them
+//! back sequentially in a different order. Our nodes and OpenDHT's are processes; those of `mainline`, the BitTorrent
+//! DHT, are threads. A hit is a read that returns the correct bytes.
 //!
-//! `RUMORMILL_BENCH_SCALE=10` makes ten times as many calls. What is not installed is left out, and that is said.
+//! `RUMORMILL_BENCH_SCALE=10` makes ten times as many calls. A system that is not installed is reported as skipped.
 #![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
 
-#[path = "../beside.rs"]
-mod beside;
 mod mainline;
 mod opendht;
 mod ours;
+#[path = "../processes.rs"]
+mod processes;
 
 use std::process::Child;
 use std::time::{Duration, Instant};

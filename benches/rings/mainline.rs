@@ -1,4 +1,4 @@
-//! `mainline`: BitTorrent's hash table (BEP 5 and 44), in Rust.
+//! `mainline`: the BitTorrent DHT (BEP 5 and 44), in Rust.
 
 use mainline::{Dht, Testnet};
 

@@ -1,10 +1,10 @@
-//! OpenDHT, which carries Jami: processes of its `dhtnode`, and its Python binding to measure with.
+//! OpenDHT, the DHT of Jami: `dhtnode` processes, measured through its Python binding.
 
 use std::net::UdpSocket;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
-use super::{Figures, NODES, Nodes, beside};
+use super::{Figures, NODES, Nodes, processes};
 
 const SCRIPT: &str = include_str!("opendht.py");
 
@@ -33,10 +33,10 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
     }
     std::thread::sleep(Duration::from_secs(3));
     let pids: Vec<u32> = nodes.0.iter().map(Child::id).collect();
-    let before = beside::busy(&pids);
+    let before = processes::busy(&pids);
     let (port, count) = (first?, values.len().to_string());
     let said = Command::new(PYTHON).args(["-c", SCRIPT, &port, &count]).stdin(Stdio::null()).output().unwrap();
-    let busy = before.zip(beside::busy(&pids)).map(|(before, after)| after.saturating_sub(before));
+    let busy = before.zip(processes::busy(&pids)).map(|(before, after)| after.saturating_sub(before));
     assert!(said.status.success(), "{}", String::from_utf8_lossy(&said.stderr));
     let said: serde_json::Value = serde_json::from_slice(&said.stdout).unwrap();
     let times = |name: &str| {

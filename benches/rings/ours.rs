@@ -1,4 +1,4 @@
-//! Ours: processes with disks and encrypted links.
+//! Our DHT: processes with persistent storage and encrypted links.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Child, Command, Stdio};
@@ -6,13 +6,13 @@ use std::time::Duration;
 
 use rumormill_dht_service::ring::{Contact, Content, Id, Node, Settings, Value};
 
-use super::{Figures, NODES, Nodes, beside};
+use super::{Figures, NODES, Nodes, processes};
 
 pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
     let folder = tempfile::tempdir().unwrap();
     let (mut nodes, mut first) = (Nodes(Vec::new()), None::<String>);
     for number in 0..NODES {
-        let mut command = Command::new(beside::program());
+        let mut command = Command::new(processes::program());
         command.args(["ring", "node", "--json", "--listen", "127.0.0.1:0", "--dir"]);
         command.arg(folder.path().join(number.to_string())).stdout(Stdio::piped()).stdin(Stdio::null());
         if let Some(first) = &first {
@@ -33,7 +33,7 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
     // Its neighbors know all places by then.
     std::thread::sleep(Duration::from_secs(3));
     let pids: Vec<u32> = nodes.0.iter().map(Child::id).collect();
-    let before = beside::busy(&pids);
+    let before = processes::busy(&pids);
     let put = |value: &[u8]| {
         let key = Id::of(value);
         runtime.block_on(node.put(key, Value::Bytes(value.into()))).unwrap();
@@ -47,7 +47,7 @@ pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {
         _ => None,
     };
     let (put, get, hits) = super::measure(values, put, get);
-    let busy = before.zip(beside::busy(&pids)).map(|(before, after)| after.saturating_sub(before));
+    let busy = before.zip(processes::busy(&pids)).map(|(before, after)| after.saturating_sub(before));
     let cpu = busy.map(|busy| Duration::from_nanos(busy) / (2 * values.len() as u32));
     Some(Figures { name: "rumormill", guarantee: "on the disks of 3 nodes", put, get, hits, cpu })
 }

@@ -1,4 +1,4 @@
-//! Calls of etcd, as JSON over HTTP.
+//! The etcd load generator, which sends JSON over HTTP.
 
 use std::time::{Duration, Instant};
 

@@ -1,4 +1,4 @@
-//! What servers are asked for.
+//! The workloads of the server benchmark.
 
 use std::process::{Command, Stdio};
 

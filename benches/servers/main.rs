@@ -1,28 +1,28 @@
-//! The store beside Redis and etcd, on the same machine and in the same run: `cargo bench -p rumormill-benches
-//! --bench servers`, after `cargo build --release`.
+//! The store compared with Redis and etcd on the same machine and in the same run:
+//! `cargo bench -p rumormill-benches --bench servers`, after `cargo build --release`.
 //!
-//! Each row is of one operation and one way to call: one client, 50 clients, or 50 clients that send 16 commands
-//! at a time. redis-benchmark calls the store and Redis alike. etcd is called with JSON over HTTP, one put or
-//! range at a time. Servers are measured in turn, several times over, and the medians are shown; each runs only
-//! while it is measured. `-- get "set 50 1"` measures only loads whose call, clients and pipeline begin so.
+//! Each row is one operation at one concurrency: one client, 50 clients, or 50 clients that pipeline 16 commands.
+//! redis-benchmark drives both the store and Redis. etcd receives JSON over HTTP, one put or range per request. The
+//! servers are measured in turn, several times, and the medians are shown; each runs only while it is measured.
+//! `-- get "set 50 1"` selects workloads by a prefix of their command, clients and pipeline depth.
 //!
-//! Rows are only comparable where the guarantees are, so each names its own:
-//! - *rumormill fsync*: three replicas; an update is on one replica's disk when it is answered, and sessions are
-//!   causal. *rumormill fsync 2* has two, as many copies as Redis.
-//! - *redis always*: a primary with one replica; it is on the primary's disk.
-//! - *rumormill memory*, *rumormill memory 2*, *redis everysec*: the same, but it is on a disk within a second.
-//! - *etcd*: one member; it is on its disk, and reads are linearizable.
+//! Rows are comparable only where their guarantees are, so each row names them:
+//! - *rumormill fsync*: three replicas; an update is on one replica's disk when it is acknowledged, and sessions are
+//!   causally consistent. *rumormill fsync 2* has two replicas, the same replication factor as Redis.
+//! - *redis always*: a primary with one replica; an acknowledged update is on the primary's disk.
+//! - *rumormill memory*, *rumormill memory 2*, *redis everysec*: the same, but an update reaches disk within a second.
+//! - *etcd*: one member; an acknowledged update is on its disk, and reads are linearizable.
 //!
-//! `RUMORMILL_BENCH_SCALE=10` makes ten times as many calls; `RUMORMILL_BENCH_REPEATS` says how often all is
-//! measured (default 3); `RUMORMILL_BENCH_PROGRAM` names another program than the one built beside this one.
-//! `RUMORMILL_BENCH_KEYS=1` has all calls go to one key, as those of redis-benchmark without `-r` do (default 100,000).
-//! Servers that are not installed are left out, and that is said.
+//! `RUMORMILL_BENCH_SCALE=10` makes ten times as many calls. `RUMORMILL_BENCH_REPEATS` sets the number of repetitions
+//! (default 3). `RUMORMILL_BENCH_PROGRAM` names a binary to use instead of the one built next to the benchmark.
+//! `RUMORMILL_BENCH_KEYS=1` sends all calls to one key, as redis-benchmark does without `-r` (default 100,000). A
+//! server that is not installed is reported as skipped.
 #![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
 
-#[path = "../beside.rs"]
-mod beside;
 mod etcd;
 mod load;
+#[path = "../processes.rs"]
+mod processes;
 mod redis;
 mod servers;
 

@@ -1,4 +1,4 @@
-//! Calls in the Redis protocol, with redis-benchmark.
+//! The Redis-protocol load generator, which uses redis-benchmark.
 
 use std::process::Command;
 

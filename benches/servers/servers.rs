@@ -1,4 +1,4 @@
-//! Servers, each in processes of its own that end with it, and a folder that goes with it.
+//! The servers under test. Their processes and directories are removed on drop.
 
 use std::collections::BTreeSet;
 use std::fmt;
@@ -8,8 +8,8 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use super::beside::{busy, program};
 use super::load::{Figures, Load};
+use super::processes::{busy, program};
 use super::{etcd, redis};
 
 /// How long a server may take to come up, or to end.

@@ -1,13 +1,12 @@
-//! Events per second and memory per peer of our simulator, beside turmoil and madsim on the same work.
+//! Events per second and memory per peer of our simulator, compared with turmoil and madsim on the same workloads.
 //!
-//! `cargo bench` prints the table; `cargo bench -- ping` only the rows whose name has "ping". Each case
-//! runs in a process of its own, so that peak memory is its own, and long enough to be timed: small runs
-//! are repeated with further seeds for at least a second. Setting the peers up is not timed.
+//! `cargo bench` prints the table; `cargo bench -- ping` prints only the rows whose name contains "ping". Each case
+//! runs in its own process, to isolate its peak memory. Small runs are repeated with further seeds for at least a
+//! second. Peer setup is not timed.
 //!
-//! The loads: *flood*, one rumor over a random graph of degree 8, relayed on first receipt, until all
-//! have it; *ping*, every peer pings a random peer each second, gets an answer, and sets a timer of
-//! 200 ms for it, 1 % loss, for five seconds. Latency is 5 to 50 ms, evenly spread. An event is a message
-//! or a timer that a peer handled.
+//! In *flood*, one rumor spreads over a random graph of degree 8, relayed on first receipt, until every peer has it. In
+//! *ping*, every peer pings a random peer each second, with a 200 ms timeout for the reply, under 1 % loss, for five
+//! seconds. Latency is uniform between 5 and 50 ms. An event is a message or timer that a peer handled.
 #![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
 
 mod other_madsim;

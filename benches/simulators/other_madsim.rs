@@ -1,4 +1,4 @@
-//! madsim runs in a program of its own: all that it is built from needs `--cfg madsim`.
+//! Runs madsim as a separate program, because all its dependencies must be built with `--cfg madsim`.
 
 use std::path::Path;
 use std::process::{Command, Output};

@@ -1,4 +1,4 @@
-//! The same two loads on turmoil: hosts that talk UDP, its default tick of 1 ms.
+//! The two workloads on turmoil, with hosts that communicate over UDP and the default tick of 1 ms.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The loads on our simulator, with its fault plan and its digest on.
+//! The workloads on our simulator, with its fault plan and digest enabled.
 
 use std::sync::Arc;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! The ping load as a protocol.
+//! The ping workload as a protocol.
 
 use rumormill_core::{Context, Duration, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use serde::{Deserialize, Serialize};

@@ -1,4 +1,4 @@
-//! Writes the inputs that fuzzing starts from: `cargo run --release -p rumormill-fuzz --example corpus`.
+//! Writes the seed corpus: `cargo run --release -p rumormill-fuzz --example corpus`.
 
 use std::error::Error;
 use std::fs;

@@ -1,4 +1,4 @@
-//! Structures of statecharts from elsewhere, such as recorded runs tell of: drawn in every format.
+//! Fuzzes untrusted statechart structures, such as those in recorded runs, through every export format.
 
 use rumormill_charts::export;
 use rumormill_core::chart::Chart;

@@ -1,4 +1,4 @@
-//! Nodes of a hash table: messages of others, and what their disk holds.
+//! Fuzzes a DHT node with peer messages and disk contents.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Seat, Value, Wire};

@@ -1,4 +1,4 @@
-//! Messages between programs whose statecharts talk without a broker: decoded, and handled by one that hears and says something.
+//! Fuzzes the decoding and handling of brokerless mesh messages, in a peer that subscribes and publishes.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Launch as _, PeerId, Seat, Wire};

@@ -1,5 +1,5 @@
-//! A front end of a store: messages of replicas and of other front ends, tokens and words of clients, and what its
-//! disk holds.
+//! Fuzzes a store front end with messages from replicas and other front ends, client tokens and commands, and disk
+//! contents.
 
 use std::time::Duration;
 

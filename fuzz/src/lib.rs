@@ -1,7 +1,7 @@
-//! Fuzz targets: one function for each decoder of bytes from outside. Each must return, whatever the bytes.
+//! Fuzz targets: one function for each decoder of untrusted bytes. Each must return for any input.
 //!
 //! `cargo test` runs every target for a few seconds on mutations of `corpus/` ([`smoke`]);
-//! `cargo +nightly fuzz run TARGET --features libfuzzer` hunts for longer, guided by coverage.
+//! `cargo +nightly fuzz run TARGET --features libfuzzer` runs longer, coverage-guided fuzzing.
 
 pub mod chart;
 pub mod dht;

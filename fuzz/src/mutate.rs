@@ -1,4 +1,4 @@
-//! Seeded mutations of bytes, for fuzzing without a nightly compiler.
+//! Seeded byte mutations, for fuzzing without a nightly compiler.
 
 use rumormill_core::Rng;
 

@@ -1,5 +1,4 @@
-//! Messages from other nodes of an overlay, and lines from nodes to their tracker: read, and handled by one that has heard
-//! others before.
+//! Fuzzes the parsing and handling of overlay messages and tracker lines, in a receiver that already knows other nodes.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Instant, Launch as _, Parameters, PeerId, Seat, Value, Wire};

@@ -1,4 +1,4 @@
-//! Parts of a store's state, from a disk or a snapshot.
+//! Fuzzes the decoding of the parts of a store's state, as read from disk or from a snapshot.
 
 use rumormill_core::Rng;
 use rumormill_store_protocol::apps::Bundle;

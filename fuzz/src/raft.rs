@@ -1,4 +1,4 @@
-//! Messages from other members of a Raft group: decoded, and handled by one that follows and one that leads.
+//! Fuzzes the decoding and handling of Raft messages, in a follower and in a leader.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Protocol, Seat, Value, Wire};

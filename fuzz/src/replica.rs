@@ -1,4 +1,4 @@
-//! Replicas of a store: messages of others, and what their disk holds.
+//! Fuzzes a store replica with peer messages and disk contents.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Messages from other nodes of a ring: decoded, and handled by nodes of both overlays.
+//! Fuzzes the decoding and handling of ring messages, in nodes of both routing overlays.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Seat, Value, Wire};

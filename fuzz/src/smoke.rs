@@ -1,4 +1,4 @@
-//! Running a target for a while on mutations of its corpus.
+//! Runs a target on mutations of its corpus for a limited time.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::Path;

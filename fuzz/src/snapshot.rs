@@ -1,4 +1,4 @@
-//! Machines of statecharts that were written down: read, gone on with, and written again.
+//! Fuzzes statechart snapshots: each is restored, run and saved again.
 
 use rumormill_charts::{Builder, Chart, Machine, Snapshot, State};
 

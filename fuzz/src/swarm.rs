@@ -1,5 +1,5 @@
-//! Messages from other peers of a swarm, and trees that somebody else made: decoded and handled by a peer that wants a
-//! content and by one that has it, and read as a file and as a directory.
+//! Fuzzes swarm messages and untrusted content trees: a downloader and a seeder handle them, and they are read as a
+//! file and as a directory.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, PeerId, Wire};

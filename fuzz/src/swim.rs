@@ -1,4 +1,4 @@
-//! Messages from other members of a group: decoded, and handled by one that pings and one that expects heartbeats.
+//! Fuzzes the decoding and handling of membership messages, in a member that pings and in one that expects heartbeats.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Instant, PeerId, Wire};

@@ -1,4 +1,4 @@
-//! Messages from other peers: decoded, and handled by a peer.
+//! Fuzzes the decoding and handling of peer messages.
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Launch, Parameters, PeerId, Protocol, Seat, Value, Wire};

@@ -1,4 +1,4 @@
-//! Every fuzz target for a few seconds, on mutations of its corpus. `RUMORMILL_FUZZ_SECONDS` makes it longer.
+//! Runs every fuzz target for a few seconds on mutations of its corpus. `RUMORMILL_FUZZ_SECONDS` extends the time.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 use std::time::Duration;

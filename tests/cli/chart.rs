@@ -1,4 +1,4 @@
-//! Statecharts of protocols and of recorded runs, as other programs read them.
+//! `rumormill chart`: exports the statecharts of protocols and of recorded runs.
 
 use std::fs;
 

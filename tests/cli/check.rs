@@ -1,4 +1,4 @@
-//! Properties: what a run says of them, and `rumormill check`.
+//! Property checking: the verdict that a run reports, and `rumormill check`.
 
 use serde_json::{Value, json};
 

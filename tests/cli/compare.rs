@@ -1,4 +1,4 @@
-//! Runs beside each other.
+//! `rumormill compare`: comparison of recorded runs.
 
 use std::fs;
 use std::path::Path;

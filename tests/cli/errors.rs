@@ -1,5 +1,5 @@
-//! Every way to get it wrong: a message that says what, where and what next, the right exit code, and
-//! nothing half-written.
+//! Invalid input: each error says what, where and what to do next, has the right exit code, and leaves no partial
+//! output.
 
 use std::fs;
 use std::net::TcpListener;

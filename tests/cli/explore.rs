@@ -1,4 +1,4 @@
-//! `rumormill explore`: many seeds, and the smallest failure kept as an experiment.
+//! `rumormill explore`: searches many seeds and saves the shrunk failure as an experiment.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! Help texts, word for word: `cargo insta review` (or `INSTA_UPDATE=always`) takes over what changed on purpose.
+//! Snapshots of the help texts. `cargo insta review` (or `INSTA_UPDATE=always`) accepts intended changes.
 
 use crate::support::{folder, run};
 

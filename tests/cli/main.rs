@@ -1,4 +1,4 @@
-//! The command line, as a person or a program meets it: the real binary, its words, its JSON and its exit codes.
+//! End-to-end tests of the command line: the real binary's text output, JSON and exit codes.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod chart;

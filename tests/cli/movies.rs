@@ -1,4 +1,4 @@
-//! `rumormill movies` by single commands, on the sample and three servers of its own.
+//! The non-interactive `rumormill movies` commands, on the sample data and three dedicated servers.
 
 use std::fs;
 

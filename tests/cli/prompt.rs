@@ -1,4 +1,5 @@
-//! The prompt of `rumormill movies` at a terminal. `script`, of util-linux, makes one: its standard input are the keys.
+//! The interactive prompt of `rumormill movies`. util-linux's `script` provides the terminal, and its standard input
+//! supplies the keystrokes.
 #![cfg(target_os = "linux")]
 
 use std::io::{Read, Write};

@@ -1,4 +1,4 @@
-//! Recorded runs: the folder, and the commands that read it.
+//! Recorded runs: the run folder and the commands that read it.
 
 use std::fs;
 use std::path::{Path, PathBuf};

@@ -1,4 +1,4 @@
-//! `rumormill reproduce`: a published table or figure, ours beside the paper's.
+//! `rumormill reproduce`: compares our results with a published table or figure.
 
 use std::thread;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `rumormill run` in the simulator: what it reports, and that it is the same each time.
+//! `rumormill run` in the simulator: its report and its determinism.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! `rumormill snoop` and `rumormill keygen`, as far as they go without a broker.
+//! `rumormill snoop` and `rumormill keygen`, without a broker.
 
 use std::net::TcpListener;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `rumormill run --sweep`: one parameter over several values, each with several seeds.
+//! `rumormill run --sweep`: several seeds for each value of one parameter.
 
 use std::fs;
 

@@ -1,4 +1,4 @@
-//! Who gets in.
+//! Authentication and origin checks.
 
 use crate::client::Lab;
 

@@ -1,4 +1,4 @@
-//! The gallery and its forms.
+//! The experiment gallery and its parameter forms.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,5 @@
-//! What the lab tells of a recording, compared with the recording itself: space-time, cones, searches, charts.
+//! Queries on a recording, checked against the recording itself: space-time diagrams, causal cones, searches and
+//! charts.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,4 +1,4 @@
-//! Jobs: many seeds explored, a parameter swept.
+//! Background jobs: seed exploration and parameter sweeps.
 
 use rumormill_core::property::Property;
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};

@@ -1,18 +1,18 @@
-//! The lab's server over real sockets: who gets in, what it answers, what a page sees.
+//! Tests of the lab's server over real sockets: access control, API responses and WebSocket frames.
 #![allow(clippy::unwrap_used)]
 
 mod access;
 mod client;
-mod figures;
 mod forms;
 mod gallery;
-mod hand;
 mod history;
 mod jobs;
-mod life;
+mod lifecycle;
+mod manual_faults;
+mod metrics;
 mod model;
 mod networks;
-mod past;
+mod playback;
 mod rewind;
 mod runs;
 mod service;

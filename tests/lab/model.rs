@@ -1,4 +1,4 @@
-//! What a run looks like after its first events, counted as simply as can be, and what a page was told.
+//! A naive reference model of a run's state after a prefix of its events, and the state that a page has received.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Networks of programs elsewhere, which are played by the test: joined, watched, stopped, and looked at afterwards.
+//! External networks, mocked by the test: joining, watching, stopping and playback.
 
 use std::time::Duration;
 

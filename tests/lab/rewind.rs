@@ -1,4 +1,4 @@
-//! Going back in a run, and branching it, as pages do.
+//! Rewinding and branching a run through the API.
 
 use serde_json::{Value, json};
 

@@ -1,4 +1,4 @@
-//! Runs: started, watched, stopped, recorded, deleted.
+//! Starting, watching, stopping, recording and deleting runs.
 
 use serde_json::{Value, json};
 

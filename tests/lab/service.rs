@@ -1,4 +1,4 @@
-//! A service on this machine, played by the test.
+//! A mock of a local service.
 
 use std::sync::{Arc, Mutex};
 

@@ -1,4 +1,4 @@
-//! Services on this machine, as the page sees them: which there are, and what a tracker tells.
+//! The API for local services: their list, and a tracker's status.
 
 use rumormill_lab_server::server::{Announcement, NamedService, RunningService, ServiceKind};
 use serde_json::{Value, json};

@@ -1,4 +1,4 @@
-//! Stores of real servers, as the page sees them: front ends here are played by the test.
+//! The status view of stores, with mocked front ends.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Through whom each peer first heard something.
+//! The dissemination tree: the sender from which each peer first received a message.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! Runs that end well.
+//! Runs that complete successfully.
 
 use std::collections::BTreeMap;
 

@@ -1,9 +1,9 @@
-//! Runs as real processes: that they are processes, that they complete whatever dies, and that none is left.
+//! Runs as real processes: peers are separate processes, runs complete despite crashes, and no process is left behind.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod complete;
-mod hands;
+mod manual_faults;
 mod orphans;
 mod reporter;
 #[path = "../support/mod.rs"]

@@ -1,4 +1,4 @@
-//! Whatever dies first, no process is left.
+//! No orphan process remains, whichever process dies first.
 
 use crate::support::lab::Lab;
 use crate::support::{finish, folder, processes, rumormill};

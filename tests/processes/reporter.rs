@@ -1,4 +1,4 @@
-//! A program in another language, shown by the lab: the example of the guide, as it stands there.
+//! The guide's reporter example, run unmodified: the lab shows a program written in another language.
 
 use std::net::TcpListener;
 use std::process::Command;

@@ -1,5 +1,5 @@
-//! kill -9 of replicas and front ends under load: nothing that was acknowledged is lost, no session reads
-//! backwards, and no client sees an error other than a connection that broke.
+//! `kill -9` of replicas and front ends under load: no acknowledged write is lost, reads within a session are
+//! monotonic, and clients see no error other than a broken connection.
 
 use std::collections::BTreeSet;
 use std::sync::atomic::{AtomicBool, Ordering};

@@ -1,4 +1,5 @@
-//! A client that goes on whatever dies: what it was promised, what it saw, and that it was never told less.
+//! A client that keeps working through crashes, records what was acknowledged and what it read, and checks that its
+//! reads never regress.
 
 use std::collections::BTreeSet;
 use std::io;

@@ -1,4 +1,4 @@
-//! HTTP with JSON: all that is described is served as described, and what is wrong is refused by name.
+//! The store's HTTP API: every documented route behaves as documented, and invalid requests get specific errors.
 
 use std::collections::BTreeSet;
 use std::io::{Read, Write};

@@ -1,14 +1,16 @@
-//! A store's real servers: processes on this machine, spoken to as people and programs do, and killed.
+//! Tests of real server processes on this machine, driven through their public interfaces and killed.
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod crashes;
+mod discovery;
 mod drizzle;
 mod history;
 mod http;
-mod members;
-mod orders;
+mod membership;
+mod ordering;
 mod overlay;
+mod ratings_client;
 mod redis;
 mod resp;
 mod ring;
@@ -17,5 +19,3 @@ mod store;
 mod support;
 mod tracker;
 mod up;
-mod walk;
-mod watch;

@@ -1,4 +1,4 @@
-//! `rumormill overlay`: real nodes that carry a program's connection, also when those on its way are killed.
+//! `rumormill overlay`: real nodes relay a program's connection, even when nodes on its path are killed.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::{TcpListener, TcpStream};

@@ -1,4 +1,4 @@
-//! The Redis protocol, as Redis's own tools and any client speak it.
+//! The Redis protocol, as used by Redis's own tools and by other clients.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

@@ -1,4 +1,4 @@
-//! A small client of the Redis protocol: one connection.
+//! A minimal single-connection client for the Redis protocol.
 
 use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::TcpStream;

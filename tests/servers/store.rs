@@ -1,4 +1,4 @@
-//! A store of a test's own, started by the real command; it ends with the value.
+//! A per-test store, started by the real command and terminated on drop.
 
 use std::io::{BufRead, BufReader};
 use std::net::TcpStream;

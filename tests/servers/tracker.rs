@@ -1,4 +1,4 @@
-//! The tracker as a process: nodes speak its line protocol, and it is killed and comes back.
+//! The tracker as a process: nodes use its line protocol, and it is killed and restarted.
 
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
 use std::net::TcpStream;

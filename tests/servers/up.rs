@@ -1,4 +1,4 @@
-//! `store up`: what it says, what it keeps, what it refuses, and that it leaves no process.
+//! `store up`: its output, its persisted data, the input that it rejects, and that it leaves no process behind.
 
 use std::net::TcpListener;
 use std::path::Path;

@@ -1,4 +1,4 @@
-//! An experiment with chosen values and a seed, ready to be simulated.
+//! An experiment with parameter values and a seed, ready to simulate.
 
 use std::sync::atomic::AtomicBool;
 use std::time::Duration;

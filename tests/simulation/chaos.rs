@@ -1,4 +1,4 @@
-//! Plans in which much goes wrong, drawn by a seed; after [`CALM`], all is mended.
+//! Seeded random fault plans; all faults are healed after [`CALM`].
 
 use std::time::Duration;
 

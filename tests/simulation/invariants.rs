@@ -1,4 +1,4 @@
-//! Nothing bad happens at any time.
+//! Safety: the invariants hold throughout every run.
 
 use std::collections::BTreeSet;
 

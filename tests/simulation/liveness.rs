@@ -1,4 +1,4 @@
-//! Something good happens in the end, whatever went wrong before.
+//! Liveness: the run eventually completes, whatever faults came before.
 
 use std::sync::atomic::AtomicBool;
 

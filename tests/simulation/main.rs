@@ -1,5 +1,5 @@
-//! Flood in the simulator, under everything that goes wrong: scenarios one at a time, invariants and liveness
-//! over many seeds. `RUMORMILL_SEEDS=1000` tries more.
+//! Flood in the simulator under every kind of fault: single-fault scenarios, and safety and liveness over many seeds.
+//! `RUMORMILL_SEEDS=1000` runs more seeds.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod case;

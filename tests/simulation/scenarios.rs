@@ -1,4 +1,4 @@
-//! One thing at a time: what a fault does to a flood, and what not.
+//! Single-fault scenarios: how each fault does and does not affect a flood.
 
 use std::time::Duration;
 

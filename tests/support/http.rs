@@ -1,4 +1,4 @@
-//! A small HTTP client: one request, one connection.
+//! A minimal HTTP client that uses one connection per request.
 
 use std::io::{Read, Write};
 use std::net::TcpStream;

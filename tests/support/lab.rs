@@ -1,4 +1,4 @@
-//! A lab of a test's own, on a port of its own; it ends with the value.
+//! A per-test lab on its own port, terminated on drop.
 
 use std::io::{BufRead, BufReader, Read};
 use std::path::Path;

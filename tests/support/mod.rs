@@ -1,4 +1,4 @@
-//! What the tests of the real binary share: starting it, reading what it says, and ending it.
+//! Shared helpers for tests of the real binary: starting it, reading its output and terminating it.
 #![allow(dead_code, reason = "each test binary uses a part of this")]
 
 pub mod http;

@@ -1,4 +1,4 @@
-//! Which processes there are, as Linux tells it.
+//! Lists the running processes on Linux.
 
 use std::fs;
 use std::process::Command;

@@ -1,4 +1,5 @@
-//! The bench's two loads on madsim: nodes that talk UDP. `cargo bench` in the project's root runs it.
+//! The simulator benchmark's two workloads on madsim, with nodes that communicate over UDP. The `simulators` benchmark
+//! runs this program.
 
 #[cfg(not(madsim))]
 fn main() {

@@ -1,4 +1,4 @@
-//! Lets the lab find services that this user starts.
+//! Announces a running service so that the same user's lab discovers it.
 
 use rumormill_lab_server::server::{RunningService, announcements};
 
@@ -6,8 +6,8 @@ pub use rumormill_lab_server::server::Announcement;
 
 use super::output;
 
-/// Lets labs of this user find a service, for as long as what it returns lives; none when no lab on this machine could
-/// reach it, or it cannot be announced, which is said.
+/// Makes a service discoverable by this user's labs until the returned guard is dropped. Returns `None` if no lab on
+/// this machine could reach the service, or if announcing fails, which prints a note.
 pub fn announce(service: &RunningService) -> Option<Announcement> {
     if service.addresses.is_empty() {
         return None;

@@ -1,4 +1,4 @@
-//! What can be typed: one table, from which help, errors and completions are made.
+//! The command-line definition, from which help, usage errors and completions are generated.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

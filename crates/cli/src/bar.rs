@@ -1,4 +1,4 @@
-//! Progress on a terminal, for whatever takes more than two seconds.
+//! A terminal progress bar for operations that take more than two seconds.
 
 use std::sync::Mutex;
 use std::time::{Duration, Instant as Wall};
@@ -10,25 +10,25 @@ use rumormill_trace::RunFile;
 
 use super::output;
 
-/// What is over before that needs no bar.
-const PATIENCE: Duration = Duration::from_secs(2);
+/// The delay before the bar appears.
+const SHOW_AFTER: Duration = Duration::from_secs(2);
 
-/// A bar that appears when something takes long.
+/// A progress bar that appears after two seconds, and only if standard error is a terminal.
 pub struct Bar {
     began: Wall,
     bar: Mutex<Option<ProgressBar>>,
 }
 
 impl Bar {
-    /// A bar that is not shown yet.
+    /// Creates a hidden bar and starts its timer.
     #[expect(clippy::new_without_default, reason = "it starts a timer")]
     pub fn new() -> Self {
         Self { began: Wall::now(), bar: Mutex::new(None) }
     }
 
-    /// So many of `total` are done.
+    /// Sets the progress to `done` of `total`. `words` builds the message and is called only if the bar is visible.
     pub fn set(&self, done: u64, total: u64, words: impl FnOnce() -> String) {
-        if self.began.elapsed() < PATIENCE || !console::user_attended_stderr() {
+        if self.began.elapsed() < SHOW_AFTER || !console::user_attended_stderr() {
             return;
         }
         let mut bar = self.bar.lock().unwrap_or_else(std::sync::PoisonError::into_inner);
@@ -41,7 +41,7 @@ impl Bar {
         bar.set_message(words());
     }
 
-    /// It is over: the bar goes.
+    /// Removes the bar from the terminal.
     pub fn clear(&self) {
         if let Some(bar) = self.bar.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take() {
             bar.finish_and_clear();

@@ -1,4 +1,4 @@
-//! `rumormill branch`.
+//! `rumormill branch`: branches a recorded simulation.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! `rumormill check`: a recorded run's trace, and what must hold of it.
+//! `rumormill check`: checks properties against the trace of a recorded run.
 
 use rumormill_run::{Rechecked, Workbench};
 use rumormill_trace::{Run, Violation};

@@ -1,4 +1,4 @@
-//! A program of ours that is running, spoken to over HTTP.
+//! A blocking HTTP client for the API of a running Rumormill server.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -15,8 +15,8 @@ use super::Failure;
 /// How long a connection may take.
 const CONNECT_WITHIN: Duration = Duration::from_secs(3);
 
-/// How long anybody may take to show that it is a node, when one is looked for.
-const GLANCE: Duration = Duration::from_secs(2);
+/// The timeout for probing one port during server discovery.
+const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// How long nothing may come or go while a value is on its way.
 const SILENCE_MAX: Duration = Duration::from_secs(40);
@@ -24,10 +24,11 @@ const SILENCE_MAX: Duration = Duration::from_secs(40);
 /// The most bytes of an answer in JSON.
 const JSON_BYTES_MAX: u64 = 16 << 20;
 
-/// Why a node did not do what it was asked.
+/// The error of a request to a server.
+#[doc(alias = "ClientError")]
 #[derive(Debug, thiserror::Error)]
 pub enum Trouble {
-    /// Nobody answers, or what answers is no node.
+    /// The server is unreachable, or the response does not come from a Rumormill node.
     #[error("{url}: {why}; is a node there?")]
     Silent {
         /// The address that was tried.
@@ -35,16 +36,16 @@ pub enum Trouble {
         /// The cause.
         why: String,
     },
-    /// It says why not.
+    /// The server rejected the request with this message.
     #[error("{0}")]
     Refused(String),
-    /// Nothing is under the key.
+    /// The key or resource was not found.
     #[error("{0}")]
     Missing(String),
-    /// What came is not what was asked for.
+    /// The response does not match the request.
     #[error("{0}")]
     Wrong(String),
-    /// A file or folder of this machine.
+    /// A local error, such as an unreadable file or directory.
     #[error(transparent)]
     Here(#[from] anyhow::Error),
 }
@@ -58,7 +59,7 @@ impl From<Trouble> for Failure {
     }
 }
 
-/// A running program.
+/// An HTTP client bound to one running server.
 #[derive(Clone)]
 pub struct Server {
     /// Its base URL.
@@ -68,8 +69,8 @@ pub struct Server {
 }
 
 impl Server {
-    /// The one at this address, such as `http://127.0.0.1:7300` or only `127.0.0.1:7300`, which answers within this time.
-    /// Nothing is asked yet.
+    /// Creates a client for an address such as `http://127.0.0.1:7300` or `127.0.0.1:7300`, with the timeout `within`.
+    /// It sends no request.
     pub fn at(address: &str, within: Duration) -> Result<Self, Failure> {
         let url = if address.contains("://") { address.to_string() } else { format!("http://{address}") };
         let url = url.trim_end_matches('/').to_string();
@@ -84,8 +85,8 @@ impl Server {
         Ok(Self { url, agent: config.build().into() })
     }
 
-    /// The one that is named; without a name, the first one on this machine that listens in these ports and shows that it is what
-    /// is looked for. `start` begins one.
+    /// Creates a client for the `named` server or, without a name, for the first loopback port in `ports` whose server
+    /// `is_it` accepts. If there is none, the error suggests the command `start`.
     pub fn find(
         named: Option<&str>,
         ports: Range<u16>,
@@ -98,8 +99,9 @@ impl Server {
         }
         let (first, last) = (ports.start, ports.end - 1);
         // Where nobody listens, that is known at once.
-        let found =
-            ports.map(|port| format!("127.0.0.1:{port}")).find(|address| Self::at(address, GLANCE).is_ok_and(&is_it));
+        let found = ports
+            .map(|port| format!("127.0.0.1:{port}"))
+            .find(|address| Self::at(address, PROBE_TIMEOUT).is_ok_and(&is_it));
         let nobody = || {
             anyhow!(
                 "no node listens on this machine, ports {first} to {last}; start one with `{start}`, or name one with \
@@ -109,30 +111,30 @@ impl Server {
         Self::at(&found.ok_or_else(|| Failure::Input(nobody()))?, within)
     }
 
-    /// Sends JSON.
+    /// Sends `what` to `path` as a JSON request body.
     pub fn tell(&self, path: &str, what: &impl Serialize) -> Result<Response<Body>, Trouble> {
         let body = serde_json::to_string(what).map_err(anyhow::Error::new)?;
         self.answered(self.agent.post(format!("{}{path}", self.url)).content_type("application/json").send(body))
     }
 
-    /// Reads JSON.
+    /// Gets `path` and parses the JSON response.
     pub fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, Trouble> {
         self.parsed(self.answered(self.agent.get(format!("{}{path}", self.url)).call())?)
     }
 
-    /// Deletes what is there.
+    /// Deletes the resource at `path`.
     pub fn delete(&self, path: &str) -> Result<(), Trouble> {
         self.answered(self.agent.delete(format!("{}{path}", self.url)).call()).map(drop)
     }
 
-    /// The JSON in an answer.
+    /// Parses the JSON body of a response.
     pub fn parsed<T: DeserializeOwned>(&self, mut answer: Response<Body>) -> Result<T, Trouble> {
         let text = answer.body_mut().with_config().limit(JSON_BYTES_MAX).read_to_string();
         let text = text.map_err(|error| self.silent(error))?;
         serde_json::from_str(&text).map_err(|error| self.silent(format!("it answers something else: {error}")))
     }
 
-    /// An answer that is what was asked for; otherwise why not.
+    /// Returns a successful response, and converts any other result to a [`Trouble`].
     pub fn answered(&self, answer: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, Trouble> {
         let mut answer = answer.map_err(|error| self.silent(error))?;
         let status = answer.status();
@@ -150,7 +152,7 @@ impl Server {
         }
     }
 
-    /// Nobody answers, or something else than was asked for.
+    /// Builds a [`Trouble::Silent`] error for this server with the cause `why`.
     pub fn silent(&self, why: impl ToString) -> Trouble {
         Trouble::Silent { url: self.url.clone(), why: why.to_string() }
     }

@@ -1,4 +1,4 @@
-//! `rumormill compare`: runs beside each other.
+//! `rumormill compare`: compares recorded runs.
 
 use comfy_table::Cell;
 use rumormill_lab_server::compare::{Compared, Difference, Total, compare as beside};

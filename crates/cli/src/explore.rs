@@ -1,4 +1,4 @@
-//! `rumormill explore`.
+//! `rumormill explore`: searches many seeds for a failure and shrinks it.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

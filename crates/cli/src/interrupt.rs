@@ -1,11 +1,11 @@
-//! Ctrl-C and a request to terminate: the first ends things in good order, the second at once.
+//! Handles Ctrl-C and termination signals: the first requests a graceful shutdown, the second exits immediately.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::sync::{Arc, Mutex, PoisonError};
 
 type Stop = Box<dyn Fn() + Send>;
 
-/// Knows whether a person asked to stop, and whom to tell.
+/// Records whether the user requested a stop, and holds the callbacks to run when that happens.
 #[derive(Clone, Default)]
 pub struct Interrupt {
     asked: Arc<AtomicBool>,
@@ -13,7 +13,7 @@ pub struct Interrupt {
 }
 
 impl Interrupt {
-    /// Listens from now on. Only the first one of a process does.
+    /// Installs the signal handler. Only the first `Interrupt` of a process receives signals.
     pub fn listen() -> Self {
         let interrupt = Self::default();
         let heard = interrupt.clone();
@@ -29,7 +29,7 @@ impl Interrupt {
         interrupt
     }
 
-    /// Tells this one too.
+    /// Registers a callback that runs when the user requests a stop.
     pub fn tell(&self, stop: impl Fn() + Send + 'static) {
         let mut stops = self.stops.lock().unwrap_or_else(PoisonError::into_inner);
         if self.is_asked() {
@@ -38,12 +38,12 @@ impl Interrupt {
         stops.push(Box::new(stop));
     }
 
-    /// Did a person ask to stop?
+    /// Whether the user has requested a stop.
     pub fn is_asked(&self) -> bool {
         self.asked.load(Ordering::SeqCst)
     }
 
-    /// Set when a person asked to stop.
+    /// The cancellation flag, which is set when the user requests a stop.
     pub fn flag(&self) -> &AtomicBool {
         &self.asked
     }

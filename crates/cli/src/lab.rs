@@ -1,4 +1,4 @@
-//! A lab for protocols of one's own.
+//! The builder of a lab binary with the user's own protocols.
 
 use std::path::PathBuf;
 use std::process::ExitCode;
@@ -8,40 +8,41 @@ use rumormill_run::Registry;
 use rumormill_sim::Simulate;
 use serde::Serialize;
 
-/// A lab with the protocols and experiments that come with Rumormill, to which one's own are added.
+/// Creates a lab with the protocols and experiments of every system linked into this program. Add your own to it, then
+/// call [`Lab::main`].
 #[must_use]
 pub fn lab() -> Lab {
     Lab { registry: Registry::new(), gallery: Gallery::new() }
 }
 
-/// A lab about to start: see [`lab()`].
+/// The builder of a lab binary: see [`lab()`].
 pub struct Lab {
     pub(crate) registry: Registry,
     pub(crate) gallery: Gallery,
 }
 
 impl Lab {
-    /// Adds a protocol under the name by which experiments call it. What a peer is can be copied and
-    /// serialized, so that the lab can go back in a simulation and show it field by field.
+    /// Adds a protocol under the name that experiments use for it. Its state must be `Clone` and `Serialize`, so that
+    /// the lab can rewind a simulation and display the state field by field.
     #[must_use]
     pub fn protocol<P: Simulate + Clone + Serialize>(self, name: &'static str) -> Self {
         Self { registry: self.registry.protocol::<P>(name), ..self }
     }
 
-    /// Adds a folder of experiments, besides `experiments` in the current folder.
+    /// Adds a directory of experiments, in addition to `experiments` in the current directory.
     #[must_use]
     pub fn experiments(self, folder: impl Into<PathBuf>) -> Self {
         Self { gallery: self.gallery.with_folder(folder), ..self }
     }
 
-    /// Adds experiments inside the program: their names, and their texts from `include_str!`.
+    /// Adds experiments embedded in the binary: their names, and their sources from `include_str!`.
     #[must_use]
     pub fn embedded(self, files: &[Embedded]) -> Self {
         Self { gallery: self.gallery.with_embedded(files), ..self }
     }
 
-    /// The whole command line: reads the program's arguments and does what they say. The program must do
-    /// nothing before it, for it is also what each real peer runs.
+    /// Parses the program's arguments and runs the command. Call it first in `main`, because every real peer process
+    /// runs the same binary.
     #[must_use]
     pub fn main(self) -> ExitCode {
         crate::main(self, std::env::args_os())

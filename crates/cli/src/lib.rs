@@ -74,11 +74,11 @@ pub enum Exit {
     Interrupted,
 }
 
-/// Why a command did not do what it was asked.
+/// The error of a command, classified by exit code.
 pub enum Failure {
     /// The usage or the input is wrong: exit code 2.
     Input(anyhow::Error),
-    /// It went wrong on the way: exit code 1.
+    /// The command failed while it ran: exit code 1.
     Run(anyhow::Error),
 }
 

@@ -1,4 +1,4 @@
-//! `rumormill list`.
+//! `rumormill list`: lists the available experiments.
 
 use comfy_table::Cell;
 use rumormill_experiment::Entry;

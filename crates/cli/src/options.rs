@@ -1,4 +1,4 @@
-//! An experiment's parameters as options: `--loss 0.3` becomes `--set loss=0.3` before the table is asked.
+//! Experiment parameters as flags: `--loss 0.3` is rewritten to `--set loss=0.3` before the arguments are parsed.
 
 use std::ffi::OsString;
 

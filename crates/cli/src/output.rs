@@ -1,4 +1,4 @@
-//! Words and numbers for a person, and JSON for a program.
+//! Command output: formatted text, numbers and tables for people, and JSON for programs.
 
 use std::io::Write;
 
@@ -10,7 +10,7 @@ use serde::Serialize;
 /// The width of tables that do not go to a terminal: nothing is wrapped.
 const NO_TERMINAL: u16 = 4_000;
 
-/// Prints a line on standard output. A reader that has gone away is no error.
+/// Prints a line on standard output. A closed pipe is not an error.
 pub fn line(text: &str) {
     raw(format!("{text}\n").as_bytes());
 }
@@ -30,7 +30,7 @@ pub fn json(document: &impl Serialize) {
     }
 }
 
-/// Prints JSON on one line, for programs that read line by line.
+/// Prints a JSON document on a single line, for consumers of JSON Lines.
 pub fn json_line(document: &impl Serialize) {
     match serde_json::to_string(document) {
         Ok(text) => line(&text),
@@ -43,7 +43,7 @@ pub fn note(text: &str) {
     let _ = writeln!(std::io::stderr().lock(), "{text}");
 }
 
-/// Prints why a command did not do what it was asked, with its causes.
+/// Prints a command's error and its chain of causes.
 pub fn error(error: &anyhow::Error) {
     let label = console::Style::new().red().bold().for_stderr().apply_to("error:");
     let mut text = String::new();
@@ -56,7 +56,7 @@ pub fn error(error: &anyhow::Error) {
     note(&format!("{label} {text}"));
 }
 
-/// An outcome, in its colour on a terminal.
+/// Formats an outcome, coloured on a terminal.
 pub fn outcome(outcome: Outcome) -> String {
     match outcome {
         Outcome::Completed => style(outcome).green().bold().to_string(),
@@ -65,17 +65,17 @@ pub fn outcome(outcome: Outcome) -> String {
     }
 }
 
-/// Something of less weight, on a terminal.
+/// Styles secondary text; the style applies only on a terminal.
 pub fn quiet(text: &str) -> String {
     style(text).dim().to_string()
 }
 
-/// Something to be found at once, on a terminal.
+/// Styles emphasised text; the style applies only on a terminal.
 pub fn strong(text: &str) -> String {
     style(text).bold().to_string()
 }
 
-/// `1,234,567`.
+/// Formats a number with thousands separators: `1,234,567`.
 pub fn count(number: u64) -> String {
     let digits = number.to_string();
     let groups: Vec<&str> =
@@ -83,12 +83,12 @@ pub fn count(number: u64) -> String {
     groups.join(",")
 }
 
-/// `1 peer`, `2 peers`.
+/// Formats a count with its noun, given in the singular: `1 peer`, `2 peers`.
 pub fn plural(number: u64, one: &str) -> String {
     format!("{} {one}{}", count(number), if number == 1 { "" } else { "s" })
 }
 
-/// `1.23 GB`.
+/// Formats a size in decimal units: `1.23 GB`.
 pub fn bytes(bytes: u64) -> String {
     let units = [("GB", 1e9), ("MB", 1e6), ("kB", 1e3)];
     match units.into_iter().find(|(_, size)| bytes as f64 >= *size) {
@@ -97,7 +97,7 @@ pub fn bytes(bytes: u64) -> String {
     }
 }
 
-/// Seconds with three significant digits: `1.23 s`, `45.6 ms`.
+/// Formats a duration with three significant digits: `1.23 s`, `45.6 ms`.
 pub fn seconds(seconds: f64) -> String {
     match seconds {
         none if none <= 0.0 => "0 s".into(),
@@ -119,7 +119,7 @@ fn three(number: f64) -> String {
     format!("{number:.decimals$}")
 }
 
-/// A table without lines; quiet and strong cells are so on a terminal only.
+/// Creates a borderless table. Cell styles apply only on a terminal.
 pub fn plain_table() -> Table {
     let mut table = Table::new();
     table.load_style(presets::NOTHING).set_content_arrangement(ContentArrangement::Dynamic);
@@ -130,7 +130,7 @@ pub fn plain_table() -> Table {
     table
 }
 
-/// A table with this head; the columns named are of numbers, and stand to the right.
+/// Creates a table with the header `head`. The columns whose indices are in `numbers` are right-aligned.
 pub fn table(head: &[&str], numbers: &[usize]) -> Table {
     let mut table = plain_table();
     table.set_header(head.iter().map(|word| quiet_cell(word)).collect::<Vec<_>>());
@@ -142,17 +142,17 @@ pub fn table(head: &[&str], numbers: &[usize]) -> Table {
     table
 }
 
-/// A cell of less weight.
+/// Creates a cell of secondary text.
 pub fn quiet_cell(text: &str) -> Cell {
     Cell::new(text).add_attribute(Attribute::Dim)
 }
 
-/// A cell to be found at once.
+/// Creates a cell of emphasised text.
 pub fn strong_cell(text: &str) -> Cell {
     Cell::new(text).add_attribute(Attribute::Bold)
 }
 
-/// Prints a table without the spaces that end its lines.
+/// Prints a table without trailing spaces.
 pub fn print(table: &Table) {
     table.lines().for_each(|row| line(row.trim_end().strip_prefix(' ').unwrap_or("")));
 }

@@ -1,8 +1,8 @@
-//! Processes that live no longer than the one that started them.
+//! Ties the lifetime of a child process to its parent.
 
 use std::io;
 
-/// Has the system end this process with the one that started it, and makes sure that it is there yet.
+/// Asks the kernel to kill this process when its parent exits (Linux only), and fails if `parent` has already exited.
 pub fn tie_to(parent: u32) -> io::Result<()> {
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL))?;

@@ -1,4 +1,4 @@
-//! `rumormill show`, `replay` and `export`: what there is to know of a recorded run.
+//! `rumormill show`, `replay` and `export`: the commands that read a recorded run.
 
 use std::io::Write;
 

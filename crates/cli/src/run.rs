@@ -1,4 +1,4 @@
-//! `rumormill run`.
+//! `rumormill run`: runs an experiment and reports the outcome.
 
 use std::path::PathBuf;
 use std::time::Duration;

@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 use std::sync::Arc;
 
 use rumormill_experiment::{Problem, Problems};
-use rumormill_lab_server::networks::{Network, Networks, Wanted};
+use rumormill_lab_server::networks::{JoinRequest, Network, Networks};
 use rumormill_lab_server::server::{
     LabOptions, LabStartError, NamedService, ServiceKind, ServiceOptions, Serving, serve,
 };
@@ -87,7 +87,7 @@ fn networks() -> Arc<dyn Networks> {
 struct NoNetworks;
 
 impl Networks for NoNetworks {
-    fn find(&self, _: &Wanted) -> Result<Box<dyn Network>, Problems> {
+    fn find(&self, _: &JoinRequest) -> Result<Box<dyn Network>, Problems> {
         let problem = Problem::field("place", "this program was built without statechart networks");
         Err(problem.next("use the rumormill binary, or enable the feature \"systems\" of rumormill").into())
     }

@@ -1,6 +1,7 @@
-//! Sizes as people write them.
+//! Parses human-readable byte sizes.
 
-/// Reads a number of bytes such as `500MB`, and at least a megabyte: a recording of less would be nothing but beginnings.
+/// Parses the size limit of a recording, such as `500MB`. The minimum is one megabyte, because a smaller recording
+/// would hold little but segment preambles.
 pub fn recording(text: &str) -> Result<u64, String> {
     let (number, factor) = [("GB", 1e9), ("MB", 1e6), ("", 1.0)]
         .into_iter()

@@ -1,4 +1,4 @@
-//! `rumormill run --sweep`: one parameter over several values, each with several seeds.
+//! `rumormill run --sweep`: runs several seeds for each value of one parameter.
 
 use std::sync::atomic::{AtomicU64, Ordering};
 

@@ -1,4 +1,4 @@
-//! Folders for what need not stay. Whoever is killed leaves its own behind: the next one removes it.
+//! Temporary directories. A killed process leaves its directory behind; the next process removes it.
 
 use std::path::{Path, PathBuf};
 use std::{fs, io, process};
@@ -7,12 +7,12 @@ use rustix::io::Errno;
 use rustix::process::{Pid, test_kill_process};
 use tempfile::TempDir;
 
-/// A new folder for this process, which goes when the value does; `of` says what is in it.
+/// Creates a temporary directory that is removed on drop. `of` describes its contents.
 pub fn folder(of: &str) -> io::Result<TempDir> {
     in_place(&std::env::temp_dir(), of)
 }
 
-/// The folder that a person named, or one that goes with this value.
+/// A data directory: either named by the user or temporary.
 pub enum Folder {
     /// Named by the user, and kept.
     Named(PathBuf),
@@ -21,12 +21,12 @@ pub enum Folder {
 }
 
 impl Folder {
-    /// The named one, or a new one; `of` says what is in it.
+    /// Uses the `named` directory, or creates a temporary one whose contents `of` describes.
     pub fn of(named: Option<&Path>, of: &str) -> io::Result<Self> {
         named.map_or_else(|| folder(of).map(Self::Temporary), |named| Ok(Self::Named(named.into())))
     }
 
-    /// Its path.
+    /// The directory's path.
     pub fn path(&self) -> &Path {
         match self {
             Self::Named(path) => path,
@@ -40,7 +40,7 @@ fn in_place(place: &Path, of: &str) -> io::Result<TempDir> {
     for entry in fs::read_dir(place).into_iter().flatten().flatten() {
         let name = entry.file_name();
         let owner = name.to_str().and_then(|name| name.strip_prefix(&prefix)?.split_once('-')?.0.parse().ok());
-        if owner.is_some_and(|pid| !lives(pid)) {
+        if owner.is_some_and(|pid| !is_alive(pid)) {
             // Of another user, it is not this one's to remove.
             let _ = fs::remove_dir_all(entry.path());
         }
@@ -48,7 +48,7 @@ fn in_place(place: &Path, of: &str) -> io::Result<TempDir> {
     tempfile::Builder::new().prefix(&format!("{prefix}{}-", process::id())).tempdir_in(place)
 }
 
-fn lives(pid: i32) -> bool {
+fn is_alive(pid: i32) -> bool {
     Pid::from_raw(pid).is_some_and(|pid| test_kill_process(pid) != Err(Errno::SRCH))
 }
 

@@ -1,4 +1,4 @@
-//! One fault, as an experiment writes it.
+//! Parses a single fault written in the experiment language.
 
 use rumormill_core::plan::Fault;
 

@@ -1,4 +1,4 @@
-//! Where experiments come from: files in folders, and files inside the program.
+//! The catalogue of experiments: files in directories, and files embedded in the binary.
 
 use std::collections::BTreeMap;
 use std::path::{Path, PathBuf};
@@ -19,10 +19,10 @@ pub struct Experiments(pub &'static [Embedded]);
 
 inventory::collect!(Experiments);
 
-/// An experiment file inside the program: its name without `.star`, and its text.
+/// An experiment file embedded in the binary: its name without `.star`, and its source text.
 pub type Embedded = (&'static str, &'static str);
 
-/// All places that experiments come from. Files are read anew each time, so that an edit shows at once.
+/// The catalogue of experiments. Files are read again on every lookup, so an edit takes effect immediately.
 #[derive(Clone, Debug, Default)]
 pub struct Gallery {
     embedded: BTreeMap<&'static str, &'static str>,
@@ -45,7 +45,7 @@ impl Gallery {
         inventory::iter::<Experiments>().fold(Self::empty(), |gallery, files| gallery.with_embedded(files.0))
     }
 
-    /// A gallery of nothing.
+    /// Creates a gallery without any experiments.
     #[must_use]
     pub fn empty() -> Self {
         Self::default()

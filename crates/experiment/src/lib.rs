@@ -1,9 +1,13 @@
-//! Experiments: what to run, with which values, in which world, until when.
+//! Reads experiment files and resolves them to plain data. This crate runs nothing; `rumormill-run` does.
 //!
-//! An experiment is a file in Starlark, read as data. [`Gallery`] finds them, [`Experiment`] is one, and
-//! [`Experiment::resolve`] turns the values that a person chose into what a run needs.
+//! An experiment is a Starlark file that names a protocol, its parameters, the network conditions, the faults and the
+//! stop condition. Start with [`Gallery::find`] to load an [`Experiment`] by name, or [`Experiment::read`] to parse one
+//! from text. [`Experiment::resolve`] then turns the user's parameter [`Values`] into the [`Setup`] of a run. Invalid
+//! input is reported as a [`Problem`] with its location.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod deprecated;
+mod describe;
 mod expression;
 mod fault;
 mod gallery;
@@ -13,7 +17,6 @@ mod parameter;
 mod problem;
 mod resolve;
 mod units;
-mod words;
 mod write;
 
 use std::path::PathBuf;
@@ -21,6 +24,7 @@ use std::sync::Arc;
 
 use serde::Serialize;
 
+pub use deprecated::*;
 pub use expression::{Expression, fuzz_expression};
 pub use fault::read_fault;
 pub use gallery::{Embedded, Entry, Experiments, Gallery, PLANETLAB};
@@ -30,7 +34,7 @@ pub use problem::{Problem, Problems, did_you_mean};
 pub use resolve::{Setup, Stop, Values};
 pub use write::Written;
 
-/// The name that stands for every property of the protocol: the value of `all_properties()` in an experiment.
+/// The wildcard for every property of the protocol: the value of `all_properties()` in an experiment file.
 pub const ALL_PROPERTIES: &str = "*";
 
 /// An experiment as its file says it.
@@ -53,7 +57,7 @@ pub struct Experiment {
     /// The network in words, for the default values.
     pub network: String,
     /// The faults in words, for the default values, in order.
-    pub faults: Vec<FaultInWords>,
+    pub faults: Vec<FaultDescription>,
     /// When it ends, in words.
     pub stop: String,
     /// The file's text.
@@ -63,9 +67,9 @@ pub struct Experiment {
     pub path: Option<PathBuf>,
 }
 
-/// A fault and when it happens, in words.
+/// A human-readable description of a fault, and its time.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct FaultInWords {
+pub struct FaultDescription {
     /// Seconds after the start.
     pub at_s: f64,
     /// What happens.
@@ -104,9 +108,9 @@ impl Experiment {
             let first = problems.0.into_iter().next().unwrap_or_default();
             if first.file.is_some() { first } else { Problem { file: Some(file), ..first } }
         })?;
-        experiment.network = words::network(&setup.plan);
-        experiment.faults = words::faults(&setup.plan);
-        experiment.stop = words::stop(&setup.stop);
+        experiment.network = describe::network(&setup.plan);
+        experiment.faults = describe::faults(&setup.plan);
+        experiment.stop = describe::stop(&setup.stop);
         Ok(experiment)
     }
 

@@ -1,4 +1,4 @@
-//! How a run runs.
+//! The execution mode of a run.
 
 use std::fmt;
 use std::str::FromStr;

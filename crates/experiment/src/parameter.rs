@@ -1,4 +1,4 @@
-//! What an experiment lets a person choose: the fields of its form.
+//! The parameters that an experiment declares; the lab shows them as form fields.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

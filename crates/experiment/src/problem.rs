@@ -1,4 +1,4 @@
-//! What is wrong with an experiment or with the values asked for: for a person, with the place.
+//! User-facing errors in an experiment or its parameter values, with their location.
 
 use std::fmt;
 

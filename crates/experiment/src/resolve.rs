@@ -1,4 +1,4 @@
-//! From chosen values to what a run needs.
+//! Resolves an experiment and parameter values to the setup of a run.
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
@@ -9,7 +9,7 @@ use rumormill_core::plan::{Fault, Latency, Network, Peers, Plan};
 use rumormill_core::{MAX_PEERS, Parameters, Topology, Value};
 
 use super::gallery::MATRICES;
-use super::language::{self, LatencyPart, Parts, World};
+use super::language::{self, LatencyPart, Parts, Scenario};
 use super::{Experiment, Kind, Problem, Problems, did_you_mean};
 
 /// Values that a person chose, by parameter: JSON of the right type, or text as typed.
@@ -146,7 +146,7 @@ impl Experiment {
         read.collect::<Result<_, Problem>>().map(Parameters)
     }
 
-    fn plan(&self, world: World) -> Result<Plan, Problem> {
+    fn plan(&self, world: Scenario) -> Result<Plan, Problem> {
         let latency = self.latency(&world.network)?;
         let network = Network { latency, conditions: world.network.conditions() };
         Ok(Plan { network, disk: world.disk.unwrap_or_default(), faults: world.faults, churn: world.churn })
@@ -190,7 +190,7 @@ impl Experiment {
         std::fs::read_to_string(&path).map_err(|error| error.to_string())
     }
 
-    /// The file's name as errors show it.
+    /// The experiment's file name, as shown in errors.
     pub fn file(&self) -> String {
         self.path.as_ref().map_or_else(|| format!("{}.star", self.name), |path| path.display().to_string())
     }
@@ -199,7 +199,7 @@ impl Experiment {
 /// Faults that name no peer of this run would silently do nothing.
 fn check_peers(plan: &Plan, peers: u32) -> Result<(), Problem> {
     for timed in &plan.faults {
-        for chosen in super::words::peers_of(&timed.fault) {
+        for chosen in super::describe::peers_of(&timed.fault) {
             if let Peers::Numbers(numbers) = chosen
                 && let Some(missing) = numbers.iter().find(|&&number| number > peers)
             {

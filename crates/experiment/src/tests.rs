@@ -1,4 +1,4 @@
-//! Experiment files: what they say, what is refused and where, and what they cannot reach.
+//! Tests of experiment files: semantics, error locations, and the sandbox.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Spans of time and rates as people write them.
+//! Parses human-readable durations and rates.
 
 use std::time::Duration;
 

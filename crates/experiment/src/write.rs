@@ -1,4 +1,4 @@
-//! Writes an experiment file that says literally what a run had: how a found failure is kept.
+//! Writes an experiment file with the literal settings of a run, to save a counterexample.
 
 use std::fmt::Write;
 use std::time::Duration;

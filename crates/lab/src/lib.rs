@@ -1,13 +1,21 @@
-//! The lab: the HTTP and WebSocket server behind the page, and the views of runs that it serves.
+//! The lab: the HTTP and WebSocket server behind the browser page, which starts, shows and plays back runs.
+//!
+//! Start with [`server::serve`], which takes [`server::LabOptions`] and serves the page and its API on loopback. A
+//! [`view::View`] aggregates a run's trace into the state that pages display, and [`compare`] compares runs.
+//!
+//! Systems extend the lab with routes for their running servers ([`server::status`]) and with external networks to join
+//! ([`networks`]). Programs in other languages send their events through the [`reporter`] protocol.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
-mod bench;
 pub mod compare;
+mod external_run;
 mod jobs;
 pub mod networks;
-mod past;
+mod playback;
 pub mod reporter;
 mod rewind;
+mod run_manager;
 pub mod server;
-mod told;
 pub mod view;
+
+use run_manager as bench;

@@ -1,4 +1,4 @@
-//! The runs that somebody goes back in: each is run again for that.
+//! The simulations that are open for rewinding; each is re-executed on demand.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

@@ -1,4 +1,4 @@
-//! A run that goes on from a moment of another one, with something done to it there.
+//! Branching: a new run that shares a prefix with a recorded one and applies a change at the branch point.
 
 use std::collections::BTreeMap;
 use std::time::Duration;

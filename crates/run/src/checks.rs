@@ -1,4 +1,4 @@
-//! The properties of a run: which of them are checked, and what did not hold.
+//! Selects the properties that a run checks, and converts violations to their recorded form.
 
 use crate::PropertyLine;
 use rumormill_core::property;
@@ -6,10 +6,10 @@ use rumormill_trace::Violation;
 
 use rumormill_experiment::{ALL_PROPERTIES as ALL, Problem, did_you_mean};
 
-/// The names of those that are wanted, each once, in the protocol's order.
+/// Returns the names of the `wanted` properties without duplicates, in the protocol's order.
 ///
 /// # Errors
-/// When the protocol has none of a name, with the one that was probably meant.
+/// When a name is not among the `known` properties. The error suggests the closest name.
 pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>, Problem> {
     let names = || known.iter().map(|one| one.name);
     for name in wanted.iter().filter(|name| *name != ALL) {
@@ -25,7 +25,7 @@ pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>,
     Ok(names().filter(is_wanted).map(String::from).collect())
 }
 
-/// A violation as a run's file has it.
+/// Converts a violation to the form stored in `run.json`.
 pub fn recorded(violation: &property::Violation) -> Violation {
     let property::Violation { property, time, event, peer, text } = violation.clone();
     Violation { property, at_s: time.as_secs_f64(), event, peer, text }

@@ -1,4 +1,4 @@
-//! Tries many seeds of an experiment; the first that fails is made smaller and kept as an experiment file.
+//! Explores many seeds of an experiment, shrinks the first failure, and saves it as an experiment file.
 
 use std::collections::BTreeSet;
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! What peers measured last of each thing, of a run that nobody records.
+//! The latest value of each peer's gauges, for runs that are not recorded.
 
 use std::collections::BTreeMap;
 use std::sync::{Arc, Mutex, PoisonError};

@@ -1,4 +1,4 @@
-//! A run that goes on: what others can do to it.
+//! Handles to a run in progress: stop it, wait for it, or inject manual faults.
 
 use std::path::{Path, PathBuf};
 use std::sync::mpsc::{Receiver, Sender, channel};
@@ -12,17 +12,18 @@ use rumormill_trace::RunFile;
 
 use super::{Mode, Progress, Resolved};
 
-/// The longest that a run may take to carry out what is done by hand.
-const HAND_TIME: Duration = Duration::from_secs(10);
+/// The time within which a run must apply a manual fault.
+const INJECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The most faults by hand of a run: they are part of its plan, and that is kept in memory and in its file.
-pub const BY_HAND_MAX: u32 = 10_000;
+/// The maximum number of manual faults per run. They become part of the plan, which is kept in memory and in
+/// `run.json`.
+pub const MANUAL_FAULTS_MAX: u32 = 10_000;
 
 /// A run that goes on. Dropping it leaves the run alone; [`RunHandle::wait`] waits for its end.
 #[derive(Debug)]
 pub struct RunHandle {
     pub(super) control: Arc<Control>,
-    pub(super) hand: Hand,
+    pub(super) controller: RunController,
     pub(super) thread: JoinHandle<RunFile>,
     pub(super) file: RunFile,
     pub(super) folder: Option<PathBuf>,
@@ -40,10 +41,10 @@ impl RunHandle {
         move || control.stop()
     }
 
-    /// What can be handed to others who may meddle with it, such as a page.
+    /// Returns a handle with which another thread, such as the lab's, can stop the run or inject faults.
     #[must_use]
-    pub fn hand(&self) -> Hand {
-        self.hand.clone()
+    pub fn controller(&self) -> RunController {
+        self.controller.clone()
     }
 
     /// How far it is.
@@ -78,15 +79,15 @@ impl RunHandle {
     }
 }
 
-/// Meddles with a run that goes on, from any thread.
+/// Stops a run in progress or injects manual faults into it, from any thread.
 #[derive(Clone, Debug)]
-pub struct Hand {
+pub struct RunController {
     control: Arc<Control>,
     settings: Arc<Settings>,
     mode: Mode,
 }
 
-/// Why nothing was done to a run by hand.
+/// Why a manual fault was not injected.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum InjectError {
@@ -97,10 +98,10 @@ pub enum InjectError {
     #[error("the run is over")]
     Over,
     /// It takes too long.
-    #[error("the run did not answer within {} s", HAND_TIME.as_secs())]
+    #[error("the run did not answer within {} s", INJECT_TIMEOUT.as_secs())]
     Late,
     /// There was too much of it.
-    #[error("{BY_HAND_MAX} things were done by hand to this run, and no more can be")]
+    #[error("{MANUAL_FAULTS_MAX} things were done by hand to this run, and no more can be")]
     Full,
     /// What is asked for is wrong.
     #[error("{field}: {why}")]
@@ -127,7 +128,7 @@ impl InjectError {
     }
 }
 
-impl Hand {
+impl RunController {
     pub(super) fn new(control: &Arc<Control>, resolved: &Resolved) -> Self {
         let mut settings = resolved.settings();
         settings.plan.faults.clear();
@@ -147,7 +148,7 @@ impl Hand {
     pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
         self.check(&fault)?;
         let answer = self.control.ask(fault)?;
-        match answer.recv_timeout(HAND_TIME) {
+        match answer.recv_timeout(INJECT_TIMEOUT) {
             Ok(answer) => answer,
             Err(std::sync::mpsc::RecvTimeoutError::Timeout) => Err(InjectError::Late),
             Err(std::sync::mpsc::RecvTimeoutError::Disconnected) => Err(InjectError::Over),
@@ -167,31 +168,31 @@ impl Hand {
 /// What a run and its handle share.
 #[derive(Debug, Default)]
 pub(super) struct Control {
-    wishes: Mutex<Wishes>,
+    pending: Mutex<PendingFaults>,
     heard: Condvar,
 }
 
 #[derive(Debug, Default)]
-pub(super) struct Wishes {
+pub(super) struct PendingFaults {
     pub(super) stop: bool,
-    pub(super) faults: Vec<Wish>,
+    pub(super) faults: Vec<FaultRequest>,
     /// How many there were, these included.
     by_hand: u32,
     is_over: bool,
     pub(super) progress: Progress,
 }
 
-/// A fault by hand that the run has not heard of yet.
+/// A manual fault that the run has not picked up yet.
 #[derive(Debug)]
-pub(super) struct Wish {
+pub(super) struct FaultRequest {
     pub(super) fault: Fault,
     /// Who wished it waits here.
     pub(super) answer: Sender<Result<Timed, InjectError>>,
 }
 
 impl Control {
-    pub(super) fn lock(&self) -> MutexGuard<'_, Wishes> {
-        self.wishes.lock().unwrap_or_else(PoisonError::into_inner)
+    pub(super) fn lock(&self) -> MutexGuard<'_, PendingFaults> {
+        self.pending.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn stop(&self) {
@@ -205,36 +206,36 @@ impl Control {
 
     fn ask(&self, fault: Fault) -> Result<Receiver<Result<Timed, InjectError>>, InjectError> {
         let (answer, receiver) = channel();
-        let mut wishes = self.lock();
-        if wishes.is_over {
+        let mut pending = self.lock();
+        if pending.is_over {
             return Err(InjectError::Over);
         }
-        if wishes.by_hand == BY_HAND_MAX {
+        if pending.by_hand == MANUAL_FAULTS_MAX {
             return Err(InjectError::Full);
         }
-        wishes.by_hand += 1;
-        wishes.faults.push(Wish { fault, answer });
-        drop(wishes);
+        pending.by_hand += 1;
+        pending.faults.push(FaultRequest { fault, answer });
+        drop(pending);
         self.heard.notify_all();
         Ok(receiver)
     }
 
-    pub(super) fn take_faults(&self) -> Vec<Wish> {
+    pub(super) fn take_faults(&self) -> Vec<FaultRequest> {
         std::mem::take(&mut self.lock().faults)
     }
 
     /// The run is over: nobody hears wishes any more.
     pub(super) fn close(&self) {
-        let mut wishes = self.lock();
-        wishes.is_over = true;
-        wishes.faults.clear();
+        let mut pending = self.lock();
+        pending.is_over = true;
+        pending.faults.clear();
     }
 
     /// Sleeps, unless it is asked for something first.
     pub(super) fn sleep(&self, span: Duration) {
-        let wishes = self.lock();
+        let pending = self.lock();
         // Woken early or late, the caller looks at its clock again.
-        let sleeps = |wishes: &mut Wishes| !wishes.stop && wishes.faults.is_empty();
-        drop(self.heard.wait_timeout_while(wishes, span, sleeps));
+        let sleeps = |pending: &mut PendingFaults| !pending.stop && pending.faults.is_empty();
+        drop(self.heard.wait_timeout_while(pending, span, sleeps));
     }
 }

@@ -1,15 +1,19 @@
-//! Runs: from an order to a run in any mode, and to what came of it.
+//! Runs an experiment in any mode, simulated or as real processes, and checks its properties.
 //!
-//! An [`Order`] says what to run. [`Workbench::resolve`] fills it in and finds what is wrong with it,
-//! [`Workbench::start`] starts it on a thread of its own, and an [`Observer`] watches.
+//! Start with [`Workbench`], which holds the experiments and a [`Registry`] of protocols. An [`Order`] is a run
+//! request: [`Workbench::resolve`] validates it and fills in the defaults, and [`Workbench::start`] runs it on its own
+//! thread and returns a [`RunHandle`]. An [`Observer`] receives its events and progress.
+//!
+//! [`Workbench::explore`] searches many seeds for a failure and shrinks it, [`Workbench::sweep`] varies a parameter,
+//! and [`Workbench::replay`] repeats a recorded simulation.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod branch;
 pub mod checks;
+mod deprecated;
 mod explore;
 mod gauges;
 mod handle;
-mod in_time;
 mod limits;
 mod memory;
 mod observer;
@@ -17,6 +21,7 @@ mod order;
 mod processes;
 mod recheck;
 mod registry;
+mod reorder;
 mod replay;
 pub mod rewind;
 mod shrink;
@@ -33,15 +38,16 @@ use rumormill_core::Outcome;
 use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
+pub use deprecated::*;
 pub use explore::{Failure, Found, Search, Size, Step, TRIES_MAX};
-pub use handle::{BY_HAND_MAX, Hand, InjectError, RunHandle};
-pub use in_time::{InTime, WAIT};
+pub use handle::{InjectError, MANUAL_FAULTS_MAX, RunController, RunHandle};
 pub use limits::{PROCESSES_MAX, REAL_PEERS_MAX};
 pub use memory::peak_memory_bytes;
 pub use observer::{Observer, Progress};
 pub use order::{Order, Resolved, Speed};
 pub use recheck::Rechecked;
 pub use registry::{Checked, PeerProcessError, PropertyLine, Protocols, Registry, Runnable, SimulateError, Simulated};
+pub use reorder::{REORDER_WINDOW, ReorderBuffer};
 pub use replay::Replayed;
 pub use replay::settings_of;
 pub use rumormill_experiment::Mode;

@@ -1,4 +1,4 @@
-//! Who watches a run: a progress bar, a page.
+//! The interface through which a progress bar or the lab observes a run.
 
 use std::collections::BTreeMap;
 

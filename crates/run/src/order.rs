@@ -1,4 +1,4 @@
-//! What a person asks to be run, and what it comes to once everything is filled in.
+//! A run request, and its validated form with all defaults filled in.
 
 use std::path::PathBuf;
 use std::time::Duration;
@@ -13,7 +13,8 @@ use crate::Registry;
 use crate::checks;
 use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Setup, Values, did_you_mean};
 
-/// What a person asks to be run.
+/// A run request: the experiment to run and the user's settings for it.
+#[doc(alias = "RunRequest")]
 #[derive(Clone, Debug)]
 pub struct Order {
     /// Name of an experiment, or a path to a `.star` file.

@@ -1,4 +1,4 @@
-//! A run as real processes on this machine.
+//! Executes a run as real processes on this machine.
 
 use std::time::Duration;
 
@@ -9,8 +9,8 @@ use rumormill_net::{Launchpad, NetReport, Remote, StartError, Supervisor};
 use rumormill_trace::{Messages, Target};
 use tokio::time::MissedTickBehavior;
 
-use super::handle::{InjectError, Wish};
-use super::in_time::{InTime, WAIT};
+use super::handle::{FaultRequest, InjectError};
+use super::reorder::{REORDER_WINDOW, ReorderBuffer};
 use super::start::{End, Running};
 use super::{Progress, limits};
 
@@ -37,28 +37,28 @@ impl Running {
         let mut tick = tokio::time::interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut stopping = false;
-        let mut outlets = self.outlets.clone();
-        let mut in_time = InTime::default();
+        let mut sinks = self.sinks.clone();
+        let mut reorder_buffer = ReorderBuffer::default();
         loop {
             let until = tokio::select! {
                 events = supervisor.next_events() => match events {
                     Some(events) => {
-                        events.into_iter().for_each(|event| in_time.push(event));
+                        events.into_iter().for_each(|event| reorder_buffer.push(event));
                         Instant::ZERO
                     }
                     None => break,
                 },
                 _ = tick.tick() => {
                     let now = self.look(&remote, &mut stopping).await;
-                    Instant::ZERO + now.saturating_sub(WAIT)
+                    Instant::ZERO + now.saturating_sub(REORDER_WINDOW)
                 }
             };
-            while let Some(event) = in_time.next(until) {
-                outlets.event(&event);
+            while let Some(event) = reorder_buffer.next(until) {
+                sinks.event(&event);
             }
         }
-        while let Some(event) = in_time.next(Instant::MAX) {
-            outlets.event(&event);
+        while let Some(event) = reorder_buffer.next(Instant::MAX) {
+            sinks.event(&event);
         }
         let report = supervisor.wait().await;
         self.publish(Instant::ZERO + report.wall, self.progress_of(&report, Vec::new()));
@@ -91,7 +91,7 @@ impl Running {
     }
 
     async fn look(&mut self, remote: &Remote, stopping: &mut bool) -> Duration {
-        for Wish { fault, answer } in self.control.take_faults() {
+        for FaultRequest { fault, answer } in self.control.take_faults() {
             let timed = match remote.inject(fault.clone()).await {
                 Some(at) => Ok(Timed { at: at.since(Instant::ZERO), fault }),
                 None => Err(InjectError::Over),
@@ -100,7 +100,7 @@ impl Running {
             // Whoever wished it may have gone.
             let _ = answer.send(timed);
         }
-        let is_enough = self.control.is_stopped() || self.outlets.is_violated();
+        let is_enough = self.control.is_stopped() || self.sinks.is_violated();
         if is_enough && !std::mem::replace(stopping, true) {
             remote.stop().await;
         }

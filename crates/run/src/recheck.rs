@@ -1,4 +1,4 @@
-//! Checks the trace of a recorded run.
+//! Checks properties against the trace of a recorded run.
 
 use crate::PropertyLine;
 use rumormill_core::Outcome;

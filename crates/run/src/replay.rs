@@ -1,4 +1,4 @@
-//! Runs a recorded simulation again and compares.
+//! Replays a recorded simulation and compares the digests.
 
 use std::sync::atomic::{AtomicBool, Ordering};
 
@@ -80,7 +80,7 @@ impl Workbench {
     }
 }
 
-/// What the simulator needs to run a recorded run again.
+/// Returns the simulator settings that reproduce a recorded run on `threads` threads.
 pub fn settings_of(run: &RunFile, threads: u32) -> rumormill_sim::Settings {
     let mut settings = rumormill_sim::Settings::new(run.seed, run.peers);
     settings.topology = run.topology;

@@ -1,5 +1,4 @@
-//! Makes a failing run smaller: fewer peers, fewer messages, fewer faults; what is left is kept as an
-//! experiment file.
+//! Shrinks a failing run to fewer peers, messages and faults, and saves the result as an experiment file.
 
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -16,8 +15,8 @@ use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Setup, Values};
 /// Runs tried to make a failure smaller.
 pub const TRIES_MAX: u32 = 300;
 
-/// The most files of one name, apart from a number at its end.
-const NAMESAKES_MAX: u32 = 1_000;
+/// The maximum number of saved files whose names differ only in a numeric suffix.
+const NAME_SUFFIX_MAX: u32 = 1_000;
 
 /// How large a run is, for a person who watches it shrink.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
@@ -76,7 +75,7 @@ impl Workbench {
             progress(Step::Shrinking { seed, tries, was, now });
             fails
         };
-        let shrunk = rumormill_sim::shrink(case, |case| smaller(resolved, case, cancel), fails, TRIES_MAX);
+        let shrunk = rumormill_sim::shrink(case, |case| shrink_candidates(resolved, case, cancel), fails, TRIES_MAX);
         let file = keep(resolved, seed, &best, &shrunk, folder)?;
         Ok(Some(Failure {
             seed,
@@ -93,9 +92,9 @@ impl Workbench {
     }
 }
 
-/// Smaller cases, the boldest first; none once it is cancelled. The time limit stays: with less time,
-/// everything fails.
-fn smaller(resolved: &Resolved, case: &Case, cancel: &AtomicBool) -> Vec<Case> {
+/// Returns smaller cases, most aggressive first, or none after cancellation. The time limit is not shrunk, because
+/// every case fails when given too little time.
+fn shrink_candidates(resolved: &Resolved, case: &Case, cancel: &AtomicBool) -> Vec<Case> {
     if cancel.load(Ordering::Relaxed) {
         return Vec::new();
     }
@@ -172,7 +171,7 @@ fn keep(
         small.write(&head, stem, &shrunk.case.values, &shrunk.case.setup)
     };
     // What somebody has made of an earlier find is not overwritten; the same find is the same file.
-    for number in 1..=NAMESAKES_MAX {
+    for number in 1..=NAME_SUFFIX_MAX {
         let end = if number == 1 { String::new() } else { format!("-{number}") };
         let stem = format!("{name}-seed-{seed}{end}");
         let file = folder.join(format!("{stem}.star"));
@@ -186,7 +185,7 @@ fn keep(
             return Ok(file);
         }
     }
-    Err(Problem::new(format!("{} holds {NAMESAKES_MAX} finds of {name} with seed {seed}", folder.display()))
+    Err(Problem::new(format!("{} holds {NAME_SUFFIX_MAX} finds of {name} with seed {seed}", folder.display()))
         .next("delete those that are no longer needed"))
 }
 

@@ -1,4 +1,4 @@
-//! A run in the simulator, at the speed asked for.
+//! Executes a run in the simulator, paced to the requested speed.
 
 use std::time::{Duration, Instant as Wall};
 
@@ -8,7 +8,7 @@ use rumormill_core::{Instant, Outcome};
 use rumormill_sim::Status;
 use rumormill_trace::{Messages, Target};
 
-use super::handle::{InjectError, Wish};
+use super::handle::{FaultRequest, InjectError};
 use super::start::{End, Running};
 use super::{Progress, Speed, limits};
 
@@ -22,7 +22,7 @@ impl Running {
     /// Simulates to the end.
     pub(super) fn simulate(&mut self) -> End {
         let sink =
-            self.wants_events.then(|| Box::new(self.outlets.clone()) as Box<dyn rumormill_core::trace::Sink + Send>);
+            self.wants_events.then(|| Box::new(self.sinks.clone()) as Box<dyn rumormill_core::trace::Sink + Send>);
         let parameters = &self.resolved.setup.parameters;
         let checked = Checked { names: &self.file.checks, exactly_from: None };
         let simulation = self.protocol.simulate_checked(parameters, self.resolved.settings(), sink, checked);
@@ -44,7 +44,7 @@ impl Running {
         let from = order.branch.as_ref().map_or(Instant::ZERO, |branch| Instant::ZERO + branch.at);
         let mut pace = Pace::new(order.speed, from);
         loop {
-            for Wish { fault, answer } in self.control.take_faults() {
+            for FaultRequest { fault, answer } in self.control.take_faults() {
                 let injected = simulation.inject(fault.clone()).map_err(|error| InjectError::of(&error));
                 let timed = injected.map(|at| Timed { at, fault });
                 timed.iter().for_each(|timed| self.note_fault(timed));

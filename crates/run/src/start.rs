@@ -1,4 +1,4 @@
-//! From an order that can run to a run that does, on a thread of its own.
+//! Starts a resolved run request on its own thread.
 
 use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::{Arc, Mutex, PoisonError};
@@ -10,8 +10,8 @@ use rumormill_core::trace::{Event, Sink};
 use rumormill_core::{Instant, Outcome};
 use rumormill_trace::{RecordError, Recorder, RunFile, State};
 
-use super::handle::{Control, Hand};
-use super::verdict::Bench;
+use super::handle::{Control, RunController};
+use super::verdict::TraceChecker;
 use super::{Mode, Observer, Progress, Resolved, RunHandle};
 use rumormill_experiment::Problem;
 
@@ -45,7 +45,7 @@ pub(super) fn start(
     }
     let folder = recorder.as_ref().map(|recorder| recorder.folder().to_path_buf());
     let control = Arc::new(Control::default());
-    let hand = Hand::new(&control, &resolved);
+    let controller = RunController::new(&control, &resolved);
     let run = Running {
         file: file.clone(),
         resolved,
@@ -53,12 +53,12 @@ pub(super) fn start(
         peer,
         control: Arc::clone(&control),
         wants_events: recorder.is_some() || observer.wants_events(),
-        outlets: Outlets(Arc::new(Mutex::new(Out { recorder, observer, bench: None }))),
+        sinks: EventSinks(Arc::new(Mutex::new(Out { recorder, observer, trace_checker: None }))),
         began: Wall::now(),
     };
     let thread = std::thread::Builder::new().name(format!("run {}", file.experiment));
     let thread = thread.spawn(move || run.go()).map_err(StartError::Thread)?;
-    Ok(RunHandle { control, hand, thread, file, folder })
+    Ok(RunHandle { control, controller, thread, file, folder })
 }
 
 /// A run on its thread.
@@ -69,7 +69,7 @@ pub(super) struct Running {
     pub(super) peer: super::PeerCommand,
     pub(super) control: Arc<Control>,
     pub(super) wants_events: bool,
-    pub(super) outlets: Outlets,
+    pub(super) sinks: EventSinks,
     pub(super) began: Wall,
 }
 
@@ -87,9 +87,9 @@ impl Running {
         let ran = catch_unwind(AssertUnwindSafe(|| match self.resolved.order.mode {
             Mode::Sim => self.simulate(),
             _ => {
-                self.call_judge();
+                self.start_checker();
                 let end = self.run_processes();
-                self.judged(end)
+                self.finish_checking(end)
             }
         }));
         let end = ran.unwrap_or_else(|panic| {
@@ -99,7 +99,7 @@ impl Running {
         });
         self.control.close();
         let file = self.ended(end);
-        let out = &mut *self.outlets.lock();
+        let out = &mut *self.sinks.lock();
         let file = match out.recorder.take() {
             None => file,
             Some(recorder) => recorder.finish(file.clone()).unwrap_or_else(|error| {
@@ -135,7 +135,7 @@ impl Running {
     pub(super) fn note_fault(&mut self, timed: &Timed) {
         self.file.plan.faults.push(timed.clone());
         self.file.by_hand += 1;
-        let out = &mut *self.outlets.lock();
+        let out = &mut *self.sinks.lock();
         if let Some(recorder) = &mut out.recorder {
             recorder.describe(&self.file);
         }
@@ -144,7 +144,7 @@ impl Running {
 
     /// Tells handle and observer how far the run is.
     pub(super) fn publish(&self, now: Instant, progress: Progress) {
-        self.outlets.lock().observer.clock(now, &progress);
+        self.sinks.lock().observer.clock(now, &progress);
         self.control.lock().progress = progress;
     }
 }
@@ -153,18 +153,18 @@ fn prefix(file: &RunFile) -> String {
     file.error.as_ref().map(|error| format!("{error}; ")).unwrap_or_default()
 }
 
-/// Where the events of a run go. Locked for each event by the one thread that has them: nobody waits.
+/// The consumers of a run's events. Only one thread locks them for each event, so the lock is uncontended.
 #[derive(Clone)]
-pub(super) struct Outlets(Arc<Mutex<Out>>);
+pub(super) struct EventSinks(Arc<Mutex<Out>>);
 
 pub(super) struct Out {
     pub(super) recorder: Option<Recorder>,
     pub(super) observer: Box<dyn Observer>,
     /// Where properties are checked, of real peers.
-    pub(super) bench: Option<Bench>,
+    pub(super) trace_checker: Option<TraceChecker>,
 }
 
-impl Outlets {
+impl EventSinks {
     pub(super) fn lock(&self) -> std::sync::MutexGuard<'_, Out> {
         self.0.lock().unwrap_or_else(PoisonError::into_inner)
     }
@@ -179,11 +179,11 @@ impl Out {
     }
 }
 
-impl Sink for Outlets {
+impl Sink for EventSinks {
     fn event(&mut self, event: &Event) {
         let out = &mut *self.lock();
         out.tell(event);
-        let violated = out.bench.as_mut().map(|bench| bench.read(event)).unwrap_or_default();
+        let violated = out.trace_checker.as_mut().map(|trace_checker| trace_checker.read(event)).unwrap_or_default();
         violated.iter().for_each(|violated| out.tell(violated));
     }
 }

@@ -1,4 +1,4 @@
-//! Sweeps: one parameter over several values, each with several seeds, and what it does to every measure.
+//! Parameter sweeps: runs several seeds for each value of one parameter and aggregates every metric.
 
 use std::collections::BTreeMap;
 use std::ops::RangeInclusive;

@@ -1,4 +1,4 @@
-//! Runs from an order to their end: simulated, recorded, replayed, explored.
+//! End-to-end tests of runs: simulation, recording, replay and exploration.
 
 use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::sync::{Arc, Mutex};
@@ -16,7 +16,7 @@ use rumormill_experiment::Gallery;
 inventory::submit!(rumormill_experiment::Experiments(rumormill_test_kit::FLOOD_EXPERIMENTS));
 inventory::submit!(crate::Protocols(|registry| registry.protocol::<rumormill_flood_protocol::Flood>("flood")));
 
-fn bench() -> Workbench {
+fn trace_checker() -> Workbench {
     // No test here starts a process: those that do need a program to start, and are elsewhere.
     let peer = PeerCommand { binary: "/nonexistent/rumormill".into(), args: vec!["peer".into()] };
     Workbench { gallery: Gallery::new(), registry: Registry::new(), peer }
@@ -28,8 +28,8 @@ fn order(values: &[(&str, serde_json::Value)]) -> Order {
 }
 
 fn run(order: Order) -> RunFile {
-    let bench = bench();
-    bench.start(bench.resolve(order).unwrap(), Box::new(())).unwrap().wait()
+    let trace_checker = trace_checker();
+    trace_checker.start(trace_checker.resolve(order).unwrap(), Box::new(())).unwrap().wait()
 }
 
 /// Counts what it sees.
@@ -56,10 +56,11 @@ impl Observer for Counter {
 
 #[test]
 fn a_run_completes_and_tells_its_file_and_its_observer() {
-    let (bench, counter) = (bench(), Counter::default());
+    let (trace_checker, counter) = (trace_checker(), Counter::default());
     let messages = json!("100 if peerid == 1 else 0");
-    let handle =
-        bench.start(bench.resolve(order(&[("messages", messages)])).unwrap(), Box::new(counter.clone())).unwrap();
+    let handle = trace_checker
+        .start(trace_checker.resolve(order(&[("messages", messages)])).unwrap(), Box::new(counter.clone()))
+        .unwrap();
     let file = handle.wait();
     assert_eq!((file.outcome, &file.error), (Some(Outcome::Completed), &None));
     assert_eq!((file.targets["messages"].met, file.targets["messages"].peers), (10, 10));
@@ -85,17 +86,17 @@ fn a_recorded_run_is_replayed_to_the_same_digest() {
     let recorded = Run::open(&file.name, folder.path()).unwrap();
     assert_eq!(recorded.file(), &file);
     assert!(recorded.events().count() > 100);
-    let replayed = bench().replay(recorded.file(), 2, &mut |_| {}, &AtomicBool::new(false)).unwrap().unwrap();
+    let replayed = trace_checker().replay(recorded.file(), 2, &mut |_| {}, &AtomicBool::new(false)).unwrap().unwrap();
     assert!(replayed.same, "{replayed:?}");
     let other = RunFile { seed: 4, ..file };
-    assert!(!bench().replay(&other, 1, &mut |_| {}, &AtomicBool::new(false)).unwrap().unwrap().same);
+    assert!(!trace_checker().replay(&other, 1, &mut |_| {}, &AtomicBool::new(false)).unwrap().unwrap().same);
 }
 
 #[test]
 fn a_run_in_real_time_can_be_stopped() {
-    let bench = bench();
+    let trace_checker = trace_checker();
     let order = Order { speed: Speed::Times(0.01), ..order(&[]) };
-    let handle = bench.start(bench.resolve(order).unwrap(), Box::new(())).unwrap();
+    let handle = trace_checker.start(trace_checker.resolve(order).unwrap(), Box::new(())).unwrap();
     std::thread::sleep(Duration::from_millis(60));
     assert!(!handle.is_ended());
     handle.stop();
@@ -106,7 +107,7 @@ fn a_run_in_real_time_can_be_stopped() {
 
 #[test]
 fn what_cannot_run_is_said_before_it_runs() {
-    let wrong = |order: Order| bench().resolve(order).unwrap_err().to_string();
+    let wrong = |order: Order| trace_checker().resolve(order).unwrap_err().to_string();
     assert!(wrong(order(&[("peers", json!(0))])).starts_with("peers: 0 is not between 1 and 16777215"));
     assert!(wrong(order(&[("peers", json!(1_000_000_000))])).starts_with("peers: "));
     let crowd = Order { mode: Mode::Processes, ..order(&[("peers", json!(5_000))]) };
@@ -116,7 +117,7 @@ fn what_cannot_run_is_said_before_it_runs() {
     assert!(wrong(Order { threads: 0, ..order(&[]) }).starts_with("threads: "));
     assert!(wrong(Order { time_limit: Some(Duration::ZERO), ..order(&[]) }).starts_with("time-limit: "));
     assert!(wrong(Order::new("flod")).contains("did you mean flood?"));
-    let mut empty = bench();
+    let mut empty = trace_checker();
     empty.registry = Registry::empty().protocol::<rumormill_flood_protocol::Flood>("floods");
     assert!(empty.resolve(order(&[])).unwrap_err().to_string().contains("did you mean floods?"));
 }
@@ -131,9 +132,9 @@ fn a_peer_program_that_is_not_there_fails_the_run() {
 #[test]
 fn a_folder_that_cannot_be_written_is_said_before_it_runs() {
     let folder = tempfile::NamedTempFile::new().unwrap();
-    let bench = bench();
+    let trace_checker = trace_checker();
     let order = Order { record: Some(folder.path().join("runs")), ..order(&[]) };
-    let error = bench.start(bench.resolve(order).unwrap(), Box::new(())).unwrap_err().to_string();
+    let error = trace_checker.start(trace_checker.resolve(order).unwrap(), Box::new(())).unwrap_err().to_string();
     assert!(error.contains("runs"), "{error}");
 }
 
@@ -144,7 +145,7 @@ fn a_planted_bug_is_found_made_small_and_kept() {
     let order = Order { values, ..Order::new("flood-faults") };
     let step = |_| _ = tried.fetch_add(1, Ordering::Relaxed);
     let search = Search { seeds: 1..=20, threads: 2, folder: folder.path(), all: false };
-    let found = bench().explore(&order, &search, step, &AtomicBool::new(false)).unwrap();
+    let found = trace_checker().explore(&order, &search, step, &AtomicBool::new(false)).unwrap();
     let failure = found.failure.unwrap();
     assert_eq!((failure.outcome, failure.minimal), (Outcome::Violated, true), "{failure:?}");
     assert_eq!(failure.violation.as_ref().unwrap().property, "everyone_has_all", "{failure:?}");
@@ -159,7 +160,7 @@ fn flood_under_faults_holds_for_every_seed() {
     let folder = tempfile::tempdir().unwrap();
     let order = Order::new("flood-faults");
     let search = Search { seeds: 1..=30, threads: 2, folder: folder.path(), all: false };
-    let found = bench().explore(&order, &search, |_| {}, &AtomicBool::new(false)).unwrap();
+    let found = trace_checker().explore(&order, &search, |_| {}, &AtomicBool::new(false)).unwrap();
     assert_eq!((found.held, found.failure), (30, None));
     assert_eq!(folder.path().read_dir().unwrap().count(), 0);
 }

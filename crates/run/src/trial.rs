@@ -1,4 +1,4 @@
-//! One run that nobody watches: what exploring, shrinking and sweeping are made of.
+//! A single unobserved run, the building block of exploration, shrinking and sweeps.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};

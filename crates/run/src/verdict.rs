@@ -1,4 +1,4 @@
-//! What a run says about its properties.
+//! Determines which properties a run violated, in simulation or from the trace of real peers.
 
 use std::time::Duration;
 
@@ -10,7 +10,7 @@ use rumormill_core::{Instant, PeerId};
 use rumormill_sim::Report;
 use rumormill_trace::Violation;
 
-use super::start::{End, Outlets, Running};
+use super::start::{End, EventSinks, Running};
 use crate::checks::recorded;
 
 /// How far a run goes the second time before it looks whether somebody stops it: virtual time.
@@ -40,42 +40,42 @@ impl Running {
         if exact.is_empty() { coarse() } else { exact.iter().map(recorded).collect() }
     }
 
-    /// A judge of real peers: of the properties that are about the trace. The others are not checked.
-    pub(super) fn call_judge(&mut self) {
-        let judge = self.protocol.judge(&self.file.checks);
-        self.file.checks = judge.names().map(String::from).collect();
+    /// Starts checking the trace properties of a run of real peers. Other properties are not checked.
+    pub(super) fn start_checker(&mut self) {
+        let checker = self.protocol.judge(&self.file.checks);
+        self.file.checks = checker.names().map(String::from).collect();
         if !self.file.checks.is_empty() {
-            self.outlets.lock().bench = Some(Bench { judge, count: 0 });
+            self.sinks.lock().trace_checker = Some(TraceChecker { checker, count: 0 });
         }
     }
 
-    /// The end of a run of real peers, once it is judged. Of a trace with gaps nothing can be said.
-    pub(super) fn judged(&mut self, end: End) -> End {
-        let Some(mut bench) = self.outlets.lock().bench.take() else { return end };
+    /// Applies the checker's verdict to the end of a run of real peers. A trace with gaps counts as unchecked.
+    pub(super) fn finish_checking(&mut self, end: End) -> End {
+        let Some(mut trace_checker) = self.sinks.lock().trace_checker.take() else { return end };
         if self.control.lock().progress.trace_dropped > 0 {
             self.file.checks.clear();
             return end;
         }
         if let Outcome::Completed | Outcome::TimeLimit = end.outcome {
-            let told = bench.end();
-            told.iter().for_each(|event| self.outlets.event(event));
+            let told = trace_checker.end();
+            told.iter().for_each(|event| self.sinks.event(event));
         }
-        self.file.violations = bench.judge.violations().iter().map(recorded).collect();
+        self.file.violations = trace_checker.checker.violations().iter().map(recorded).collect();
         let outcome = if self.file.violations.is_empty() { end.outcome } else { Outcome::Violated };
         End { outcome, ..end }
     }
 }
 
-impl Outlets {
+impl EventSinks {
     /// Did a property not hold?
     pub(super) fn is_violated(&self) -> bool {
-        self.lock().bench.as_ref().is_some_and(|bench| !bench.judge.violations().is_empty())
+        self.lock().trace_checker.as_ref().is_some_and(|trace_checker| !trace_checker.checker.violations().is_empty())
     }
 }
 
-/// Where a trace of real peers is judged.
-pub(super) struct Bench {
-    judge: Judge,
+/// Checks the trace of real peers as it arrives.
+pub(super) struct TraceChecker {
+    checker: Judge,
     /// Violations told.
     count: u64,
 }
@@ -84,17 +84,17 @@ pub(super) struct Bench {
 /// never come so far.
 const FIRST_VIOLATION: u64 = 1 << (EventId::COUNT_BITS - 1);
 
-impl Bench {
+impl TraceChecker {
     /// Reads an event; those to tell after it, when it violates something.
     pub(super) fn read(&mut self, event: &Event) -> Vec<Event> {
-        let new = self.judge.read(event).to_vec();
+        let new = self.checker.read(event).to_vec();
         new.iter().map(|violation| self.tell(violation, event.time)).collect()
     }
 
     fn end(&mut self) -> Vec<Event> {
-        let known = self.judge.violations().len();
-        self.judge.end();
-        let new = self.judge.violations()[known..].to_vec();
+        let known = self.checker.violations().len();
+        self.checker.end();
+        let new = self.checker.violations()[known..].to_vec();
         new.iter().map(|violation| self.tell(violation, violation.time)).collect()
     }
 
@@ -134,9 +134,9 @@ mod tests {
         }
     }
 
-    fn bench() -> Bench {
+    fn trace_checker() -> TraceChecker {
         let property = |name| Property::<Flood>::on_trace(name, "", Rules::default);
-        Bench { judge: Judge::new(&[property("one"), property("two")]), count: 0 }
+        TraceChecker { checker: Judge::new(&[property("one"), property("two")]), count: 0 }
     }
 
     fn event(kind: Kind) -> Event {
@@ -145,25 +145,25 @@ mod tests {
 
     #[test]
     fn what_is_wrong_is_told_once_behind_what_shows_it() {
-        let mut bench = bench();
-        assert_eq!(bench.read(&event(Kind::Sent)), []);
-        let told = bench.read(&event(Kind::Timer));
+        let mut trace_checker = trace_checker();
+        assert_eq!(trace_checker.read(&event(Kind::Sent)), []);
+        let told = trace_checker.read(&event(Kind::Timer));
         assert_eq!(told.iter().map(|told| &*told.name).collect::<Vec<_>>(), ["one", "two"]);
         assert!(told[0].id < told[1].id, "{told:?}");
         let told = &told[0];
         assert_eq!((told.kind, told.cause, told.other), (Kind::Violated, Some(EventId::new(3, 7)), Some(PeerId(3))));
         assert_eq!((&*told.text, told.peer), ("it is late", PeerId(0)));
-        assert_eq!(bench.read(&event(Kind::Timer)), [], "each property once");
-        assert!(bench.end().is_empty());
+        assert_eq!(trace_checker.read(&event(Kind::Timer)), [], "each property once");
+        assert!(trace_checker.end().is_empty());
     }
 
     #[test]
     fn the_end_is_told_too() {
-        let mut late = bench();
+        let mut late = trace_checker();
         let told: Vec<_> = late.end().iter().map(|told| (told.name.clone(), told.text.clone(), told.cause)).collect();
         let wrong = |name: &'static str| (name.into(), "nobody is done".to_string(), None);
         assert_eq!(told, [wrong("one"), wrong("two")]);
-        let mut done = bench();
+        let mut done = trace_checker();
         done.read(&event(Kind::Done));
         assert!(done.end().is_empty());
     }

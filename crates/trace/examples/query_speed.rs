@@ -1,4 +1,4 @@
-//! How fast questions about a recorded run are answered:
+//! Measures query latency on a recorded run:
 //! `cargo run --release -p rumormill-trace --example query_speed -- RUN_FOLDER`.
 #![allow(clippy::unwrap_used, missing_docs)]
 

@@ -1,4 +1,4 @@
-//! How fast a run is recorded and read back: `cargo run --release -p rumormill-trace --example record_speed`.
+//! Measures write and read throughput of recordings: `cargo run --release -p rumormill-trace --example record_speed`.
 #![allow(clippy::unwrap_used, missing_docs)]
 
 use std::borrow::Cow;

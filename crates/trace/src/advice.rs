@@ -1,4 +1,4 @@
-//! What to do about a file that cannot be written or read.
+//! Suggested remedies for file I/O errors.
 
 use std::io::{Error, ErrorKind};
 

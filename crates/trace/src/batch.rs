@@ -1,4 +1,4 @@
-//! Many events in little memory: fixed-size rows, with names and texts kept beside them.
+//! A compact batch of events: fixed-size rows, with names and strings stored separately.
 
 use std::borrow::Cow;
 use std::collections::HashMap;

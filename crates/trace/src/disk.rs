@@ -1,4 +1,4 @@
-//! Files that are there complete or not at all.
+//! Atomic file writes.
 
 use std::fs::{self, File};
 use std::io::{self, Read, Write};

@@ -1,4 +1,4 @@
-//! The events of a run in the order of their times, from its beginning or from a place that was marked before.
+//! Reads a run's events in timestamp order, from the start or from a saved position.
 
 use std::path::{Path, PathBuf};
 use std::sync::Arc;
@@ -31,9 +31,9 @@ pub struct Events {
     error: Option<ReadError>,
 }
 
-/// A place between two events of a run, from which reading can go on later.
+/// A position between two events of a run, from which reading can resume.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
-pub struct Place {
+pub struct EventPosition {
     count: u64,
     /// The last segment that had been opened.
     opened: Option<(Instant, u32)>,
@@ -42,7 +42,7 @@ pub struct Place {
     open: Vec<(u32, u64)>,
 }
 
-impl Place {
+impl EventPosition {
     /// How many events lie before it.
     #[must_use]
     pub const fn count(&self) -> u64 {
@@ -60,7 +60,7 @@ impl Events {
         Self { segments, need, since, waiting: 0, open: Vec::new(), count: 0, error: None }
     }
 
-    pub(crate) fn from_place(segments: Arc<[Segment]>, place: &Place) -> Self {
+    pub(crate) fn from_place(segments: Arc<[Segment]>, place: &EventPosition) -> Self {
         let (mut open, mut error) = (Vec::new(), None);
         for &(number, rows) in &place.open {
             let Some(segment) = segments.iter().find(|segment| segment.number == number) else { continue };
@@ -77,10 +77,10 @@ impl Events {
     /// Where reading stands. Reading on from here gives the same events in the same order, as long as no
     /// segment is added that begins earlier.
     #[must_use]
-    pub fn place(&self) -> Place {
+    pub fn place(&self) -> EventPosition {
         let last = self.waiting.checked_sub(1).and_then(|last| self.segments.get(last));
         let open = self.open.iter().map(|cursor| (cursor.number, cursor.before + cursor.next as u64));
-        Place { count: self.count, opened: last.map(Segment::key), open: open.collect() }
+        EventPosition { count: self.count, opened: last.map(Segment::key), open: open.collect() }
     }
 
     /// How many events lie before the next one, since the beginning of the run.

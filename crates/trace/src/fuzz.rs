@@ -1,4 +1,4 @@
-//! Entries for fuzzing.
+//! Fuzzing entry points.
 
 use bytes::Bytes;
 

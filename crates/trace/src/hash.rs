@@ -1,4 +1,4 @@
-//! A fast hash for peers and events: a billion of them are looked up in a long run.
+//! A fast hasher for peer and event ids; a long run performs a billion lookups.
 
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hasher, RandomState};

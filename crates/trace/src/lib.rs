@@ -1,4 +1,4 @@
-//! The run folder: what a run was asked, what happened in it, and how it ended.
+//! Records the events of a run in a run folder, and reads, queries and exports them.
 //!
 //! ```text
 //! runs/2026-11-20T03-31-07Z-flood-42/
@@ -7,20 +7,21 @@
 //!   report.html              one self-contained page to send to somebody
 //! ```
 //!
-//! A [`Recorder`] writes such a folder while the run goes on, [`Run`] reads it back, [`Summary`] tells what
-//! happened in it, and [`export()`] turns it into what other tools read. The format is described in
-//! `docs/traces.md`.
+//! To write a run, pass its events to a [`Recorder`]. To read one, start with [`Run::open`]; its methods iterate over
+//! the events and answer queries such as causal cones and pattern searches. [`Summary`] and [`Metrics`] aggregate a
+//! run, [`compare()`] finds where two runs diverge, and [`export()`] converts a run for other tools. The format is
+//! described in `docs/traces.md`.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod advice;
 mod batch;
 mod compare;
+mod deprecated;
 mod disk;
 mod events;
 mod export;
 mod fuzz;
 mod hash;
-mod limit;
 mod links;
 mod list;
 mod lock;
@@ -29,14 +30,16 @@ mod name;
 mod query;
 mod recorder;
 mod report;
+mod retention;
 mod run;
 mod run_file;
+mod scan;
 mod segment;
 mod summary;
-mod walk;
 
 pub use compare::{Aligned, Comparison, Difference, compare};
-pub use events::{Events, Place};
+pub use deprecated::*;
+pub use events::{EventPosition, Events};
 pub use export::{Exported, Format, UnknownFormat, export};
 pub use fuzz::{fuzz_pattern, fuzz_read};
 pub use links::Link;
@@ -44,8 +47,8 @@ pub use list::{DeleteError, Listed, delete, folders, list};
 pub use metrics::{COLUMNS_USUAL, Histogram, Meter, Metrics, Series, SeriesKind};
 pub use query::{
     COLUMNS_MAX, Charts, ChartsSoFar, Cone, Density, EVENTS_SHOWN_MAX, FIND_MAX, Follow, Found, Frontier,
-    LINK_TIMES_MAX, LinkTimes, Message, PATH_MAX, PATTERN_BYTES_MAX, Part, Pattern, PatternError, Picture, RESULTS_MAX,
-    ROWS_MAX, SCANNED_MAX, SearchQuery, SeenChart, SeenState, SeenTransition, Spacetime, SpacetimeQuery, Took,
+    LINK_TIMES_MAX, LinkLatency, LinkTimes, Message, PATH_MAX, PATTERN_BYTES_MAX, Part, Pattern, PatternError, Picture,
+    RESULTS_MAX, ROWS_MAX, SCANNED_MAX, SearchQuery, SeenChart, SeenState, SeenTransition, Spacetime, SpacetimeQuery,
 };
 pub use recorder::{RecordError, Recorder};
 pub use report::report;

@@ -1,4 +1,4 @@
-//! Who talks to whom: messages counted by sender and receiver.
+//! Message counts by sender and receiver.
 
 use rumormill_core::PeerId;
 use rumormill_core::trace::Kind;

@@ -1,4 +1,4 @@
-//! The runs of a folder.
+//! Lists and deletes the runs in a directory.
 
 use std::fs;
 use std::io;

@@ -1,5 +1,5 @@
-//! Tells a run that somebody records from one whose recorder died: the recorder holds a lock that the
-//! system lets go of when the process ends, however it ends.
+//! Distinguishes a run that is being recorded from one whose recorder crashed. The recorder holds a file lock, which
+//! the operating system releases however the process exits.
 
 use std::fs::{File, TryLockError};
 use std::io;

@@ -1,4 +1,4 @@
-//! Names of run folders: when, what, which seed.
+//! Run folder names, built from the start time, the experiment and the seed.
 
 use std::fs;
 use std::io;

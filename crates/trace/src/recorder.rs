@@ -1,4 +1,4 @@
-//! Records a run: takes its events and writes them, in segments, on a thread of its own.
+//! Records a run: queues its events and writes them in segments on a background thread.
 
 use std::io::{self, Write};
 use std::path::{Path, PathBuf};
@@ -12,9 +12,9 @@ use rumormill_core::trace::{Event, Sink};
 use crate::advice::next_step;
 use crate::batch::Batch;
 use crate::disk::write_atomically;
-use crate::limit::Limit;
 use crate::lock::Lock;
 use crate::report::{Counted, page};
+use crate::retention::Retention;
 use crate::segment::{EVENTS_MAX, TEXT_BYTES_MAX, file_name, write_segment};
 use crate::{Build, Machine, Mode, Run, RunFile, State, name};
 
@@ -74,7 +74,7 @@ pub enum RecordError {
 pub struct Recorder {
     folder: PathBuf,
     file: RunFile,
-    desk: Arc<Desk>,
+    queue: Arc<EventQueue>,
     writer: Option<JoinHandle<Written>>,
     _lock: Lock,
 }
@@ -110,15 +110,15 @@ impl Recorder {
         let failed = |source| RecordError::Write { path: folder.into(), source: Arc::new(source) };
         let lock = Lock::take(folder).map_err(failed)?;
         write_run_file(folder, &file)?;
-        let desk = Arc::new(Desk::new(file.mode == Mode::Sim));
+        let queue = Arc::new(EventQueue::new(file.mode == Mode::Sim));
         let thread = std::thread::Builder::new().name("recorder".into());
         let with_bodies = file.mode == Mode::Processes;
         let writer = thread.spawn({
-            let (desk, folder) = (Arc::clone(&desk), folder.to_path_buf());
-            let limit = file.trace_bytes_max.map(|bytes_max| Limit::new(&folder, bytes_max));
-            move || write_segments(&desk, &folder, with_bodies, limit)
+            let (queue, folder) = (Arc::clone(&queue), folder.to_path_buf());
+            let limit = file.trace_bytes_max.map(|bytes_max| Retention::new(&folder, bytes_max));
+            move || write_segments(&queue, &folder, with_bodies, limit)
         });
-        Ok(Self { folder: folder.into(), file, desk, writer: Some(writer.map_err(failed)?), _lock: lock })
+        Ok(Self { folder: folder.into(), file, queue, writer: Some(writer.map_err(failed)?), _lock: lock })
     }
 
     /// Where the run lies.
@@ -136,7 +136,7 @@ impl Recorder {
     /// Why recording stopped, if it did.
     #[must_use]
     pub fn error(&self) -> Option<RecordError> {
-        self.desk.lock().error.clone()
+        self.queue.lock().error.clone()
     }
 
     /// Somebody publishes a statechart that peers follow: it stands in `run.json` from now on. The first of a name counts, and
@@ -160,7 +160,7 @@ impl Recorder {
     /// Events that were not recorded.
     #[must_use]
     pub fn dropped(&self) -> u64 {
-        self.desk.lock().dropped
+        self.queue.lock().dropped
     }
 
     /// Closes the last segment, writes `report.html`, and writes `run.json` again, with how the run ended;
@@ -172,7 +172,7 @@ impl Recorder {
     pub fn finish(mut self, file: RunFile) -> Result<RunFile, RecordError> {
         let Written { mut counted, forgotten } = self.close().unwrap_or_default();
         let (dropped, error) = {
-            let open = self.desk.lock();
+            let open = self.queue.lock();
             (open.dropped, open.error.clone())
         };
         let lost = error.as_ref().map(|error| format!("its trace ends early: {error}"));
@@ -204,15 +204,15 @@ impl Recorder {
     /// Lets the writer finish; gives what it counted. Once only.
     fn close(&mut self) -> Option<Written> {
         let writer = self.writer.take()?;
-        self.desk.lock().is_closed = true;
-        self.desk.work.notify_one();
+        self.queue.lock().is_closed = true;
+        self.queue.work.notify_one();
         writer.join().ok()
     }
 }
 
 impl Sink for Recorder {
     fn event(&mut self, event: &Event) {
-        self.desk.put(event);
+        self.queue.put(event);
     }
 }
 
@@ -222,8 +222,8 @@ impl Drop for Recorder {
     }
 }
 
-/// Where events wait for the writer.
-struct Desk {
+/// The queue of events for the writer thread.
+struct EventQueue {
     open: Mutex<Open>,
     /// There is something to write.
     work: Condvar,
@@ -243,7 +243,7 @@ struct Open {
     error: Option<RecordError>,
 }
 
-impl Desk {
+impl EventQueue {
     fn new(waits: bool) -> Self {
         Self { open: Mutex::default(), work: Condvar::new(), room: Condvar::new(), waits }
     }
@@ -318,21 +318,21 @@ struct Written {
 }
 
 /// The writer's thread: writes segments until the desk is closed, and counts what it wrote.
-fn write_segments(desk: &Desk, folder: &Path, with_bodies: bool, mut limit: Option<Limit>) -> Written {
-    let _bell = Bell { desk, folder };
+fn write_segments(queue: &EventQueue, folder: &Path, with_bodies: bool, mut limit: Option<Retention>) -> Written {
+    let _bell = PanicGuard { queue, folder };
     let mut batch = Batch::default();
     let (mut counted, mut number) = (Counted::default(), 0);
-    while desk.take(&mut batch, if number < SEGMENTS_MANY { AGE_MAX } else { AGE_MAX_LONG }) {
+    while queue.take(&mut batch, if number < SEGMENTS_MANY { AGE_MAX } else { AGE_MAX_LONG }) {
         batch.sort();
         let path = folder.join(file_name(number));
         if let Err(source) = write_segment(&path, &batch, with_bodies) {
-            desk.lock().dropped += batch.len() as u64;
-            desk.fail(RecordError::Write { path, source: Arc::new(source) });
+            queue.lock().dropped += batch.len() as u64;
+            queue.fail(RecordError::Write { path, source: Arc::new(source) });
             break;
         }
         batch.iter().for_each(|event| counted.add(&event));
         if let Some(Err(source)) = limit.as_mut().map(|limit| limit.add(number)) {
-            desk.fail(RecordError::Write { path: folder.into(), source: Arc::new(source) });
+            queue.fail(RecordError::Write { path: folder.into(), source: Arc::new(source) });
             break;
         }
         number += 1;
@@ -341,17 +341,17 @@ fn write_segments(desk: &Desk, folder: &Path, with_bodies: bool, mut limit: Opti
     Written { counted, forgotten: limit.map_or(0, |limit| limit.forgotten) }
 }
 
-/// Rings when the writer panics, so that no run waits for it forever.
-struct Bell<'a> {
-    desk: &'a Desk,
+/// Wakes the run if the writer thread panics, so that the run does not block forever.
+struct PanicGuard<'a> {
+    queue: &'a EventQueue,
     folder: &'a Path,
 }
 
-impl Drop for Bell<'_> {
+impl Drop for PanicGuard<'_> {
     fn drop(&mut self) {
         if std::thread::panicking() {
             let source = Arc::new(io::Error::other("the recorder's thread panicked"));
-            self.desk.fail(RecordError::Write { path: self.folder.into(), source });
+            self.queue.fail(RecordError::Write { path: self.folder.into(), source });
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A run folder, opened for reading; also while the run goes on.
+//! Reads a run folder, including one that is still being recorded.
 
 use std::collections::BTreeSet;
 use std::fs;
@@ -9,10 +9,10 @@ use std::sync::{Arc, OnceLock};
 use rumormill_core::Instant;
 
 use crate::disk::read_bounded;
-use crate::events::{Events, Place};
+use crate::events::{EventPosition, Events};
 use crate::list::list;
-use crate::query::Shelf;
-use crate::segment::{self, Need, ReadError, Stamp};
+use crate::query::SegmentIndex;
+use crate::segment::{self, Need, ReadError, SegmentInfo};
 use crate::{RunFile, State, lock, name};
 
 /// A recorded run, or one that is being recorded.
@@ -30,9 +30,9 @@ pub struct Run {
 pub(crate) struct Segment {
     pub(crate) number: u32,
     pub(crate) path: PathBuf,
-    pub(crate) stamp: Stamp,
+    pub(crate) stamp: SegmentInfo,
     /// Which events may be in it; not known before somebody looked for one.
-    pub(crate) shelf: OnceLock<Arc<Shelf>>,
+    pub(crate) segment_index: OnceLock<Arc<SegmentIndex>>,
     /// Whether the recording has a limit: then it may go while somebody reads.
     may_go: bool,
 }
@@ -154,8 +154,8 @@ impl Run {
         let mut damage = missing(&paths, first);
         let mut new = Vec::new();
         for (number, path) in paths.into_iter().filter(|(number, _)| !known.contains(number)) {
-            match Stamp::read(&path) {
-                Ok(stamp) => new.push(Segment { number, path, stamp, shelf: OnceLock::new(), may_go }),
+            match SegmentInfo::read(&path) {
+                Ok(stamp) => new.push(Segment { number, path, stamp, segment_index: OnceLock::new(), may_go }),
                 Err(ReadError { why, .. }) => damage.push(Damage { file: segment::file_name(number), why }),
             }
         }
@@ -219,7 +219,7 @@ impl Run {
 
     /// The events from this place on, which [`Events::place`] gave.
     #[must_use]
-    pub fn events_from(&self, place: &Place) -> Events {
+    pub fn events_from(&self, place: &EventPosition) -> Events {
         Events::from_place(Arc::clone(&self.segments), place)
     }
 }

@@ -1,4 +1,4 @@
-//! `run.json`: what was asked, fully resolved, and how it ended.
+//! `run.json`: the fully resolved settings of a run, and its outcome.
 
 use std::collections::BTreeMap;
 use std::fmt;

@@ -1,4 +1,4 @@
-//! `ring node --wire bitdrizzle`: by itself, and on one ring with nodes of BitDrizzle.
+//! `ring node --wire bitdrizzle`: alone, and in one ring with BitDrizzle's own nodes.
 
 mod nodes;
 

@@ -1,4 +1,4 @@
-//! Nodes of a ring as processes: ours, and BitDrizzle's with its command line. They end with their values.
+//! Ring nodes as processes: ours, and BitDrizzle's with its command line. They are terminated on drop.
 
 use std::fs;
 use std::io::{BufRead, BufReader, Read, Write};

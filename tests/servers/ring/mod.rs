@@ -1,6 +1,6 @@
-//! `rumormill ring`: a hash table of real nodes, which are killed, leave, and come back.
+//! `rumormill ring`: a DHT of real nodes that are killed, leave and rejoin.
 
-mod lands;
+mod netns;
 mod prompt;
 mod sharing;
 

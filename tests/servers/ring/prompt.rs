@@ -1,4 +1,4 @@
-//! The prompt of `rumormill ring`, spoken to by a program; it ends with its value.
+//! Drives the interactive prompt of `rumormill ring`; the process is terminated on drop.
 
 use std::io::{BufRead, BufReader, Write};
 use std::path::Path;

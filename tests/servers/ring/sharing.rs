@@ -1,4 +1,4 @@
-//! Contents that nodes have from each other, and not from the ring.
+//! Content that nodes fetch from each other rather than from the DHT.
 
 use std::fs;
 use std::time::Duration;

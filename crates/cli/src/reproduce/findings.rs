@@ -1,24 +1,24 @@
-//! What a reproduction finds: tables of ours beside the paper's, and what they show.
+//! The results of a reproduction: tables of our measurements and the paper's, and the claims that they test.
 
 use serde::Serialize;
 
-/// What a reproduction finds.
+/// The results of a reproduction.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Findings {
-    /// The tables, in the order in which they are read.
+    /// The tables, in display order.
     pub tables: Vec<Table>,
-    /// What must be known to read them.
+    /// Notes needed to interpret the tables.
     pub notes: Vec<String>,
 }
 
 impl Findings {
-    /// Does everything hold that the tables are to show?
+    /// Whether every claim of every table holds.
     pub fn holds(&self) -> bool {
         self.tables.iter().flat_map(|table| &table.claims).all(|claim| claim.holds)
     }
 
-    /// The tables as CSV (RFC 4180), which may have different columns: a line for each cell, with the table's title, the
-    /// number of the row, the column and the value.
+    /// Formats the tables as CSV (RFC 4180). Their columns may differ, so each line is one cell: table title, row
+    /// number, column and value.
     pub fn csv(&self) -> String {
         let mut csv = String::from("table,row,column,value\r\n");
         for table in &self.tables {
@@ -34,7 +34,7 @@ impl Findings {
 }
 
 impl Cell {
-    /// What it says, with all digits.
+    /// Formats the cell's value at full precision.
     pub fn plain(&self) -> String {
         match self {
             Self::Text(text) => text.clone(),
@@ -49,39 +49,39 @@ fn quoted(text: &str) -> String {
     if text.contains(['"', ',', '\n', '\r']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text.into() }
 }
 
-/// A table, and what it shows.
+/// A table of results and the claims that it tests.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Table {
-    /// What it is about.
+    /// The table's title.
     pub title: String,
-    /// Its columns.
+    /// The column definitions.
     pub columns: Vec<Column>,
-    /// Its rows: a cell for each column.
+    /// The rows, each with one cell per column.
     pub rows: Vec<Vec<Cell>>,
-    /// What it is to show, and whether it does.
+    /// The claims that the table tests.
     pub claims: Vec<Claim>,
 }
 
 /// A column of a table.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Column {
-    /// What its cells say.
+    /// The column's heading.
     pub name: String,
-    /// What its numbers count.
+    /// The unit of the column's numbers.
     pub unit: Unit,
 }
 
-/// What numbers count.
+/// The unit of a column, which determines how its numbers are formatted.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Unit {
-    /// Words, or whole numbers.
+    /// Text or integers.
     Plain,
-    /// A number that is no share and no time, such as messages for each operation.
+    /// A quantity in the column's unit.
     Number,
-    /// Hundredths, with their sign: how far ours is from the paper's.
+    /// A signed percentage: the deviation of our result from the paper's.
     Deviation,
-    /// Seconds of the run.
+    /// Seconds of the run's time.
     Seconds,
 }
 
@@ -89,27 +89,27 @@ pub enum Unit {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[serde(untagged)]
 pub enum Cell {
-    /// A word.
+    /// A text label.
     Text(String),
-    /// How many.
+    /// An integer count.
     Count(u64),
     /// How much, in the unit of its column.
     Number(f64),
-    /// There is no such thing in this row.
+    /// No value: the column does not apply to this row.
     Nothing,
 }
 
-/// Something that a table is to show.
+/// A claim that a table tests.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Claim {
-    /// In words.
+    /// The statement of the claim.
     pub claim: String,
-    /// Does it show it?
+    /// Whether the results support it.
     pub holds: bool,
 }
 
 impl Table {
-    /// A table without rows.
+    /// Creates an empty table from a title and the name and unit of each column.
     pub fn new(title: &str, columns: &[(&str, Unit)]) -> Self {
         let column = |&(name, unit): &(&str, Unit)| Column { name: name.into(), unit };
         let columns = columns.iter().map(column).collect();
@@ -123,7 +123,7 @@ impl Table {
         self.rows.push(cells);
     }
 
-    /// Says what it is to show, and whether it does.
+    /// Adds a claim and whether the results support it.
     pub fn claim(&mut self, claim: &str, holds: bool) {
         self.claims.push(Claim { claim: claim.into(), holds });
     }
@@ -147,7 +147,7 @@ impl From<f64> for Cell {
     }
 }
 
-/// How far ours is from what was expected, in hundredths of that.
+/// Returns the signed deviation of `ours` from `expected`, in percent of `expected`.
 pub fn deviation(ours: f64, expected: f64) -> f64 {
     (ours / expected - 1.0) * 100.0
 }

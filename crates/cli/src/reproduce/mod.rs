@@ -1,7 +1,7 @@
-//! `rumormill reproduce`: a published table or figure, ours beside the paper's.
+//! `rumormill reproduce`: reproduces a published table or figure and compares the results with the paper's.
 //!
-//! A system [registers](crate::register) each [`Reproduction`]. It runs experiments with [`Session::measure`] and returns
-//! [`Findings`]: tables, the claims that they test, and notes.
+//! A system [registers](crate::register) each [`Reproduction`]. It runs experiments with [`Session::measure`] and
+//! returns [`Findings`]: tables, the claims that they test, and notes.
 
 mod findings;
 mod plot;
@@ -22,22 +22,22 @@ use super::{CommandResult, Exit, Failure, output};
 pub use findings::{Cell, Findings, Table, Unit, deviation};
 pub use session::{Halt, Session};
 
-/// Something published that can be reproduced.
+/// A published result that `rumormill reproduce` can reproduce.
 #[derive(Serialize)]
 pub struct Reproduction {
-    /// What it is called on the command line.
+    /// The name on the command line.
     pub name: &'static str,
-    /// A few words.
+    /// A short title.
     pub title: &'static str,
-    /// Where it was published.
+    /// The citation of the publication.
     pub source: &'static str,
-    /// What it shows, in a sentence.
+    /// A one-sentence description of the result.
     pub about: &'static str,
-    /// How long it takes, about, when it is not to be quick.
+    /// The approximate running time in seconds, without `--quick`.
     pub seconds: u32,
-    /// Parts that can be reproduced alone; none when there is one.
+    /// The parts that can be reproduced separately; empty if there is only one.
     pub parts: &'static [&'static str],
-    /// Measures.
+    /// Runs the experiments and returns the results.
     #[serde(skip)]
     pub run: fn(&Session<'_>) -> Result<Findings, Halt>,
 }

@@ -1,4 +1,4 @@
-//! `--plot`: tables as curves, one picture below the other, for papers and slides.
+//! `--plot`: draws the tables as vertically stacked line charts, for papers and slides.
 
 use std::io;
 

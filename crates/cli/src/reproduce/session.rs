@@ -1,4 +1,4 @@
-//! The runs of a reproduction: on all processors, with a bar when they take long, and ended by Ctrl-C.
+//! Executes the runs of a reproduction in parallel, with a progress bar and cancellation by Ctrl-C.
 
 use std::sync::mpsc::{Sender, channel};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -14,22 +14,22 @@ use crate::bar::Bar;
 use crate::interrupt::Interrupt;
 use crate::output;
 
-/// Why a reproduction has no findings.
+/// Why a reproduction ended without results.
 pub enum Halt {
-    /// A person stopped it.
+    /// The user interrupted it.
     Interrupted,
-    /// A run did not go to its end.
+    /// A run failed to complete.
     Broken(anyhow::Error),
 }
 
-/// What a reproduction may use.
+/// The settings of a reproduction and the means to execute its runs.
 pub struct Session<'a> {
     workbench: &'a Workbench,
     /// The seed of every run.
     pub seed: u64,
-    /// Are fewer and shorter runs wanted?
+    /// Whether `--quick` asks for fewer and shorter runs.
     pub quick: bool,
-    /// The only part that is wanted, of a reproduction that has several.
+    /// The selected part, if the user asked for only one.
     pub part: Option<String>,
     interrupt: Interrupt,
     bar: Bar,
@@ -40,9 +40,8 @@ impl<'a> Session<'a> {
         Self { workbench, seed, quick, part, interrupt: Interrupt::listen(), bar: Bar::new() }
     }
 
-    /// Runs an experiment as often as ordered, in the simulator and with the session's seed, or one as many after it as
-    /// the order's is after 1. Each run is told to a sink of its own; they come back in the order of the runs, however
-    /// many of them went on at once.
+    /// Simulates `experiment` once per run request, in parallel. A request with seed `n` uses the session's seed plus
+    /// `n - 1`. Each run sends its events to its own sink; the sinks are returned in the order of `runs`.
     pub fn measure<S: Sink + Send + 'static>(
         &self,
         experiment: &Experiment,
@@ -52,8 +51,8 @@ impl<'a> Session<'a> {
         measured.into_iter().map(|measured| measured.map_err(Halt::Broken)).collect()
     }
 
-    /// Does something with each of these, on all processors; `what` they are, in the singular. What comes of it stands in
-    /// their order.
+    /// Processes `jobs` in parallel on all cores and returns the results in the same order. `what` is the singular noun
+    /// for a job in the progress bar.
     pub fn each<T: Send, R: Send>(
         &self,
         jobs: Vec<T>,

@@ -1,4 +1,4 @@
-//! Findings for a person.
+//! Prints findings as text.
 
 use comfy_table::Cell as Written;
 

@@ -1,7 +1,7 @@
-//! A tree to a number, for one peer.
+//! Evaluates an expression tree to a number for one peer.
 
 use super::parse::{Binary, Function, Node, Spanned, Unary};
-use super::{Number, Wrong};
+use super::{ExpressionError, Number};
 
 /// The variables and their values.
 #[derive(Debug)]
@@ -45,14 +45,14 @@ enum Items<'a> {
 }
 
 /// The value of a node that stands for a number.
-pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, Wrong> {
+pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, ExpressionError> {
     match &at.node {
         Node::Number(number) => Ok(*number),
         Node::Variable(place) => Ok(scope.variables[*place].1),
         Node::Unary(operator, value) => unary(*operator, number(value, scope)?, at.start),
         Node::Binary(operator, pair) => {
             let (left, right) = (number(&pair[0], scope)?, number(&pair[1], scope)?);
-            binary(*operator, left, right).map_err(|message| Wrong::new(at.start, message))
+            binary(*operator, left, right).map_err(|message| ExpressionError::new(at.start, message))
         }
         Node::If(parts) => {
             let branch = if truth(number(&parts[0], scope)?) { &parts[1] } else { &parts[2] };
@@ -75,11 +75,13 @@ pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, Wrong> {
             items(&pair[0], scope)?.at(index, scope, pair[1].start)
         }
         Node::Call(function, arguments) => call(*function, arguments, at.start, scope),
-        Node::List(_) => Err(Wrong::new(at.start, "a list is no number; take one of it: [5, 3, 1][peerid % 3]")),
+        Node::List(_) => {
+            Err(ExpressionError::new(at.start, "a list is no number; take one of it: [5, 3, 1][peerid % 3]"))
+        }
     }
 }
 
-fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> Result<Number, Wrong> {
+fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> Result<Number, ExpressionError> {
     match (function, arguments) {
         (Function::Min | Function::Max, [one]) => items(one, scope)?.extreme(function, scope, at),
         (Function::Min | Function::Max, [_, ..]) => Items::Written(arguments).extreme(function, scope, at),
@@ -96,13 +98,17 @@ fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> 
             Number::Float(float) => Ok(Number::Int(float as i64)),
             other => Ok(Number::Int(whole(other))),
         },
-        (Function::Range, _) => Err(Wrong::new(at, "a range is no number; write for example: peerid in range(1, 6)")),
-        (_, arguments) => Err(Wrong::new(at, format!("this function does not take {} values", arguments.len()))),
+        (Function::Range, _) => {
+            Err(ExpressionError::new(at, "a range is no number; write for example: peerid in range(1, 6)"))
+        }
+        (_, arguments) => {
+            Err(ExpressionError::new(at, format!("this function does not take {} values", arguments.len())))
+        }
     }
 }
 
 /// The items of a node that stands for a list.
-fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, Wrong> {
+fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, ExpressionError> {
     match &at.node {
         Node::List(items) => Ok(Items::Written(items)),
         Node::If(parts) => items(if truth(number(&parts[0], scope)?) { &parts[1] } else { &parts[2] }, scope),
@@ -112,14 +118,19 @@ fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, Wrong> {
                 [end] => (0, end, 1),
                 [first, end] => (first, end, 1),
                 [first, end, step] if step != 0 => (first, end, step),
-                _ => return Err(Wrong::new(at.start, "range takes an end, a start and an end, or those and a step")),
+                _ => {
+                    return Err(ExpressionError::new(
+                        at.start,
+                        "range takes an end, a start and an end, or those and a step",
+                    ));
+                }
             };
             let (span, stride) = (i128::from(end) - i128::from(first), i128::from(step));
             let len = if (span > 0) == (step > 0) { (span.abs() + stride.abs() - 1) / stride.abs() } else { 0 };
             let len = i64::try_from(len).map_err(|_| too_large(at.start))?;
             Ok(Items::Range { first, step, len })
         }
-        _ => Err(Wrong::new(at.start, "expected a list such as [1, 2, 3] or range(1, 6)")),
+        _ => Err(ExpressionError::new(at.start, "expected a list such as [1, 2, 3] or range(1, 6)")),
     }
 }
 
@@ -131,7 +142,7 @@ impl Items<'_> {
         }
     }
 
-    fn contains(&self, value: Number, scope: &Scope) -> Result<bool, Wrong> {
+    fn contains(&self, value: Number, scope: &Scope) -> Result<bool, ExpressionError> {
         match *self {
             Items::Written(items) => {
                 for item in items {
@@ -153,11 +164,11 @@ impl Items<'_> {
     }
 
     /// The item at `index`; negative ones count from the end.
-    fn at(&self, index: i64, scope: &Scope, start: usize) -> Result<Number, Wrong> {
+    fn at(&self, index: i64, scope: &Scope, start: usize) -> Result<Number, ExpressionError> {
         let len = self.len();
         let place = if index < 0 { index.saturating_add(len) } else { index };
         if !(0..len).contains(&place) {
-            return Err(Wrong::new(start, format!("there is no item {index} in a list of {len}")));
+            return Err(ExpressionError::new(start, format!("there is no item {index} in a list of {len}")));
         }
         match *self {
             Items::Written(items) => number(&items[place as usize], scope),
@@ -165,13 +176,13 @@ impl Items<'_> {
         }
     }
 
-    fn extreme(&self, function: Function, scope: &Scope, start: usize) -> Result<Number, Wrong> {
+    fn extreme(&self, function: Function, scope: &Scope, start: usize) -> Result<Number, ExpressionError> {
         let better = |new: Number, old: Number| match function {
             Function::Min => float(new) < float(old),
             _ => float(new) > float(old),
         };
         match *self {
-            Items::Range { len: 0, .. } | Items::Written([]) => Err(Wrong::new(start, "the list is empty")),
+            Items::Range { len: 0, .. } | Items::Written([]) => Err(ExpressionError::new(start, "the list is empty")),
             Items::Range { first, step, len } => {
                 let (one, other) = (Number::Int(first), Number::Int(first + step * (len - 1)));
                 Ok(if better(other, one) { other } else { one })
@@ -187,10 +198,10 @@ impl Items<'_> {
         }
     }
 
-    fn sum(&self, scope: &Scope, start: usize) -> Result<Number, Wrong> {
+    fn sum(&self, scope: &Scope, start: usize) -> Result<Number, ExpressionError> {
         match *self {
             Items::Written(items) => items.iter().try_fold(Number::Int(0), |sum, item| {
-                binary(Binary::Add, sum, number(item, scope)?).map_err(|message| Wrong::new(start, message))
+                binary(Binary::Add, sum, number(item, scope)?).map_err(|message| ExpressionError::new(start, message))
             }),
             Items::Range { first, step, len } => {
                 let (first, step, len) = (i128::from(first), i128::from(step), i128::from(len));
@@ -202,12 +213,12 @@ impl Items<'_> {
     }
 }
 
-fn unary(operator: Unary, value: Number, at: usize) -> Result<Number, Wrong> {
+fn unary(operator: Unary, value: Number, at: usize) -> Result<Number, ExpressionError> {
     match (operator, value) {
         (Unary::Not, value) => Ok(Number::Bool(!truth(value))),
         (Unary::Minus, Number::Float(float)) => Ok(Number::Float(-float)),
         (Unary::Plus, Number::Float(float)) => Ok(Number::Float(float)),
-        (Unary::Invert, Number::Float(_)) => Err(Wrong::new(at, "~ needs a whole number")),
+        (Unary::Invert, Number::Float(_)) => Err(ExpressionError::new(at, "~ needs a whole number")),
         (Unary::Minus, value) => whole(value).checked_neg().map(Number::Int).ok_or_else(|| too_large(at)),
         (Unary::Plus, value) => Ok(Number::Int(whole(value))),
         (Unary::Invert, value) => Ok(Number::Int(!whole(value))),
@@ -273,13 +284,13 @@ fn floats(operator: Binary, left: f64, right: f64) -> Result<Number, String> {
 
 const TOO_LARGE: &str = "the number becomes too large";
 
-fn too_large(at: usize) -> Wrong {
-    Wrong::new(at, TOO_LARGE)
+fn too_large(at: usize) -> ExpressionError {
+    ExpressionError::new(at, TOO_LARGE)
 }
 
-fn int(at: &Spanned, scope: &Scope) -> Result<i64, Wrong> {
+fn int(at: &Spanned, scope: &Scope) -> Result<i64, ExpressionError> {
     match number(at, scope)? {
-        Number::Float(_) => Err(Wrong::new(at.start, "expected a whole number; use // or int()")),
+        Number::Float(_) => Err(ExpressionError::new(at.start, "expected a whole number; use // or int()")),
         other => Ok(whole(other)),
     }
 }

@@ -1,6 +1,6 @@
-//! Text to tokens.
+//! The lexer of per-peer expressions.
 
-use super::Wrong;
+use super::ExpressionError;
 
 /// A token and where it stands, in bytes.
 #[derive(Clone, Copy, Debug, PartialEq)]
@@ -26,7 +26,7 @@ const OPERATORS: [&str; 27] = [
 ];
 
 /// All tokens of `source`, with [`Kind::End`] last.
-pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, Wrong> {
+pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, ExpressionError> {
     let mut tokens = Vec::new();
     let mut start = 0;
     while let Some(first) = source[start..].chars().next() {
@@ -45,11 +45,11 @@ pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, Wrong> {
                 (Kind::Name, run(rest, |c| c.is_ascii_alphanumeric() || c == '_'))
             }
             '"' | '\'' => {
-                return Err(Wrong::new(start, "text has no place here: the value is a number"));
+                return Err(ExpressionError::new(start, "text has no place here: the value is a number"));
             }
             _ => match OPERATORS.iter().find(|operator| rest.starts_with(**operator)) {
                 Some(operator) => (Kind::Operator, operator.len()),
-                None => return Err(Wrong::new(start, format!("\"{first}\" means nothing here"))),
+                None => return Err(ExpressionError::new(start, format!("\"{first}\" means nothing here"))),
             },
         };
         tokens.push(Token { kind, text: &rest[..len], start });

@@ -1,8 +1,8 @@
-//! Expressions over `peerid`, such as `100 if peerid == 1 else 0`: a number for each peer.
+//! Per-peer numeric expressions over `peerid`, such as `100 if peerid == 1 else 0`.
 //!
-//! They are Starlark's expressions without anything that could grow: no loops, no strings, no calls but
-//! of a few functions on numbers. So one evaluation costs at most as much as the text is long, and a
-//! million peers take a fraction of a second; there is nothing to time out.
+//! The language is a subset of Starlark's expressions: no loops, no strings, and only a few numeric functions.
+//! Evaluation is therefore linear in the length of the text, takes a fraction of a second for a million peers, and
+//! needs no timeout.
 
 mod evaluate;
 mod lexer;
@@ -35,15 +35,15 @@ pub(crate) enum Number {
     Bool(bool),
 }
 
-/// What is wrong, and at which byte of the text.
+/// An error message and its byte offset in the expression.
 #[derive(Debug)]
-pub(crate) struct Wrong {
+pub(crate) struct ExpressionError {
     at: usize,
     message: String,
     next: Option<String>,
 }
 
-impl Wrong {
+impl ExpressionError {
     fn new(at: usize, message: impl Into<String>) -> Self {
         Self { at, message: message.into(), next: None }
     }
@@ -89,12 +89,12 @@ impl Expression {
 
     fn value(&mut self, peerid: u32) -> Result<u64, Problem> {
         self.scope.bind("peerid", Number::Int(i64::from(peerid)));
-        let said = |wrong: Wrong| {
+        let said = |wrong: ExpressionError| {
             let message = format!("{} (for peerid {peerid})", wrong.message);
-            problem(&self.source, Wrong { message, ..wrong })
+            problem(&self.source, ExpressionError { message, ..wrong })
         };
         let number = evaluate::number(&self.root, &self.scope).map_err(said)?;
-        count(number).map_err(|message| said(Wrong::new(self.root.start, message)))
+        count(number).map_err(|message| said(ExpressionError::new(self.root.start, message)))
     }
 }
 
@@ -113,7 +113,7 @@ fn count(number: Number) -> Result<u64, String> {
 }
 
 /// Turns a byte offset into line and column.
-fn problem(source: &str, wrong: Wrong) -> Problem {
+fn problem(source: &str, wrong: ExpressionError) -> Problem {
     let before = &source[..source.floor_char_boundary(wrong.at)];
     let line = before.matches('\n').count() + 1;
     let column = before.rsplit('\n').next().unwrap_or("").chars().count() + 1;

@@ -1,8 +1,8 @@
-//! Tokens to a tree, by operator precedence as in Starlark (Python's, without chained comparisons).
+//! An operator-precedence parser with Starlark's precedences (Python's, without chained comparisons).
 
 use super::evaluate::Scope;
 use super::lexer::{Kind, Token, tokens};
-use super::{Number, Wrong};
+use super::{ExpressionError, Number};
 
 /// How deep brackets, conditions and prefix operators may stand in each other.
 const DEPTH_MAX: usize = 60;
@@ -116,11 +116,13 @@ const BINARY: [(&str, Binary, u8); 17] = [
 const COMPARISON: u8 = 1;
 
 /// Parses all of `source`; variables are looked up in `scope`.
-pub(super) fn parse(source: &str, scope: &mut Scope) -> Result<Spanned, Wrong> {
+pub(super) fn parse(source: &str, scope: &mut Scope) -> Result<Spanned, ExpressionError> {
     let tokens = tokens(source)?;
     if let Some(unbounded) = tokens.iter().find(|token| matches!(token.text, "for" | "while" | "lambda" | "def")) {
-        let wrong =
-            Wrong::new(unbounded.start, format!("there is no \"{}\" here: no loops, no functions", unbounded.text));
+        let wrong = ExpressionError::new(
+            unbounded.start,
+            format!("there is no \"{}\" here: no loops, no functions", unbounded.text),
+        );
         return Err(wrong.next(EXAMPLE));
     }
     let mut parser = Parser { tokens, place: 0, depth: 0, scope };
@@ -158,7 +160,7 @@ impl<'a> Parser<'a, '_> {
     }
 
     /// `value if condition else other`, the loosest of all.
-    fn test(&mut self) -> Result<Spanned, Wrong> {
+    fn test(&mut self) -> Result<Spanned, ExpressionError> {
         self.deeper(|parser| {
             let value = parser.or()?;
             let start = value.start;
@@ -169,14 +171,14 @@ impl<'a> Parser<'a, '_> {
             let holds = parser.or()?;
             if !parser.eat("else") {
                 let at = if parser.peek().kind == Kind::End { condition.start } else { parser.peek().start };
-                return Err(Wrong::new(at, "\"if\" needs an \"else\"").next(EXAMPLE));
+                return Err(ExpressionError::new(at, "\"if\" needs an \"else\"").next(EXAMPLE));
             }
             let other = parser.test()?;
             Ok(Spanned { node: Node::If(Box::new([holds, value, other])), start })
         })
     }
 
-    fn or(&mut self) -> Result<Spanned, Wrong> {
+    fn or(&mut self) -> Result<Spanned, ExpressionError> {
         let mut left = self.and()?;
         while self.eat("or") {
             let start = left.start;
@@ -185,7 +187,7 @@ impl<'a> Parser<'a, '_> {
         Ok(left)
     }
 
-    fn and(&mut self) -> Result<Spanned, Wrong> {
+    fn and(&mut self) -> Result<Spanned, ExpressionError> {
         let mut left = self.not()?;
         while self.eat("and") {
             let start = left.start;
@@ -194,7 +196,7 @@ impl<'a> Parser<'a, '_> {
         Ok(left)
     }
 
-    fn not(&mut self) -> Result<Spanned, Wrong> {
+    fn not(&mut self) -> Result<Spanned, ExpressionError> {
         let start = self.peek().start;
         if !self.eat("not") {
             return self.binary(COMPARISON);
@@ -204,7 +206,7 @@ impl<'a> Parser<'a, '_> {
     }
 
     /// Operators that bind at least as tightly as `least`.
-    fn binary(&mut self, least: u8) -> Result<Spanned, Wrong> {
+    fn binary(&mut self, least: u8) -> Result<Spanned, ExpressionError> {
         let mut left = self.unary()?;
         let mut compared = false;
         loop {
@@ -219,7 +221,7 @@ impl<'a> Parser<'a, '_> {
             let Some(binds) = binds.filter(|&binds| binds >= least) else { return Ok(left) };
             if binds == COMPARISON && std::mem::replace(&mut compared, true) {
                 let message = format!("a second comparison \"{}\" cannot follow the first", token.text);
-                return Err(Wrong::new(token.start, message).next("write: 1 <= peerid and peerid <= 5"));
+                return Err(ExpressionError::new(token.start, message).next("write: 1 <= peerid and peerid <= 5"));
             }
             self.place += 1 + usize::from(membership == Some(true));
             let pair = Box::new([left, self.deeper(|parser| parser.binary(binds + 1))?]);
@@ -232,7 +234,7 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    fn unary(&mut self) -> Result<Spanned, Wrong> {
+    fn unary(&mut self) -> Result<Spanned, ExpressionError> {
         let token = self.peek();
         let operator = match token.text {
             "-" => Unary::Minus,
@@ -245,7 +247,7 @@ impl<'a> Parser<'a, '_> {
         Ok(Spanned { node: Node::Unary(operator, Box::new(inner)), start: token.start })
     }
 
-    fn postfix(&mut self) -> Result<Spanned, Wrong> {
+    fn postfix(&mut self) -> Result<Spanned, ExpressionError> {
         let mut value = self.atom()?;
         loop {
             let token = self.peek();
@@ -258,7 +260,7 @@ impl<'a> Parser<'a, '_> {
                     value = Spanned { node: Node::Index(Box::new([value, index])), start };
                 }
                 "**" => {
-                    let wrong = Wrong::new(token.start, "there is no ** here");
+                    let wrong = ExpressionError::new(token.start, "there is no ** here");
                     return Err(wrong.next("write peerid * peerid, or 1 << peerid for a power of two"));
                 }
                 _ => return Ok(value),
@@ -266,13 +268,15 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    fn atom(&mut self) -> Result<Spanned, Wrong> {
+    fn atom(&mut self) -> Result<Spanned, ExpressionError> {
         let token = self.peek();
         let start = token.start;
         let node = match (token.kind, token.text) {
             (Kind::Number, text) => {
                 self.advance();
-                Node::Number(number(text).ok_or_else(|| Wrong::new(start, format!("\"{text}\" is no number")))?)
+                Node::Number(
+                    number(text).ok_or_else(|| ExpressionError::new(start, format!("\"{text}\" is no number")))?,
+                )
             }
             (Kind::Operator, "(") => return self.brackets(),
             (Kind::Operator, "[") => {
@@ -287,7 +291,7 @@ impl<'a> Parser<'a, '_> {
     }
 
     /// `(value)`, or a tuple, which is a list here.
-    fn brackets(&mut self) -> Result<Spanned, Wrong> {
+    fn brackets(&mut self) -> Result<Spanned, ExpressionError> {
         let open = self.advance();
         if self.peek().text == ")" {
             return Err(self.expected_expression());
@@ -304,13 +308,13 @@ impl<'a> Parser<'a, '_> {
         Ok(Spanned { node: Node::List(items), start: open.start })
     }
 
-    fn name(&mut self) -> Result<Spanned, Wrong> {
+    fn name(&mut self) -> Result<Spanned, ExpressionError> {
         let token = self.advance();
         let open = self.peek();
         if open.text == "(" {
             let Some((_, function)) = FUNCTIONS.iter().find(|(name, _)| *name == token.text) else {
                 let known = FUNCTIONS.map(|(name, _)| name).join(", ");
-                let wrong = Wrong::new(token.start, format!("there is no function \"{}\"", token.text));
+                let wrong = ExpressionError::new(token.start, format!("there is no function \"{}\"", token.text));
                 return Err(wrong.next(format!("there are: {known}")));
             };
             self.advance();
@@ -318,7 +322,7 @@ impl<'a> Parser<'a, '_> {
             return Ok(Spanned { node: Node::Call(*function, arguments), start: token.start });
         }
         let place = self.scope.find(token.text).ok_or_else(|| {
-            let wrong = Wrong::new(token.start, format!("there is no variable \"{}\"", token.text));
+            let wrong = ExpressionError::new(token.start, format!("there is no variable \"{}\"", token.text));
             match self.scope.names() {
                 names if names.is_empty() => wrong.next("write a number"),
                 names => wrong.next(format!("there is: {names}")),
@@ -327,7 +331,7 @@ impl<'a> Parser<'a, '_> {
         Ok(Spanned { node: Node::Variable(place), start: token.start })
     }
 
-    fn items(&mut self, end: &str, open: Token<'a>) -> Result<Vec<Spanned>, Wrong> {
+    fn items(&mut self, end: &str, open: Token<'a>) -> Result<Vec<Spanned>, ExpressionError> {
         let mut items = Vec::new();
         loop {
             if self.eat(end) {
@@ -341,32 +345,32 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    fn close(&mut self, end: &str, open: Token<'a>) -> Result<(), Wrong> {
+    fn close(&mut self, end: &str, open: Token<'a>) -> Result<(), ExpressionError> {
         let token = self.peek();
         match token.kind {
             _ if self.eat(end) => Ok(()),
-            Kind::End => Err(Wrong::new(open.start, format!("\"{}\" is never closed", open.text))),
-            _ => Err(Wrong::new(token.start, format!("expected \"{end}\", not \"{}\"", token.text))),
+            Kind::End => Err(ExpressionError::new(open.start, format!("\"{}\" is never closed", open.text))),
+            _ => Err(ExpressionError::new(token.start, format!("expected \"{end}\", not \"{}\"", token.text))),
         }
     }
 
     /// Where a value should stand and none does: points at what came before, for that is unfinished.
-    fn expected_expression(&self) -> Wrong {
+    fn expected_expression(&self) -> ExpressionError {
         let token = self.peek();
         let Some(before) = self.place.checked_sub(1).map(|place| self.tokens[place]) else {
             let message = match token.kind {
                 Kind::End => "expected an expression".to_string(),
                 _ => format!("expected an expression before \"{}\"", token.text),
             };
-            return Wrong::new(token.start, message).next(EXAMPLE);
+            return ExpressionError::new(token.start, message).next(EXAMPLE);
         };
-        Wrong::new(before.start, format!("expected an expression after \"{}\"", before.text)).next(EXAMPLE)
+        ExpressionError::new(before.start, format!("expected an expression after \"{}\"", before.text)).next(EXAMPLE)
     }
 
     /// A whole expression stands there, and then something more.
-    fn surplus(&self) -> Wrong {
+    fn surplus(&self) -> ExpressionError {
         let token = self.peek();
-        let wrong = Wrong::new(token.start, format!("\"{}\" cannot stand here", token.text));
+        let wrong = ExpressionError::new(token.start, format!("\"{}\" cannot stand here", token.text));
         match token.text {
             "=" => wrong.next("to compare, write =="),
             "else" => wrong.next("an \"if\" comes first; ".to_string() + EXAMPLE),
@@ -375,10 +379,10 @@ impl<'a> Parser<'a, '_> {
         }
     }
 
-    fn deeper<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, Wrong>) -> Result<T, Wrong> {
+    fn deeper<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, ExpressionError>) -> Result<T, ExpressionError> {
         if self.depth == DEPTH_MAX {
             let message = format!("more than {DEPTH_MAX} levels stand in each other");
-            return Err(Wrong::new(self.peek().start, message));
+            return Err(ExpressionError::new(self.peek().start, message));
         }
         self.depth += 1;
         let parsed = parse(self);

@@ -1,4 +1,4 @@
-//! Expressions: what they mean, what they refuse, and that nothing in them can grow.
+//! Tests of expressions: semantics, rejected input, and bounded cost.
 
 use super::{COUNT_MAX, Expression, fuzz_expression};
 use proptest::prelude::*;

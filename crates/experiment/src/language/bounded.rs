@@ -1,4 +1,4 @@
-//! Starlark's growing operations, with a bound: they stand in for its own in experiment files.
+//! Size-bounded replacements for the Starlark operations that can grow a value.
 
 use std::collections::HashMap;
 

@@ -1,4 +1,4 @@
-//! The one call that says what an experiment is.
+//! The `experiment()` call, which defines an experiment.
 #![allow(clippy::too_many_arguments, reason = "they are named by who writes the experiment")]
 
 use starlark::environment::GlobalsBuilder;

@@ -1,4 +1,4 @@
-//! What an experiment file is made of: plain data, wrapped so that Starlark can carry it.
+//! The plain data of an experiment file, wrapped as Starlark values.
 
 use std::cell::RefCell;
 

@@ -1,4 +1,4 @@
-//! Runs an experiment file and takes out what it says.
+//! Evaluates an experiment file and extracts its definition.
 
 use std::collections::BTreeMap;
 use std::sync::OnceLock;
@@ -13,7 +13,7 @@ use starlark::values::structs::{AllocStruct, StructRef};
 use starlark::values::{Heap, Value};
 
 use super::data::{Parts, Stop};
-use super::{bounded, call, functions, guard, read};
+use super::{bounded, call, functions, precheck, read};
 use crate::{Parameter, Problem};
 
 /// Steps (function calls and loop turns) that a file may take; looked at every thousand.
@@ -39,9 +39,9 @@ pub(crate) struct Definition {
     pub(crate) check: Vec<String>,
 }
 
-/// What an experiment says that may depend on the values of its parameters.
+/// The fields of an experiment that may depend on its parameter values.
 #[derive(Clone, Debug)]
-pub(crate) struct World {
+pub(crate) struct Scenario {
     pub(crate) network: Parts,
     pub(crate) topology: Option<Topology>,
     pub(crate) disk: Option<Disk>,
@@ -67,7 +67,7 @@ pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
 }
 
 /// Runs the file and returns what holds for these values of its parameters.
-pub(crate) fn world(file: &str, source: &str, values: &BTreeMap<String, Resolved>) -> Result<World, Problem> {
+pub(crate) fn world(file: &str, source: &str, values: &BTreeMap<String, Resolved>) -> Result<Scenario, Problem> {
     run(file, source, |eval, said| {
         let heap = eval.heap();
         let values = heap.alloc(AllocStruct(values.iter().map(|(name, value)| (name.as_str(), value_of(value, heap)))));
@@ -76,7 +76,7 @@ pub(crate) fn world(file: &str, source: &str, values: &BTreeMap<String, Resolved
             let value = if read::is_function(value) { eval.eval_function(value, &[values], &[])? } else { value };
             Ok(Some(value).filter(|value| !value.is_none()))
         };
-        Ok(World {
+        Ok(Scenario {
             network: read_as("network", of("network")?, read::network)?.unwrap_or_default(),
             topology: read_as("topology", of("topology")?, read::topology)?,
             disk: read_as("disk", of("disk")?, read::disk)?,
@@ -100,7 +100,7 @@ fn run<R: Send>(
         enable_top_level_stmt: true,
         ..Dialect::Standard
     };
-    guard::check(file, source, &dialect)?;
+    precheck::check(file, source, &dialect)?;
     let evaluate = move || -> starlark::Result<Option<R>> {
         let mut ast = AstModule::parse(file, source.into(), &dialect)?;
         bounded::replace_operators(&mut ast);

@@ -1,4 +1,4 @@
-//! The functions that an experiment file may call, besides Starlark's own.
+//! The built-in functions of experiment files, in addition to Starlark's own.
 
 use rumormill_core::plan::{Churn, Disk, DiskFate, Fault, Latency, Peers, Timed};
 use rumormill_core::{Duration, MAX_PEERS, Parameters, Topology};

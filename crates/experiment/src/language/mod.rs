@@ -1,16 +1,16 @@
-//! Experiment files: Starlark that says what to run, and can do nothing else.
+//! The experiment language: sandboxed Starlark that only describes a run.
 //!
-//! There is no `load`, no printing, no file, no network. Steps, depth, memory, the file's size and every
-//! growing operation have a bound. Fields that depend on a parameter's value are functions of the
-//! parameters, as in `faults = lambda p: [at("3s", crash(p.peers))]`.
+//! There is no `load`, printing, file access or network access. Steps, depth, memory, file size and every operation
+//! that grows a value are bounded. A field that depends on a parameter is a function of the parameters, as in
+//! `faults = lambda p: [at("3s", crash(p.peers))]`.
 
 mod bounded;
 mod call;
 mod data;
 mod evaluate;
 mod functions;
-mod guard;
+mod precheck;
 mod read;
 
 pub(crate) use data::{LatencyPart, Parts, Stop, matrix};
-pub(crate) use evaluate::{World, define, world};
+pub(crate) use evaluate::{Scenario, define, world};

@@ -1,4 +1,4 @@
-//! Starlark values to data, with errors that say what was expected.
+//! Converts Starlark values to Rust data, with errors that name the expected type.
 
 use rumormill_core::plan::{Churn, Conditions, Disk, Peers, Regions, Timed};
 use rumormill_core::{Duration, Topology};

@@ -1,6 +1,6 @@
-//! Runs beside each other: totals, what was asked differently, and the first event that differs.
+//! Compares runs: their totals, their differing settings, and the first event at which they diverge.
 
-mod asked;
+mod settings;
 mod totals;
 
 use rumormill_trace::{Aligned, Meter, Run};
@@ -9,7 +9,7 @@ use serde::Serialize;
 use crate::view::RunLine;
 use crate::view::log::LogLine;
 
-pub use asked::Asked;
+pub use settings::SettingDiff;
 pub use totals::Total;
 
 /// Runs that are compared at once, at most.
@@ -32,7 +32,7 @@ pub struct Compared {
     /// How the events of each of the other runs were put beside those of the first.
     pub aligned: Vec<Aligned>,
     /// What was asked that is not the same for all.
-    pub parameters: Vec<Asked>,
+    pub parameters: Vec<SettingDiff>,
     /// Sentences about what was not compared, and why.
     pub notes: Vec<String>,
 }
@@ -69,7 +69,7 @@ pub fn compare(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Compared {
         differences: Vec::new(),
         same: Vec::new(),
         aligned: Vec::new(),
-        parameters: asked::differing(runs),
+        parameters: settings::differing(runs),
         notes: Vec::new(),
     };
     let Some(((_, first), others)) = runs.split_first() else { return compared };
@@ -94,3 +94,7 @@ pub fn compare(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Compared {
     compared.difference = compared.differences.iter().flatten().next().cloned();
     compared
 }
+
+/// The former name of [`SettingDiff`].
+#[deprecated(note = "renamed to `SettingDiff`")]
+pub type Asked = SettingDiff;

@@ -1,4 +1,4 @@
-//! Figures of runs, side by side.
+//! The totals of compared runs.
 
 use std::collections::BTreeSet;
 

@@ -1,5 +1,4 @@
-//! Exploring many seeds, as pages see it: a letter a seed, the first failing one made smaller, recorded and
-//! kept.
+//! The exploration job: reports one status letter per seed, then shrinks, records and saves the first failure.
 
 use std::path::PathBuf;
 use std::sync::atomic::Ordering;
@@ -22,10 +21,10 @@ const NOT_YET: u8 = b'.';
 pub(crate) struct Exploring {
     values: Values,
     seeds: (u64, u64),
-    told: Mutex<Told>,
+    told: Mutex<ExploreStatus>,
 }
 
-struct Told {
+struct ExploreStatus {
     outcomes: Vec<u8>,
     done: u64,
     shrink: Option<Shrink>,
@@ -51,7 +50,7 @@ impl Exploring {
     /// An exploration of these seeds, at most [`SEEDS_MAX`], that has not begun.
     pub(crate) fn new(values: Values, seeds: (u64, u64)) -> Self {
         let count = usize::try_from((seeds.1 - seeds.0).saturating_add(1).min(SEEDS_MAX)).unwrap_or(0);
-        let told = Told { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None };
+        let told = ExploreStatus { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None };
         Self { values, seeds, told: Mutex::new(told) }
     }
 
@@ -65,16 +64,16 @@ impl Exploring {
     ///
     /// # Errors
     /// Says why it could not go on.
-    pub(crate) fn go(&self, job: &Job, bench: &Workbench, order: &Order, places: &Places) -> Result<(), String> {
+    pub(crate) fn go(&self, job: &Job, workbench: &Workbench, order: &Order, places: &Places) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
         let search = Search { seeds, threads: super::threads(), folder: &places.experiments, all: true };
-        let found = bench.explore(order, &search, |step| self.hear(step), job.cancel());
+        let found = workbench.explore(order, &search, |step| self.hear(step), job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
         if let Some(shrink) = &mut self.lock().shrink {
             shrink.is_over = true;
         }
         if let Some(failure) = found.failure {
-            self.show(job, bench, &failure, places);
+            self.show(job, workbench, &failure, places);
         }
         Ok(())
     }
@@ -97,13 +96,13 @@ impl Exploring {
     }
 
     /// Records the small run, so that it can be opened at the event that shows what is wrong.
-    fn show(&self, job: &Job, bench: &Workbench, failure: &Failure, places: &Places) {
+    fn show(&self, job: &Job, workbench: &Workbench, failure: &Failure, places: &Places) {
         let order = Order {
             seed: failure.seed,
             record: Some(places.runs.clone()),
             ..Order::new(failure.file.display().to_string())
         };
-        let file = bench.resolve(order).ok().and_then(|resolved| bench.wait_for(resolved, job.cancel()));
+        let file = workbench.resolve(order).ok().and_then(|resolved| workbench.wait_for(resolved, job.cancel()));
         let violation = file.as_ref().and_then(|file| file.violations.first());
         let text = match (violation, failure.outcome) {
             (Some(violation), _) => format!("{}: {}", violation.property, violation.text),
@@ -147,7 +146,7 @@ impl Exploring {
         })
     }
 
-    fn lock(&self) -> MutexGuard<'_, Told> {
+    fn lock(&self) -> MutexGuard<'_, ExploreStatus> {
         self.told.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }

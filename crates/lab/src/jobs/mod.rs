@@ -1,7 +1,7 @@
-//! Work that takes a while and that pages look in on: exploring many seeds, sweeping a parameter.
+//! Background jobs that the page polls: seed exploration and parameter sweeps.
 //!
-//! A job has a thread of its own, on which it works as the command line would. It is told to stop by a
-//! flag; its state is looked at under a lock that is held for moments only.
+//! Each job runs on its own thread and does the same work as the command line. A flag cancels it, and its state is
+//! behind a lock that is held only briefly.
 
 pub(crate) mod explore;
 pub(crate) mod sweep;
@@ -22,19 +22,19 @@ pub(crate) const LIVE_MAX: usize = 4;
 /// The most jobs that are remembered; the oldest that has ended is forgotten.
 pub(crate) const KEPT_MAX: usize = 16;
 
-/// There are as many jobs as may be at once.
+/// The limit on concurrent jobs is reached.
 #[derive(Debug, thiserror::Error)]
 #[error("{LIVE_MAX} jobs are at work, and no more can be at once")]
-pub(crate) struct Full;
+pub(crate) struct TooManyJobs;
 
 /// The jobs of a lab.
 #[derive(Default)]
 pub(crate) struct Jobs {
-    known: Mutex<Known>,
+    known: Mutex<JobTable>,
 }
 
 #[derive(Default)]
-struct Known {
+struct JobTable {
     count: u64,
     jobs: BTreeMap<u64, Arc<Job>>,
 }
@@ -45,13 +45,13 @@ pub(crate) struct Job {
     experiment: String,
     started: String,
     cancel: AtomicBool,
-    standing: Mutex<Standing>,
+    status: Mutex<JobStatus>,
     /// What it is about.
     pub(crate) work: Work,
 }
 
-/// How a job stands.
-struct Standing {
+/// The current status of a job.
+struct JobStatus {
     state: State,
     error: Option<String>,
 }
@@ -101,11 +101,11 @@ impl Jobs {
         experiment: String,
         work: Work,
         go: impl FnOnce(&Job) -> Result<(), String> + Send + 'static,
-    ) -> Result<Arc<Job>, Full> {
+    ) -> Result<Arc<Job>, TooManyJobs> {
         let job = {
             let mut known = self.lock();
             if known.jobs.values().filter(|job| job.state() == State::Running).count() >= LIVE_MAX {
-                return Err(Full);
+                return Err(TooManyJobs);
             }
             known.forget_old();
             known.count += 1;
@@ -147,12 +147,12 @@ impl Jobs {
         self.lock().jobs.values().all(|job| job.state() != State::Running)
     }
 
-    fn lock(&self) -> MutexGuard<'_, Known> {
+    fn lock(&self) -> MutexGuard<'_, JobTable> {
         self.known.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
-impl Known {
+impl JobTable {
     /// Makes room for one more.
     fn forget_old(&mut self) {
         let over: Vec<u64> =
@@ -169,7 +169,7 @@ impl Job {
             experiment,
             started: humantime::format_rfc3339_seconds(SystemTime::now()).to_string(),
             cancel: AtomicBool::new(false),
-            standing: Mutex::new(Standing { state: State::Running, error: None }),
+            status: Mutex::new(JobStatus { state: State::Running, error: None }),
             work,
         }
     }
@@ -186,12 +186,12 @@ impl Job {
 
     /// How far it is.
     pub(crate) fn state(&self) -> State {
-        self.standing().state
+        self.status().state
     }
 
     /// Why it could not go on.
     pub(crate) fn error(&self) -> Option<String> {
-        self.standing().error.clone()
+        self.status().error.clone()
     }
 
     /// Tells it to stop; it does so a moment later.
@@ -206,13 +206,13 @@ impl Job {
 
     fn end(&self, done: Result<(), String>) {
         let is_whole = done.is_ok() && !self.cancel.load(Ordering::SeqCst);
-        let mut standing = self.standing();
-        standing.state = if is_whole { State::Ended } else { State::Stopped };
-        standing.error = done.err();
+        let mut status = self.status();
+        status.state = if is_whole { State::Ended } else { State::Stopped };
+        status.error = done.err();
     }
 
-    fn standing(&self) -> MutexGuard<'_, Standing> {
-        self.standing.lock().unwrap_or_else(PoisonError::into_inner)
+    fn status(&self) -> MutexGuard<'_, JobStatus> {
+        self.status.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
     fn line(&self) -> Line {

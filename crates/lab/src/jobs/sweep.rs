@@ -1,4 +1,4 @@
-//! A sweep, as pages see it: every point with what was measured so far.
+//! The sweep job: reports every point with the measurements so far.
 
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
@@ -33,9 +33,9 @@ impl Sweeping {
     ///
     /// # Errors
     /// Says why it could not go on.
-    pub(crate) fn go(&self, job: &Job, bench: &Workbench) -> Result<(), String> {
+    pub(crate) fn go(&self, job: &Job, workbench: &Workbench) -> Result<(), String> {
         let hear = |run: &RunOfSweep| self.lock().push(run.clone());
-        bench.sweep(&self.sweep, super::threads(), hear, job.cancel()).map_err(|problems| problems.to_string())?;
+        workbench.sweep(&self.sweep, super::threads(), hear, job.cancel()).map_err(|problems| problems.to_string())?;
         Ok(())
     }
 

@@ -1,4 +1,4 @@
-//! A run that is a network elsewhere: from joining it to its end.
+//! Follows a joined external network as a live run, until it ends.
 
 use std::cell::{RefCell, RefMut};
 use std::rc::Rc;
@@ -12,10 +12,10 @@ use rumormill_trace::RunFile;
 use tokio::sync::Notify;
 use tokio::time::MissedTickBehavior;
 
-use super::{About, Network};
-use crate::bench::Bench;
-use crate::told::Told;
-use rumormill_run::{InTime, WAIT};
+use super::{Network, NetworkInfo};
+use crate::external_run::ExternalRun;
+use crate::run_manager::RunManager;
+use rumormill_run::{REORDER_WINDOW, ReorderBuffer};
 
 /// How often a run's clock is shown, and events that have waited for earlier ones go on.
 const TICK: Duration = Duration::from_millis(50);
@@ -33,8 +33,8 @@ pub enum JoinError {
 }
 
 /// Joins a network; returns the id of its run. Writes files: not for a thread that others wait for.
-pub(crate) fn join(bench: &Bench, network: Box<dyn Network>) -> Result<String, JoinError> {
-    let About { name, title, facts, recorded_max } = network.about();
+pub(crate) fn join(manager: &RunManager, network: Box<dyn Network>) -> Result<String, JoinError> {
+    let NetworkInfo { name, title, facts, recorded_max } = network.about();
     let facts = facts.into_iter().map(|(name, fact)| (name.to_string(), fact.into()));
     let file = RunFile {
         experiment: name.into(),
@@ -44,8 +44,8 @@ pub(crate) fn join(bench: &Bench, network: Box<dyn Network>) -> Result<String, J
         ..RunFile::default()
     };
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
-    let told = Told::begin(bench, file, true).map_err(|error| JoinError::Run(error.to_string()))?;
-    let run = Arc::clone(told.run());
+    let external = ExternalRun::begin(manager, file, true).map_err(|error| JoinError::Run(error.to_string()))?;
+    let run = Arc::clone(external.run());
     let id = run.view.lock().run().id.clone();
     let stopped = Arc::new(Notify::new());
     run.on_stop({
@@ -53,25 +53,25 @@ pub(crate) fn join(bench: &Bench, network: Box<dyn Network>) -> Result<String, J
         move || stopped.notify_one()
     });
     let thread = std::thread::Builder::new().name("hears a network".into());
-    let thread = thread.spawn(move || runtime.block_on(follow(network, told, &stopped)));
+    let thread = thread.spawn(move || runtime.block_on(follow(network, external, &stopped)));
     thread.inspect_err(|error| run.fail(error.to_string()))?;
     Ok(id)
 }
 
-/// Takes what is heard of a network. Clones are the same one.
+/// Receives the events of a joined network. Clones share the same state.
 #[derive(Clone)]
-pub struct Ear(Rc<RefCell<Heard>>);
+pub struct NetworkSink(Rc<RefCell<SinkState>>);
 
-struct Heard {
-    told: Told,
+struct SinkState {
+    external: ExternalRun,
     began: SystemTime,
-    in_time: InTime,
+    reorder_buffer: ReorderBuffer,
 }
 
-impl Ear {
-    fn new(told: Told) -> Self {
-        let began = SystemTime::now() - told.now().since(Instant::ZERO);
-        Self(Rc::new(RefCell::new(Heard { told, began, in_time: InTime::default() })))
+impl NetworkSink {
+    fn new(external: ExternalRun) -> Self {
+        let began = SystemTime::now() - external.now().since(Instant::ZERO);
+        Self(Rc::new(RefCell::new(SinkState { external, began, reorder_buffer: ReorderBuffer::default() })))
     }
 
     /// When the run's clock showed 0.
@@ -82,48 +82,48 @@ impl Ear {
 
     /// A statechart that peers follow: those whose events have its name as their community.
     pub fn publish(&self, chart: &Chart) {
-        self.heard().told.publish(chart);
+        self.heard().external.publish(chart);
     }
 
-    fn heard(&self) -> RefMut<'_, Heard> {
+    fn heard(&self) -> RefMut<'_, SinkState> {
         self.0.borrow_mut()
     }
 
     /// Time goes by.
     fn tick(&self) {
         let heard = &mut *self.heard();
-        let until = heard.told.now().since(Instant::ZERO).saturating_sub(WAIT);
+        let until = heard.external.now().since(Instant::ZERO).saturating_sub(REORDER_WINDOW);
         heard.pass_on(Instant::ZERO + until);
-        heard.told.tick();
+        heard.external.tick();
     }
 
     fn end(&self, outcome: Outcome, error: Option<String>) {
         let heard = &mut *self.heard();
         heard.pass_on(Instant::MAX);
-        heard.told.end(outcome, error);
+        heard.external.end(outcome, error);
     }
 }
 
-impl Heard {
+impl SinkState {
     fn pass_on(&mut self, until: Instant) {
-        while let Some(event) = self.in_time.next(until) {
-            self.told.event(&event);
+        while let Some(event) = self.reorder_buffer.next(until) {
+            self.external.event(&event);
         }
     }
 }
 
-impl Sink for Ear {
+impl Sink for NetworkSink {
     fn event(&mut self, event: &Event) {
         let heard = &mut *self.heard();
         // Others' clocks may be ahead of this one.
-        let time = event.time.min(heard.told.now());
-        heard.in_time.push(Event { time, ..event.clone() });
+        let time = event.time.min(heard.external.now());
+        heard.reorder_buffer.push(Event { time, ..event.clone() });
     }
 }
 
-async fn follow(network: Box<dyn Network>, told: Told, stopped: &Notify) {
-    let ear = Ear::new(told);
-    let mut hearing = network.hear(ear.clone());
+async fn follow(network: Box<dyn Network>, external: ExternalRun, stopped: &Notify) {
+    let sink = NetworkSink::new(external);
+    let mut hearing = network.hear(sink.clone());
     let mut tick = tokio::time::interval(TICK);
     tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
     let (outcome, error) = loop {
@@ -133,9 +133,9 @@ async fn follow(network: Box<dyn Network>, told: Told, stopped: &Notify) {
                 Err(why) => (Outcome::Failed, Some(why)),
             },
             () = stopped.notified() => break (Outcome::Stopped, None),
-            _ = tick.tick() => ear.tick(),
+            _ = tick.tick() => sink.tick(),
         }
     };
     drop(hearing);
-    ear.end(outcome, error);
+    sink.end(outcome, error);
 }

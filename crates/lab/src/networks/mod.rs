@@ -1,8 +1,9 @@
-//! Networks of programs elsewhere that somebody wants to look at: each that is joined becomes a live run.
+//! External networks of programs: each network that the user joins becomes a live run.
 //!
-//! The lab itself knows of no such network. Whoever starts it hands over a [`Networks`], which understands where one is and with
-//! which key, and hears it.
+//! The lab knows no particular network. Its caller supplies a [`Networks`] implementation, which interprets an address
+//! and a key and listens to that network.
 
+mod deprecated;
 mod follow;
 
 use std::fmt;
@@ -13,33 +14,35 @@ use serde::{Deserialize, Deserializer};
 
 use rumormill_experiment::Problems;
 
+pub use deprecated::*;
 pub(crate) use follow::join;
-pub use follow::{Ear, JoinError};
+pub use follow::{JoinError, NetworkSink};
 
-/// Finds networks by what a person says of them.
+/// Resolves a user's join request to an external network.
 pub trait Networks: Send + Sync {
     /// Reads where a network is, and with which key. Nothing begins before it is [heard](Network::hear).
     ///
     /// # Errors
     /// All that is wrong with it, each with its field.
-    fn find(&self, wanted: &Wanted) -> Result<Box<dyn Network>, Problems>;
+    fn find(&self, wanted: &JoinRequest) -> Result<Box<dyn Network>, Problems>;
 }
 
-/// A network that can be heard.
+/// An external network that the lab can listen to.
 pub trait Network: Send {
-    /// What a person sees of it, also who has only the recording. No key is in it.
-    fn about(&self) -> About;
+    /// Describes the network. The description is also stored in the recording, so it must not contain keys.
+    fn about(&self) -> NetworkInfo;
 
-    /// Tells all that it hears, until it is dropped.
-    fn hear(self: Box<Self>, ear: Ear) -> Hearing;
+    /// Listens to the network and sends its events to `sink`, until the future is dropped.
+    #[doc(alias = "listen")]
+    fn hear(self: Box<Self>, sink: NetworkSink) -> ListenFuture;
 }
 
 /// How large the recording of a network gets, in bytes, unless somebody wants it otherwise.
 pub const RECORDED_MAX: u64 = 1_000_000_000;
 
-/// What a person sees of a network.
+/// The user-visible description of a network.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct About {
+pub struct NetworkInfo {
     /// What such runs are called in addresses.
     pub name: &'static str,
     /// What they are called for a person.
@@ -50,26 +53,30 @@ pub struct About {
     pub recorded_max: u64,
 }
 
-/// What hears a network, on a thread of its own. It ends when the network cannot be heard, which it says, or when there is no more.
-pub type Hearing = Pin<Box<dyn Future<Output = Result<(), String>>>>;
+/// The task that listens to a network, on its own thread. It returns an error if listening fails, and `Ok` when the
+/// network has no more events.
+pub type ListenFuture = Pin<Box<dyn Future<Output = Result<(), String>>>>;
 
-/// A network that a person wants to look at.
+/// A user's request to join a network.
 #[derive(Clone, Debug, Deserialize)]
 #[serde(deny_unknown_fields)]
-pub struct Wanted {
-    /// Where it is: a broker's address, which may have a password in it, or what a program says for others to join by.
+pub struct JoinRequest {
+    /// The network's address: a broker URL, which may contain a password, or the contact that a program prints for
+    /// others to join.
+    #[doc(alias = "address")]
     pub place: Secret,
-    /// What to hear there.
+    /// The snoop mode: which networks to listen to.
+    #[doc(alias = "mode")]
     #[serde(default)]
-    pub hears: Hears,
+    pub hears: SnoopMode,
     /// Its key.
     pub key: Secret,
 }
 
-/// What to hear of statecharts.
+/// Which snoop networks of statecharts to listen to.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
 #[serde(rename_all = "lowercase")]
-pub enum Hears {
+pub enum SnoopMode {
     /// Which event led from which state to which.
     Trace,
     /// Everything that a state was asked.

@@ -1,4 +1,4 @@
-//! The reporter's socket: takes clients, puts their bytes together, and answers `OK` when all have ended.
+//! The reporter's TCP listener: accepts clients, reassembles their records, and replies `OK` once all peers have ended.
 
 use std::io;
 use std::net::SocketAddr;
@@ -11,10 +11,10 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, watch};
 use tokio::task::JoinHandle;
 
-use super::gathering::Client;
-use super::meeting::Meeting;
-use super::parser::{Flaw, Parser, Record};
-use crate::bench::Bench;
+use super::live_session::LiveSession;
+use super::parser::{BadRecord, Parser, Record};
+use super::session::Client;
+use crate::run_manager::RunManager;
 
 /// The most clients at once; further ones are turned away.
 pub const CLIENTS_MAX: usize = 1_000;
@@ -25,8 +25,8 @@ const CHUNK_BYTES: usize = 8 * 1024;
 /// How often a run's clock is shown.
 const TICK: Duration = Duration::from_millis(200);
 
-/// After a failure to take a client, such as too many open files.
-const BREATH: Duration = Duration::from_millis(100);
+/// The delay after a failed `accept`, for example because of too many open files.
+const ACCEPT_BACKOFF: Duration = Duration::from_millis(100);
 
 /// A client that takes the `OK` no sooner gets none.
 const ANSWER_TIME: Duration = Duration::from_secs(5);
@@ -38,21 +38,21 @@ pub(crate) struct Reporter {
     _closing: watch::Sender<()>,
 }
 
-/// What all clients share.
-struct Desk {
-    bench: Arc<Bench>,
+/// The state shared by all connections.
+struct Shared {
+    manager: Arc<RunManager>,
     is_recorded: bool,
     /// The run that clients report to now.
-    meeting: tokio::sync::Mutex<Option<Arc<Meeting>>>,
+    live_session: tokio::sync::Mutex<Option<Arc<LiveSession>>>,
 }
 
 impl Reporter {
     /// Takes clients; their runs go to this bench, and are recorded if wanted.
-    pub fn start(listener: TcpListener, bench: Arc<Bench>, is_recorded: bool) -> io::Result<Self> {
+    pub fn start(listener: TcpListener, manager: Arc<RunManager>, is_recorded: bool) -> io::Result<Self> {
         let address = listener.local_addr()?;
-        let desk = Arc::new(Desk { bench, is_recorded, meeting: tokio::sync::Mutex::default() });
+        let shared = Arc::new(Shared { manager, is_recorded, live_session: tokio::sync::Mutex::default() });
         let (closing, closed) = watch::channel(());
-        let task = tokio::spawn(accept(listener, desk, closed));
+        let task = tokio::spawn(accept(listener, shared, closed));
         Ok(Self { address, task, _closing: closing })
     }
 
@@ -68,20 +68,20 @@ impl Drop for Reporter {
     }
 }
 
-async fn accept(listener: TcpListener, desk: Arc<Desk>, closed: watch::Receiver<()>) {
+async fn accept(listener: TcpListener, shared: Arc<Shared>, closed: watch::Receiver<()>) {
     let room = Arc::new(Semaphore::new(CLIENTS_MAX));
     let mut tick = tokio::time::interval(TICK);
     let mut clients: Client = 0;
     loop {
         let socket = tokio::select! {
             _ = tick.tick() => {
-                desk.meeting.lock().await.iter().for_each(|meeting| meeting.tick());
+                shared.live_session.lock().await.iter().for_each(|live_session| live_session.tick());
                 continue;
             }
             socket = listener.accept() => socket,
         };
         let Ok((socket, _)) = socket else {
-            tokio::time::sleep(BREATH).await;
+            tokio::time::sleep(ACCEPT_BACKOFF).await;
             continue;
         };
         let Ok(permit) = Arc::clone(&room).try_acquire_owned() else {
@@ -89,7 +89,7 @@ async fn accept(listener: TcpListener, desk: Arc<Desk>, closed: watch::Receiver<
             continue;
         };
         clients += 1;
-        let visit = Visit { client: clients, desk: Arc::clone(&desk), meeting: None, has_ended: false };
+        let visit = Connection { client: clients, shared: Arc::clone(&shared), live_session: None, has_ended: false };
         let mut closed = closed.clone();
         tokio::spawn(async move {
             tokio::select! {
@@ -101,33 +101,34 @@ async fn accept(listener: TcpListener, desk: Arc<Desk>, closed: watch::Receiver<
     }
 }
 
-impl Desk {
-    /// The run to report to: the one under way, or a new one.
-    async fn meeting(self: &Arc<Self>) -> io::Result<Arc<Meeting>> {
-        let mut current = self.meeting.lock().await;
-        if let Some(meeting) = current.as_ref().filter(|meeting| !meeting.is_over()) {
-            return Ok(Arc::clone(meeting));
+impl Shared {
+    /// Returns the current session, or starts a new one.
+    async fn live_session(self: &Arc<Self>) -> io::Result<Arc<LiveSession>> {
+        let mut current = self.live_session.lock().await;
+        if let Some(live_session) = current.as_ref().filter(|live_session| !live_session.is_over()) {
+            return Ok(Arc::clone(live_session));
         }
-        let desk = Arc::clone(self);
-        let begun = tokio::task::spawn_blocking(move || Meeting::begin(&desk.bench, desk.is_recorded)).await;
-        let meeting = begun.map_err(io::Error::other)?.map_err(io::Error::other);
-        let meeting = meeting.inspect_err(|error| tracing::warn!("a reporting program is turned away: {error}"))?;
-        *current = Some(Arc::clone(&meeting));
-        Ok(meeting)
+        let shared = Arc::clone(self);
+        let begun = tokio::task::spawn_blocking(move || LiveSession::begin(&shared.manager, shared.is_recorded)).await;
+        let live_session = begun.map_err(io::Error::other)?.map_err(io::Error::other);
+        let live_session =
+            live_session.inspect_err(|error| tracing::warn!("a reporting program is turned away: {error}"))?;
+        *current = Some(Arc::clone(&live_session));
+        Ok(live_session)
     }
 }
 
-/// One client, from its connection to its end.
-struct Visit {
+/// One client's connection.
+struct Connection {
     client: Client,
-    desk: Arc<Desk>,
+    shared: Arc<Shared>,
     /// The run that it reports to, once it has said something.
-    meeting: Option<Arc<Meeting>>,
+    live_session: Option<Arc<LiveSession>>,
     /// Has it said END?
     has_ended: bool,
 }
 
-impl Visit {
+impl Connection {
     async fn serve(mut self, mut socket: TcpStream) -> io::Result<()> {
         let mut parser = Parser::default();
         let mut chunk = vec![0; CHUNK_BYTES];
@@ -145,24 +146,24 @@ impl Visit {
                     for said in parser.push(&chunk[..read]) {
                         self.hear(&said).await?;
                     }
-                    if let Some(meeting) = &self.meeting {
-                        over = meeting.over();
+                    if let Some(live_session) = &self.live_session {
+                        over = live_session.over();
                     }
                 }
             }
         }
     }
 
-    async fn hear(&mut self, said: &Result<Record, Flaw>) -> io::Result<()> {
+    async fn hear(&mut self, said: &Result<Record, BadRecord>) -> io::Result<()> {
         self.has_ended |= matches!(said, Ok(Record::End { .. }));
         loop {
-            let is_new = self.meeting.is_none();
-            let meeting = match &self.meeting {
-                Some(meeting) => Arc::clone(meeting),
-                None => self.desk.meeting().await?,
+            let is_new = self.live_session.is_none();
+            let live_session = match &self.live_session {
+                Some(live_session) => Arc::clone(live_session),
+                None => self.shared.live_session().await?,
             };
-            if meeting.say(self.client, said).is_ok() {
-                self.meeting = Some(meeting);
+            if live_session.say(self.client, said).is_ok() {
+                self.live_session = Some(live_session);
                 return Ok(());
             }
             if !is_new {
@@ -193,10 +194,10 @@ async fn end(over: &mut watch::Receiver<Option<Outcome>>) {
     let _ = over.wait_for(Option::is_some).await;
 }
 
-impl Drop for Visit {
+impl Drop for Connection {
     fn drop(&mut self) {
-        if let Some(meeting) = &self.meeting {
-            meeting.left(self.client);
+        if let Some(live_session) = &self.live_session {
+            live_session.left(self.client);
         }
     }
 }

@@ -1,14 +1,14 @@
-//! Programs in any language that tell the lab what they do, over VisualDispersy's line protocol.
+//! The reporter: programs in any language send their events to the lab over VisualDispersy's line protocol.
 //!
-//! A program connects, reports what its peers do in records of ASCII text that end in `;`, and says END
-//! for each when it has nothing left to do. Once every peer has ended, all are answered `OK`, and the
-//! run is over; who connects then begins the next one. A program that leaves without END holds up nobody:
-//! its peers count as crashed. `docs/reporter.md` describes it for those who write such programs.
+//! A program connects, reports its peers' activity as ASCII records terminated by `;`, and sends END for each peer that
+//! has finished. Once every peer has ended, all clients receive `OK` and the run is over; the next connection starts a
+//! new run. A client that disconnects without END does not block the others: its peers count as crashed.
+//! `docs/reporter.md` describes the protocol for client authors.
 
-pub(crate) mod gathering;
 mod listen;
-mod meeting;
+mod live_session;
 pub(crate) mod parser;
+pub(crate) mod session;
 
 pub use listen::CLIENTS_MAX;
 pub(crate) use listen::Reporter;

@@ -1,4 +1,4 @@
-//! The reporter's line protocol, from bytes in any chunks to records; no I/O.
+//! A sans-I/O incremental parser of the reporter's line protocol.
 
 use std::fmt;
 
@@ -42,19 +42,19 @@ pub enum Record {
     },
 }
 
-/// A record that says nothing understandable, and so is passed over.
+/// A malformed record, which is skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub struct Flaw {
+pub struct BadRecord {
     /// What is wrong.
-    pub what: FlawKind,
+    pub what: BadRecordKind,
     /// The beginning of the record.
     pub record: String,
 }
 
-/// What can be wrong with a record.
+/// The ways in which a record can be malformed.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub enum FlawKind {
+pub enum BadRecordKind {
     /// It begins with none of CON, COM, CTM and END.
     Unknown,
     /// It has another number of fields than its kind has.
@@ -67,14 +67,14 @@ pub enum FlawKind {
     NotText,
 }
 
-impl fmt::Display for Flaw {
+impl fmt::Display for BadRecord {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let what = match self.what {
-            FlawKind::Unknown => "a record begins with CON, COM, CTM or END",
-            FlawKind::Fields => "wrong number of fields",
-            FlawKind::Number => "expected a whole number",
-            FlawKind::TooLong => "longer than 4096 bytes, or without its `;`",
-            FlawKind::NotText => "not text",
+            BadRecordKind::Unknown => "a record begins with CON, COM, CTM or END",
+            BadRecordKind::Fields => "wrong number of fields",
+            BadRecordKind::Number => "expected a whole number",
+            BadRecordKind::TooLong => "longer than 4096 bytes, or without its `;`",
+            BadRecordKind::NotText => "not text",
         };
         write!(f, "passed over `{}`: {what}", self.record)
     }
@@ -90,14 +90,14 @@ pub struct Parser {
 
 impl Parser {
     /// The records that end in these bytes. A record may be split over chunks at any byte.
-    pub fn push(&mut self, mut bytes: &[u8]) -> Vec<Result<Record, Flaw>> {
+    pub fn push(&mut self, mut bytes: &[u8]) -> Vec<Result<Record, BadRecord>> {
         let mut records = Vec::new();
         while let Some(end) = bytes.iter().position(|&byte| byte == b';') {
             self.extend(&bytes[..end]);
             bytes = &bytes[end + 1..];
             let record = std::mem::take(&mut self.record);
             if std::mem::take(&mut self.too_long) {
-                records.push(Err(flaw(FlawKind::TooLong, &String::from_utf8_lossy(&record))));
+                records.push(Err(bad_record(BadRecordKind::TooLong, &String::from_utf8_lossy(&record))));
             } else if !record.trim_ascii().is_empty() {
                 records.push(parse(&record));
             }
@@ -125,16 +125,16 @@ pub fn fuzz_reporter(bytes: &[u8]) {
     assert_eq!(whole, chunks, "records depend on how they are cut");
 }
 
-fn parse(record: &[u8]) -> Result<Record, Flaw> {
+fn parse(record: &[u8]) -> Result<Record, BadRecord> {
     let Ok(text) = std::str::from_utf8(record) else {
-        return Err(flaw(FlawKind::NotText, &String::from_utf8_lossy(record)));
+        return Err(bad_record(BadRecordKind::NotText, &String::from_utf8_lossy(record)));
     };
     let text = text.trim_ascii();
-    fields(text).map_err(|what| flaw(what, text))
+    fields(text).map_err(|what| bad_record(what, text))
 }
 
-fn fields(text: &str) -> Result<Record, FlawKind> {
-    let (kind, rest) = text.split_at_checked(3).ok_or(FlawKind::Unknown)?;
+fn fields(text: &str) -> Result<Record, BadRecordKind> {
+    let (kind, rest) = text.split_at_checked(3).ok_or(BadRecordKind::Unknown)?;
     let fields: Vec<&str> = rest.split(',').map(str::trim_ascii).collect();
     match (kind, fields.as_slice()) {
         ("CON", [id, community]) => Ok(Record::Joined { id: number(id)?, community: (*community).into() }),
@@ -146,19 +146,19 @@ fn fields(text: &str) -> Result<Record, FlawKind> {
             Ok(Record::Target { id, target, current: number(current)?, goal: number(goal)? })
         }
         ("END", [id]) => Ok(Record::End { id: number(id)? }),
-        ("CON" | "COM" | "CTM" | "END", _) => Err(FlawKind::Fields),
-        _ => Err(FlawKind::Unknown),
+        ("CON" | "COM" | "CTM" | "END", _) => Err(BadRecordKind::Fields),
+        _ => Err(BadRecordKind::Unknown),
     }
 }
 
-fn number<N: std::str::FromStr>(field: &str) -> Result<N, FlawKind> {
-    field.parse().map_err(|_| FlawKind::Number)
+fn number<N: std::str::FromStr>(field: &str) -> Result<N, BadRecordKind> {
+    field.parse().map_err(|_| BadRecordKind::Number)
 }
 
-fn flaw(what: FlawKind, record: &str) -> Flaw {
+fn bad_record(what: BadRecordKind, record: &str) -> BadRecord {
     let shown: String = record.chars().take(60).flat_map(char::escape_debug).collect();
     let dots = if record.chars().nth(60).is_some() { "…" } else { "" };
-    Flaw { what, record: shown + dots }
+    BadRecord { what, record: shown + dots }
 }
 
 #[cfg(test)]
@@ -230,8 +230,8 @@ mod tests {
         let long = format!("CON1,{}", "x".repeat(RECORD_BYTES_MAX));
         let input = format!("XYZ1;CON1;COM1,2;CTM1,m,ten,10;END;EN;{long};\nEND 7 ;;CTM1,m,-1,10;");
         let found = Parser::default().push(input.as_bytes());
-        let kinds: Vec<_> = found.iter().map(|record| record.as_ref().map_err(|flaw| flaw.what)).collect();
-        use FlawKind::{Fields, Number, TooLong, Unknown};
+        let kinds: Vec<_> = found.iter().map(|record| record.as_ref().map_err(|bad_record| bad_record.what)).collect();
+        use BadRecordKind::{Fields, Number, TooLong, Unknown};
         let end = Record::End { id: 7 };
         let expected = [
             Err(Unknown),

@@ -1,4 +1,4 @@
-//! The reporter over real sockets.
+//! Tests of the reporter over real sockets.
 
 use std::time::{Duration, Instant};
 
@@ -8,12 +8,12 @@ use tokio::io::{AsyncReadExt, AsyncWriteExt};
 use tokio::net::{TcpListener, TcpStream};
 
 use super::*;
-use crate::bench::Bench;
+use crate::run_manager::RunManager;
 use crate::view::{RunLine, State};
 use std::sync::Arc;
 
 struct Lab {
-    bench: Arc<Bench>,
+    manager: Arc<RunManager>,
     reporter: Reporter,
     runs: TempDir,
 }
@@ -21,10 +21,10 @@ struct Lab {
 impl Lab {
     async fn new() -> Self {
         let runs = tempfile::tempdir().unwrap();
-        let bench = Arc::new(Bench::new(runs.path().to_path_buf()));
+        let manager = Arc::new(RunManager::new(runs.path().to_path_buf()));
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
-        let reporter = Reporter::start(listener, Arc::clone(&bench), true).unwrap();
-        Self { bench, reporter, runs }
+        let reporter = Reporter::start(listener, Arc::clone(&manager), true).unwrap();
+        Self { manager, reporter, runs }
     }
 
     async fn client(&self) -> TcpStream {
@@ -35,7 +35,7 @@ impl Lab {
     async fn until(&self, what: &str, holds: impl Fn(&[RunLine]) -> bool) -> Vec<RunLine> {
         let began = Instant::now();
         loop {
-            let runs = self.bench.list();
+            let runs = self.manager.list();
             if holds(&runs) {
                 return runs;
             }
@@ -72,7 +72,7 @@ async fn programs_report_in_odd_chunks_and_end_together() {
     say(&mut other, "CON10001,FloodCommunity;COM10001,10003,FloodCommunity;nonsense;", 7).await;
     say(&mut one, "CTM10003,messages,2,2;END10003;", 5).await;
     lab.until("a message and a flaw", |runs| runs.len() == 1 && runs[0].messages.sent == 1).await;
-    assert!(!ended(&lab.bench.list()), "the first END does not end all");
+    assert!(!ended(&lab.manager.list()), "the first END does not end all");
     say(&mut other, "END10001;", 3).await;
     assert_eq!((answer(one).await.as_str(), answer(other).await.as_str()), ("OK", "OK"));
 
@@ -97,7 +97,7 @@ async fn a_program_that_dies_holds_up_nobody_and_the_next_run_begins_anew() {
     assert_eq!(answer(next).await, "OK");
     let runs = lab.until("two runs", |runs| runs.len() == 2 && ended(runs)).await;
     assert_eq!(runs.iter().map(|run| run.peers).collect::<Vec<_>>(), [1, 2], "newest first");
-    let crashed = lab.bench.find(&runs[1].id).unwrap().view().lock().peers().get(1).unwrap().status;
+    let crashed = lab.manager.find(&runs[1].id).unwrap().view().lock().peers().get(1).unwrap().status;
     assert_eq!(crashed, crate::view::peers::Status::Crashed);
 }
 
@@ -108,12 +108,12 @@ async fn a_run_is_recorded_and_can_be_opened_again() {
     say(&mut client, "CON10003,Flood;COM10003,10004,Flood;END10003;", 100).await;
     assert_eq!(answer(client).await, "OK");
     lab.until("end", ended).await;
-    let folder = lab.bench.list()[0].folder.clone().unwrap();
+    let folder = lab.manager.list()[0].folder.clone().unwrap();
     let finished =
         || rumormill_trace::list(lab.runs.path())[0].run.as_ref().unwrap().state == rumormill_trace::State::Ended;
     lab.until("the recording is complete", |_| finished()).await;
 
-    let again = Bench::new(lab.runs.path().to_path_buf());
+    let again = RunManager::new(lab.runs.path().to_path_buf());
     let line = again.list().remove(0);
     assert_eq!((line.folder.as_ref(), line.peers, line.live), (Some(&folder), 2, false));
     let found = again.find(&line.id).unwrap();
@@ -131,7 +131,7 @@ async fn a_person_can_stop_the_run() {
     let mut client = lab.client().await;
     say(&mut client, "CON1,Flood;", 100).await;
     let runs = lab.until("a run", |runs| runs.first().is_some_and(|run| run.peers == 1)).await;
-    let crate::bench::Found::Live(run) = lab.bench.find(&runs[0].id).unwrap() else { panic!("it is live") };
+    let crate::run_manager::Found::Live(run) = lab.manager.find(&runs[0].id).unwrap() else { panic!("it is live") };
     run.stop();
     assert_eq!(answer(client).await, "", "who did not say END hears no OK");
     assert_eq!(lab.until("end", ended).await[0].outcome, Some(Outcome::Stopped));

@@ -1,8 +1,8 @@
-//! Who may ask: only pages of this lab, and only people who know its token.
+//! Authentication and origin checks: only this lab's pages, and only users with its token, have access.
 //!
-//! The lab listens on loopback, but every page that a browser shows can send requests there. So a
-//! request must name the lab's own address (against DNS rebinding), must not come from another site's
-//! page (against cross-site requests), and, but for the page's files, must carry the token.
+//! The lab listens on loopback, but any page in the user's browser can send requests there. A request must therefore
+//! name the lab's own host (against DNS rebinding), must not come from another origin (against cross-site requests)
+//! and, except for static files, must carry the token.
 
 use std::net::SocketAddr;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The page's files, inside the program.
+//! Serves the page's static files, which are embedded in the binary.
 
 use axum::http::header::{CACHE_CONTROL, CONTENT_TYPE, ETAG, IF_NONE_MATCH};
 use axum::http::{HeaderMap, HeaderValue, StatusCode, Uri};
@@ -11,8 +11,8 @@ use super::error::ApiError;
 #[folder = "dist"]
 struct Page;
 
-/// Files of names with a hash of their content never change.
-const FOR_EVER: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
+/// The cache policy of files with a content hash in their name, which never change.
+const CACHE_IMMUTABLE: HeaderValue = HeaderValue::from_static("public, max-age=31536000, immutable");
 
 /// Everything else is asked for anew; an unchanged file is answered with 304.
 const ASK_AGAIN: HeaderValue = HeaderValue::from_static("no-cache");
@@ -26,7 +26,7 @@ pub(crate) async fn file(uri: Uri, headers: HeaderMap) -> Response {
     };
     let etag: String = file.metadata.sha256_hash()[..16].iter().map(|byte| format!("{byte:02x}")).collect();
     let etag = format!("\"{etag}\"");
-    let caching = if path.starts_with("assets/") { FOR_EVER } else { ASK_AGAIN };
+    let caching = if path.starts_with("assets/") { CACHE_IMMUTABLE } else { ASK_AGAIN };
     let known = headers.get(IF_NONE_MATCH).and_then(|known| known.to_str().ok());
     if known.is_some_and(|known| known.split(',').any(|known| known.trim().trim_start_matches("W/") == etag)) {
         return (StatusCode::NOT_MODIFIED, [(CACHE_CONTROL, caching)], [(ETAG, etag)]).into_response();

@@ -1,4 +1,4 @@
-//! Branching a run: a new one that is the same up to a moment.
+//! The route that branches a run at a given time.
 
 use std::sync::Arc;
 use std::time::Duration;

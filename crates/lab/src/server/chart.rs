@@ -1,4 +1,4 @@
-//! Statecharts: which states peers were in, and how they got from one to the other.
+//! The statechart route: the states that peers were in and the transitions that they took.
 
 use std::sync::Arc;
 
@@ -16,10 +16,10 @@ use super::history::{given, moment};
 /// Peers whose states are told one by one, at most; the others are counted.
 const PEERS_MAX: usize = 10_000;
 
-/// Which chart a page wants to see, and when.
+/// The query parameters that select a chart and a time.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct ChartParams {
     name: Option<String>,
     t: Option<String>,
 }
@@ -28,7 +28,7 @@ pub(super) struct Wanted {
 pub(super) async fn chart(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<ChartParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
     let wanted = wanted?.0;
     let (name, until) = (given(&wanted.name).map(ToOwned::to_owned), moment("t", &wanted.t)?);
@@ -62,13 +62,13 @@ fn told(charts: &Charts, name: Option<&str>) -> Value {
     let peers: serde_json::Map<String, Value> =
         charts.peers.iter().take(PEERS_MAX).map(|(peer, states)| (peer.to_string(), json!(states))).collect();
     json!({
-        "charts": wanted.map(told_chart).collect::<Vec<_>>(),
+        "charts": wanted.map(chart_json).collect::<Vec<_>>(),
         "peers": peers,
         "peers_of": charts.peers.len(),
     })
 }
 
-fn told_chart(chart: &SeenChart) -> Value {
+fn chart_json(chart: &SeenChart) -> Value {
     let state = |state: &SeenState| {
         json!({
             "name": state.name,

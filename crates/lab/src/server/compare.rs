@@ -1,4 +1,4 @@
-//! Runs beside each other.
+//! The route that compares runs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,21 +11,21 @@ use serde::Deserialize;
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::Found;
 use crate::compare::{Compared, RUNS_MAX, compare};
+use crate::run_manager::Found;
 use crate::view::RunLine;
 
-/// Which runs.
+/// The query parameters that select the runs to compare.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct CompareParams {
     runs: Option<String>,
 }
 
 /// `GET /api/compare?runs=a,b`: totals, what was asked differently, the first event that differs.
 pub(super) async fn runs(
     State(lab): State<Arc<Lab>>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<CompareParams>, QueryRejection>,
 ) -> Result<Json<Compared>, ApiError> {
     let wanted = wanted?.0.runs.unwrap_or_default();
     let ids: Vec<String> = wanted.split(',').filter(|id| !id.is_empty()).map(str::to_owned).collect();

@@ -1,4 +1,4 @@
-//! What a page is told when something is wrong.
+//! The error responses of the API.
 
 use axum::Json;
 use axum::extract::rejection::{JsonRejection, QueryRejection};
@@ -10,16 +10,16 @@ use serde::Serialize;
 use super::LabStartError;
 use rumormill_experiment::{Problem, Problems};
 
-/// An answer that says what is wrong, where, and what to do next.
+/// An HTTP error response that states what is wrong, where, and what to do next.
 #[derive(Clone, Debug)]
 pub struct ApiError {
     status: StatusCode,
-    problems: Vec<Told>,
+    problems: Vec<ProblemJson>,
 }
 
 /// One problem as JSON.
 #[derive(Clone, Debug, Serialize)]
-pub(crate) struct Told {
+pub(crate) struct ProblemJson {
     message: String,
     field: Option<String>,
     line: Option<u32>,
@@ -28,32 +28,32 @@ pub(crate) struct Told {
 }
 
 impl ApiError {
-    /// 400: the request asks for something that cannot be.
+    /// 400 Bad Request: the request is invalid.
     pub fn bad(message: impl Into<String>) -> Self {
         Self::new(StatusCode::BAD_REQUEST, message)
     }
 
-    /// 404: there is no such thing.
+    /// 404 Not Found: the resource does not exist.
     pub fn not_found(message: impl Into<String>) -> Self {
         Self::new(StatusCode::NOT_FOUND, message)
     }
 
-    /// 409: not now.
+    /// 409 Conflict: the current state does not allow the request.
     pub fn conflict(message: impl Into<String>) -> Self {
         Self::new(StatusCode::CONFLICT, message)
     }
 
-    /// 500: the lab itself could not do it.
+    /// 500 Internal Server Error: the lab failed to handle a valid request.
     pub fn internal(message: impl Into<String>) -> Self {
         Self::new(StatusCode::INTERNAL_SERVER_ERROR, message)
     }
 
-    /// Any other status.
+    /// Creates an error with any status code.
     pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
         Self { status, problems: vec![Problem::new(message).into()] }
     }
 
-    /// The same, with what to do next.
+    /// Adds a suggestion for what the user should do next.
     pub fn next(mut self, next: impl Into<String>) -> Self {
         let next = next.into();
         self.problems.iter_mut().for_each(|problem| problem.next = Some(next.clone()));
@@ -61,7 +61,7 @@ impl ApiError {
     }
 }
 
-impl From<Problem> for Told {
+impl From<Problem> for ProblemJson {
     fn from(problem: Problem) -> Self {
         // A file's name belongs to the message: the page's form has no field for it.
         let message = match &problem.file {
@@ -80,7 +80,7 @@ impl From<Problem> for ApiError {
 
 impl From<Problems> for ApiError {
     fn from(problems: Problems) -> Self {
-        Self { status: StatusCode::BAD_REQUEST, problems: problems.0.into_iter().map(Told::from).collect() }
+        Self { status: StatusCode::BAD_REQUEST, problems: problems.0.into_iter().map(ProblemJson::from).collect() }
     }
 }
 
@@ -88,8 +88,8 @@ impl IntoResponse for ApiError {
     fn into_response(self) -> Response {
         #[derive(Serialize)]
         struct Body {
-            error: Option<Told>,
-            errors: Vec<Told>,
+            error: Option<ProblemJson>,
+            errors: Vec<ProblemJson>,
         }
         let body = Body { error: self.problems.first().cloned(), errors: self.problems };
         (self.status, Json(body)).into_response()

@@ -1,4 +1,4 @@
-//! Exploring many seeds, and the list of jobs.
+//! The routes that start an exploration and list jobs.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -13,7 +13,7 @@ use serde_json::{Value, json};
 use super::error::ApiError;
 use super::{Lab, gallery};
 use crate::jobs::explore::{Exploring, Places, SEEDS_MAX};
-use crate::jobs::{Full, Job, Work};
+use crate::jobs::{Job, TooManyJobs, Work};
 use rumormill_experiment::{Problem, Problems, Values};
 use rumormill_run::Order;
 
@@ -56,9 +56,9 @@ fn begin(lab: &Lab, new: NewExploration, order: Order) -> Result<String, ApiErro
     })?;
     let places = Places { experiments: experiments.to_path_buf(), runs: lab.bench.runs_dir().to_path_buf() };
     let work = Work::Explore(Exploring::new(new.values, new.seeds));
-    let bench = lab.workbench.clone();
+    let workbench = lab.workbench.clone();
     let go = move |job: &Job| match &job.work {
-        Work::Explore(exploring) => exploring.go(job, &bench, &order, &places),
+        Work::Explore(exploring) => exploring.go(job, &workbench, &order, &places),
         Work::Sweep(_) => Ok(()),
     };
     Ok(lab.jobs.start(experiment.experiment.name, work, go)?.id().to_owned())
@@ -109,8 +109,8 @@ pub(super) fn time_limit(seconds: f64) -> Result<Duration, Problem> {
     time_limit.ok_or_else(|| Problem::field("time-limit", format!("{seconds} s is no time limit")))
 }
 
-impl From<Full> for ApiError {
-    fn from(full: Full) -> Self {
+impl From<TooManyJobs> for ApiError {
+    fn from(full: TooManyJobs) -> Self {
         Self::conflict(full.to_string()).next("stop one first")
     }
 }

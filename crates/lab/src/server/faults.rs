@@ -1,4 +1,4 @@
-//! Breaking a run by hand.
+//! The route that injects a manual fault into a run.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::Found;
+use crate::run_manager::Found;
 use rumormill_experiment::Problem;
 use rumormill_run::InjectError;
 

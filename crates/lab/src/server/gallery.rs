@@ -1,4 +1,4 @@
-//! The experiments and their forms.
+//! The routes for experiments and their parameter forms.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;
@@ -10,7 +10,7 @@ use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
 
 use super::Lab;
-use super::error::{ApiError, Told};
+use super::error::{ApiError, ProblemJson};
 use crate::view::groups::PEERS_SHOWN_MAX;
 use rumormill_experiment::{Entry, Problem, Values};
 use rumormill_run::Registry;
@@ -43,7 +43,7 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
 fn broken(name: &str, problem: Problem) -> Value {
     json!({
         "name": name, "title": name, "about": "", "protocol": "", "modes": [], "parameters": [], "network": "",
-        "faults": [], "stop": "", "source": "", "broken": Told::from(problem),
+        "faults": [], "stop": "", "source": "", "broken": ProblemJson::from(problem),
     })
 }
 
@@ -62,7 +62,7 @@ pub(super) struct Form {
 #[derive(Default, Serialize)]
 pub(super) struct Checked {
     ok: bool,
-    errors: Vec<Told>,
+    errors: Vec<ProblemJson>,
     /// The sum over all peers of each expression.
     totals: BTreeMap<String, u64>,
     warnings: Vec<Warning>,
@@ -90,7 +90,7 @@ pub(super) async fn check(
             Checked { ok: true, totals: resolved.setup.totals, warnings, ..Checked::default() }
         }
         Err(problems) => {
-            let errors = problems.0.into_iter().map(Told::from).collect();
+            let errors = problems.0.into_iter().map(ProblemJson::from).collect();
             Checked { errors, ..Checked::default() }
         }
     }))

@@ -1,4 +1,4 @@
-//! Headers that every answer carries, so that a browser does nothing with it but what the page needs.
+//! The security headers of every response, which restrict the browser to what the page needs.
 
 use axum::extract::Request;
 use axum::http::HeaderValue;

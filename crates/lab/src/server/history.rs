@@ -1,4 +1,4 @@
-//! Questions about what is recorded of a run: opened recordings, and answers that may be asked for again.
+//! Support for queries on a run's recording: caches of open recordings and of responses.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};

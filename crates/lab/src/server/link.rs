@@ -1,4 +1,4 @@
-//! How long messages took on one link.
+//! The route for the message latencies of one link.
 
 use std::sync::Arc;
 
@@ -14,10 +14,10 @@ use super::Lab;
 use super::error::ApiError;
 use super::history::{moment, number};
 
-/// Which link, and up to when.
+/// The query parameters that select a link and an end time.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct LinkParams {
     from: Option<String>,
     to: Option<String>,
     t: Option<String>,
@@ -27,7 +27,7 @@ pub(super) struct Wanted {
 pub(super) async fn link(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<LinkParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
     let Query(wanted) = wanted?;
     let peer = |field: &str, text| {

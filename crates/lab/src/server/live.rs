@@ -1,4 +1,4 @@
-//! A page that watches a run: a WebSocket that is told what changes, or what the run's past looked like.
+//! The WebSocket on which a page receives a run's live updates or its playback.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -9,9 +9,9 @@ use tokio::sync::watch;
 use tokio::time::{Instant, sleep_until, timeout};
 
 use super::Lab;
-use super::wish::Wish;
-use crate::bench::Found;
-use crate::past::{Player, Target, Ticked};
+use super::client_message::ClientMessage;
+use crate::playback::{Player, Target, Ticked};
+use crate::run_manager::Found;
 use crate::view::{View, Watcher};
 
 /// The most pages at once.
@@ -20,8 +20,8 @@ pub(crate) const PAGES_MAX: usize = 64;
 /// The most bytes of a message from a page.
 pub(crate) const MESSAGE_BYTES_MAX: usize = 4096;
 
-/// The most wishes that are taken at once: of those that have piled up meanwhile, the last of a sort counts.
-const WISHES_MAX: usize = 256;
+/// The maximum number of client messages handled in one batch. Within a batch, the last message of each type wins.
+const CLIENT_MESSAGES_MAX: usize = 256;
 
 /// The least time between two frames: at most twenty a second.
 const FRAME_GAP: Duration = Duration::from_millis(50);
@@ -50,7 +50,7 @@ enum Scene {
     /// The run as it is now.
     Present(Watcher),
     /// A moment of its past.
-    Past(Box<Player>),
+    Playback(Box<Player>),
     /// Nothing, for it is on its way to another moment.
     Away,
 }
@@ -76,15 +76,15 @@ impl Page {
             tokio::select! {
                 () = close(&mut is_closing) => return self.say_goodbye(socket).await,
                 word = socket.recv() => {
-                    let Some(wishes) = wishes(word, &mut socket).await else { return };
-                    for word in self.fulfil(wishes).await {
+                    let Some(client_messages) = client_messages(word, &mut socket).await else { return };
+                    for word in self.handle_messages(client_messages).await {
                         if !send(&mut socket, word).await {
                             return;
                         }
                     }
                 },
                 () = sleep_until(next) => {
-                    let Some(words) = self.go_on().await else { return };
+                    let Some(words) = self.advance().await else { return };
                     let bytes: usize = words.iter().map(String::len).sum();
                     for word in words {
                         if !send(&mut socket, word).await {
@@ -97,11 +97,11 @@ impl Page {
         }
     }
 
-    /// Lets the clock of a page that plays go on, and gives what is new; `None` when the lab is at fault.
-    async fn go_on(&mut self) -> Option<Vec<String>> {
+    /// Advances the clock of a playing page and returns the new frames; `None` on an internal error.
+    async fn advance(&mut self) -> Option<Vec<String>> {
         let passed = self.ticked.elapsed();
         self.ticked = Instant::now();
-        if matches!(&self.scene, Scene::Past(player) if player.is_playing())
+        if matches!(&self.scene, Scene::Playback(player) if player.is_playing())
             && self.with_player(move |player| player.tick(passed)).await? == Ticked::Present
         {
             self.go_live();
@@ -116,18 +116,18 @@ impl Page {
                 let hello = std::mem::take(&mut self.is_new).then(|| watcher.hello());
                 (hello, watcher.frame())
             }
-            Scene::Past(player) => (player.hello(), player.frame()),
+            Scene::Playback(player) => (player.hello(), player.frame()),
             Scene::Away => (None, None),
         };
         hello.into_iter().chain(frame).collect()
     }
 
-    /// Does what the page wishes; gives sentences about what cannot be done.
-    async fn fulfil(&mut self, wishes: Vec<Result<Wish, String>>) -> Vec<String> {
+    /// Handles the page's messages and returns an error text for each that fails.
+    async fn handle_messages(&mut self, client_messages: Vec<Result<ClientMessage, String>>) -> Vec<String> {
         let mut words = Vec::new();
-        for wish in last_of_each(wishes) {
-            let granted = match wish {
-                Ok(wish) => self.grant(wish).await,
+        for client_message in last_of_each(client_messages) {
+            let granted = match client_message {
+                Ok(client_message) => self.grant(client_message).await,
                 Err(problem) => Err(problem),
             };
             words.extend(granted.err().map(|problem| self.problem(&problem)));
@@ -137,32 +137,33 @@ impl Page {
     }
 
     /// Does one thing that the page wishes.
-    async fn grant(&mut self, wish: Wish) -> Result<(), String> {
-        match (&mut self.scene, wish) {
-            (_, Wish::Focus(groups)) => {
+    async fn grant(&mut self, client_message: ClientMessage) -> Result<(), String> {
+        match (&mut self.scene, client_message) {
+            (_, ClientMessage::Focus(groups)) => {
                 self.focus.clone_from(&groups);
                 match &mut self.scene {
                     Scene::Present(watcher) => watcher.focus(&groups),
-                    Scene::Past(player) => player.focus(&groups),
+                    Scene::Playback(player) => player.focus(&groups),
                     Scene::Away => {}
                 }
                 Ok(())
             }
-            (Scene::Present(_), Wish::Live) => Ok(()),
-            (Scene::Past(_) | Scene::Away, Wish::Live) => {
+            (Scene::Present(_), ClientMessage::Live) => Ok(()),
+            (Scene::Playback(_) | Scene::Away, ClientMessage::Live) => {
                 self.go_live();
                 Ok(())
             }
-            (Scene::Present(_), wish) => self.enter_past(wish).await,
-            (Scene::Past(_) | Scene::Away, wish) => {
-                self.with_player(move |player| wish.go(player)).await.unwrap_or(Err("the lab is at fault".into()))
-            }
+            (Scene::Present(_), client_message) => self.enter_playback(client_message).await,
+            (Scene::Playback(_) | Scene::Away, client_message) => self
+                .with_player(move |player| client_message.go(player))
+                .await
+                .unwrap_or(Err("the lab is at fault".into())),
         }
     }
 
-    /// Goes from the present into the past: to the present's moment, and from there to where the page
-    /// wishes. Stays in the present when that is nowhere.
-    async fn enter_past(&mut self, wish: Wish) -> Result<(), String> {
+    /// Switches from live to playback at the current time, then applies the message. Stays live if its target does not
+    /// exist.
+    async fn enter_playback(&mut self, client_message: ClientMessage) -> Result<(), String> {
         let here = self.found.view().lock().clock();
         let (found, focus) = (Arc::clone(&self.found), self.focus.clone());
         let entered = self.lab.work(move |lab| {
@@ -171,13 +172,13 @@ impl Page {
             let line = found.view().lock().run().clone();
             let mut player = Player::new(past, line);
             player.focus(&focus);
-            if !wish.is_jump() {
+            if !client_message.is_jump() {
                 player.seek(Target::Time(here))?;
             }
-            wish.go(&mut player)?;
+            client_message.go(&mut player)?;
             Ok::<_, String>(Box::new(player))
         });
-        self.scene = Scene::Past(entered.await.map_err(|_| "the lab is at fault")??);
+        self.scene = Scene::Playback(entered.await.map_err(|_| "the lab is at fault")??);
         Ok(())
     }
 
@@ -194,7 +195,7 @@ impl Page {
         work: impl FnOnce(&mut Player) -> T + Send + 'static,
     ) -> Option<T> {
         let mut player = match std::mem::replace(&mut self.scene, Scene::Away) {
-            Scene::Past(player) => player,
+            Scene::Playback(player) => player,
             other => {
                 self.scene = other;
                 return None;
@@ -202,7 +203,7 @@ impl Page {
         };
         let done = tokio::task::spawn_blocking(move || (work(&mut player), player)).await;
         let (done, player) = done.ok()?;
-        self.scene = Scene::Past(player);
+        self.scene = Scene::Playback(player);
         Some(done)
     }
 
@@ -210,7 +211,7 @@ impl Page {
     fn problem(&self, problem: &str) -> String {
         let t = match &self.scene {
             Scene::Present(watcher) => View::clock(&watcher.view().lock()).as_secs_f64(),
-            Scene::Past(player) => player.place().t,
+            Scene::Playback(player) => player.place().t,
             Scene::Away => 0.0,
         };
         json!({ "type": "frame", "t": t, "problem": problem }).to_string()
@@ -232,34 +233,41 @@ impl Page {
 
 /// Wishes in their order, without those that a later one makes void: while a seek takes its time, others
 /// pile up behind it.
-fn last_of_each(wishes: Vec<Result<Wish, String>>) -> Vec<Result<Wish, String>> {
-    let last_jump = wishes.iter().rposition(|wish| wish.as_ref().is_ok_and(Wish::is_jump));
-    let is_void = |place: usize, wish: &Result<Wish, String>| {
-        last_jump.is_some_and(|last| place < last) && wish.as_ref().is_ok_and(|wish| wish.is_jump() || wish.is_step())
+fn last_of_each(client_messages: Vec<Result<ClientMessage, String>>) -> Vec<Result<ClientMessage, String>> {
+    let last_jump =
+        client_messages.iter().rposition(|client_message| client_message.as_ref().is_ok_and(ClientMessage::is_jump));
+    let is_void = |place: usize, client_message: &Result<ClientMessage, String>| {
+        last_jump.is_some_and(|last| place < last)
+            && client_message.as_ref().is_ok_and(|client_message| client_message.is_jump() || client_message.is_step())
     };
-    wishes.into_iter().enumerate().filter(|(place, wish)| !is_void(*place, wish)).map(|(_, wish)| wish).collect()
+    client_messages
+        .into_iter()
+        .enumerate()
+        .filter(|(place, client_message)| !is_void(*place, client_message))
+        .map(|(_, client_message)| client_message)
+        .collect()
 }
 
-/// What the page wishes, with what else has come meanwhile; `None` when it has gone.
-async fn wishes(
+/// Receives the page's next message and any others already queued; `None` when the page has disconnected.
+async fn client_messages(
     first: Option<Result<Message, axum::Error>>,
     socket: &mut WebSocket,
-) -> Option<Vec<Result<Wish, String>>> {
-    let mut wishes = Vec::new();
+) -> Option<Vec<Result<ClientMessage, String>>> {
+    let mut client_messages = Vec::new();
     let mut word = first;
     loop {
         match word {
             None | Some(Err(_) | Ok(Message::Close(_))) => return None,
-            Some(Ok(Message::Text(text))) => wishes.push(Wish::parse(&text)),
-            Some(Ok(Message::Binary(_))) => wishes.push(Err("say it in text".into())),
+            Some(Ok(Message::Text(text))) => client_messages.push(ClientMessage::parse(&text)),
+            Some(Ok(Message::Binary(_))) => client_messages.push(Err("say it in text".into())),
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
         }
-        if wishes.len() == WISHES_MAX {
-            return Some(wishes);
+        if client_messages.len() == CLIENT_MESSAGES_MAX {
+            return Some(client_messages);
         }
         word = match timeout(Duration::ZERO, socket.recv()).await {
             Ok(word) => word,
-            Err(_) => return Some(wishes),
+            Err(_) => return Some(client_messages),
         };
     }
 }

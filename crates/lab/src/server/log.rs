@@ -1,4 +1,4 @@
-//! The event log of a run.
+//! The route for a run's event log.
 
 use std::sync::Arc;
 
@@ -10,16 +10,16 @@ use serde::Deserialize;
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::recorded;
+use crate::run_manager::recorded;
 use crate::view::log::{ANSWER_MAX, Answer, Filter};
 
 /// Lines of an answer, when the question does not say.
 const LINES: usize = 200;
 
-/// Which lines a page wants to see; texts that say nothing do not filter.
+/// The query parameters that filter the log. An empty value does not filter.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct LogParams {
     kind: Option<String>,
     text: Option<String>,
     peer: Option<String>,
@@ -31,7 +31,7 @@ pub(super) struct Wanted {
 pub(super) async fn lines(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<LogParams>, QueryRejection>,
 ) -> Result<Json<Answer>, ApiError> {
     let Query(wanted) = wanted?;
     let filter = Filter {

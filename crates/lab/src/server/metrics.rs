@@ -1,4 +1,4 @@
-//! A run's numbers over time, for plots and for tables.
+//! The routes for a run's time series, for plots and tables.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use serde::Deserialize;
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::Found;
+use crate::run_manager::Found;
 use crate::view::State as RunState;
 
 /// Columns that may be asked for.
@@ -22,14 +22,14 @@ const WIDTHS: std::ops::RangeInclusive<usize> = 1..=2_400;
 /// Series whose values are in an answer when nobody says which; the others only say that they are there.
 const SERIES_MAX: usize = 200;
 
-/// Series that can be asked for by name, and the length of a name.
-const WANTED_MAX: usize = 64;
+/// The maximum number of series requested by name, and the maximum length of a name.
+const NAMED_SERIES_MAX: usize = 64;
 const NAME_BYTES_MAX: usize = 256;
 
-/// What a page wants to plot.
+/// The query parameters that select the metrics to plot.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct MetricsParams {
     width: Option<String>,
     series: Option<String>,
 }
@@ -38,7 +38,7 @@ pub(super) struct Wanted {
 pub(super) async fn metrics(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<MetricsParams>, QueryRejection>,
 ) -> Result<Json<Metrics>, ApiError> {
     let choice = Choice::new(wanted?.0)?;
     let is_chosen = !choice.series.is_empty();
@@ -53,7 +53,7 @@ pub(super) async fn metrics(
 pub(super) async fn table(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<MetricsParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
     let choice = Choice::new(wanted?.0)?;
     let name = file_name(&id);
@@ -73,15 +73,15 @@ struct Choice {
 }
 
 impl Choice {
-    fn new(wanted: Wanted) -> Result<Self, ApiError> {
+    fn new(wanted: MetricsParams) -> Result<Self, ApiError> {
         let (least, most) = (WIDTHS.start(), WIDTHS.end());
         let width = wanted.width.as_deref().map_or(Ok(COLUMNS_USUAL), |width| {
             let width = width.parse().ok().filter(|width| WIDTHS.contains(width));
             width.ok_or_else(|| ApiError::bad(format!("width: expected a whole number from {least} to {most}")))
         })?;
         let series: Vec<String> = wanted.series.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect();
-        if series.len() > WANTED_MAX || series.iter().any(|name| name.len() > NAME_BYTES_MAX) {
-            let message = format!("series: at most {WANTED_MAX} ids of at most {NAME_BYTES_MAX} bytes each");
+        if series.len() > NAMED_SERIES_MAX || series.iter().any(|name| name.len() > NAME_BYTES_MAX) {
+            let message = format!("series: at most {NAMED_SERIES_MAX} ids of at most {NAME_BYTES_MAX} bytes each");
             return Err(ApiError::bad(message).next("use the beginning of ids with a star, such as sent*"));
         }
         Ok(Self { width, series: series.into_iter().filter(|name| !name.is_empty()).collect() })

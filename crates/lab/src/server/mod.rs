@@ -1,9 +1,10 @@
-//! The lab's server: the page, its API, and the WebSockets on which it watches runs. Loopback only.
+//! The lab's server: the page, its HTTP API, and the WebSockets that stream runs. It listens on loopback only.
 
 mod access;
 mod assets;
 mod branch;
 mod chart;
+mod client_message;
 mod compare;
 mod error;
 mod explore;
@@ -29,7 +30,6 @@ mod state;
 mod sweep;
 mod timeline;
 mod tree;
-mod wish;
 
 use std::io;
 use std::net::SocketAddr;
@@ -43,10 +43,10 @@ use tokio::task::JoinHandle;
 
 use access::Access;
 
-use crate::bench::Bench;
 use crate::jobs::Jobs;
 use crate::networks::{JoinError, Network, Networks};
 use crate::reporter::Reporter;
+use crate::run_manager::RunManager;
 use rumormill_run::{Order, Workbench};
 
 pub use services::{
@@ -58,8 +58,8 @@ pub use start::{LabStartError, RunsFull};
 /// How long runs and pages get to end when the lab does.
 const GOODBYE_TIME: Duration = Duration::from_secs(15);
 
-/// How many checks, searches in recordings and the like are worked on at once.
-const DESKS: usize = 4;
+/// The maximum number of concurrent checks, searches in recordings and similar tasks.
+const WORKERS: usize = 4;
 
 /// What a lab serves, and where.
 #[derive(Clone)]
@@ -124,14 +124,14 @@ pub enum ServeError {
 /// What all requests share.
 pub(crate) struct Lab {
     access: Arc<Access>,
-    bench: Arc<Bench>,
+    bench: Arc<RunManager>,
     jobs: Jobs,
     workbench: Workbench,
     is_closing: watch::Sender<bool>,
     /// Room for pages.
     pages: Arc<Semaphore>,
     /// Room for work that takes a processor or a disk for a while.
-    desks: Semaphore,
+    workers: Semaphore,
     /// What was asked lately about recordings.
     history: history::History,
     /// Simulations that somebody looks into.
@@ -148,7 +148,7 @@ impl Lab {
         work: impl FnOnce(&Self) -> T + Send + 'static,
     ) -> Result<T, error::ApiError> {
         let lab = Arc::clone(self);
-        let _desk = self.desks.acquire().await;
+        let _desk = self.workers.acquire().await;
         let done = tokio::task::spawn_blocking(move || work(&lab)).await;
         done.map_err(|panic| error::ApiError::internal(format!("the lab is at fault: {panic}")))
     }
@@ -169,7 +169,7 @@ pub struct Serving {
 pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
     let listener = listen(options.listen, "--listen").await?;
     let address = listener.local_addr().unwrap_or(options.listen);
-    let bench = Arc::new(Bench::new(options.runs_dir));
+    let bench = Arc::new(RunManager::new(options.runs_dir));
     let reporter = match options.reporter {
         Some(address) => {
             let listener = listen(address, "--reporter").await?;
@@ -185,7 +185,7 @@ pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
         workbench: options.workbench,
         is_closing: watch::Sender::new(false),
         pages: Arc::new(Semaphore::new(live::PAGES_MAX)),
-        desks: Semaphore::new(DESKS),
+        workers: Semaphore::new(WORKERS),
         history: history::History::default(),
         rewinds: crate::rewind::Rewinds::default(),
         services: services::Services::new(options.services),

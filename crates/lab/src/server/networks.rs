@@ -1,4 +1,4 @@
-//! Joining a network of programs elsewhere.
+//! The route that joins an external network.
 
 use std::sync::Arc;
 
@@ -10,12 +10,12 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use crate::networks::{self, Wanted};
+use crate::networks::{self, JoinRequest};
 
 /// `POST /api/networks`: joins one; what is heard there is a run.
 pub(super) async fn join(
     State(lab): State<Arc<Lab>>,
-    wanted: Result<Json<Wanted>, JsonRejection>,
+    wanted: Result<Json<JoinRequest>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let Json(wanted) = wanted?;
     let network = lab.networks.find(&wanted)?;

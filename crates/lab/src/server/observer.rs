@@ -1,4 +1,4 @@
-//! Shows a run that goes on: its events and its progress go into its view.
+//! The observer that feeds a live run's events and progress into its view.
 
 use std::sync::Arc;
 
@@ -7,22 +7,22 @@ use rumormill_core::plan::Timed;
 use rumormill_core::trace::{Event, Sink};
 use rumormill_trace::RunFile;
 
-use crate::bench::LiveRun;
+use crate::run_manager::LiveRun;
 use crate::view::State;
 use rumormill_run::{Observer, Progress};
 
-/// Shows a run that goes on.
-pub(super) struct Show {
+/// Feeds a live run into its view.
+pub(super) struct ViewObserver {
     run: Arc<LiveRun>,
 }
 
-impl Show {
+impl ViewObserver {
     pub fn new(run: Arc<LiveRun>) -> Self {
         Self { run }
     }
 }
 
-impl Observer for Show {
+impl Observer for ViewObserver {
     fn wants_events(&self) -> bool {
         true
     }

@@ -1,4 +1,4 @@
-//! Which request goes where.
+//! The routing table.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -68,9 +68,9 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .route("/sweeps/{job}/stop", post(explore::stop))
         .merge(status::routes())
         .fallback(nothing)
-        .method_not_allowed_fallback(not_so)
+        .method_not_allowed_fallback(method_not_allowed)
         .layer(DefaultBodyLimit::max(BODY_BYTES_MAX))
-        .layer(middleware::from_fn(in_time))
+        .layer(middleware::from_fn(with_timeout))
         .with_state(lab);
     Router::new()
         .nest("/api", api)
@@ -90,12 +90,12 @@ async fn nothing(request: Request) -> ApiError {
     ApiError::not_found(format!("there is no /api{}", request.uri().path()))
 }
 
-async fn not_so(request: Request) -> ApiError {
+async fn method_not_allowed(request: Request) -> ApiError {
     let message = format!("/api{} does not take {}", request.uri().path(), request.method());
     ApiError::new(StatusCode::METHOD_NOT_ALLOWED, message)
 }
 
-async fn in_time(request: Request, next: Next) -> Response {
+async fn with_timeout(request: Request, next: Next) -> Response {
     let answer = tokio::time::timeout(ANSWER_TIME, next.run(request)).await;
     answer.unwrap_or_else(|_| {
         let message = format!("no answer within {} s", ANSWER_TIME.as_secs());

@@ -1,4 +1,4 @@
-//! Runs: start, see, stop, delete, watch.
+//! The routes that start, show, stop, delete and watch runs.
 
 use std::path::Path as FilePath;
 use std::sync::Arc;
@@ -17,7 +17,7 @@ use serde_json::{Value, json};
 use super::error::ApiError;
 use super::live::{MESSAGE_BYTES_MAX, PAGES_MAX, Page};
 use super::{Lab, gallery, start};
-use crate::bench::Found;
+use crate::run_manager::Found;
 use rumormill_experiment::{Problem, Values};
 use rumormill_run::{Mode, Order};
 

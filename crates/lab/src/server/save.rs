@@ -1,4 +1,4 @@
-//! A run, with what was done to it by hand, as an experiment of its own.
+//! Saves a run, including its manual faults, as a new experiment.
 
 use std::io::{self, Write};
 use std::path::{Path as FilePath, PathBuf};
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::Found;
+use crate::run_manager::Found;
 use rumormill_experiment::{Experiment, Problem, Setup, Stop, Values, Written};
 
 /// The longest name of an experiment.

@@ -1,4 +1,4 @@
-//! Searches in a run's recording, and the statecharts that it tells of.
+//! The routes that search a run's recording and list its statecharts.
 
 use std::sync::Arc;
 
@@ -20,10 +20,10 @@ use rumormill_experiment::Problem;
 /// Bytes of a name or text that is looked for, at most.
 const TEXT_BYTES_MAX: usize = 1_000;
 
-/// What is looked for: an event by its parts, or a pattern of two.
+/// The query parameters of a search: the attributes of one event, or a pattern of two.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct SearchParams {
     kind: Option<String>,
     name: Option<String>,
     text: Option<String>,
@@ -41,7 +41,7 @@ pub(super) struct Wanted {
 pub(super) async fn search(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<SearchParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
     let query = query(&wanted?.0)?;
     let is_pattern = query.pattern.second.is_some();
@@ -68,7 +68,7 @@ pub(super) async fn search(
     .await?
 }
 
-fn query(wanted: &Wanted) -> Result<SearchQuery, ApiError> {
+fn query(wanted: &SearchParams) -> Result<SearchQuery, ApiError> {
     let peer = |field, text| number(field, text, 0..=MAX_PEERS);
     let event = |field, text: &Option<String>| given(text).map(|text| event_id(field, text)).transpose();
     let mut pattern = match given(&wanted.pattern) {

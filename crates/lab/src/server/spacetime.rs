@@ -1,4 +1,5 @@
-//! The space-time diagram: peers as lines, messages as arrows; what led to an event and what followed.
+//! The routes for the space-time diagram (peers as lines, messages as arrows) and for an event's causal past and
+//! future.
 
 use std::sync::Arc;
 
@@ -19,10 +20,10 @@ use super::error::ApiError;
 use super::history::{given, moment, number};
 use crate::view::log::LogLine;
 
-/// What a page wants to see.
+/// The query parameters that select a part of the space-time diagram.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct SpacetimeParams {
     from: Option<String>,
     to: Option<String>,
     width: Option<String>,
@@ -38,7 +39,7 @@ pub(super) async fn spacetime(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
     RawQuery(raw): RawQuery,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<SpacetimeParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
     let query = query(&wanted?.0)?;
     lab.work(move |lab| {
@@ -49,7 +50,7 @@ pub(super) async fn spacetime(
     .await?
 }
 
-fn query(wanted: &Wanted) -> Result<SpacetimeQuery, ApiError> {
+fn query(wanted: &SpacetimeParams) -> Result<SpacetimeQuery, ApiError> {
     let usual = SpacetimeQuery::default();
     let kinds = given(&wanted.kinds).into_iter().flat_map(|kinds| kinds.split(',')).map(|kind| kind_of("kinds", kind));
     let fold = match given(&wanted.fold) {
@@ -148,10 +149,10 @@ fn message(message: &Message) -> Value {
     ])
 }
 
-/// Which event a page asks about.
+/// The query parameters that select an event.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct About {
+pub(super) struct EventParams {
     event: String,
 }
 
@@ -159,20 +160,20 @@ pub(super) struct About {
 pub(super) async fn cone(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    about: Result<Query<About>, QueryRejection>,
+    about: Result<Query<EventParams>, QueryRejection>,
 ) -> Result<Response, ApiError> {
     let event = event_id("event", &about?.0.event)?;
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
         lab.history.answer(&run, &format!("cone {}", event.0), || {
             let cone = run.cone(event);
-            cone.map(|cone| told_cone(&cone)).ok_or_else(|| no_event(event))
+            cone.map(|cone| cone_json(&cone)).ok_or_else(|| no_event(event))
         })
     })
     .await?
 }
 
-fn told_cone(cone: &Cone) -> Value {
+fn cone_json(cone: &Cone) -> Value {
     let frontier = |frontier: &Frontier| json!({ "peers": frontier.peers, "events": frontier.events });
     json!({
         "event": LogLine::from(&cone.event),

@@ -1,4 +1,4 @@
-//! From an order to a run on the bench that pages can watch.
+//! Starts a run from a run request and registers it with the run manager, so that pages can watch it.
 
 use std::sync::Arc;
 use std::time::SystemTime;
@@ -6,8 +6,8 @@ use std::time::SystemTime;
 use rumormill_trace::RunFile;
 
 use super::Lab;
-use super::observer::Show;
-use crate::bench::{Full, LiveRun};
+use super::observer::ViewObserver;
+use crate::run_manager::{LiveRun, TooManyRuns};
 use crate::view::{RunLine, State};
 use rumormill_experiment::Problems;
 use rumormill_run::{Order, Resolved, StartError};
@@ -33,7 +33,7 @@ pub enum LabStartError {
 /// There are as many runs as may be at once.
 #[derive(Debug, thiserror::Error)]
 #[error(transparent)]
-pub struct RunsFull(#[from] Full);
+pub struct RunsFull(#[from] TooManyRuns);
 
 /// Starts a run; returns its id. Takes a while: not for a thread that others wait for.
 pub(super) fn start(lab: &Lab, order: Order) -> Result<String, LabStartError> {
@@ -56,14 +56,14 @@ fn begin(lab: &Lab, run: &Arc<LiveRun>, resolved: Resolved) -> Result<(), LabSta
     let file = resolved.run_file();
     run.view.lock().set_plan(&file.plan);
     run.set_file(file);
-    let handle = lab.workbench.start(resolved, Box::new(Show::new(Arc::clone(run))))?;
+    let handle = lab.workbench.start(resolved, Box::new(ViewObserver::new(Arc::clone(run))))?;
     run.view.lock().set_run(|line| {
         line.folder = handle.folder().map(|folder| folder.display().to_string());
         if handle.folder().is_some() {
             line.name.clone_from(&handle.file().name);
         }
     });
-    run.set_hand(handle.hand());
+    run.set_controller(handle.controller());
     run.on_stop(handle.stopper());
     let waiting = Arc::clone(run);
     let waiter = std::thread::Builder::new().name("waits for a run".into()).spawn(move || {

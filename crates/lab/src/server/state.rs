@@ -1,4 +1,4 @@
-//! The state of a peer at any moment of a simulated run, and messages as they travelled.
+//! The routes that inspect a peer's state at any time of a simulated run, and the contents of its messages.
 
 use std::sync::{Arc, PoisonError};
 
@@ -15,8 +15,8 @@ use serde_json::{Value, json};
 use super::Lab;
 use super::error::ApiError;
 use super::history::{given, moment, number};
-use crate::bench::Found;
 use crate::rewind::RewindStartError;
+use crate::run_manager::Found;
 use crate::view::log::LogLine;
 
 /// Bytes of a message that are shown; its length says how many there are.
@@ -73,10 +73,10 @@ impl Known {
     }
 }
 
-/// Which peer, and when.
+/// The query parameters that select a peer and a time.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct StateParams {
     peer: Option<String>,
     t: Option<String>,
     event: Option<String>,
@@ -86,7 +86,7 @@ pub(super) struct Wanted {
 pub(super) async fn state(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<StateParams>, QueryRejection>,
 ) -> Result<Json<Seen>, ApiError> {
     let Query(wanted) = wanted?;
     let peer = number("peer", &wanted.peer, 1..=MAX_PEERS)?;
@@ -99,10 +99,10 @@ pub(super) async fn state(
     Ok(Json(seen.await??))
 }
 
-/// Which event.
+/// The query parameters that select a message by its event.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct WantedMessage {
+pub(super) struct MessageParams {
     event: String,
 }
 
@@ -111,7 +111,7 @@ pub(super) struct WantedMessage {
 pub(super) async fn message(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<WantedMessage>, QueryRejection>,
+    wanted: Result<Query<MessageParams>, QueryRejection>,
 ) -> Result<Json<Value>, ApiError> {
     let event = event_id(wanted?.0.event.trim())?;
     let told = lab.work(move |lab| {

@@ -1,4 +1,4 @@
-//! Sweeps of a parameter.
+//! The routes for parameter sweeps.
 
 use std::sync::Arc;
 
@@ -58,9 +58,9 @@ pub(super) async fn start(
 
 fn begin(lab: &Lab, sweep: Sweep) -> Result<String, ApiError> {
     lab.workbench.check_sweep(&sweep)?;
-    let bench = lab.workbench.clone();
+    let workbench = lab.workbench.clone();
     let go = move |job: &Job| match &job.work {
-        Work::Sweep(sweeping) => sweeping.go(job, &bench),
+        Work::Sweep(sweeping) => sweeping.go(job, &workbench),
         Work::Explore(_) => Ok(()),
     };
     let experiment = sweep.order.experiment.clone();

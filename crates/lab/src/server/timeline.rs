@@ -1,4 +1,4 @@
-//! The course of a run, for the strip under every view.
+//! The route for the timeline strip below every view.
 
 use std::sync::Arc;
 
@@ -10,23 +10,23 @@ use serde::{Deserialize, Serialize};
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::Found;
+use crate::run_manager::Found;
 use crate::view;
-use crate::view::timeline::{COLUMNS_MAX, Course};
+use crate::view::timeline::{COLUMNS_MAX, TimelineSnapshot};
 
 /// Columns of an answer, when the question does not say.
 const WIDTH: usize = 600;
 
-/// How wide the strip is.
+/// The query parameters that set the timeline's width.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct TimelineParams {
     width: Option<usize>,
 }
 
-/// The course of a run.
+/// The response of the timeline route.
 #[derive(Serialize)]
-pub(super) struct Told {
+pub(super) struct TimelineResponse {
     from: f64,
     /// The end of what is known of the run, in its seconds.
     to: f64,
@@ -37,15 +37,15 @@ pub(super) struct Told {
     /// Events so far.
     total: u64,
     #[serde(flatten)]
-    course: Course,
+    course: TimelineSnapshot,
 }
 
 /// `GET /api/runs/{id}/timeline`: counts in columns, and what is worth going to.
 pub(super) async fn timeline(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
-) -> Result<Json<Told>, ApiError> {
+    wanted: Result<Query<TimelineParams>, QueryRejection>,
+) -> Result<Json<TimelineResponse>, ApiError> {
     let width = wanted?.0.width.unwrap_or(WIDTH);
     if !(1..=COLUMNS_MAX).contains(&width) {
         return Err(ApiError::bad(format!("width: {width} is not between 1 and {COLUMNS_MAX}")));
@@ -53,7 +53,7 @@ pub(super) async fn timeline(
     lab.work(move |lab| Ok(Json(told(&lab.bench.find(&id)?, width)))).await?
 }
 
-fn told(found: &Found, width: usize) -> Told {
+fn told(found: &Found, width: usize) -> TimelineResponse {
     let recorded = match found {
         Found::Live(_) => 0,
         Found::Recorded(past) => past.run().len(),
@@ -63,7 +63,7 @@ fn told(found: &Found, width: usize) -> Told {
     let live = run.state != view::State::Ended;
     let end = std::time::Duration::try_from_secs_f64(run.virtual_seconds).unwrap_or_default();
     let to = view.clock().max(Instant::ZERO + end);
-    Told {
+    TimelineResponse {
         from: 0.0,
         to: to.as_secs_f64(),
         live,

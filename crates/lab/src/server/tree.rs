@@ -1,4 +1,4 @@
-//! Through whom each peer first heard something.
+//! The route for the dissemination tree: the sender from which each peer first received a message.
 
 use std::sync::Arc;
 
@@ -15,10 +15,10 @@ use super::error::ApiError;
 /// The most peers of an answer; the first deliveries of those with larger numbers are counted only.
 const PEERS_MAX: u32 = 100_000;
 
-/// Which messages count.
+/// The query parameters that select the messages of the tree.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct TreeParams {
     /// The kind of message, such as `push`; all when it is not given.
     name: Option<String>,
     community: Option<String>,
@@ -39,7 +39,7 @@ pub(super) struct Tree {
 pub(super) async fn tree(
     State(lab): State<Arc<Lab>>,
     Path(id): Path<String>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<TreeParams>, QueryRejection>,
 ) -> Result<Json<Tree>, ApiError> {
     let Query(wanted) = wanted?;
     lab.work(move |lab| {
@@ -55,7 +55,7 @@ pub(super) async fn tree(
 }
 
 /// Reads the run until every peer but one has a parent.
-fn grow(run: &Run, wanted: &Wanted) -> Result<Tree, ReadError> {
+fn grow(run: &Run, wanted: &TreeParams) -> Result<Tree, ReadError> {
     let peers = run.file().peers;
     let mut reached = vec![false; peers as usize + 1];
     let mut tree = Tree::default();

@@ -1,7 +1,7 @@
-//! A long row of small values, of which copies share what has not changed since.
+//! A chunked copy-on-write vector of small values.
 //!
-//! A view of a million peers is copied for each checkpoint and for each page that looks at the past. The row
-//! lies in chunks; a copy takes the chunks themselves, and whoever changes one first makes it its own.
+//! A view of a million peers is cloned for each checkpoint and for each page in playback. Clones share their chunks,
+//! and a chunk is copied on its first write.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What one page has not been told yet.
+//! The changes that have not yet been sent to one page.
 
 use super::View;
 use super::dirty::Dirty;

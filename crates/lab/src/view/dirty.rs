@@ -1,4 +1,4 @@
-//! What has changed and waits to be told: a queue that holds each number once.
+//! The dirty set: a FIFO queue of changed indices, without duplicates.
 
 use std::collections::VecDeque;
 

@@ -1,14 +1,17 @@
-//! What a page is told: a greeting, then frames of at most [`FRAME_BYTES_MAX`] bytes of JSON.
+//! The messages sent to a page: a hello, then JSON frames of at most [`FRAME_BYTES_MAX`] bytes.
 //!
-//! The greeting has `run`, `peers` and all names in their order: `communities`, `kinds`, `targets`, `measures`,
-//! which are what peers measure, and `relations`, as which they know each other. A frame has what changed, and names by their numbers; new ones come as `dict`, which
-//! repeats them all. Of what peers measure it has `gauges`, rows of peer, number of the name, and the value now, which
-//! is null when the peer has measured nothing since it booted; and `gauges_left_out`, how many readings so far were not
-//! followed because of a bound ([`GAUGES_MAX`](super::gauges::GAUGES_MAX), or too many names). `positions` and `ranges`
-//! have where peers stand and which parts of a circle of keys they answer for, all of a peer in a row. Of whom they know it has
-//! `related`, rows of peer, number of the relation, and all whom the peer knows so now; and `related_totals`, for each
-//! relation how many peers know somebody so, and whom they know, added up: more than was told when there are too many
-//! ([`RELATED_LINKS_MAX`](super::relations::RELATED_LINKS_MAX)), or peers are told in groups.
+//! The hello has `run`, `peers` and the ordered name tables: `communities`, `kinds`, `targets`, `measures` (gauge
+//! names) and `relations` (kinds of overlay link). A frame holds the changes and refers to names by index; when there
+//! are new names, `dict` repeats all tables.
+//!
+//! - `gauges`: rows of peer, name index and current value, which is null if the peer has reported none since it booted.
+//! - `gauges_left_out`: the number of readings dropped so far because of a bound
+//!   ([`GAUGES_MAX`](super::gauges::GAUGES_MAX), or too many names).
+//! - `positions` and `ranges`: each peer's coordinates and the ranges of the key ring that it owns, one row per peer.
+//! - `related`: rows of peer, relation index and all of the peer's current neighbours in that relation.
+//! - `related_totals`: for each relation, the number of peers with a neighbour and the total number of neighbours. The
+//!   totals exceed what was sent when there are too many links
+//!   ([`RELATED_LINKS_MAX`](super::relations::RELATED_LINKS_MAX)) or when peers are grouped.
 
 use std::collections::BTreeMap;
 
@@ -21,7 +24,7 @@ use super::groups::Group;
 use super::links::{LinkId, Traffic};
 use super::log::LogLine;
 use super::peers::Peer;
-use super::place::Place;
+use super::playhead::Playhead;
 use super::run::RunLine;
 use super::{View, Vocabulary};
 
@@ -95,7 +98,7 @@ pub(super) fn hello(view: &View) -> String {
 }
 
 /// What the page of this cursor has not been told, as far as it fits into one frame.
-pub(super) fn frame(view: &View, cursor: &mut Cursor, place: Option<&Place>) -> String {
+pub(super) fn frame(view: &View, cursor: &mut Cursor, place: Option<&Playhead>) -> String {
     let mut frame = Frame { json: String::with_capacity(4096) };
     frame.json.push_str(r#"{"type":"frame""#);
     frame.field("t", &view.clock.as_secs_f64());

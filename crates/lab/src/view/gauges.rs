@@ -1,4 +1,4 @@
-//! What peers have measured: of each peer and name the latest value.
+//! The latest value of each gauge of each peer.
 
 use std::collections::BTreeMap;
 

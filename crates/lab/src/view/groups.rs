@@ -1,4 +1,4 @@
-//! Peers of a very large run, many to a group, so that a page can show them all.
+//! Aggregates the peers of a very large run into groups, so that a page can display all of them.
 
 use super::peers::{Peers, Progress, Status};
 

@@ -1,4 +1,4 @@
-//! Who has sent how much to whom.
+//! Traffic per sender and receiver.
 
 use std::cmp::Reverse;
 use std::collections::HashMap;

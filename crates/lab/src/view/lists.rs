@@ -1,4 +1,4 @@
-//! Which of a few numbers each of many peers has, in the order in which it got them.
+//! A compact, insertion-ordered list of small integers for each of many peers.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! The newest events of a run, and questions about them.
+//! The most recent events of a run, and queries on them.
 
 use std::borrow::Cow;
 use std::collections::VecDeque;

@@ -1,7 +1,7 @@
-//! Who has sent how much to whom, where both are groups of peers: a table of all pairs.
+//! A dense matrix of the traffic between groups of peers.
 //!
-//! In a run of a million peers nearly every group sends to nearly every other, so that a table takes less memory
-//! than a map, and a message finds its place in it at once.
+//! With a million peers nearly every pair of groups communicates, so a matrix needs less memory than a map and gives
+//! constant-time updates.
 
 use rumormill_core::Instant;
 

@@ -1,36 +1,37 @@
-//! What a run looks like now, gathered from its trace, and told to pages in small pieces.
+//! The current state of a run, aggregated from its trace and streamed to pages incrementally.
 //!
-//! A [`View`] takes a run's events and keeps its peers, links, counters and newest events. Each page
-//! that watches has a cursor: it is told what has changed since it was told last, in frames of at most
-//! [`FRAME_BYTES_MAX`] bytes; what does not fit waits for the next frame, longest waiting first. So a
-//! page hears as much as it can take, whatever the run does, and ends up with the view's state.
+//! A [`View`] consumes a run's events and maintains its peers, links, counters and most recent events. Each watching
+//! page has a cursor and receives the changes since its last frame, in frames of at most [`FRAME_BYTES_MAX`] bytes.
+//! Changes that do not fit wait for the next frame, oldest first. A page therefore receives updates at its own pace,
+//! whatever the event rate, and converges to the view's state.
 //!
-//! Bounds: [`links::LINKS_MAX`] links, [`log::LINES_MAX`] events, [`names::NAMES_MAX`] names of a sort,
-//! [`gauges::GAUGES_MAX`] measured values, [`relations::RELATED_LINKS_MAX`] links of the overlay;
-//! runs of more than [`groups::PEERS_SHOWN_MAX`] peers are told in groups.
+//! Bounds: [`links::LINKS_MAX`] links, [`log::LINES_MAX`] events, [`names::NAMES_MAX`] names per table,
+//! [`gauges::GAUGES_MAX`] gauge values and [`relations::RELATED_LINKS_MAX`] overlay links. Runs with more than
+//! [`groups::PEERS_SHOWN_MAX`] peers are sent as groups.
 
+mod apply;
 mod chunks;
 mod cursor;
+mod deprecated;
 mod dirty;
+mod event_counts;
 mod frame;
 pub mod gauges;
 pub mod groups;
-mod heard;
 pub mod links;
 mod lists;
 pub mod log;
 mod matrix;
 pub mod names;
-mod note;
-mod pages;
 mod pauses;
 pub mod peers;
-pub mod place;
-pub mod places;
+pub mod playhead;
+pub mod positions;
 pub mod ranges;
 pub mod relations;
 mod run;
 mod shared;
+mod subscribers;
 pub mod timeline;
 mod totals;
 
@@ -40,9 +41,9 @@ use rumormill_core::trace::{Event, EventId, Kind, POSITION, RANGES, Sink};
 use rumormill_trace::{Messages, Mode};
 
 use cursor::{Changes, Cursor};
+use event_counts::EventCounts;
 use gauges::Gauges;
 use groups::{Groups, PEERS_SHOWN_MAX, Share};
-use heard::Heard;
 use links::Traffic;
 use log::Log;
 use names::Names;
@@ -53,10 +54,11 @@ use relations::Relations;
 use timeline::Timeline;
 use totals::Totals;
 
+pub use deprecated::*;
 pub use frame::FRAME_BYTES_MAX;
-pub use pages::FOCUS_MAX;
 pub use run::{RunLine, State};
 pub use shared::{SharedView, Watcher};
+pub use subscribers::FOCUS_MAX;
 
 /// A note of this name says what a peer calls itself, where that is not its number.
 pub const LABEL: &str = "label";
@@ -92,7 +94,7 @@ pub struct View {
     /// Messages in the trace so far; the run's own number is this until the run has ended.
     totals: Messages,
     /// Which events it has seen.
-    heard: Heard,
+    heard: EventCounts,
     /// Grows when pages have to begin anew, because the run turned out otherwise.
     edition: u64,
     /// Counts changes, from 1.
@@ -139,7 +141,7 @@ impl View {
             log: Log::default(),
             timeline: Timeline::default(),
             totals: Messages::default(),
-            heard: Heard::new(peers),
+            heard: EventCounts::new(peers),
             edition: 0,
             version: 1,
             focused: Vec::new(),
@@ -276,8 +278,8 @@ impl View {
             + (256 << 10)
     }
 
-    /// From now on this shows a moment of the past of this run.
-    pub(crate) fn set_past(&mut self, run: RunLine) {
+    /// Marks this view as a playback of `run`.
+    pub(crate) fn set_playback(&mut self, run: RunLine) {
         let names = self.names.targets.list().iter().zip(self.peers.reach());
         let targets = names.filter(|(_, reach)| reach.peers > 0).map(|(name, &reach)| (name.clone(), reach.into()));
         let (messages, virtual_seconds) = (self.totals, self.clock.as_secs_f64());

@@ -1,4 +1,4 @@
-//! Names seen in a run, each once, by a small number.
+//! Interns the names seen in a run as small integers.
 
 use std::collections::HashMap;
 

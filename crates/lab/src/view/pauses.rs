@@ -1,4 +1,4 @@
-//! Whom a fault of many peers meets: the trace names such a fault once, the plan says whose it is.
+//! Determines which peers a multi-peer fault affects: the trace records the fault once, and the plan lists its peers.
 
 use std::time::Duration;
 

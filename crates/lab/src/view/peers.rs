@@ -1,4 +1,4 @@
-//! The peers of a run as they are now.
+//! The current state of a run's peers.
 
 use std::collections::BTreeMap;
 
@@ -7,7 +7,7 @@ use smallvec::SmallVec;
 
 use super::chunks::Chunks;
 use super::lists::Lists;
-use super::places::Places;
+use super::positions::Positions;
 
 /// Longer labels are cut to this many characters.
 const LABEL_CHARS_MAX: usize = 40;
@@ -91,7 +91,7 @@ pub struct Peers {
     further: BTreeMap<(u32, u8), (u64, u64)>,
     pids: BTreeMap<u32, u32>,
     labels: Vec<(u32, String)>,
-    places: Places,
+    places: Positions,
     reach: Vec<Reach>,
     done: u32,
     met: u64,
@@ -121,7 +121,7 @@ impl Peers {
             further: BTreeMap::new(),
             pids: BTreeMap::new(),
             labels: Vec::new(),
-            places: Places::default(),
+            places: Positions::default(),
             reach: Vec::new(),
             done: 0,
             met: 0,
@@ -187,7 +187,7 @@ impl Peers {
 
     /// Where peers say that they stand.
     #[must_use]
-    pub const fn places(&self) -> &Places {
+    pub const fn places(&self) -> &Positions {
         &self.places
     }
 

@@ -1,4 +1,4 @@
-//! Which parts of a circle of keys peers answer for, as they say themselves.
+//! The ranges of the key ring that peers report as owned.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

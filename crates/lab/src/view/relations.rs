@@ -1,4 +1,4 @@
-//! Whom peers know: the links of their overlay, as they say themselves.
+//! The overlay links that peers report: each peer's neighbours per relation.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

@@ -1,4 +1,4 @@
-//! One run as the list of runs and the page's header show it.
+//! The summary of a run shown in the run list and the page's header.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! A view that a run writes and pages read.
+//! A view shared between the run that writes it and the pages that read it.
 
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 

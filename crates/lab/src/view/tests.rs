@@ -1,4 +1,4 @@
-//! A page that applies every frame ends up with what the view knows.
+//! A page that applies every frame converges to the view's state.
 
 use std::collections::BTreeMap;
 
@@ -363,7 +363,7 @@ fn a_snapshot_is_the_view_and_goes_its_own_way() {
     let before = truth(&view);
     copy.event(&message(300, 1, 2, "pull"));
     assert_eq!(truth(&view), before);
-    copy.set_past(run(10));
+    copy.set_playback(run(10));
     assert_eq!((copy.run().messages.sent, copy.run().peers), (201, 10));
     assert!(copy.bytes(None) > 1_000);
 }

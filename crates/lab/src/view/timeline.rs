@@ -1,7 +1,7 @@
-//! The course of a run in columns of equal width, with marks where something remarkable happened.
+//! The timeline of a run: equal-width time buckets (columns), with marks for notable events.
 //!
-//! Takes the same memory whatever the run: when there are too many columns, they become twice as wide; of
-//! each kind of mark, the first and the last ones are kept.
+//! Memory is constant: the column width doubles when there are too many columns, and only the first and last marks of
+//! each kind are kept.
 
 use std::collections::{BTreeMap, VecDeque};
 
@@ -193,7 +193,7 @@ impl Timeline {
 
     /// The course up to this moment in at most `width` columns.
     #[must_use]
-    pub fn course(&self, to: Instant, width: usize) -> Course {
+    pub fn course(&self, to: Instant, width: usize) -> TimelineSnapshot {
         let used = (to.as_nanos() / self.width_ns).saturating_add(1).max(self.columns.len() as u64);
         let each = used.div_ceil(width.max(1) as u64);
         let mut columns = vec![Column::default(); used.div_ceil(each) as usize];
@@ -211,7 +211,7 @@ impl Timeline {
             self.marks.iter().flat_map(|kept| kept.first.iter().chain(&kept.last)).cloned().collect();
         marks.extend(self.targets.values().cloned().chain(self.done.clone()));
         marks.sort_by(|one, other| one.t.total_cmp(&other.t).then(one.kind.cmp(&other.kind)));
-        Course {
+        TimelineSnapshot {
             dt: each as f64 * self.width_ns as f64 / 1e9,
             sent: columns.iter().map(|column| column.sent).collect(),
             delivered: columns.iter().map(|column| column.delivered).collect(),
@@ -246,9 +246,9 @@ impl Timeline {
     }
 }
 
-/// The course of a run as the page draws it.
+/// The timeline of a run, as the page draws it.
 #[derive(Clone, Debug, PartialEq, Serialize)]
-pub struct Course {
+pub struct TimelineSnapshot {
     /// Width of a column in seconds of the run.
     pub dt: f64,
     /// Messages sent in each column.
@@ -273,6 +273,10 @@ fn shorten(text: &str) -> String {
         None => text.to_owned(),
     }
 }
+
+/// The former name of [`TimelineSnapshot`].
+#[deprecated(note = "renamed to `TimelineSnapshot`")]
+pub type Course = TimelineSnapshot;
 
 #[cfg(test)]
 mod tests {

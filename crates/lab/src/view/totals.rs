@@ -1,4 +1,4 @@
-//! All that has passed over the links of a run.
+//! The total traffic over all links of a run.
 
 use super::groups::Groups;
 use super::links::{self, LINKS_MAX, LinkId, Links, Traffic};

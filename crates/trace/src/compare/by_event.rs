@@ -1,4 +1,4 @@
-//! Two simulations, event by event.
+//! Compares two simulations event by event.
 
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, PeerId};
@@ -6,10 +6,10 @@ use rumormill_core::{Instant, PeerId};
 use super::{Aligned, BEFORE_MAX, Comparison, Difference};
 use crate::Run;
 use crate::batch::EventRef;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 pub(super) fn compare(left: &Run, right: &Run) -> Comparison {
-    let (mut lefts, mut rights) = (Walk::new(left), Walk::new(right));
+    let (mut lefts, mut rights) = (Scan::new(left), Scan::new(right));
     let (mut same, mut last) = (0, Last::default());
     let difference = loop {
         match (lefts.next(), rights.next()) {

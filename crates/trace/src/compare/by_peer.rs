@@ -1,4 +1,4 @@
-//! Two runs of which at least one is real: each peer's events in their order.
+//! Compares each peer's event sequence in two runs, at least one of which used real peers.
 
 use std::collections::{HashMap, VecDeque};
 
@@ -8,7 +8,7 @@ use rumormill_core::{Instant, PeerId};
 use super::{Aligned, BEFORE_MAX, Comparison, Difference};
 use crate::Run;
 use crate::batch::{EventRef, Names};
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 /// Events by which one run is ahead of the other, at all peers together. When there are more, the rest is
 /// not compared.
@@ -59,8 +59,8 @@ struct Pair {
 }
 
 impl Pair {
-    /// Compares as far as both runs have come. Gives by how many steps fewer one of them is ahead.
-    fn settle(&mut self) -> usize {
+    /// Compares the steps that both runs have reached. Returns how much the lead of one run has shrunk.
+    fn compare_pending(&mut self) -> usize {
         let mut settled = 0;
         while self.differs.is_none() && !self.left.is_empty() && !self.right.is_empty() {
             let (left, right) = (self.left.pop_front(), self.right.pop_front());
@@ -91,7 +91,7 @@ enum Side {
 }
 
 pub(super) fn compare(left: &Run, right: &Run) -> Comparison {
-    let (mut lefts, mut rights) = (Walk::new(left), Walk::new(right));
+    let (mut lefts, mut rights) = (Scan::new(left), Scan::new(right));
     let (mut table, mut counts, mut open) = (Table::default(), [0_u64; 2], [true; 2]);
     while open != [false; 2] {
         // Whoever is behind goes on, so that little has to wait.
@@ -131,7 +131,7 @@ impl Table {
         let pair = self.peers.entry(event.peer).or_default();
         if pair.differs.is_none() {
             if side == Side::Left { &mut pair.left } else { &mut pair.right }.push_back(step);
-            self.ahead = self.ahead + 1 - pair.settle();
+            self.ahead = self.ahead + 1 - pair.compare_pending();
         }
         self.ahead <= AHEAD_MAX
     }
@@ -161,7 +161,7 @@ impl Table {
 
 /// The events of these ids, in the run's order.
 fn find(run: &Run, ids: &mut Vec<EventId>) -> Vec<Event> {
-    let (mut walk, mut found) = (Walk::new(run), Vec::new());
+    let (mut walk, mut found) = (Scan::new(run), Vec::new());
     while !ids.is_empty() {
         let Some(event) = walk.next() else { break };
         if let Some(place) = ids.iter().position(|&id| id == event.id) {

@@ -1,4 +1,4 @@
-//! Two runs side by side: where they begin to differ.
+//! Finds the first divergence between two runs.
 
 mod by_event;
 mod by_peer;

@@ -1,12 +1,12 @@
-//! The events as a table (RFC 4180).
+//! Exports events as CSV (RFC 4180).
 
 use std::fmt::{self, Display};
 use std::io::{self, Write};
 
 use super::escape;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
-pub(super) fn write(walk: &mut Walk, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     out.write_all(b"id,time_ns,peer,community,kind,other,cause,name,value,goal,bytes,text\r\n")?;
     while let Some(event) = walk.next() {
         write!(

@@ -1,13 +1,13 @@
-//! Graphviz.
+//! Exports the communication graph in Graphviz's DOT format.
 
 use std::io::{self, Write};
 
 use super::escape;
 use super::graph::Graph;
 use crate::RunFile;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
-pub(super) fn write(file: &RunFile, walk: &mut Walk, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     let graph = Graph::of(walk);
     writeln!(out, "digraph {} {{", escape::dot(&file.name))?;
     writeln!(out, "  node [shape=circle fontname=\"sans-serif\"];")?;

@@ -1,4 +1,4 @@
-//! Texts as they must stand in other formats.
+//! String escaping for the export formats.
 
 use std::fmt::{self, Display, Write};
 

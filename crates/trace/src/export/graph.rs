@@ -1,4 +1,4 @@
-//! The graph of who talked to whom, for the formats that hold graphs.
+//! The communication graph of a run, shared by the graph formats.
 
 use std::collections::BTreeMap;
 
@@ -6,7 +6,7 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::Kind;
 
 use crate::links::Links;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 /// Links that are kept: what fits into some hundred megabytes, and more than any tool draws.
 const LINKS_MAX: usize = 2_000_000;
@@ -27,7 +27,7 @@ pub(super) struct Peer {
 }
 
 impl Graph {
-    pub(super) fn of(walk: &mut Walk) -> Self {
+    pub(super) fn of(walk: &mut Scan) -> Self {
         let (mut peers, mut links) = (BTreeMap::<u64, Peer>::new(), Links::new(LINKS_MAX));
         while let Some(event) = walk.next() {
             links.add(&event);

@@ -5,7 +5,7 @@ use std::io::{self, Write};
 use super::escape::xml;
 use super::graph::Graph;
 use crate::RunFile;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 /// (what has it, its name, its type).
 const KEYS: [(&str, &str, &str); 10] = [
@@ -21,7 +21,7 @@ const KEYS: [(&str, &str, &str); 10] = [
     ("edge", "bytes", "long"),
 ];
 
-pub(super) fn write(file: &RunFile, walk: &mut Walk, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     let graph = Graph::of(walk);
     writeln!(out, r#"<?xml version="1.0" encoding="UTF-8"?>"#)?;
     writeln!(out, r#"<graphml xmlns="http://graphml.graphdrawing.org/xmlns">"#)?;

@@ -1,4 +1,4 @@
-//! A sequence diagram of the first messages.
+//! Exports the first messages as a Mermaid sequence diagram.
 
 use std::collections::BTreeSet;
 use std::fmt::Write as _;
@@ -9,7 +9,7 @@ use rumormill_core::trace::Kind;
 use super::escape;
 use crate::RunFile;
 use crate::batch::EventRef;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 /// Messages drawn: more, and no browser draws it.
 const MESSAGES_MAX: usize = 200;
@@ -17,7 +17,7 @@ const MESSAGES_MAX: usize = 200;
 /// Faults and crashes drawn.
 const NOTES_MAX: usize = 100;
 
-pub(super) fn write(file: &RunFile, walk: &mut Walk, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     let mut diagram = Diagram::default();
     while let Some(event) = walk.next() {
         diagram.add(&event);

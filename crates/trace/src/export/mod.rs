@@ -1,4 +1,4 @@
-//! Turns a run into what other tools read.
+//! Exports a run in the formats of other tools.
 
 mod csv;
 mod dot;
@@ -14,7 +14,7 @@ use std::io::{self, BufWriter, Write};
 use std::str::FromStr;
 
 use crate::Run;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 pub(crate) use escape::{csv, xml};
 
@@ -106,7 +106,7 @@ pub struct Exported {
 /// # Errors
 /// When `out` cannot be written. What cannot be read of the run is passed over and noted.
 pub fn export(run: &Run, format: Format, out: &mut dyn Write) -> io::Result<Exported> {
-    let mut walk = Walk::new(run);
+    let mut walk = Scan::new(run);
     let mut out = BufWriter::with_capacity(1 << 16, out);
     match format {
         Format::Perfetto => perfetto::write(run.file(), &mut walk, &mut out),

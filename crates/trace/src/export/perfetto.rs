@@ -1,5 +1,5 @@
-//! Chrome's trace events, which Perfetto's viewer reads: a track for each peer, a slice for each activation
-//! and each sending, an arrow from a message's sending to its delivery.
+//! Exports Chrome trace events for the Perfetto viewer: a track per peer, a slice per activation and per send, and an
+//! arrow from each send to its delivery.
 
 use std::collections::HashSet;
 use std::io::{self, Write};
@@ -10,13 +10,13 @@ use rumormill_core::trace::Kind;
 use super::escape::json;
 use crate::RunFile;
 use crate::batch::EventRef;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 /// The "process" whose threads the peers are, and the one of the network.
 const PEERS: u32 = 1;
 const NETWORK: u32 = 2;
 
-pub(super) fn write(file: &RunFile, walk: &mut Walk, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     writeln!(out, r#"{{"displayTimeUnit":"ms","otherData":{{"run":{}}},"traceEvents":["#, json(&file.name))?;
     let title = json(&format!("{}, seed {}", file.experiment, file.seed));
     write!(out, r#"{{"ph":"M","pid":{PEERS},"name":"process_name","args":{{"name":{title}}}}}"#)?;

@@ -1,5 +1,6 @@
-//! A log with vector clocks for ShiViz (Beschastnikh, Wang, Brun, Ernst: Debugging distributed systems, CACM
-//! 2016). The first line is the regular expression that reads the rest; the second would tell executions apart.
+//! Exports a log with vector clocks for ShiViz (Beschastnikh, Wang, Brun, Ernst: Debugging distributed systems, CACM
+//! 2016). The first line is the regular expression that parses the log; the second is reserved for an execution
+//! delimiter.
 
 use std::collections::{BTreeMap, HashMap};
 use std::io::{self, Write};
@@ -9,7 +10,7 @@ use rumormill_core::trace::{EventId, Kind};
 
 use super::escape::line;
 use crate::batch::EventRef;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 /// Events written: more, and ShiViz does not draw them.
 const EVENTS_MAX: u64 = 100_000;
@@ -20,7 +21,7 @@ const ENTRIES_MAX: usize = 5_000_000;
 /// What each peer has heard of the others: their counts of events.
 type Clock = BTreeMap<u64, u64>;
 
-pub(super) fn write(walk: &mut Walk, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     writeln!(out, "(?<host>\\S*) (?<clock>{{.*}}) (?<time>\\S*)\\n(?<event>.*)\n")?;
     let mut clocks = Clocks::default();
     let (mut written, mut left_out) = (0, 0);

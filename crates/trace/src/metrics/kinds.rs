@@ -1,4 +1,4 @@
-//! Messages by their kind: how many left, arrived and were lost, and how long they took.
+//! Per-kind message statistics: sent, delivered and lost counts, and latency.
 
 use super::latency::Latencies;
 use super::tracks::{Fold, TrackId, Tracks};

@@ -1,4 +1,4 @@
-//! How long messages take: a sending and its first arrival make a pair.
+//! Message latency, measured from a send to its first delivery.
 
 use std::fmt;
 
@@ -9,9 +9,9 @@ use rumormill_core::trace::EventId;
 use super::Histogram;
 use crate::hash::FastMap;
 
-/// Messages under way that are followed. When there are more, the older half of them is given up: of a run
-/// with real processes, they may never be told of again. As many as a table of 2²⁰ places holds, 18 MB.
-const UNDER_WAY_MAX: usize = 900_000;
+/// The maximum number of tracked in-flight messages: what a table of 2²⁰ slots holds, 18 MB. Beyond it the older half
+/// is dropped, because real processes may never report their delivery.
+const IN_FLIGHT_MAX: usize = 900_000;
 
 /// Arrivals that were told before their sending, which happens between processes, at most.
 const EARLY_MAX: usize = 1 << 16;
@@ -25,9 +25,9 @@ const BARS: usize = 40;
 /// Times that differ by more than this factor are shown on bars of equal ratio instead of equal width.
 const WIDE: f64 = 50.0;
 
-/// Messages under way.
+/// The messages in flight.
 #[derive(Clone, Debug, Default)]
-pub(super) struct UnderWay {
+pub(super) struct InFlight {
     sent: FastMap<EventId, Instant>,
     /// Arrived, though nobody has told yet that they left.
     early: FastMap<EventId, Instant>,
@@ -35,13 +35,13 @@ pub(super) struct UnderWay {
     pub(super) given_up: u64,
 }
 
-impl UnderWay {
+impl InFlight {
     /// A message leaves; gives the time of its arrival if that is known already.
     pub(super) fn leave(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
         if let Some(arrived) = self.early.remove(&sent) {
             return Some(arrived);
         }
-        if self.sent.len() == UNDER_WAY_MAX {
+        if self.sent.len() == IN_FLIGHT_MAX {
             self.give_up();
         }
         self.sent.insert(sent, at);
@@ -171,7 +171,7 @@ mod tests {
 
     #[test]
     fn only_the_first_arrival_counts_and_an_early_one_waits() {
-        let mut messages = UnderWay::default();
+        let mut messages = InFlight::default();
         let [one, other] = [EventId::new(1, 1), EventId::new(1, 2)];
         let at = Instant::from_nanos;
         assert_eq!(messages.leave(one, at(5)), None);
@@ -182,12 +182,12 @@ mod tests {
 
     #[test]
     fn messages_that_never_arrive_make_room_in_the_end() {
-        let mut messages = UnderWay::default();
-        for count in 0..=UNDER_WAY_MAX as u64 {
+        let mut messages = InFlight::default();
+        for count in 0..=IN_FLIGHT_MAX as u64 {
             messages.leave(EventId::new(1, count), Instant::from_nanos(count));
         }
-        assert!((messages.sent.len(), messages.given_up) == (UNDER_WAY_MAX / 2, UNDER_WAY_MAX as u64 / 2 + 1));
-        assert!(messages.arrive(EventId::new(1, UNDER_WAY_MAX as u64), Instant::MAX).is_some(), "the newest stay");
+        assert!((messages.sent.len(), messages.given_up) == (IN_FLIGHT_MAX / 2, IN_FLIGHT_MAX as u64 / 2 + 1));
+        assert!(messages.arrive(EventId::new(1, IN_FLIGHT_MAX as u64), Instant::MAX).is_some(), "the newest stay");
     }
 
     proptest! {

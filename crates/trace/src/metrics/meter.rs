@@ -1,4 +1,4 @@
-//! Counts a run's events as they pass, in bounded memory: see [`Meter`].
+//! Streaming aggregation of a run's events in bounded memory: see [`Meter`].
 
 use std::collections::HashMap;
 
@@ -6,7 +6,7 @@ use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, PeerId};
 
 use super::kinds::{Direction, MessageKinds};
-use super::latency::UnderWay;
+use super::latency::InFlight;
 use super::peers::{PEERS_MAX, Peers};
 use super::targets::{Moved, Target};
 use super::tracks::{Fold, TrackId, Tracks};
@@ -32,7 +32,7 @@ pub struct Meter {
     pub(super) last: Instant,
     pub(super) events: u64,
     pub(super) kinds: MessageKinds,
-    pub(super) under_way: UnderWay,
+    pub(super) under_way: InFlight,
     /// Changes of the number of messages under way.
     pub(super) in_flight: TrackId,
     pub(super) peers: Peers,
@@ -66,7 +66,7 @@ impl Default for Meter {
             tracks,
             last: Instant::ZERO,
             events: 0,
-            under_way: UnderWay::default(),
+            under_way: InFlight::default(),
             targets: Vec::new(),
             followed: 0,
             unfollowed: 0,

@@ -1,4 +1,4 @@
-//! What happened in a run as numbers over time: rates, levels, progress, latencies.
+//! Time series of a run: rates, levels, progress and latencies.
 
 mod kinds;
 mod latency;
@@ -14,7 +14,7 @@ use serde::Serialize;
 pub use meter::Meter;
 
 use crate::Run;
-use crate::walk::Walk;
+use crate::scan::Scan;
 
 /// The columns of [`Metrics`] when nobody says how many: about one for each point of a plot.
 pub const COLUMNS_USUAL: usize = 600;
@@ -107,7 +107,7 @@ impl Meter {
     /// Counts all events of a recording that can be read.
     #[must_use]
     pub fn of(run: &Run) -> Self {
-        let (mut walk, mut meter) = (Walk::new(run), Self::default());
+        let (mut walk, mut meter) = (Scan::new(run), Self::default());
         while let Some(event) = walk.next() {
             meter.take(&event);
         }

@@ -1,4 +1,4 @@
-//! Which peers are up, and which are done.
+//! Tracks which peers are up and which have finished.
 
 use rumormill_core::trace::Kind;
 use rumormill_core::{Instant, PeerId};

@@ -1,4 +1,4 @@
-//! From what was counted to series a person can plot.
+//! Converts the aggregated counts to plottable series.
 
 use rumormill_core::Instant;
 
@@ -17,7 +17,7 @@ impl Meter {
     #[must_use]
     pub fn metrics(&mut self, width: usize, until: Option<Instant>) -> Metrics {
         let Self { targets, tracks, .. } = self;
-        targets.iter_mut().for_each(|target| target.settle(tracks));
+        targets.iter_mut().for_each(|target| target.flush(tracks));
         let to = self.last.max(until.unwrap_or(Instant::ZERO));
         let step_ns = self.tracks.step_ns();
         let used = (to.as_nanos() / step_ns) as usize + 1;

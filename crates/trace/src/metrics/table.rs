@@ -1,4 +1,4 @@
-//! Metrics as a table: a row a column of time.
+//! Formats metrics as a table with one row per time bucket.
 
 use std::fmt::{self, Write};
 

@@ -1,4 +1,4 @@
-//! How far the peers are with each target: the least, the median, the most, and all together.
+//! The peers' progress towards each target: minimum, median, maximum and total.
 
 use std::collections::BTreeMap;
 
@@ -66,7 +66,7 @@ impl Target {
         if let Some(moved) = self.moved
             && tracks.column(moved) < column
         {
-            self.settle(tracks);
+            self.flush(tracks);
         }
         let now = Progress { value, is_met: value >= goal };
         let (before, moved) = match self.peers.get_mut(&peer) {
@@ -88,8 +88,8 @@ impl Target {
         moved
     }
 
-    /// Writes the figures of the column in which it moved last.
-    pub(super) fn settle(&mut self, tracks: &mut Tracks) {
+    /// Writes the values of the column in which the target last changed.
+    pub(super) fn flush(&mut self, tracks: &mut Tracks) {
         let Some(moved) = self.moved.take() else { return };
         let column = tracks.column(moved);
         let (first, last) = (self.values.first_key_value(), self.values.last_key_value());
@@ -101,7 +101,7 @@ impl Target {
 
     /// Nothing moves any more.
     pub(super) fn close(&mut self, tracks: &mut Tracks) {
-        self.settle(tracks);
+        self.flush(tracks);
         (self.peers, self.values) = (FastMap::default(), BTreeMap::new());
     }
 

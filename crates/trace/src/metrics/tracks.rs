@@ -1,5 +1,5 @@
-//! Numbers over time in bounded memory: the run is cut into columns of equal width, which become twice as
-//! wide when the run outgrows them.
+//! Time series in bounded memory. Time is divided into equal buckets (columns), whose width doubles when the run
+//! outgrows them.
 
 use rumormill_core::Instant;
 

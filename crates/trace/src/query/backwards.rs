@@ -1,4 +1,4 @@
-//! The events of a run, last one first.
+//! Iterates over a run's events in reverse order.
 
 use rumormill_core::Instant;
 use rumormill_core::trace::EventId;

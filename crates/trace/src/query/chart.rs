@@ -1,4 +1,4 @@
-//! Statecharts, made from what peers tell of the states that they enter and leave.
+//! Reconstructs statecharts from the state entries and exits that peers report.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::ops::ControlFlow;

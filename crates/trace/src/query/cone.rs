@@ -1,5 +1,5 @@
-//! What led to an event, and what followed from it: Lamport's happened-before (Communications of the ACM
-//! 21(7), 1978), over causes and over the order of events at each peer.
+//! The causal past and future of an event: Lamport's happened-before relation (Communications of the ACM 21(7), 1978),
+//! over cause links and each peer's program order.
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;

@@ -1,4 +1,4 @@
-//! Many events of some peers: how many where, what stands out, and an even sample of the messages.
+//! Summarises a dense range of events: counts per cell, notable events, and a uniform sample of the messages.
 
 use std::ops::ControlFlow;
 

@@ -1,4 +1,4 @@
-//! Events by their ids.
+//! Looks up events by id.
 
 use std::collections::{HashMap, HashSet};
 use std::sync::Arc;
@@ -14,26 +14,26 @@ use crate::segment::{Need, SegmentReader};
 /// Events that are looked for at once, at most.
 pub const FIND_MAX: usize = 1000;
 
-/// Which counts of events a segment has, of peers whose numbers fall on the same board. Counts grow with time,
-/// so that a single segment has most of them.
+/// The range of event counters in a segment, for each bucket of peers. Counters grow with time, so most of them occur
+/// in the range of only one segment.
 #[derive(Debug)]
-pub(crate) struct Shelf([(u64, u64); BOARDS]);
+pub(crate) struct SegmentIndex([(u64, u64); BUCKETS]);
 
-/// Boards of a shelf: with 16 bytes each, a segment takes 4 KiB.
-const BOARDS: usize = 256;
+/// The number of buckets in a segment index. At 16 bytes each, an index takes 4 KiB.
+const BUCKETS: usize = 256;
 
-impl Shelf {
+impl SegmentIndex {
     fn of(ids: &[EventId]) -> Self {
-        let mut boards = [(u64::MAX, 0); BOARDS];
+        let mut boards = [(u64::MAX, 0); BUCKETS];
         for &id in ids {
-            let (least, most) = &mut boards[id.peerid() as usize % BOARDS];
+            let (least, most) = &mut boards[id.peerid() as usize % BUCKETS];
             (*least, *most) = ((*least).min(count(id)), (*most).max(count(id)));
         }
         Self(boards)
     }
 
     fn may_have(&self, id: EventId) -> bool {
-        let (least, most) = self.0[id.peerid() as usize % BOARDS];
+        let (least, most) = self.0[id.peerid() as usize % BUCKETS];
         (least..=most).contains(&count(id))
     }
 }
@@ -63,11 +63,15 @@ impl Run {
             if missing.is_empty() {
                 break;
             }
-            if segment.shelf.get().is_some_and(|shelf| !missing.iter().any(|&id| shelf.may_have(id))) {
+            if segment
+                .segment_index
+                .get()
+                .is_some_and(|segment_index| !missing.iter().any(|&id| segment_index.may_have(id)))
+            {
                 continue;
             }
             let rows = segment.ids();
-            segment.shelf.get_or_init(|| Arc::new(Shelf::of(&rows)));
+            segment.segment_index.get_or_init(|| Arc::new(SegmentIndex::of(&rows)));
             let found = (0..).zip(rows).filter(|(_, id)| missing.remove(id));
             places.extend(found.map(|(row, _)| (place as u32, row)));
         }

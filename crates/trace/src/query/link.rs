@@ -1,4 +1,4 @@
-//! How long messages took between two peers.
+//! Message latencies between two peers.
 
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
@@ -27,13 +27,13 @@ pub struct LinkTimes {
     /// Messages that were lost.
     pub lost: u64,
     /// How long those took that arrived; `None` when none did.
-    pub took: Option<Took>,
+    pub took: Option<LinkLatency>,
 }
 
-/// How long messages took from their sending to their arrival.
+/// The latency of messages from send to delivery.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
-pub struct Took {
+pub struct LinkLatency {
     /// Arrivals that were measured: all, or the latest ones of more than [`LINK_TIMES_MAX`].
     pub measured: u64,
     /// The shortest time.
@@ -49,7 +49,7 @@ impl Run {
     /// the other way.
     #[must_use]
     pub fn link_times(&self, one: u32, other: u32, until: Instant) -> [LinkTimes; 2] {
-        let (mut there, mut back) = (Way::default(), Way::default());
+        let (mut there, mut back) = (Direction::default(), Direction::default());
         each(self, Need::MESSAGES, Instant::ZERO, |event| {
             if event.time > until {
                 return ControlFlow::Break(());
@@ -78,16 +78,16 @@ fn ends(event: &EventRef<'_>) -> Option<(u32, u32)> {
     Some(if is_at_receiver { (other, peer) } else { (peer, other) })
 }
 
-/// Messages of one direction. Between processes an arrival may be told before its sending, so that they are
-/// paired when all are known.
+/// The messages of one direction. Real processes may report a delivery before its send, so pairing happens after all
+/// events are read.
 #[derive(Default)]
-struct Way {
+struct Direction {
     counts: LinkTimes,
     left: VecDeque<(EventId, Instant)>,
     arrived: VecDeque<(EventId, Instant)>,
 }
 
-impl Way {
+impl Direction {
     fn take(&mut self, event: &EventRef<'_>) {
         let (list, id) = match event.kind {
             Kind::Sent => {
@@ -113,11 +113,11 @@ impl Way {
     fn times(self) -> LinkTimes {
         let left: FastMap<EventId, Instant> = self.left.into_iter().collect();
         let took = self.arrived.iter().filter_map(|(sent, at)| Some(at.since(*left.get(sent)?)));
-        LinkTimes { took: Took::of(took.collect()), ..self.counts }
+        LinkTimes { took: LinkLatency::of(took.collect()), ..self.counts }
     }
 }
 
-impl Took {
+impl LinkLatency {
     fn of(mut times: Vec<Duration>) -> Option<Self> {
         let (least, most) = (*times.iter().min()?, *times.iter().max()?);
         let middle = (times.len() - 1) / 2;

@@ -1,4 +1,4 @@
-//! Messages: a sending and what became of it, paired by causes.
+//! Pairs each send with its delivery or loss, using cause links.
 
 use rumormill_core::Instant;
 use rumormill_core::rng::mix;

@@ -1,11 +1,9 @@
-//! Questions about a recorded run: what led to an event and what followed from it, which messages went
-//! between which peers in a span of time, where something is.
+//! Queries on a recorded run: causal cones, the messages between peers in a time range, and searches.
 //!
-//! Each is answered by going through the segments, reading only the columns and pages that it takes. What
-//! is kept meanwhile is in proportion to the answer and to the number of peers, never to the number of
-//! events. Segments that cannot be read are passed over: see [`Run::damage`](crate::Run::damage).
+//! Each query scans the segments and reads only the columns and pages that it needs. Its memory is proportional to the
+//! result and the number of peers, never to the number of events. Unreadable segments are skipped: see
+//! [`Run::damage`](crate::Run::damage).
 
-mod arrange;
 mod backwards;
 mod chart;
 mod cone;
@@ -15,6 +13,7 @@ mod link;
 mod messages;
 mod pattern;
 mod peers;
+mod row_order;
 mod search;
 mod spacetime;
 #[cfg(test)]
@@ -29,8 +28,8 @@ pub use chart::{Charts, ChartsSoFar, SeenChart, SeenState, SeenTransition};
 pub use cone::{Cone, Frontier, PATH_MAX};
 pub use density::Density;
 pub use find::FIND_MAX;
-pub(crate) use find::Shelf;
-pub use link::{LINK_TIMES_MAX, LinkTimes, Took};
+pub(crate) use find::SegmentIndex;
+pub use link::{LINK_TIMES_MAX, LinkLatency, LinkTimes};
 pub use messages::Message;
 pub use pattern::{Follow, PATTERN_BYTES_MAX, Part, Pattern, PatternError};
 pub use search::{Found, RESULTS_MAX, SCANNED_MAX, SearchQuery};

@@ -1,12 +1,12 @@
-//! The language of searches: an event, or two of which one follows the other or does not.
+//! The search language: matches one event, or an event that is or is not followed by another.
 //!
 //! ```text
 //! search  = part [ "then" part | "not followed by" part ] [ "within" span ] [ "on" ( "the same peer" | "any peer" ) ]
 //! part    = [ kind ] [ name ] { text } [ "peer" number ]        at least one of them
 //! ```
 //!
-//! as in `sent push then delivered digest within 500ms on the same peer`, or
-//! `crashed not followed by restarted within 2s`. Without "on", both are on the same peer.
+//! Examples: `sent push then delivered digest within 500ms on the same peer` and
+//! `crashed not followed by restarted within 2s`. Without "on", both events must be on the same peer.
 
 use std::fmt;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A number for each peer.
+//! A map from each peer to a number.
 
 use rumormill_core::MAX_PEERS;
 

@@ -1,4 +1,4 @@
-//! Looking for events: by what they are, and by what follows on them or does not.
+//! Executes searches: matches events by their attributes and by the events that do or do not follow them.
 
 use std::collections::{BTreeMap, HashMap, VecDeque};
 use std::ops::ControlFlow;
@@ -139,10 +139,10 @@ struct Search<'a> {
 struct Waiting {
     id: EventId,
     time: Instant,
-    fate: Fate,
+    fate: Resolution,
 }
 
-enum Fate {
+enum Resolution {
     Open,
     Followed(EventId, Instant),
     Given,
@@ -182,12 +182,12 @@ impl<'a> Search<'a> {
             return;
         };
         if self.waiting.len() == WAITING_MAX {
-            self.waiting[0].fate = Fate::Given;
-            self.settle();
+            self.waiting[0].fate = Resolution::Given;
+            self.emit_resolved();
         }
         let number = self.left + self.waiting.len() as u64;
         self.open.entry(key(follow, event)).or_default().push(number);
-        self.waiting.push_back(Waiting { id: event.id, time: event.time, fate: Fate::Open });
+        self.waiting.push_back(Waiting { id: event.id, time: event.time, fate: Resolution::Open });
     }
 
     /// Is this what some first events wait for?
@@ -204,15 +204,15 @@ impl<'a> Search<'a> {
             } else {
                 event.time > first.time
             };
-            if is_after && matches!(first.fate, Fate::Open) {
-                first.fate = Fate::Followed(event.id, event.time);
+            if is_after && matches!(first.fate, Resolution::Open) {
+                first.fate = Resolution::Followed(event.id, event.time);
             }
             !is_after
         });
         if open.is_empty() {
             self.open.remove(&key(follow, event));
         }
-        self.settle();
+        self.emit_resolved();
     }
 
     /// Gives up those whose time is over.
@@ -222,32 +222,32 @@ impl<'a> Search<'a> {
         let is_over = |first: &Waiting| first.time.as_nanos().saturating_add(within) < now.as_nanos();
         // In the order of time, so that those that are over come first.
         for first in self.waiting.iter_mut().take_while(|first| is_over(first)) {
-            if matches!(first.fate, Fate::Open) {
-                first.fate = Fate::Given;
+            if matches!(first.fate, Resolution::Open) {
+                first.fate = Resolution::Given;
             }
         }
-        self.settle();
+        self.emit_resolved();
     }
 
     /// Nothing follows any more.
     fn end(&mut self) {
         for first in &mut self.waiting {
-            if matches!(first.fate, Fate::Open) {
-                first.fate = Fate::Given;
+            if matches!(first.fate, Resolution::Open) {
+                first.fate = Resolution::Given;
             }
         }
-        self.settle();
+        self.emit_resolved();
     }
 
-    /// Takes the results of which no earlier one is open.
-    fn settle(&mut self) {
+    /// Emits the results that no unresolved match precedes.
+    fn emit_resolved(&mut self) {
         let is_absent = self.follow.is_some_and(|follow| follow.is_absent);
-        while let Some(first) = self.waiting.pop_front_if(|first| !matches!(first.fate, Fate::Open)) {
+        while let Some(first) = self.waiting.pop_front_if(|first| !matches!(first.fate, Resolution::Open)) {
             self.left += 1;
             let hit = (first.id, first.time);
             match first.fate {
-                Fate::Followed(id, time) if !is_absent => self.found.push((hit, Some((id, time)))),
-                Fate::Given if is_absent => self.found.push((hit, None)),
+                Resolution::Followed(id, time) if !is_absent => self.found.push((hit, Some((id, time)))),
+                Resolution::Given if is_absent => self.found.push((hit, None)),
                 _ => {}
             }
         }

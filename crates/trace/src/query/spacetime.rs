@@ -1,5 +1,5 @@
-//! The events and messages of some peers in a span of time: one by one when there are few, else how many
-//! where.
+//! The data of a space-time diagram for some peers and a time range: individual events and messages when there are few,
+//! otherwise their density.
 
 use std::collections::{BTreeMap, HashMap};
 use std::ops::ControlFlow;
@@ -7,11 +7,11 @@ use std::ops::ControlFlow;
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, Kind};
 
-use super::arrange::{ARRANGED_MAX, Weights, arrange};
 use super::density::{Density, density};
 use super::each;
 use super::messages::{Message, Messages};
 use super::peers::PerPeer;
+use super::row_order::{ARRANGED_MAX, Weights, arrange};
 use crate::Run;
 use crate::hash::FastMap;
 use crate::segment::Need;

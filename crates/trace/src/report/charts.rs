@@ -1,8 +1,8 @@
-//! Small charts over time, and distributions, as inline SVG.
+//! Small time-series charts and histograms as inline SVG.
 
 use std::fmt::Write;
 
-use super::words::{count, seconds, short};
+use super::formatting::{count, seconds, short};
 use crate::export::xml;
 use crate::{Histogram, Metrics};
 

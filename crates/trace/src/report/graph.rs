@@ -1,10 +1,10 @@
-//! Who talks to whom, as a picture.
+//! Draws the communication graph.
 
 use std::collections::BTreeMap;
 use std::f64::consts::TAU;
 use std::fmt::Write;
 
-use super::words::count;
+use super::formatting::count;
 use crate::Link;
 
 /// Peers up to which each is drawn; more are drawn as a density.

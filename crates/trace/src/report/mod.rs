@@ -1,11 +1,11 @@
-//! `report.html`: one self-contained page about a run, to send to somebody.
+//! `report.html`: a self-contained, shareable report on a run.
 
 mod charts;
+mod formatting;
 mod graph;
 mod plots;
-mod repeat;
+mod rerun;
 mod violations;
-mod words;
 
 use std::fmt::{self, Display};
 
@@ -13,10 +13,10 @@ use rumormill_core::Outcome;
 
 use crate::batch::EventRef;
 use crate::export::xml;
+use crate::scan::Scan;
 use crate::summary::{Summary, Tally};
-use crate::walk::Walk;
 use crate::{Link, Meter, Metrics, Run, RunFile, State};
-use words::{bytes, count, seconds};
+use formatting::{bytes, count, seconds};
 
 /// A fact of more letters gets a row of its own.
 const LONG: usize = 40;
@@ -28,7 +28,7 @@ const COLUMNS: usize = 120;
 /// for a run that was interrupted.
 #[must_use]
 pub fn report(run: &Run) -> String {
-    let (mut walk, mut counted) = (Walk::new(run), Counted::default());
+    let (mut walk, mut counted) = (Scan::new(run), Counted::default());
     while let Some(event) = walk.next() {
         counted.add(&event);
     }
@@ -114,12 +114,12 @@ impl Page<'_> {
             let at = seconds(parent.at_s);
             writeln!(f, "<p>Branched off {} at {at}: until then, both are the same.</p>", xml(&parent.run))?;
         }
-        let commands = repeat::commands(self.file);
+        let commands = rerun::commands(self.file);
         if commands.is_empty() {
             return Ok(());
         }
         write!(f, "<pre class=\"commands\">")?;
-        for repeat::Command { line, purpose } in commands {
+        for rerun::Command { line, purpose } in commands {
             writeln!(f, "{}  <span class=\"quiet\"># {purpose}</span>", xml(&line))?;
         }
         writeln!(f, "</pre>")

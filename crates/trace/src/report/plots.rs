@@ -1,4 +1,4 @@
-//! The plots of a report.
+//! Assembles the plots of a report.
 
 use super::charts::{Chart, Line, latencies};
 use crate::export::xml;

@@ -1,4 +1,4 @@
-//! Properties that did not hold, each with the space-time diagram of what led there.
+//! The violated properties, each with a space-time diagram of its causal history.
 
 use std::collections::BTreeSet;
 use std::fmt::Write;
@@ -6,7 +6,7 @@ use std::fmt::Write;
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, EventId, Kind};
 
-use super::words::seconds;
+use super::formatting::seconds;
 use crate::export::xml;
 use crate::query::{Message, Picture, SpacetimeQuery};
 use crate::{Run, RunFile, Violation};

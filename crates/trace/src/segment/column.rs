@@ -1,4 +1,4 @@
-//! One column of a row group, value by value.
+//! Reads the values of one column in a row group.
 
 use bytes::Bytes;
 use parquet::file::metadata::ColumnChunkMetaData;

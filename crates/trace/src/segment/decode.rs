@@ -1,6 +1,6 @@
-//! Parquet's encodings, as far as Rumormill writes them
-//! (<https://parquet.apache.org/docs/file-format/data-pages/encodings/>). Each decoder takes `count` values
-//! from the reader; `None` where the bytes are none.
+//! Decoders for the Parquet encodings that Rumormill writes
+//! (<https://parquet.apache.org/docs/file-format/data-pages/encodings/>). Each reads `count` values and returns `None`
+//! on malformed input.
 
 use super::thrift::Thrift;
 

@@ -1,4 +1,4 @@
-//! The rows of a segment: its columns, read side by side.
+//! Assembles the rows of a segment by reading its columns in lockstep.
 
 use bytes::Bytes;
 use parquet::file::metadata::RowGroupMetaData;

@@ -1,4 +1,4 @@
-//! One segment: a Parquet file of events, complete in itself.
+//! A segment: one self-contained Parquet file of events.
 
 mod column;
 mod decode;
@@ -14,7 +14,7 @@ use parquet::basic::{LogicalType, Repetition, Type as Physical};
 use parquet::schema::types::{Type, TypePtr};
 
 pub use read::ReadError;
-pub(crate) use read::{SegmentReader, Stamp};
+pub(crate) use read::{SegmentInfo, SegmentReader};
 pub(crate) use write::write_segment;
 
 /// Events of a segment, at most.

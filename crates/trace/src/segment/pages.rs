@@ -1,4 +1,4 @@
-//! The pages of a column, unpacked one after the other.
+//! Decompresses the pages of a column in sequence.
 
 use bytes::{Buf, Bytes};
 use parquet::basic::Compression;

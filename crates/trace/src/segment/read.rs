@@ -1,8 +1,8 @@
-//! Reads a segment, some thousand events at a time. The file may be hostile: whatever it holds, reading ends
-//! in events or in an error, within bounded memory.
+//! Reads a segment, a few thousand events at a time. The file is untrusted: any content yields events or an error, in
+//! bounded memory.
 //!
-//! The Parquet library reads the footer. Its decoder of pages trusts the sizes in them and panics on some
-//! damaged ones, so the pages are decoded here, in the few encodings that are written.
+//! The Parquet library parses the footer. Its page decoder trusts the sizes in a page and panics on some corrupt ones,
+//! so this crate decodes the pages itself, for the few encodings that it writes.
 
 use std::fs::File;
 use std::path::{Path, PathBuf};
@@ -43,9 +43,9 @@ pub struct ReadError {
     pub why: String,
 }
 
-/// What a segment's footer tells.
+/// The metadata in a segment's footer.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(crate) struct Stamp {
+pub(crate) struct SegmentInfo {
     /// Time of its first event.
     pub(crate) first: Instant,
     /// Time of its last event.
@@ -54,7 +54,7 @@ pub(crate) struct Stamp {
     pub(crate) events: u64,
 }
 
-impl Stamp {
+impl SegmentInfo {
     /// The stamp of the segment at this path, from its footer alone.
     pub(crate) fn read(path: &Path) -> Result<Self, ReadError> {
         let file = File::open(path).map_err(|cause| cause.to_string());
@@ -186,7 +186,7 @@ impl<R: ChunkReader + 'static> Footer<R> {
         }
         let file = SerializedFileReader::new(reader).map_err(plain)?;
         let places = places(&file)?;
-        if !file.metadata().row_groups().iter().all(|group| is_sound(group, &places)) {
+        if !file.metadata().row_groups().iter().all(|group| is_valid(group, &places)) {
             return Err("the footer is damaged".into());
         }
         Ok(Self { file, places })
@@ -214,8 +214,8 @@ fn places<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<Pl
     Ok(Places { all, body: place(&BODY)? })
 }
 
-/// Whether the counts are such that the library does not trip over them.
-fn is_sound(group: &RowGroupMetaData, places: &Places) -> bool {
+/// Whether the row group's counts are safe to pass to the Parquet library.
+fn is_valid(group: &RowGroupMetaData, places: &Places) -> bool {
     let columns = group.columns();
     (0..=ROWS_MAX).contains(&group.num_rows())
         && places.all.iter().chain(&places.body).all(|&place| {

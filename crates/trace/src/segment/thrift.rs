@@ -1,4 +1,4 @@
-//! Thrift's compact protocol, as far as the header of a page needs it.
+//! The subset of Thrift's compact protocol that Parquet page headers need.
 
 /// Structs within structs; a page header has three.
 const DEPTH_MAX: u32 = 8;

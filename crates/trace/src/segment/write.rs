@@ -21,14 +21,14 @@ use crate::disk::write_atomically;
 /// Values handed to a column at once: more than the cost of a call, less than a cache.
 const STEP: usize = 4096;
 
-/// Values after which a column looks whether its page is full; with texts of 8 KiB, a page overshoots by 2 MiB.
-const LOOK: usize = 256;
+/// The number of values between checks of a page's size. With strings of 8 KiB, a page overshoots by 2 MiB.
+const SIZE_CHECK_INTERVAL: usize = 256;
 
 static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
     let mut properties = WriterProperties::builder()
         .set_created_by(concat!("rumormill ", env!("CARGO_PKG_VERSION")).into())
         .set_compression(Compression::ZSTD(ZstdLevel::default()))
-        .set_write_batch_size(LOOK)
+        .set_write_batch_size(SIZE_CHECK_INTERVAL)
         // A scan by time can skip segments; within one, pages are small enough.
         .set_statistics_enabled(EnabledStatistics::Chunk)
         .set_offset_index_disabled(true);

@@ -1,4 +1,4 @@
-//! What happened in a run, in figures.
+//! Summary statistics of a run.
 
 mod progress;
 mod tally;
@@ -9,7 +9,7 @@ use std::collections::BTreeMap;
 use rumormill_core::trace::Kind;
 use serde::Serialize;
 
-use crate::walk::Walk;
+use crate::scan::Scan;
 use crate::{Link, Run};
 
 pub(crate) use tally::Tally;
@@ -115,7 +115,7 @@ impl Summary {
     /// The summary of a run, from all of its events that can be read.
     #[must_use]
     pub fn of(run: &Run) -> Self {
-        let (mut walk, mut tally) = (Walk::new(run), Tally::default());
+        let (mut walk, mut tally) = (Scan::new(run), Tally::default());
         while let Some(event) = walk.next() {
             tally.add(&event);
         }

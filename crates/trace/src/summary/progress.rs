@@ -1,4 +1,4 @@
-//! How far each peer is.
+//! Per-peer progress for the summary.
 
 use std::collections::BTreeMap;
 

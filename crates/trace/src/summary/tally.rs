@@ -1,4 +1,4 @@
-//! Counts a run's events as they pass, in bounded memory.
+//! Streaming event counts for the summary, in bounded memory.
 
 use std::collections::BTreeMap;
 

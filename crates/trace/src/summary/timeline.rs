@@ -1,4 +1,4 @@
-//! What happened when, in a bounded number of steps, however long the run is.
+//! Activity over time, in a bounded number of buckets regardless of the run's length.
 
 use rumormill_core::Instant;
 use rumormill_core::trace::Kind;

@@ -1,4 +1,4 @@
-//! What exports and reports hold.
+//! Tests of the contents of exports and reports.
 
 use std::borrow::Cow;
 use std::collections::{BTreeMap, BTreeSet};

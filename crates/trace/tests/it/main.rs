@@ -1,6 +1,6 @@
-//! The run folder: what is recorded, measured and exported comes back as it was.
+//! Integration tests of run folders: recording, metrics and exports.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod exports;
-mod figures;
+mod metrics;
 mod recording;

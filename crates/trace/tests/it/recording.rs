@@ -1,4 +1,4 @@
-//! What is recorded comes back, whoever dies in between.
+//! A recording reads back unchanged, including after a crash.
 
 use std::borrow::Cow;
 use std::fs;

@@ -1,7 +1,7 @@
-//! A thermostat and the sensors of two rooms: three programs that have links to each other.
+//! A thermostat and the sensors of two rooms, as three programs connected by direct links.
 //!
-//! `cargo run --release -p rumormill-mesh --example thermostat` starts all of them, and says how to look at them from another terminal.
-//! When a sensor ends, heating does, too: nobody would know when it is warm enough.
+//! `cargo run --release -p rumormill-mesh --example thermostat` starts all three and prints how to observe them from
+//! another terminal. When a sensor exits, heating stops, because the room's temperature is then unknown.
 
 use std::collections::BTreeMap;
 use std::error::Error;

@@ -1,14 +1,14 @@
-//! Two traffic lights that never show green at the same time: each goes red before it tells the other to go.
+//! Two traffic lights that are never green at the same time: each turns red before it signals the other.
 //!
-//! `cargo run --release -p rumormill-mesh --example traffic -- KEY` prints what they do, and says how to look at them from another
-//! terminal. With `amqp://guest:guest@127.0.0.1:5672` after the key, they go through RabbitMQ: they listen at the first broker that is named, and
-//! tell all.
+//! `cargo run --release -p rumormill-mesh --example traffic -- KEY` prints their transitions and how to observe them
+//! from another terminal. With `amqp://guest:guest@127.0.0.1:5672` after the key they use RabbitMQ: they consume from
+//! the first broker listed and publish to all.
 
 use std::error::Error;
 use std::time::Duration;
 
 use rumormill_charts::{Chart, Event, State};
-use rumormill_mesh::{Broker, Brokers, Carrier, Links, NetworkedChart, Settings};
+use rumormill_mesh::{Broker, Brokers, Links, NetworkedChart, Settings, Transport};
 use serde_json::Value;
 
 /// Its data is the name of the other light.
@@ -31,7 +31,7 @@ async fn main() -> Result<(), Box<dyn Error>> {
     let folder = std::env::temp_dir().join(format!("traffic-{}", std::process::id()));
     let brokers = arguments[1..].iter().map(|broker| broker.parse()).collect::<Result<Vec<Broker>, _>>()?;
     let carrier = match &brokers[..] {
-        [own, others @ ..] => Carrier::from(Brokers::new(own.clone(), others.iter().cloned())),
+        [own, others @ ..] => Transport::from(Brokers::new(own.clone(), others.iter().cloned())),
         [] => {
             let links = Links::open(&folder, ([127, 0, 0, 1], 0).into(), &[]).await?;
             println!("rumormill snoop trace --key {key} --join {}", links.contact());

@@ -1,14 +1,14 @@
-//! What a message says, and its bytes.
+//! The message body and its encoding.
 
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
 use crate::pickle::{self, Pickled};
-use crate::{Keys, Portrait};
+use crate::{ChartDescriptor, Keys};
 
-/// What somebody said on a network.
+/// A message published on a network.
 #[derive(Clone, Debug, PartialEq)]
-pub enum Said {
+pub enum Message {
     /// An event, on the mesh.
     Event {
         /// The address of its broker or machine, as the sender says. Nodes in Python must know a broker there, or they fall silent.
@@ -30,7 +30,7 @@ struct Event {
     payload: Value,
 }
 
-impl Said {
+impl Message {
     /// The bytes of the message.
     pub(crate) fn seal(&self, keys: &Keys) -> Vec<u8> {
         let pickled = match self {
@@ -62,7 +62,7 @@ impl Said {
 #[doc(hidden)]
 pub fn fuzz(bytes: &[u8]) {
     if let Some(Pickled::Text(text)) = pickle::read(bytes) {
-        let _ = Portrait::read(&text);
+        let _ = ChartDescriptor::read(&text);
     }
 }
 
@@ -81,11 +81,11 @@ mod tests {
     fn what_python_says_is_understood() {
         let keys: Keys = KEY.parse().unwrap();
         let event =
-            Said::Event { from: "192.168.7.2".into(), signal: "other_to_outer".into(), payload: json!("20ce9_ao") };
-        assert_eq!(Said::open(&keys, EVENT.as_bytes()), Ok(event));
-        assert_eq!(Said::open(&keys, SPY.as_bytes()), Ok(Said::Text("40024_ao START".into())));
+            Message::Event { from: "192.168.7.2".into(), signal: "other_to_outer".into(), payload: json!("20ce9_ao") };
+        assert_eq!(Message::open(&keys, EVENT.as_bytes()), Ok(event));
+        assert_eq!(Message::open(&keys, SPY.as_bytes()), Ok(Message::Text("40024_ao START".into())));
         let other: Keys = Keys::generate().parse().unwrap();
-        assert_eq!(Said::open(&other, SPY.as_bytes()), Err(other.refusal()));
+        assert_eq!(Message::open(&other, SPY.as_bytes()), Err(other.refusal()));
     }
 
     #[test]
@@ -93,11 +93,11 @@ mod tests {
         let keys: Keys = KEY.parse().unwrap();
         let payload = json!({"list": [1, null, ["x"]], "text": "é".repeat(10_000)});
         for said in [
-            Said::Text("a line".into()),
-            Said::Event { from: "::1".into(), signal: "GO".into(), payload },
-            Said::Event { from: String::new(), signal: String::new(), payload: Value::Null },
+            Message::Text("a line".into()),
+            Message::Event { from: "::1".into(), signal: "GO".into(), payload },
+            Message::Event { from: String::new(), signal: String::new(), payload: Value::Null },
         ] {
-            assert_eq!(Said::open(&keys, &said.seal(&keys)), Ok(said));
+            assert_eq!(Message::open(&keys, &said.seal(&keys)), Ok(said));
         }
     }
 }

@@ -1,4 +1,4 @@
-//! A broker that speaks AMQP, such as RabbitMQ.
+//! The connection to an AMQP broker, such as RabbitMQ.
 
 use std::fmt;
 use std::str::FromStr;

@@ -1,7 +1,7 @@
-//! Several brokers at a time, as Python's miros-rabbitmq has them: a node listens at its own, and says everything to all.
+//! Several brokers at once, as in Python's miros-rabbitmq: a node consumes from its own broker and publishes to all.
 //!
-//! Each of them comes and goes by itself. One that is away, or does not take what it is given, holds up nobody: what finds no more
-//! room on its way to it, it misses, and that is told.
+//! Brokers fail independently. An unreachable or slow broker does not block the others: once its queue is full, further
+//! messages for it are dropped and the loss is reported.
 
 use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -12,11 +12,11 @@ use tokio::sync::mpsc::error::TrySendError;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::time::{Instant, timeout_at};
 
-use crate::speaker::{self, Letter};
-use crate::{Broker, Network, WAITING_MAX, portrait};
+use crate::publisher::{self, Outgoing};
+use crate::{Broker, Network, WAITING_MAX, descriptor};
 
-/// So long, others wait for a broker that is there and has no room.
-const PATIENCE: Duration = Duration::from_secs(1);
+/// How long the other brokers wait for a connected broker whose queue is full.
+const FULL_QUEUE_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// The brokers of a node.
 #[derive(Clone, Debug)]
@@ -57,46 +57,46 @@ impl From<Broker> for Brokers {
     }
 }
 
-/// Says everything to all brokers, until there is nobody left who speaks. What waits is still sent then.
-pub(crate) async fn speak(brokers: Brokers, network: Network, mut next: Receiver<Letter>) {
+/// Publishes every message to all brokers until every sender is dropped, then drains the queues.
+pub(crate) async fn run_publisher(brokers: Brokers, network: Network, mut next: Receiver<Outgoing>) {
     if brokers.others.is_empty() {
-        return speaker::speak(brokers.own, network, next, Arc::default()).await;
+        return publisher::run_publisher(brokers.own, network, next, Arc::default()).await;
     }
-    let mut ways: Vec<Way> = brokers.all().map(|broker| Way::open(broker.clone(), network)).collect();
+    let mut ways: Vec<BrokerQueue> = brokers.all().map(|broker| BrokerQueue::open(broker.clone(), network)).collect();
     while let Some(letter) = next.recv().await {
         // With no room anywhere, whoever speaks waits, as with a single broker.
         if ways.iter().all(|way| way.letters.capacity() == 0) {
             let _ = select_all(ways.iter().map(|way| Box::pin(way.letters.reserve()))).await;
         }
-        let until = Instant::now() + PATIENCE;
+        let until = Instant::now() + FULL_QUEUE_TIMEOUT;
         for way in &mut ways {
             way.take(letter.clone(), until).await;
         }
     }
 }
 
-/// The way to one of the brokers.
-struct Way {
+/// The outgoing queue of one broker.
+struct BrokerQueue {
     broker: String,
-    letters: Sender<Letter>,
+    letters: Sender<Outgoing>,
     is_here: Arc<AtomicBool>,
     /// What it has missed since it had no more room.
     missed: u64,
 }
 
-impl Way {
+impl BrokerQueue {
     fn open(broker: Broker, network: Network) -> Self {
         // Before it is known to be away, it is waited for: there may be much to say at the beginning.
         let ((letters, next), is_here) = (channel(WAITING_MAX), Arc::new(AtomicBool::new(true)));
         let name = broker.to_string();
-        tokio::spawn(speaker::speak(broker, network, next, Arc::clone(&is_here)));
+        tokio::spawn(publisher::run_publisher(broker, network, next, Arc::clone(&is_here)));
         Self { broker: name, letters, is_here, missed: 0 }
     }
 
     /// Takes a letter, if there is room until then.
-    async fn take(&mut self, letter: Letter, until: Instant) {
+    async fn take(&mut self, letter: Outgoing, until: Instant) {
         // A portrait is soon followed by another one: it makes way for everything else.
-        if letter.key == portrait::KEY && self.letters.capacity() < WAITING_MAX {
+        if letter.key == descriptor::KEY && self.letters.capacity() < WAITING_MAX {
             return;
         }
         let is_taken = match self.letters.try_send(letter) {
@@ -142,9 +142,9 @@ mod tests {
     async fn one_that_takes_nothing_misses_what_finds_no_room_and_is_waited_for_once() {
         let way = |room: usize, is_here: bool| {
             let (letters, next) = channel(room);
-            (Way { broker: String::new(), letters, is_here: Arc::new(is_here.into()), missed: 0 }, next)
+            (BrokerQueue { broker: String::new(), letters, is_here: Arc::new(is_here.into()), missed: 0 }, next)
         };
-        let letter = || Letter::new("key".into());
+        let letter = || Outgoing::new("key".into());
         // Nobody waits for one that is away, or this would take for ever.
         let never = Instant::now() + Duration::from_secs(3_600);
         let (mut away, mut next) = way(2, false);

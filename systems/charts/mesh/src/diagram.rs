@@ -1,4 +1,4 @@
-//! A sequence diagram of what charts said to each other, in Mermaid's language.
+//! A Mermaid sequence diagram of the events that charts exchanged.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fmt;
@@ -7,7 +7,7 @@ use rumormill_core::escape::mermaid;
 use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 
-use crate::chronicle::LABEL;
+use crate::trace_adapter::LABEL;
 
 /// Messages and states that are drawn: more, and no browser draws it.
 const STEPS_MAX: usize = 400;
@@ -73,7 +73,7 @@ mod tests {
     use std::time::{Duration, UNIX_EPOCH};
 
     use super::*;
-    use crate::{Cause, Chronicle, Line, Network, Stamp};
+    use crate::{Cause, Line, Network, Stamp, TraceAdapter};
 
     /// A line that a chart tells after something that it heard, seconds after the beginning.
     fn told(seconds: u64, text: &str, cause: Option<(&str, u64, &str)>) -> (Line, Option<Stamp>) {
@@ -87,7 +87,7 @@ mod tests {
     #[test]
     fn who_said_what_to_whom_is_drawn_in_the_order_in_which_it_happened() {
         let begun = UNIX_EPOCH;
-        let (mut chronicle, mut events) = (Chronicle::new(begun), Vec::new());
+        let (mut adapter, mut events) = (TraceAdapter::new(begun), Vec::new());
         let python = Line::read(Network::Trace, "[now] [a;b] e->WAKE() up->top");
         let lines = [
             // Lines of different charts come in any order.
@@ -98,7 +98,7 @@ mod tests {
             (python, None),
         ];
         for (line, stamp) in &lines {
-            chronicle.add(begun + Duration::from_secs(9), line, stamp.as_ref(), &mut events);
+            adapter.add(begun + Duration::from_secs(9), line, stamp.as_ref(), &mut events);
         }
         let mut diagram = Diagram::default();
         events.iter().for_each(|event| diagram.event(event));

@@ -1,7 +1,8 @@
-//! Many bytes, encrypted for a network: its key encrypts a new one, and that one all the rest.
+//! Envelope encryption of large payloads: the network key encrypts a fresh key, which encrypts the payload.
 //!
-//! Fernet is slow with much: it takes two passes, and writes base 64. So the token has a key that is used once, as JWE does it
-//! (RFC 7516, section 2: key encryption). Which keys of the network are accepted, and for how long, holds as for any other token.
+//! Fernet is slow on large input because it takes two passes and encodes in Base64. The Fernet token therefore holds
+//! only a single-use key, as in JWE (RFC 7516, section 2: key encryption). The rules for which network keys are
+//! accepted, and for how long, are those of any other token.
 
 use ring::aead::{AES_256_GCM, Aad, LessSafeKey, Nonce, UnboundKey};
 

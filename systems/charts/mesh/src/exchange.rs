@@ -1,13 +1,14 @@
-//! Topics between peers, without a broker: each says which keys it hears, and what is said goes to those who hear it.
+//! Brokerless topic-based publish/subscribe: each peer announces its subscriptions, and a publisher sends each message
+//! to the matching subscribers.
 //!
-//! One peer that is known is enough: it names the others. What somebody says while a peer is away, that one does not hear, as
-//! with AMQP's queues of one consumer.
+//! One known peer suffices to join, because it introduces the others. A peer misses the messages published while it is
+//! disconnected, as with AMQP's exclusive queues.
 //!
-//! Links have room for some messages only. So peers say how many they have taken, and whoever says more waits until those have
-//! taken enough for whom it is: see [`Indication::Through`].
+//! Link buffers are bounded, so the protocol has flow control: subscribers acknowledge messages, and a publisher waits
+//! once its window is full. See [`Indication::Through`].
 //!
-//! **Bounds.** Peers: [`PEERS_MAX`]; topics of one: [`TOPICS_MAX`]; bytes that are said at once: [`BODY_MAX`]; letters that are under
-//! way: [`WINDOW`], which the layer above keeps to.
+//! **Bounds.** Peers: [`PEERS_MAX`]. Topics per peer: [`TOPICS_MAX`]. Bytes per message: [`BODY_MAX`]. Messages in
+//! flight: [`WINDOW`], which the layer above must respect.
 
 use std::collections::{BTreeMap, VecDeque};
 use std::iter::repeat_n;
@@ -42,8 +43,8 @@ const ROUTES_MAX: usize = 1_024;
 /// How often those are greeted who may not know what this peer hears.
 const GREET_EVERY: Duration = Duration::from_secs(1);
 
-/// So many peers are told each time who else is there, when that is news: a few rounds bring it to all.
-const TELL: usize = 4;
+/// The number of peers that receive membership updates per round; a few rounds reach all peers.
+const GOSSIP_FANOUT: usize = 4;
 
 /// Who has not answered for so long is forgotten. When it comes back, it says so.
 const FORGET_AFTER: Duration = Duration::from_secs(600);
@@ -73,13 +74,16 @@ pub enum Message {
     },
     /// These are there, too.
     Others(Vec<PeerId>),
-    /// Something for all who hear its key, and which of the sender's letters it is.
+    /// Publish: a message for the subscribers of its routing key, with the sender's sequence number.
+    #[doc(alias = "Publish")]
     Said(u64, Letter),
-    /// The sender has taken all of the receiver's letters up to this one that were for it.
+    /// Cumulative acknowledgement: the sender has received all messages addressed to it, up to this sequence number.
+    #[doc(alias = "Ack")]
     Taken(u64),
 }
 
-/// Something that somebody says.
+/// A published message with its network and routing key.
+#[doc(alias = "Publication")]
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Letter {
     /// On which network.
@@ -94,26 +98,31 @@ pub struct Letter {
 /// What the layer above asks for.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Request {
-    /// Hears this from now on.
+    /// Subscribe to a topic.
+    #[doc(alias = "Subscribe")]
     Hear(Topic),
-    /// Hears it no longer.
+    /// Unsubscribe from a topic.
+    #[doc(alias = "Unsubscribe")]
     Ignore(Topic),
-    /// Says something.
+    /// Publish a message.
+    #[doc(alias = "Publish")]
     Say(Letter),
 }
 
 /// What the layer above hears.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Indication {
-    /// Somebody said something, maybe this peer itself.
+    /// Delivery of a published message, possibly this peer's own.
+    #[doc(alias = "Deliver")]
     Heard {
         /// Who.
         from: PeerId,
         /// What.
         letter: Letter,
     },
-    /// All who should have them have taken so many of the letters that were said here. No more than [`WINDOW`] beyond these may
-    /// be said: there might be no room for them.
+    /// Acknowledged: all subscribers have received this many of the messages published here. At most [`WINDOW`] more
+    /// may be published, or link buffers could overflow.
+    #[doc(alias = "Acknowledged")]
     Through(u64),
     /// So many others are there that know what this peer hears.
     Others(usize),
@@ -126,9 +135,9 @@ pub enum Indication {
     },
 }
 
-/// What is known of another peer.
+/// The local state about another peer.
 #[derive(Clone, Debug, Default, Serialize)]
-struct Known {
+struct PeerState {
     version: u64,
     topics: Vec<Topic>,
     /// The version of this peer's own topics that it has heard.
@@ -148,7 +157,7 @@ struct Known {
 pub struct Exchange {
     topics: Vec<Topic>,
     version: u64,
-    peers: BTreeMap<PeerId, Known>,
+    peers: BTreeMap<PeerId, PeerState>,
     /// How many peers it has met.
     met: u64,
     /// Who hears which key, as it came up.
@@ -205,7 +214,7 @@ impl Exchange {
     fn meet(&mut self, cx: &mut Context<'_, Self>, peer: PeerId) -> bool {
         let is_new = peer != cx.me && !self.peers.contains_key(&peer) && self.peers.len() < PEERS_MAX;
         if is_new {
-            self.peers.insert(peer, Known { heard: cx.now, ..Known::default() });
+            self.peers.insert(peer, PeerState { heard: cx.now, ..PeerState::default() });
             self.met += 1;
         }
         is_new
@@ -226,7 +235,7 @@ impl Exchange {
     fn name_all(&mut self, cx: &mut Context<'_, Self>) {
         let unsure = self.peers.iter().filter(|(_, known)| known.told != self.met);
         let unsure: Vec<PeerId> = unsure.map(|(peer, _)| *peer).collect();
-        for peer in cx.rng.sample(&unsure, TELL) {
+        for peer in cx.rng.sample(&unsure, GOSSIP_FANOUT) {
             self.name_others(cx, peer);
         }
     }
@@ -276,8 +285,9 @@ impl Exchange {
         cx.indicate(Indication::Heard { from, letter });
     }
 
-    /// Says what it has taken, also when those were few: otherwise they would be taken to be under way for ever.
-    fn settle(&mut self, cx: &mut Context<'_, Self>) {
+    /// Acknowledges received messages even if there are only a few; otherwise their publisher would count them as in
+    /// flight forever.
+    fn acknowledge_all(&mut self, cx: &mut Context<'_, Self>) {
         for (peer, known) in self.peers.iter_mut().filter(|(_, known)| known.taken > 0) {
             known.taken = 0;
             cx.send(*peer, Message::Taken(known.last));
@@ -444,7 +454,7 @@ impl Protocol for Exchange {
         }
         self.greet_all(cx);
         self.name_all(cx);
-        self.settle(cx);
+        self.acknowledge_all(cx);
         cx.set_timer(GREET_EVERY, ());
     }
 

@@ -1,4 +1,4 @@
-//! Keys of a network, in Fernet's format: 32 bytes as 44 letters and digits.
+//! Network keys in Fernet's format: 32 bytes, encoded as 44 Base64 characters.
 
 use std::fmt;
 use std::str::FromStr;

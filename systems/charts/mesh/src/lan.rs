@@ -1,4 +1,5 @@
-//! Brokers on this network, found and remembered as by Python's miros-rabbitmq. Nobody is asked before a program wants it.
+//! Discovers and caches the brokers on the local network, as Python's miros-rabbitmq does. No host is probed until a
+//! program requests it.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};
@@ -10,7 +11,7 @@ use std::time::Duration;
 use rumormill_net::lan::NoMulticast;
 use serde::{Deserialize, Serialize};
 
-use crate::{Broker, Brokers, Search, search};
+use crate::{Broker, Brokers, Search, discovery};
 
 /// The brokers that were found lately: see [`Cache`].
 const CACHE: &str = ".miros_rabbitmq_lan_cache.json";
@@ -104,7 +105,7 @@ impl Lan {
     }
 
     async fn search_at(broker: &Broker, folder: &Path, this: Ipv4Addr, ways: &[Search]) -> Result<Self, LanError> {
-        let mut found = search::named(vec![this.to_string()], broker.port()).await;
+        let mut found = discovery::named(vec![this.to_string()], broker.port()).await;
         for way in ways {
             found.extend(way.addresses(this, broker.port()).await?);
         }
@@ -122,7 +123,7 @@ impl Lan {
         this: Ipv4Addr,
         mut found: BTreeSet<Ipv4Addr>,
     ) -> Result<Self, LanError> {
-        found.extend(search::named(named(folder)?, broker.port()).await);
+        found.extend(discovery::named(named(folder)?, broker.port()).await);
         found.remove(&this);
         let addresses = found.into_iter().collect();
         Ok(Self { this: This { address: this }, other: Other { addresses }, broker: broker.clone() })

@@ -1,70 +1,74 @@
-//! Statecharts in different processes that talk to each other, and the networks that let others look.
+//! Statecharts that exchange events across processes, and the snoop networks for observing them.
 //!
-//! There are three networks, each with a key of its own: on the mesh charts send each other events, and on the two snoop
-//! networks they tell whoever has the key what they do: in the trace, which event led from which state to which; in the spy,
-//! everything that a state was asked. All of it is as Python's miros-rabbitmq has it, so that charts of both talk to each other.
+//! There are three networks, each with its own key. Charts send each other events on the mesh, and publish their
+//! activity on two snoop networks: the trace has each transition and its event, and the spy has every call of a state
+//! handler. The wire format is that of Python's miros-rabbitmq, so Rust and Python charts interoperate.
 //!
-//! The networks go through a [`Broker`] such as RabbitMQ or through [several](Brokers), or over [`Links`] from program to program,
-//! with nothing to install. [`Listener`] hears a network, [`Speaker`] says something on one, and [`NetworkedChart`] is a chart that is on all
-//! of them. Brokers and other programs may come and go. What is encrypted with another key is refused once, and told.
+//! The [`Transport`] is a [`Broker`] such as RabbitMQ, [several brokers](Brokers), or direct [`Links`] between
+//! programs, which need no installation. Start with [`NetworkedChart`], a chart that is on all three networks.
+//! [`Listener`] subscribes to a network and [`Publisher`] publishes on one. Brokers and other programs may disconnect
+//! and reconnect. A message encrypted with another key is rejected once and reported.
 //!
-//! Beside each message of a chart travels a [`Stamp`]: who said it, when, and what led to it. [`Snoop`] looks at what charts tell.
-//! Of this, [`Chronicle`] makes events of a trace, and [`Diagram`] a drawing. [`Lan`] finds brokers nearby, for whoever asks, in one
-//! [way](Search) or another.
+//! Each message of a chart carries a [`Stamp`] with its sender, time and cause. [`Snoop`] receives the charts'
+//! activity; [`TraceAdapter`] converts it to trace events, and [`Diagram`] to a sequence diagram. On request, [`Lan`]
+//! discovers nearby brokers by one of several [methods](Search).
 //!
-//! Through a broker each message is encrypted for itself, as Python reads it. Over links, those that are said in quick succession travel
-//! together and are encrypted once; either way they come in the order in which one speaker said them. A broker confirms what it has, and
-//! is told again what it has not. Over links, whoever says something waits when others take it too slowly, and nothing is lost as long
-//! as a link holds; nobody keeps anything for those who are away.
+//! Through a broker, each message is encrypted separately, as Python expects. Over links, messages published in quick
+//! succession are batched and encrypted once. Either way, one publisher's messages arrive in order. Messages that a
+//! broker has not confirmed are published again. Over links, slow subscribers apply backpressure to the publisher and
+//! no message is lost while a link stays up; nothing is stored for disconnected peers.
 //!
-//! **Bounds.** Messages that wait to be sent, and those that a broker has on their way to somebody: [`WAITING_MAX`]. Bytes of one:
-//! [`BODY_MAX`]. Over links, a few hundred parcels of at most 64 messages are on their way; then whoever speaks waits.
+//! **Bounds.** Messages queued for sending, and messages in flight from a broker to a listener: [`WAITING_MAX`]. Bytes
+//! per message: [`BODY_MAX`]. Over links, a publisher waits once a few hundred batches of at most 64 messages are in
+//! flight.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod batch;
 mod body;
 mod broker;
 mod brokers;
-mod carrier;
-mod chronicle;
+mod dedup;
+mod deprecated;
+mod descriptor;
 mod diagram;
+mod discovery;
 mod envelope;
 pub mod exchange;
-mod heard;
 mod keys;
 mod lan;
 mod line;
 mod links;
 mod listener;
 mod node;
-mod parcel;
 mod pickle;
-mod portrait;
 mod printer;
-mod search;
+mod publisher;
 mod snoop;
-mod speaker;
 mod stamp;
+mod trace_adapter;
+mod transport;
 
-pub use body::{Said, fuzz};
+pub use batch::fuzz_batch;
+pub use body::{Message, fuzz};
 pub use broker::{Broker, BrokerError, Network};
 pub use brokers::Brokers;
-pub use carrier::Carrier;
-pub use chronicle::Chronicle;
+pub use deprecated::*;
+pub use descriptor::ChartDescriptor;
 pub use diagram::Diagram;
+pub use discovery::Search;
 pub use keys::{KeyError, Keys};
 pub use lan::{Lan, LanError, Other, This, own_address, this_address};
 pub use line::{Colors, Line};
 pub use links::Links;
-pub use listener::{Heard, Listener};
+pub use listener::{Listener, ListenerEvent};
 pub use node::{NetworkedChart, Settings};
-pub use parcel::fuzz_parcel;
-pub use portrait::Portrait;
+pub use publisher::Publisher;
 pub use rumormill_net::Contact;
 pub use rumormill_net::lan::{NoMulticast, Presence};
-pub use search::Search;
-pub use snoop::{Snoop, Told};
-pub use speaker::Speaker;
+pub use snoop::{Snoop, SnoopEvent};
 pub use stamp::{Cause, Stamp};
+pub use trace_adapter::TraceAdapter;
+pub use transport::Transport;
 
 /// Messages that wait to be sent, or that a broker has on their way to one who listens, at most.
 pub const WAITING_MAX: usize = 500;

@@ -1,4 +1,4 @@
-//! Lines of the snoop networks, as people read them.
+//! The human-readable lines of the snoop networks.
 
 use std::fmt;
 

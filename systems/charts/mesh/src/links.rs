@@ -1,7 +1,7 @@
-//! The networks over Rumormill's own links: no broker, and nothing to install.
+//! The brokerless transport, over Rumormill's own links.
 //!
-//! Each program has one of these for all its charts and listeners. Links are encrypted, and each end proves its key; what is said on
-//! a network is encrypted with that network's key all the same, for whoever may join need not be one who may look.
+//! A program has one [`Links`] for all its charts and listeners. Links are encrypted and mutually authenticated.
+//! Messages are still encrypted with their network's key, because permission to join does not imply permission to read.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -24,8 +24,8 @@ const PROTOCOL: &str = "mesh 3";
 /// would be old when they are heard.
 const UNHEARD_MAX: usize = 256;
 
-/// Parcels that wait for one who listens, at most.
-const EAR_MAX: usize = 16;
+/// The maximum number of batches queued for one subscriber.
+const SUBSCRIPTION_QUEUE_MAX: usize = 16;
 
 /// This program's links to others.
 #[derive(Clone)]
@@ -33,23 +33,23 @@ pub struct Links(Arc<Inner>);
 
 struct Inner {
     net: NodeHandle<Exchange>,
-    ears: Mutex<Ears>,
+    subscriptions: Mutex<Subscriptions>,
     others: watch::Receiver<usize>,
     /// Letters that were said, and how many of them are with all who hear them.
     said: AtomicU64,
     through: watch::Receiver<u64>,
 }
 
-/// Who listens here, by their numbers.
+/// The local subscriptions, by id.
 #[derive(Default)]
-struct Ears {
+struct Subscriptions {
     all: BTreeMap<u64, (Topic, mpsc::Sender<Bytes>)>,
     next: u64,
 }
 
 impl Inner {
-    fn ears(&self) -> MutexGuard<'_, Ears> {
-        self.ears.lock().unwrap_or_else(PoisonError::into_inner)
+    fn subscriptions(&self) -> MutexGuard<'_, Subscriptions> {
+        self.subscriptions.lock().unwrap_or_else(PoisonError::into_inner)
     }
 }
 
@@ -66,7 +66,8 @@ impl Links {
         settings.members = (2..).zip(others).map(member).collect();
         let (net, indications) = rumormill_net::Node::<Exchange>::start_on_thread(settings, ()).await?;
         let ((tell, others), (tell_through, through)) = (watch::channel(0), watch::channel(0));
-        let links = Self(Arc::new(Inner { net, ears: Mutex::default(), others, said: AtomicU64::new(0), through }));
+        let links =
+            Self(Arc::new(Inner { net, subscriptions: Mutex::default(), others, said: AtomicU64::new(0), through }));
         tokio::spawn(hear(Arc::downgrade(&links.0), indications, tell, tell_through));
         Ok(links)
     }
@@ -94,41 +95,41 @@ impl Links {
     }
 
     /// Hears what is said on a network under keys like this, until it is dropped.
-    pub(crate) async fn hear(&self, network: Network, pattern: &str) -> Ear {
+    pub(crate) async fn hear(&self, network: Network, pattern: &str) -> Subscription {
         let topic = Topic { network: network as u8, pattern: pattern.into() };
-        let (tell, heard) = mpsc::channel(EAR_MAX);
+        let (tell, heard) = mpsc::channel(SUBSCRIPTION_QUEUE_MAX);
         let number = {
-            let mut ears = self.0.ears();
-            ears.next += 1;
-            let number = ears.next;
-            ears.all.insert(number, (topic.clone(), tell));
+            let mut subscriptions = self.0.subscriptions();
+            subscriptions.next += 1;
+            let number = subscriptions.next;
+            subscriptions.all.insert(number, (topic.clone(), tell));
             number
         };
         // Of one that has stopped, nothing is heard.
         let _ = self.0.net.request(Request::Hear(topic)).await;
-        Ear { links: self.clone(), number, heard }
+        Subscription { links: self.clone(), number, heard }
     }
 }
 
-/// Somebody who listens.
-pub(crate) struct Ear {
+/// A local listener's subscription.
+pub(crate) struct Subscription {
     links: Links,
     number: u64,
     heard: mpsc::Receiver<Bytes>,
 }
 
-impl Ear {
+impl Subscription {
     /// What is said next; none once this end has stopped.
     pub(crate) async fn next(&mut self) -> Option<Bytes> {
         self.heard.recv().await
     }
 }
 
-impl Drop for Ear {
+impl Drop for Subscription {
     fn drop(&mut self) {
-        let mut ears = self.links.0.ears();
-        let Some((topic, _)) = ears.all.remove(&self.number) else { return };
-        if ears.all.values().all(|(other, _)| *other != topic) {
+        let mut subscriptions = self.links.0.subscriptions();
+        let Some((topic, _)) = subscriptions.all.remove(&self.number) else { return };
+        if subscriptions.all.values().all(|(other, _)| *other != topic) {
             // With too much to do, it goes on to hear what nobody listens to.
             let _ = self.links.0.net.try_request(Request::Ignore(topic));
         }
@@ -147,8 +148,8 @@ async fn hear(
             Indication::Heard { letter, .. } => {
                 let Some(links) = links.upgrade() else { return };
                 let is_for = |topic: &Topic| topic.network == letter.network && hears(&topic.pattern, &letter.key);
-                let ears: Vec<_> = links
-                    .ears()
+                let subscriptions: Vec<_> = links
+                    .subscriptions()
                     .all
                     .values()
                     .filter(|(topic, _)| is_for(topic))
@@ -156,9 +157,9 @@ async fn hear(
                     .collect();
                 drop(links);
                 let body = Bytes::from(letter.body);
-                for ear in ears {
+                for subscription in subscriptions {
                     // Who is gone meanwhile does not mind.
-                    let _ = ear.send(body.clone()).await;
+                    let _ = subscription.send(body.clone()).await;
                 }
             }
             Indication::Others(count) => _ = others.send_replace(count),

@@ -1,4 +1,4 @@
-//! Hearing a network, whatever happens to its broker.
+//! Subscribes to a network and reconnects when its broker fails.
 
 use std::pin::pin;
 use std::time::Duration;
@@ -10,7 +10,9 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinHandle;
 use tokio::time::sleep;
 
-use crate::{BODY_MAX, Broker, BrokerError, Carrier, Keys, Links, Network, Said, Stamp, WAITING_MAX, broker, parcel};
+use crate::{
+    BODY_MAX, Broker, BrokerError, Keys, Links, Message, Network, Stamp, Transport, WAITING_MAX, batch, broker,
+};
 
 /// The pause before a broker is tried again: at first, and at most.
 pub(crate) const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(4)];
@@ -21,16 +23,19 @@ const AT_ONCE: usize = 16;
 /// Parcels that are opened before whoever listens has read them, at most.
 const OPENED_MAX: usize = 8;
 
-/// What comes from a network.
+/// An event received by a [`Listener`].
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
-pub enum Heard {
-    /// From now on, what is said is heard: the broker is there, if one is needed.
+pub enum ListenerEvent {
+    /// Connected: messages are received from now on.
+    #[doc(alias = "Connected")]
     Here,
-    /// The broker is gone, or cannot be reached. It is tried again and again.
+    /// Disconnected: the broker is down or unreachable. The listener keeps retrying.
+    #[doc(alias = "Disconnected")]
     Away(BrokerError),
-    /// Somebody said something. Charts in Python have no stamps.
-    Said(Said, Option<Stamp>),
+    /// A message was received. Python charts send no stamp.
+    #[doc(alias = "Message")]
+    Said(Message, Option<Stamp>),
     /// Somebody said what cannot be understood. It is refused, and does not come again.
     Refused(&'static str),
 }
@@ -38,23 +43,23 @@ pub enum Heard {
 /// Hears a network until it is dropped.
 pub struct Listener {
     /// What came together, so that whoever listens is woken once for all of it.
-    heard: Receiver<Vec<Heard>>,
-    next: IntoIter<Heard>,
+    heard: Receiver<Vec<ListenerEvent>>,
+    next: IntoIter<ListenerEvent>,
     task: JoinHandle<()>,
 }
 
 impl Listener {
     /// Begins to hear what is said under keys like `pattern`; [`Network::key`] on the snoop networks.
     #[must_use]
-    pub fn start(carrier: impl Into<Carrier>, network: Network, pattern: impl Into<String>, keys: Keys) -> Self {
+    pub fn start(transport: impl Into<Transport>, network: Network, pattern: impl Into<String>, keys: Keys) -> Self {
         let pattern = pattern.into();
-        let (heard, task) = match carrier.into() {
-            Carrier::Brokers(brokers) => {
+        let (heard, task) = match transport.into() {
+            Transport::Brokers(brokers) => {
                 // The broker keeps nothing for long: so what it has brought is taken, whether somebody reads it yet or not.
                 let (tell, heard) = channel(WAITING_MAX);
                 (heard, tokio::spawn(through(brokers.own().clone(), network, pattern, keys, tell)))
             }
-            Carrier::Links(links) => {
+            Transport::Links(links) => {
                 let (tell, heard) = channel(OPENED_MAX);
                 (heard, tokio::spawn(over(links, network, pattern, keys, tell)))
             }
@@ -63,7 +68,7 @@ impl Listener {
     }
 
     /// What comes next; none once the listener has ended, which it never does by itself.
-    pub async fn next(&mut self) -> Option<Heard> {
+    pub async fn next(&mut self) -> Option<ListenerEvent> {
         loop {
             if let Some(heard) = self.next.next() {
                 return Some(heard);
@@ -73,13 +78,13 @@ impl Listener {
     }
 }
 
-impl Heard {
+impl ListenerEvent {
     /// What somebody said, or that it cannot be understood.
     fn read(keys: &Keys, body: &[u8], stamp: Option<&[u8]>) -> Self {
         if body.len() > BODY_MAX {
             return Self::Refused("it is too long");
         }
-        match Said::open(keys, body) {
+        match Message::open(keys, body) {
             Ok(said) => Self::Said(said, stamp.and_then(|stamp| Stamp::open(keys, stamp))),
             Err(why) => Self::Refused(why),
         }
@@ -93,12 +98,12 @@ impl Drop for Listener {
 }
 
 /// Hears a network through a broker, which may come and go.
-async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, tell: Sender<Vec<Heard>>) {
+async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, tell: Sender<Vec<ListenerEvent>>) {
     let mut pause = PAUSES[0];
     while !tell.is_closed() {
-        let (why, was_here) = attend(&broker, network, &pattern, &keys, &tell).await;
+        let (why, was_here) = consume_until_lost(&broker, network, &pattern, &keys, &tell).await;
         pause = if was_here { PAUSES[0] } else { (pause * 2).min(PAUSES[1]) };
-        if tell.send(vec![Heard::Away(why)]).await.is_err() {
+        if tell.send(vec![ListenerEvent::Away(why)]).await.is_err() {
             return;
         }
         sleep(pause).await;
@@ -106,24 +111,25 @@ async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, 
 }
 
 /// Hears a network over links to others.
-async fn over(links: Links, network: Network, pattern: String, keys: Keys, tell: Sender<Vec<Heard>>) {
-    let mut ear = links.hear(network, &pattern).await;
-    let mut next = Some(vec![Heard::Here]);
+async fn over(links: Links, network: Network, pattern: String, keys: Keys, tell: Sender<Vec<ListenerEvent>>) {
+    let mut subscription = links.hear(network, &pattern).await;
+    let mut next = Some(vec![ListenerEvent::Here]);
     while let Some(heard) = next {
         if tell.send(heard).await.is_err() {
             return;
         }
-        next = ear.next().await.map(|parcel| parcel::open(&keys, parcel.into()));
+        next = subscription.next().await.map(|batch| batch::open(&keys, batch.into()));
     }
 }
 
-/// Hears a network for as long as its broker is there. Returns why that ended, and whether it was there at all.
-async fn attend(
+/// Consumes from a broker until the connection is lost. Returns the cause, and whether the connection was ever
+/// established.
+async fn consume_until_lost(
     broker: &Broker,
     network: Network,
     pattern: &str,
     keys: &Keys,
-    tell: &Sender<Vec<Heard>>,
+    tell: &Sender<Vec<ListenerEvent>>,
 ) -> (BrokerError, bool) {
     let gone = || BrokerError::Connection { broker: broker.to_string(), why: "it has gone".into() };
     let (connection, channel) = match broker.open(network).await {
@@ -134,7 +140,7 @@ async fn attend(
         Ok(messages) => messages,
         Err(error) => return (error, false),
     };
-    if tell.send(vec![Heard::Here]).await.is_err() {
+    if tell.send(vec![ListenerEvent::Here]).await.is_err() {
         return (gone(), true);
     }
     let (mut waiting, mut lost) = (Vec::new(), pin!(connection.listen_network_io_failure()));
@@ -156,15 +162,15 @@ async fn take(
     channel: &Channel,
     keys: &Keys,
     messages: impl Iterator<Item = ConsumerMessage>,
-) -> Result<Vec<Heard>, Error> {
+) -> Result<Vec<ListenerEvent>, Error> {
     let (mut all, mut last) = (Vec::new(), None);
     for message in messages {
         let ConsumerMessage { deliver: Some(deliver), content: Some(body), basic_properties, .. } = message else {
             continue;
         };
         let stamp = basic_properties.as_ref().and_then(broker::stamp);
-        let heard = Heard::read(keys, &body, stamp.map(str::as_bytes));
-        if matches!(heard, Heard::Refused(_)) {
+        let heard = ListenerEvent::read(keys, &body, stamp.map(str::as_bytes));
+        if matches!(heard, ListenerEvent::Refused(_)) {
             channel.basic_reject(BasicRejectArguments::new(deliver.delivery_tag(), false)).await?;
         } else {
             last = Some(deliver.delivery_tag());

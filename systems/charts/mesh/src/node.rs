@@ -1,4 +1,4 @@
-//! A statechart on the networks: it hears events, says events, and tells what it does.
+//! A networked statechart: it receives and publishes events, and reports its activity on the snoop networks.
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
@@ -13,11 +13,11 @@ use tokio::sync::{mpsc, watch};
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::MissedTickBehavior;
 
-use crate::heard::Known;
+use crate::dedup::Deduplicator;
 use crate::stamp::Clock;
 use crate::{
-    Carrier, Cause, Colors, Heard, Keys, Listener, Network, Portrait, Said, Speaker, Stamp, WAITING_MAX, line,
-    portrait, printer,
+    Cause, ChartDescriptor, Colors, Keys, Listener, ListenerEvent, Message, Network, Publisher, Stamp, Transport,
+    WAITING_MAX, descriptor, line, printer,
 };
 
 /// How a chart is on the networks.
@@ -26,8 +26,9 @@ use crate::{
 pub struct Settings {
     /// What it is called on the snoop networks.
     pub name: String,
-    /// What carries the networks.
-    pub carrier: Carrier,
+    /// The transport of the networks.
+    #[doc(alias = "transport")]
+    pub carrier: Transport,
     /// The key under which it says events that have none of their own.
     pub says: String,
     /// The pattern of the keys that it hears.
@@ -47,7 +48,7 @@ pub struct Settings {
 impl Settings {
     /// A chart that hears and says events under this key, and tells nobody what it does.
     #[must_use]
-    pub fn new(name: impl Into<String>, carrier: impl Into<Carrier>, key: impl Into<String>, mesh: Keys) -> Self {
+    pub fn new(name: impl Into<String>, carrier: impl Into<Transport>, key: impl Into<String>, mesh: Keys) -> Self {
         let (says, carrier) = (key.into(), carrier.into());
         Self {
             name: name.into(),
@@ -95,15 +96,15 @@ impl Settings {
     }
 }
 
-/// What the program around it wants of a node.
-enum Order {
+/// A command from the host program to a node.
+enum Command {
     Post(Event<Value>),
     Scribble(String),
 }
 
 /// A statechart on the networks, until it is dropped. It begins at once, whether others are there or not.
 pub struct NetworkedChart {
-    orders: mpsc::Sender<Order>,
+    orders: mpsc::Sender<Command>,
     state: watch::Receiver<&'static str>,
     task: JoinHandle<()>,
     _printing: JoinSet<()>,
@@ -124,12 +125,12 @@ impl NetworkedChart {
 
     /// An event for the chart itself.
     pub async fn post(&self, signal: impl Into<String>, payload: Value) {
-        let _ = self.orders.send(Order::Post(Event::new(signal.into(), payload))).await;
+        let _ = self.orders.send(Command::Post(Event::new(signal.into(), payload))).await;
     }
 
     /// Writes a line of one's own into the trace, or into the spy when it tells nothing there.
     pub async fn snoop_scribble(&self, line: impl Into<String>) {
-        let _ = self.orders.send(Order::Scribble(line.into())).await;
+        let _ = self.orders.send(Command::Scribble(line.into())).await;
     }
 
     /// The state in which it is, now and from now on.
@@ -152,10 +153,10 @@ struct Running<D> {
     drawing: Drawing,
     begun: tokio::time::Instant,
     clock: Clock,
-    known: Known,
-    mesh: Speaker,
-    trace: Option<Speaker>,
-    spy: Option<Speaker>,
+    known: Deduplicator,
+    mesh: Publisher,
+    trace: Option<Publisher>,
+    spy: Option<Publisher>,
 }
 
 /// An event for the machine, and the message that it came with, if it did.
@@ -163,13 +164,13 @@ type Taken = (Event<Value>, Option<Cause>);
 
 impl<D: Send + 'static> Running<D> {
     fn new(machine: Machine<D, Value>, settings: Settings, drawing: Drawing) -> Self {
-        let speak = |network, keys: &Keys| Speaker::start(settings.carrier.clone(), network, keys.clone());
+        let speak = |network, keys: &Keys| Publisher::start(settings.carrier.clone(), network, keys.clone());
         Self {
             machine,
             drawing,
             begun: tokio::time::Instant::now(),
             clock: Clock::default(),
-            known: Known::default(),
+            known: Deduplicator::default(),
             mesh: speak(Network::Mesh, &settings.mesh),
             trace: settings.trace.as_ref().map(|keys| speak(Network::Trace, keys)),
             spy: settings.spy.as_ref().map(|keys| speak(Network::Spy, keys)),
@@ -177,7 +178,7 @@ impl<D: Send + 'static> Running<D> {
         }
     }
 
-    async fn run(mut self, mut orders: mpsc::Receiver<Order>, state: watch::Sender<&'static str>) {
+    async fn run(mut self, mut orders: mpsc::Receiver<Command>, state: watch::Sender<&'static str>) {
         let Settings { carrier, hears, mesh, address, .. } = self.settings.clone();
         let mut listener = Listener::start(carrier.clone(), Network::Mesh, hears, mesh);
         self.settings.address = Some(match address {
@@ -186,7 +187,7 @@ impl<D: Send + 'static> Running<D> {
         });
         self.tell(None).await;
         // A moment after its first lines, which go first.
-        let mut show = tokio::time::interval_at(tokio::time::Instant::now() + portrait::FIRST, portrait::EVERY);
+        let mut show = tokio::time::interval_at(tokio::time::Instant::now() + descriptor::FIRST, descriptor::EVERY);
         show.set_missed_tick_behavior(MissedTickBehavior::Delay);
         loop {
             state.send_if_modified(|told| std::mem::replace(told, self.machine.state()) != self.machine.state());
@@ -195,8 +196,8 @@ impl<D: Send + 'static> Running<D> {
                 // A year from now, somebody else will have woken it.
                 () = tokio::time::sleep(due.min(Duration::from_secs(1 << 25))) => None,
                 order = orders.recv() => match order {
-                    Some(Order::Post(event)) => Some((event, None)),
-                    Some(Order::Scribble(line)) => {
+                    Some(Command::Post(event)) => Some((event, None)),
+                    Some(Command::Scribble(line)) => {
                         self.scribble(&line);
                         None
                     }
@@ -229,8 +230,8 @@ impl<D: Send + 'static> Running<D> {
     }
 
     /// What comes from the mesh: maybe an event for the machine.
-    fn hear(&mut self, heard: Heard) -> Option<Taken> {
-        if let Heard::Said(_, Some(stamp)) = &heard
+    fn hear(&mut self, heard: ListenerEvent) -> Option<Taken> {
+        if let ListenerEvent::Said(_, Some(stamp)) = &heard
             && !self.is_new(stamp)
         {
             return None;
@@ -238,8 +239,8 @@ impl<D: Send + 'static> Running<D> {
         let name = &self.settings.name;
         match heard {
             // That is how nodes know what they said themselves.
-            Heard::Said(Said::Event { payload, .. }, _) if payload == name.as_str() => None,
-            Heard::Said(Said::Event { from, signal, payload }, stamp) => {
+            ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == name.as_str() => None,
+            ListenerEvent::Said(Message::Event { from, signal, payload }, stamp) => {
                 let now = SystemTime::now();
                 if let Some(stamp) = &stamp {
                     self.clock.hear(stamp.time, now);
@@ -248,22 +249,22 @@ impl<D: Send + 'static> Running<D> {
                 let cause = Cause { by, time, signal: signal.clone() };
                 Some((Event::new(signal, payload), Some(cause)))
             }
-            Heard::Refused(why) => {
+            ListenerEvent::Refused(why) => {
                 tracing::warn!(name, why, "refused a message");
                 None
             }
-            Heard::Away(error) => {
+            ListenerEvent::Away(error) => {
                 tracing::warn!(name, %error, "off the mesh");
                 None
             }
             // Python looks in this way whether a broker is there.
-            Heard::Said(Said::Text(_), _) | Heard::Here => None,
+            ListenerEvent::Said(Message::Text(_), _) | ListenerEvent::Here => None,
         }
     }
 
     /// Brokers may bring a message twice; links never do.
     fn is_new(&mut self, stamp: &Stamp) -> bool {
-        matches!(self.settings.carrier, Carrier::Links(_)) || self.known.is_new(stamp)
+        matches!(self.settings.carrier, Transport::Links(_)) || self.known.is_new(stamp)
     }
 
     fn stamp(&mut self, cause: Option<&Cause>) -> Stamp {
@@ -278,10 +279,10 @@ impl<D: Send + 'static> Running<D> {
             return;
         }
         let (stamp, state) = (self.stamp(None), self.machine.state().into());
-        let Some(portrait) = (Portrait { chart: self.drawing.clone(), state }).write() else { return };
-        let said = Said::Text(portrait);
-        for speaker in [&self.trace, &self.spy].into_iter().flatten().filter(|speaker| speaker.is_idle()) {
-            speaker.try_say(portrait::KEY, &said, &stamp);
+        let Some(descriptor) = (ChartDescriptor { chart: self.drawing.clone(), state }).write() else { return };
+        let said = Message::Text(descriptor);
+        for publisher in [&self.trace, &self.spy].into_iter().flatten().filter(|publisher| publisher.is_idle()) {
+            publisher.try_say(descriptor::KEY, &said, &stamp);
         }
     }
 
@@ -291,8 +292,8 @@ impl<D: Send + 'static> Running<D> {
         for (key, Event { signal, payload }) in self.machine.take_sent() {
             let from = self.settings.address.map(|address| address.to_string()).unwrap_or_default();
             let key = if key.is_empty() { self.settings.says.clone() } else { key };
-            let (said, stamp) = (Said::Event { from, signal: signal.into_owned(), payload }, self.stamp(cause));
-            self.mesh.say_as(key, &said, Some(&stamp)).await;
+            let (said, stamp) = (Message::Event { from, signal: signal.into_owned(), payload }, self.stamp(cause));
+            self.mesh.publish_stamped(key, &said, Some(&stamp)).await;
         }
         let (name, machine, now) = (&self.settings.name, &mut self.machine, Local::now());
         let steps: Vec<String> = machine.trace().into_iter().map(|step| line::trace(step, now)).collect();
@@ -302,9 +303,9 @@ impl<D: Send + 'static> Running<D> {
             return;
         }
         let stamp = self.stamp(cause);
-        for (network, speaker, lines) in [(Network::Trace, &self.trace, steps), (Network::Spy, &self.spy, asked)] {
-            let Some(speaker) = speaker else { continue };
-            let is_told = |line: &String| speaker.try_say(network.key(), &Said::Text(line.clone()), &stamp);
+        for (network, publisher, lines) in [(Network::Trace, &self.trace, steps), (Network::Spy, &self.spy, asked)] {
+            let Some(publisher) = publisher else { continue };
+            let is_told = |line: &String| publisher.try_say(network.key(), &Message::Text(line.clone()), &stamp);
             let untold = lines.iter().filter(|line| !is_told(line)).count();
             if untold > 0 {
                 tracing::debug!(name = stamp.by, untold, ?network, "lines that nobody is told");
@@ -315,12 +316,12 @@ impl<D: Send + 'static> Running<D> {
     fn scribble(&mut self, line: &str) {
         let (name, stamp) = (self.settings.name.clone(), self.stamp(None));
         let line = format!("[{}] [{name}] # {line}", Local::now().format("%Y-%m-%d %H:%M:%S%.6f"));
-        let (speaker, key, line) = match (&self.trace, &self.spy) {
+        let (publisher, key, line) = match (&self.trace, &self.spy) {
             (Some(trace), _) => (trace, Network::Trace.key(), line),
             (None, Some(spy)) => (spy, Network::Spy.key(), format!("{name} {line}")),
             (None, None) => return,
         };
-        if !speaker.try_say(key, &Said::Text(line), &stamp) {
+        if !publisher.try_say(key, &Message::Text(line), &stamp) {
             tracing::debug!(name = stamp.by, "a line that nobody is told");
         }
     }

@@ -1,7 +1,8 @@
-//! The few things that miros-rabbitmq pickles: a text, and a pair of texts.
+//! The subset of Python's pickle format that miros-rabbitmq uses: a string, and a pair of strings.
 //!
-//! A whole unpickler is not wanted here: what refers to itself grows without end in some, and in Python a pickle can run code.
-//! Whatever is neither a text nor a pair is not looked into (Python, Lib/pickletools.py, protocols 2 to 5).
+//! A full unpickler is avoided on purpose: self-referential data grows without bound in some implementations, and in
+//! Python a pickle can execute code. Values of other types are not inspected (Python, Lib/pickletools.py, protocols 2
+//! to 5).
 
 /// What is in a pickle.
 #[derive(Clone, Debug, PartialEq, Eq)]

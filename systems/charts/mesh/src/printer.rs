@@ -1,10 +1,10 @@
-//! Prints what charts tell, as Python's nodes do.
+//! Prints snoop messages in the format of Python's nodes.
 
 use std::io::{Write as _, stdout};
 
 use tokio::task::JoinSet;
 
-use crate::{Network, Settings, Snoop, Told};
+use crate::{Network, Settings, Snoop, SnoopEvent};
 
 /// Prints what everybody tells, as the settings of a chart have it, for as long as what it returns lives.
 pub(crate) fn print(settings: &Settings) -> JoinSet<()> {
@@ -17,8 +17,10 @@ pub(crate) fn print(settings: &Settings) -> JoinSet<()> {
             while let Some(told) = snoop.next().await {
                 match told {
                     // Who closes the output wants no more.
-                    Told::Line(line, _) if writeln!(stdout(), "{}", line.show(Some(&own), colors)).is_err() => return,
-                    Told::Refused(why) => tracing::warn!(name = own, ?network, why, "refused a line"),
+                    SnoopEvent::Line(line, _) if writeln!(stdout(), "{}", line.show(Some(&own), colors)).is_err() => {
+                        return;
+                    }
+                    SnoopEvent::Refused(why) => tracing::warn!(name = own, ?network, why, "refused a line"),
                     _ => {}
                 }
             }

@@ -1,4 +1,4 @@
-//! Looking at what charts do, on one snoop network or on both at once. What goes wrong is told once, and not again and again.
+//! Observes charts on one or both snoop networks. Each kind of failure is reported only once.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -7,18 +7,23 @@ use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinSet;
 use tokio::time::timeout;
 
-use crate::{Carrier, Heard, Keys, Line, Links, Listener, Network, Portrait, Said, Stamp, WAITING_MAX};
+use crate::{
+    ChartDescriptor, Keys, Line, Links, Listener, ListenerEvent, Message, Network, Stamp, Transport, WAITING_MAX,
+};
 
 /// So long, nobody minds that no other program has links to this one.
 const ALONE_MAX: Duration = Duration::from_secs(3);
 
-/// What somebody who looks is told.
+/// An event received by a [`Snoop`].
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
-pub enum Told {
-    /// From now on, all that charts tell is heard.
+pub enum SnoopEvent {
+    /// Connected: all snoop messages are received from now on.
+    #[doc(alias = "Connected")]
     Here,
-    /// The broker is gone, or cannot be reached. It is tried again and again, and this is not told again before it was there.
+    /// Disconnected: the broker is down or unreachable. The snoop keeps retrying, and reports this again only after a
+    /// reconnection.
+    #[doc(alias = "Disconnected")]
     Away(String),
     /// The same of all other programs, where there is no broker.
     Alone,
@@ -26,20 +31,21 @@ pub enum Told {
     Refused(String),
     /// A line. Charts in Python have no stamps.
     Line(Line, Option<Stamp>),
-    /// A chart shows itself.
-    Portrait(Box<Portrait>, Stamp),
+    /// A chart descriptor.
+    #[doc(alias = "Descriptor")]
+    Portrait(Box<ChartDescriptor>, Stamp),
 }
 
-/// What listeners tell.
-enum News {
-    Heard(Network, Heard),
+/// An update from the listener tasks.
+enum Update {
+    Heard(Network, ListenerEvent),
     /// Whether other programs have links to this one.
     Others(bool),
 }
 
 /// Looks at what charts do until it is dropped.
 pub struct Snoop {
-    news: Receiver<News>,
+    news: Receiver<Update>,
     /// Those that are not heard.
     away: BTreeSet<Network>,
     is_alone: bool,
@@ -52,21 +58,21 @@ pub struct Snoop {
 impl Snoop {
     /// Begins to look at these networks, of which the mesh is none. Keys of all of them are accepted on each.
     #[must_use]
-    pub fn start(carrier: impl Into<Carrier>, networks: &[Network], keys: &Keys) -> Self {
-        let (carrier, (tell, news)) = (carrier.into(), channel(WAITING_MAX));
+    pub fn start(transport: impl Into<Transport>, networks: &[Network], keys: &Keys) -> Self {
+        let (transport, (tell, news)) = (transport.into(), channel(WAITING_MAX));
         let mut listeners = JoinSet::new();
         for &network in networks {
             // Lines and portraits have different keys.
-            let mut listener = Listener::start(carrier.clone(), network, "#", keys.clone());
+            let mut listener = Listener::start(transport.clone(), network, "#", keys.clone());
             let tell = tell.clone();
             listeners.spawn(async move {
                 while let Some(heard) = listener.next().await
-                    && tell.send(News::Heard(network, heard)).await.is_ok()
+                    && tell.send(Update::Heard(network, heard)).await.is_ok()
                 {}
             });
         }
-        let is_alone = matches!(carrier, Carrier::Links(_));
-        if let Carrier::Links(links) = carrier {
+        let is_alone = matches!(transport, Transport::Links(_));
+        if let Transport::Links(links) = transport {
             listeners.spawn(look_for_others(links, tell));
         }
         let away = networks.iter().copied().collect();
@@ -74,7 +80,7 @@ impl Snoop {
     }
 
     /// What is told next; none once nothing more can come.
-    pub async fn next(&mut self) -> Option<Told> {
+    pub async fn next(&mut self) -> Option<SnoopEvent> {
         loop {
             let news = self.news.recv().await?;
             if let Some(told) = self.read(news) {
@@ -83,52 +89,52 @@ impl Snoop {
         }
     }
 
-    fn read(&mut self, news: News) -> Option<Told> {
+    fn read(&mut self, news: Update) -> Option<SnoopEvent> {
         let (network, heard) = match news {
-            News::Heard(network, heard) => (network, heard),
-            News::Others(are_there) => {
+            Update::Heard(network, heard) => (network, heard),
+            Update::Others(are_there) => {
                 self.is_alone = !are_there;
-                return if are_there { self.here() } else { self.once(Told::Alone) };
+                return if are_there { self.here() } else { self.once(SnoopEvent::Alone) };
             }
         };
         match heard {
-            Heard::Here => {
+            ListenerEvent::Here => {
                 self.away.remove(&network);
                 self.here()
             }
-            Heard::Away(error) => {
+            ListenerEvent::Away(error) => {
                 self.away.insert(network);
-                self.once(Told::Away(error.to_string()))
+                self.once(SnoopEvent::Away(error.to_string()))
             }
-            Heard::Refused(why) => self.refused.insert(why).then(|| Told::Refused(why.into())),
-            Heard::Said(Said::Text(text), stamp) => match (Portrait::read(&text), stamp) {
-                (Some(portrait), Some(stamp)) => Some(Told::Portrait(Box::new(portrait), stamp)),
-                (_, stamp) => Some(Told::Line(Line::read(network, &text), stamp)),
+            ListenerEvent::Refused(why) => self.refused.insert(why).then(|| SnoopEvent::Refused(why.into())),
+            ListenerEvent::Said(Message::Text(text), stamp) => match (ChartDescriptor::read(&text), stamp) {
+                (Some(descriptor), Some(stamp)) => Some(SnoopEvent::Portrait(Box::new(descriptor), stamp)),
+                (_, stamp) => Some(SnoopEvent::Line(Line::read(network, &text), stamp)),
             },
-            Heard::Said(Said::Event { .. }, _) => None,
+            ListenerEvent::Said(Message::Event { .. }, _) => None,
         }
     }
 
     /// Tells that something is not heard, unless that is known.
-    fn once(&mut self, told: Told) -> Option<Told> {
+    fn once(&mut self, told: SnoopEvent) -> Option<SnoopEvent> {
         (!std::mem::replace(&mut self.is_told, true)).then_some(told)
     }
 
     /// Tells that all is heard, if it is.
-    fn here(&mut self) -> Option<Told> {
+    fn here(&mut self) -> Option<SnoopEvent> {
         (self.away.is_empty() && !self.is_alone).then(|| {
             self.is_told = false;
-            Told::Here
+            SnoopEvent::Here
         })
     }
 }
 
 /// Tells whether other programs have links to this one.
-async fn look_for_others(links: Links, tell: Sender<News>) {
+async fn look_for_others(links: Links, tell: Sender<Update>) {
     let mut others = links.others();
     loop {
         let are_there = timeout(ALONE_MAX, others.wait_for(|count| *count > 0)).await.is_ok();
-        if tell.send(News::Others(are_there)).await.is_err() {
+        if tell.send(Update::Others(are_there)).await.is_err() {
             return;
         }
         if are_there && others.wait_for(|count| *count == 0).await.is_err() {
@@ -146,14 +152,14 @@ mod tests {
         let keys: Keys = Keys::generate().parse().unwrap();
         let nobody: crate::Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
         let mut snoop = Snoop::start(nobody, &[Network::Trace, Network::Spy], &keys);
-        let gone = || Heard::Away(crate::BrokerError::Address("gone".into()));
-        let mut told = |network, heard| snoop.read(News::Heard(network, heard));
-        assert!(matches!(told(Network::Trace, gone()), Some(Told::Away(_))));
+        let gone = || ListenerEvent::Away(crate::BrokerError::Address("gone".into()));
+        let mut told = |network, heard| snoop.read(Update::Heard(network, heard));
+        assert!(matches!(told(Network::Trace, gone()), Some(SnoopEvent::Away(_))));
         assert_eq!([told(Network::Spy, gone()), told(Network::Trace, gone())], [None, None]);
-        assert_eq!(told(Network::Trace, Heard::Here), None, "half of it is no use");
-        assert_eq!(told(Network::Spy, Heard::Here), Some(Told::Here));
-        assert!(matches!(told(Network::Spy, gone()), Some(Told::Away(_))), "it had come back");
-        assert!(told(Network::Spy, Heard::Refused("another key")).is_some());
-        assert_eq!(told(Network::Trace, Heard::Refused("another key")), None);
+        assert_eq!(told(Network::Trace, ListenerEvent::Here), None, "half of it is no use");
+        assert_eq!(told(Network::Spy, ListenerEvent::Here), Some(SnoopEvent::Here));
+        assert!(matches!(told(Network::Spy, gone()), Some(SnoopEvent::Away(_))), "it had come back");
+        assert!(told(Network::Spy, ListenerEvent::Refused("another key")).is_some());
+        assert_eq!(told(Network::Trace, ListenerEvent::Refused("another key")), None);
     }
 }

@@ -1,4 +1,4 @@
-//! What travels beside a message: who said it, when, and what led to it. Python does not look at it.
+//! The causal metadata of a message: its sender, time and cause. Python nodes ignore it.
 
 use std::time::{SystemTime, UNIX_EPOCH};
 

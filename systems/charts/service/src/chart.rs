@@ -1,4 +1,4 @@
-//! `rumormill chart`: the states of a protocol's peers, or of those of a recorded run, as other programs read them.
+//! `rumormill chart`: exports the statechart of a protocol or of a recorded run for other tools.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! Where a service is: on this machine, and nowhere else.
+//! The address of a service, restricted to this machine.
 
 use std::fmt;
 use std::net::{IpAddr, Ipv4Addr, Ipv6Addr, SocketAddr};

@@ -1,6 +1,6 @@
-//! How a lab finds the services that run on this machine: each has a small file in a folder that only its user can
-//! enter, and holds a lock on it. The system lets go of the lock when the process ends, however it ends; so a file
-//! without a lock is a dead one's, and is removed by whoever sees it.
+//! Discovery of local services. Each service writes a small file in a directory private to its user and holds a lock on
+//! it. The operating system releases the lock however the process exits, so an unlocked file is stale and any reader
+//! removes it.
 
 use std::fs::{self, DirBuilder, File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Write as _};

@@ -1,5 +1,4 @@
-//! Services that run on this machine: stores of real servers and trackers of overlays. Which there are, and what they
-//! tell of themselves.
+//! The services running on this machine, such as store servers and overlay trackers: their list and their status.
 
 mod address;
 mod announced;

@@ -38,13 +38,13 @@ const CALLS_MAX: usize = 16;
 pub struct Call {
     /// The expected kind of server, for errors: "tracker".
     pub server: &'static str,
-    /// The size limit of the response.
+    /// The maximum size of the response, in bytes.
     pub bytes_max: u64,
     /// The request's method.
     pub method: Method,
     /// The request's path.
     pub path: String,
-    /// The request's JSON body, or nothing.
+    /// The request's JSON body; empty if there is none.
     pub body: String,
 }
 
@@ -104,7 +104,8 @@ impl Client {
         Ok(self.ask(parse_address(address)?, call).await?)
     }
 
-    /// The server's status as `show` presents it. A server that does not respond is a status too, not an error.
+    /// Fetches the server's status and returns it as JSON, converted by `show`. A server that does not respond yields a
+    /// status with `"answers": false`, not an error.
     pub async fn status<T, Shown>(
         &self,
         address: &str,

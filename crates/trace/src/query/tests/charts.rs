@@ -1,4 +1,4 @@
-//! Statecharts.
+//! Tests of statechart reconstruction.
 
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, PeerId, chart};

@@ -1,4 +1,4 @@
-//! Answers compared with those of a plain model that holds all events.
+//! Compares query results with a reference model that keeps all events in memory.
 
 mod charts;
 mod searches;

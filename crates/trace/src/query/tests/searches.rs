@@ -1,4 +1,4 @@
-//! Searches.
+//! Tests of pattern searches.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! Cones, spans of time, and events by their ids.
+//! Tests of causal cones, time ranges and lookups by id.
 
 use std::collections::{BTreeMap, BTreeSet};
 

@@ -1,12 +1,12 @@
-//! Charts and listeners around two real RabbitMQ on loopback, of which one goes and comes back.
+//! Charts and listeners on two real RabbitMQ brokers on loopback, one of which is stopped and restarted.
 //!
-//! `cargo xtask test` installs it; without it, this is skipped and says so.
+//! `cargo xtask test` installs RabbitMQ; without it, the test reports that it is skipped.
 
 use std::time::Duration;
 
 use rumormill_charts::{Chart, Event, State};
 use rumormill_mesh::{
-    Broker, Brokers, Heard, Keys, Line, Listener, Network, NetworkedChart, Said, Settings, Speaker, Stamp,
+    Broker, Brokers, Keys, Line, Listener, ListenerEvent, Message, Network, NetworkedChart, Publisher, Settings, Stamp,
 };
 use serde_json::{Value, json};
 use tokio::time::timeout;
@@ -27,9 +27,9 @@ fn counter() -> Chart<u64, Value> {
         .unwrap()
 }
 
-fn total(heard: Heard) -> Option<u64> {
+fn total(heard: ListenerEvent) -> Option<u64> {
     match heard {
-        Heard::Said(Said::Event { signal, payload, .. }, _) if signal == "TOTAL" => payload.as_u64(),
+        ListenerEvent::Said(Message::Event { signal, payload, .. }, _) if signal == "TOTAL" => payload.as_u64(),
         _ => None,
     }
 }
@@ -63,17 +63,17 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
     let node = NetworkedChart::start(&counter(), 0, settings);
     // One of them is known by two addresses: so it brings everything twice.
     let again: Broker = format!("amqp://guest:guest@localhost:{}", rabbit.port).parse().unwrap();
-    let speaker = Speaker::start(Brokers::new(rabbit.broker(), [far.broker(), again]), Network::Mesh, mesh);
+    let publisher = Publisher::start(Brokers::new(rabbit.broker(), [far.broker(), again]), Network::Mesh, mesh);
     let mut time = 0;
     let mut add = async |key: &str, count: u64| {
         time += 1;
         let stamp = Stamp { by: "tester".into(), time, cause: None, chart: None };
-        let said = Said::Event { from: "127.0.0.1".into(), signal: "ADD".into(), payload: json!(count) };
-        speaker.say_as(key, &said, Some(&stamp)).await;
+        let said = Message::Event { from: "127.0.0.1".into(), signal: "ADD".into(), payload: json!(count) };
+        publisher.publish_stamped(key, &said, Some(&stamp)).await;
     };
     // The node may not be on the mesh yet, and nobody keeps what was said before.
     let first = hear(&mut spy, |heard| match heard {
-        Heard::Said(Said::Text(line), _) => Some(Line::read(Network::Spy, &line)),
+        ListenerEvent::Said(Message::Text(line), _) => Some(Line::read(Network::Spy, &line)),
         _ => None,
     });
     assert_eq!(first.await.text, "till START");
@@ -91,14 +91,14 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
 
     add("strange", 1).await;
     // Who has another key is told so, and what it refuses never comes again: there are two, for it was said twice.
-    let is_refused = |heard| matches!(heard, Heard::Refused(_)).then_some(());
+    let is_refused = |heard| matches!(heard, ListenerEvent::Refused(_)).then_some(());
     for _ in 0..2 {
         hear(&mut stranger, is_refused).await;
     }
     assert!(timeout(Duration::from_secs(1), hear(&mut stranger, is_refused)).await.is_err());
 
     rabbit.end();
-    hear(&mut totals, |heard| matches!(heard, Heard::Away(_)).then_some(())).await;
+    hear(&mut totals, |heard| matches!(heard, ListenerEvent::Away(_)).then_some(())).await;
     add("shop.till", 1_000).await;
     // Whoever listens at the other broker hears at once what is said meanwhile.
     node.post("ADD", json!(100)).await;
@@ -112,7 +112,7 @@ async fn charts_talk_and_are_looked_at_and_brokers_come_and_go() {
 
     node.post("STOP", Value::Null).await;
     let stopped = hear(&mut trace, |heard| match heard {
-        Heard::Said(Said::Text(line), _) => {
+        ListenerEvent::Said(Message::Text(line), _) => {
             Some(Line::read(Network::Trace, &line)).filter(|line| line.signal() == Some("STOP"))
         }
         _ => None,

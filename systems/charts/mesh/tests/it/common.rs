@@ -1,17 +1,17 @@
-//! A real RabbitMQ, and what is heard through it.
+//! Test helpers: a real RabbitMQ broker and the messages received through it.
 
 use std::time::Duration;
 
 pub use crate::rabbit::Rabbit;
-use rumormill_mesh::{Heard, Listener};
+use rumormill_mesh::{Listener, ListenerEvent};
 use tokio::time::timeout;
 
 /// Waits for something that a network says.
-pub async fn hear<T>(listener: &mut Listener, mut wanted: impl FnMut(Heard) -> Option<T>) -> T {
+pub async fn hear<T>(listener: &mut Listener, mut wanted: impl FnMut(ListenerEvent) -> Option<T>) -> T {
     let heard = async {
         loop {
             let heard = listener.next().await.unwrap();
-            if let Heard::Away(error) = &heard {
+            if let ListenerEvent::Away(error) = &heard {
                 eprintln!("{error}");
             }
             if let Some(found) = wanted(heard) {
@@ -23,6 +23,6 @@ pub async fn hear<T>(listener: &mut Listener, mut wanted: impl FnMut(Heard) -> O
 }
 
 /// The broker is there.
-pub fn is_here(heard: Heard) -> Option<()> {
-    (heard == Heard::Here).then_some(())
+pub fn is_here(heard: ListenerEvent) -> Option<()> {
+    (heard == ListenerEvent::Here).then_some(())
 }

@@ -1,4 +1,5 @@
-//! The examples: a thermostat and its sensors, three programs that keep two rooms warm and end together; and two traffic lights.
+//! Tests of the examples: the thermostat's three programs keep two rooms warm and exit together, and the traffic lights
+//! run.
 
 use std::io::{BufRead as _, BufReader};
 use std::process::{Command, Stdio};

@@ -1,4 +1,5 @@
-//! Topics between peers: all who hear a key get what is said under it, also newcomers and who was away; nobody else does.
+//! Brokerless publish/subscribe: a message reaches exactly the subscribers of its routing key, including new and
+//! returning peers.
 
 use std::time::Duration;
 

@@ -1,11 +1,11 @@
-//! Charts and listeners in programs that have links to each other: no broker is needed.
+//! Charts and listeners connected by direct links, without a broker.
 
 use std::time::Duration;
 
 use rumormill_charts::{Chart, Event, State};
 use rumormill_mesh::{
-    Cause, Contact, Heard, Keys, Line, Links, Listener, Network, NetworkedChart, Said, Settings, Snoop, Speaker, Stamp,
-    Told,
+    Cause, Contact, Keys, Line, Links, Listener, ListenerEvent, Message, Network, NetworkedChart, Publisher, Settings,
+    Snoop, SnoopEvent, Stamp,
 };
 use serde_json::{Value, json};
 use tempfile::TempDir;
@@ -35,7 +35,7 @@ fn doubler() -> Chart<(), Value> {
 }
 
 /// Waits for what a network says.
-async fn hear(listener: &mut Listener) -> Heard {
+async fn hear(listener: &mut Listener) -> ListenerEvent {
     timeout(PATIENCE, listener.next()).await.expect("nobody says anything").unwrap()
 }
 
@@ -50,7 +50,7 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
     let mut stranger = Listener::start(second.clone(), Network::Mesh, "strange", snoop.clone());
     let mut spy = Listener::start(second.clone(), Network::Spy, Network::Spy.key(), snoop.clone());
     for listener in [&mut doubled, &mut stranger, &mut spy] {
-        assert_eq!(hear(listener).await, Heard::Here);
+        assert_eq!(hear(listener).await, ListenerEvent::Here);
     }
     for links in [&first, &second, &third] {
         until_there_are(links, 2).await;
@@ -59,23 +59,23 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
     let mut settings = Settings::new("doubler", first.clone(), "double", mesh.clone());
     settings.spy = Some(snoop);
     let _node = NetworkedChart::start(&doubler(), (), settings);
-    let Heard::Said(Said::Text(line), _) = hear(&mut spy).await else { panic!("there is no line") };
+    let ListenerEvent::Said(Message::Text(line), _) = hear(&mut spy).await else { panic!("there is no line") };
     assert_eq!(Line::read(Network::Spy, &line).text, "doubler START");
 
-    let speaker = Speaker::start(third.clone(), Network::Mesh, mesh.clone());
-    let ask = |payload: Value| Said::Event { from: String::new(), signal: "DOUBLE".into(), payload };
+    let publisher = Publisher::start(third.clone(), Network::Mesh, mesh.clone());
+    let ask = |payload: Value| Message::Event { from: String::new(), signal: "DOUBLE".into(), payload };
     // Until all know what the chart hears, nobody keeps what is said.
     while timeout(Duration::from_millis(200), hear(&mut doubled)).await.is_err() {
-        speaker.say("double", &ask(json!("?"))).await;
+        publisher.publish("double", &ask(json!("?"))).await;
     }
     for (time, payload) in (1..).zip([Value::Null, json!("text"), json!([1, [2, [3.5]]]), json!("x".repeat(10_000))]) {
         let stamp = Stamp { by: "asker".into(), time, cause: None, chart: None };
-        speaker.say_as("double", &ask(payload.clone()), Some(&stamp)).await;
+        publisher.publish_stamped("double", &ask(payload.clone()), Some(&stamp)).await;
         let right = json!([payload, payload]);
         let said = loop {
             // Answers to the first questions may still come.
             match hear(&mut doubled).await {
-                Heard::Said(Said::Event { payload, .. }, stamp) if payload == right => break stamp.unwrap(),
+                ListenerEvent::Said(Message::Event { payload, .. }, stamp) if payload == right => break stamp.unwrap(),
                 _ => {}
             }
         };
@@ -83,17 +83,18 @@ async fn charts_talk_and_are_looked_at_without_a_broker() {
         assert!(said.by == "doubler" && said.time > time && said.cause == Some(cause), "{said:?}");
     }
     // Who has another key is told so, once.
-    speaker.say("strange", &ask(Value::Null)).await;
-    assert!(matches!(hear(&mut stranger).await, Heard::Refused(_)));
+    publisher.publish("strange", &ask(Value::Null)).await;
+    assert!(matches!(hear(&mut stranger).await, ListenerEvent::Refused(_)));
     assert!(timeout(Duration::from_millis(500), stranger.next()).await.is_err());
 
     // A program that goes is missed by nobody, and another one is heard at once.
-    drop((speaker, third));
+    drop((publisher, third));
     until_there_are(&first, 1).await;
     let (fourth, _four) = program(&[second.contact()]).await;
     until_there_are(&fourth, 2).await;
-    Speaker::start(fourth.clone(), Network::Mesh, mesh).say("double", &ask(json!(4))).await;
-    while !matches!(hear(&mut doubled).await, Heard::Said(Said::Event { payload, .. }, _) if payload == json!([4, 4])) {
+    Publisher::start(fourth.clone(), Network::Mesh, mesh).publish("double", &ask(json!(4))).await;
+    while !matches!(hear(&mut doubled).await, ListenerEvent::Said(Message::Event { payload, .. }, _) if payload == json!([4, 4]))
+    {
     }
 }
 
@@ -106,15 +107,15 @@ async fn who_comes_late_sees_a_chart_at_rest() {
     settings.spy = Some(keys.clone());
     let _node = NetworkedChart::start(&doubler(), (), settings);
     let mut snoop = Snoop::start(second, &[Network::Trace, Network::Spy], &keys);
-    let portrait = async {
+    let descriptor = async {
         loop {
-            if let Told::Portrait(portrait, stamp) = snoop.next().await.unwrap() {
-                return (portrait, stamp);
+            if let SnoopEvent::Portrait(descriptor, stamp) = snoop.next().await.unwrap() {
+                return (descriptor, stamp);
             }
         }
     };
-    let (portrait, stamp) = timeout(PATIENCE, portrait).await.unwrap();
-    let state = portrait.chart.states.first().map(|state| &*state.name);
-    assert_eq!((stamp.by.as_str(), Some(&*portrait.state)), ("doubler", state));
-    assert_eq!(stamp.chart.as_deref(), Some(&*portrait.chart.name));
+    let (descriptor, stamp) = timeout(PATIENCE, descriptor).await.unwrap();
+    let state = descriptor.chart.states.first().map(|state| &*state.name);
+    assert_eq!((stamp.by.as_str(), Some(&*descriptor.state)), ("doubler", state));
+    assert_eq!(stamp.chart.as_deref(), Some(&*descriptor.chart.name));
 }

@@ -1,4 +1,4 @@
-//! Statecharts that talk: over links and through a real RabbitMQ, with those of Python, and in a program of several processes.
+//! Integration tests of networked statecharts: direct links, a real RabbitMQ, Python nodes and multi-process examples.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod broker;

@@ -1,6 +1,7 @@
-//! Charts of ours and of Python's miros-rabbitmq 0.2.0 around one RabbitMQ: they talk, and each sees what the other does.
+//! Interoperability with Python's miros-rabbitmq 0.2.0 on one RabbitMQ: the charts exchange events and snoop on each
+//! other.
 //!
-//! `cargo xtask test` installs both; without them, this is skipped and says so.
+//! `cargo xtask test` installs both; without them, the test reports that it is skipped.
 
 use std::io::{BufRead as _, BufReader};
 use std::path::{Path, PathBuf};
@@ -8,7 +9,7 @@ use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use rumormill_charts::{Chart, Event, State};
-use rumormill_mesh::{Colors, Heard, Keys, Line, Listener, Network, NetworkedChart, Said, Settings};
+use rumormill_mesh::{Colors, Keys, Line, Listener, ListenerEvent, Message, Network, NetworkedChart, Settings};
 use serde_json::{Value, json};
 use tempfile::TempDir;
 use tokio::sync::mpsc::{UnboundedReceiver, UnboundedSender, unbounded_channel};
@@ -136,7 +137,7 @@ async fn ask(node: &NetworkedChart, answers: &mut UnboundedReceiver<Value>, payl
 /// The next line of a chart with this in it.
 async fn line(listener: &mut Listener, network: Network, name: &str, part: &str) -> Line {
     let wanted = |heard| match heard {
-        Heard::Said(Said::Text(text), _) => {
+        ListenerEvent::Said(Message::Text(text), _) => {
             Some(Line::read(network, &text)).filter(|line| line.name == name && line.text.contains(part))
         }
         _ => None,
@@ -191,7 +192,8 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
 
     // Before it talks, Python looks whether a broker is there: that is a text, and no event.
     let mut snake = Snake::start(&python, rabbit.port, &texts).await;
-    let is_scout = |heard| matches!(heard, Heard::Said(Said::Text(text), _) if text.len() == 12).then_some(());
+    let is_scout =
+        |heard| matches!(heard, ListenerEvent::Said(Message::Text(text), _) if text.len() == 12).then_some(());
     hear(&mut all, is_scout).await;
 
     // Ours comes late, and Python goes on.
@@ -226,14 +228,14 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
     let mut stranger = Listener::start(broker, Network::Mesh, "rust.said", trace);
     hear(&mut stranger, is_here).await;
     ask(&node, &mut answers, json!("secret")).await;
-    hear(&mut stranger, |heard| matches!(heard, Heard::Refused(_)).then_some(())).await;
+    hear(&mut stranger, |heard| matches!(heard, ListenerEvent::Refused(_)).then_some(())).await;
     assert!(timeout(Duration::from_secs(1), stranger.next()).await.is_err());
     compare_objects(&rabbit);
 
     // Python does not come back after its broker was away: ours does, with all that was said.
     drop(snake);
     rabbit.end();
-    hear(&mut all, |heard| matches!(heard, Heard::Away(_)).then_some(())).await;
+    hear(&mut all, |heard| matches!(heard, ListenerEvent::Away(_)).then_some(())).await;
     for number in 0..ROUNDS {
         node.post("ASK", json!(number)).await;
     }
@@ -242,7 +244,7 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
     hear(&mut all, is_here).await;
     for number in 0..ROUNDS {
         let said = |heard| match heard {
-            Heard::Said(Said::Event { payload, .. }, Some(stamp)) => Some((stamp.by, payload)),
+            ListenerEvent::Said(Message::Event { payload, .. }, Some(stamp)) => Some((stamp.by, payload)),
             _ => None,
         };
         assert_eq!(hear(&mut all, said).await, ("crab_ao".into(), json!(number)));

@@ -1,4 +1,4 @@
-//! A real RabbitMQ on loopback, which goes and comes back. Benches start it, too.
+//! A real RabbitMQ on loopback that can be stopped and restarted. The benchmarks use it too.
 
 use std::net::{TcpListener, TcpStream};
 use std::os::unix::process::CommandExt as _;

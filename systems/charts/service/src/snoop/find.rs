@@ -1,4 +1,4 @@
-//! Statecharts on the local network, for whoever does not know where they are.
+//! Discovers statecharts on the local network when their address is unknown.
 
 use std::net::Ipv4Addr;
 

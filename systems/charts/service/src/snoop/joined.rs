@@ -1,10 +1,12 @@
-//! Networks of statecharts in the lab: what charts tell becomes a live run.
+//! Lets the lab join a network of statecharts and show its snoop messages as a live run.
 
 use std::time::{Duration, SystemTime};
 
 use rumormill_experiment::{Problem, Problems};
-use rumormill_lab_server::networks::{About, Ear, Hearing, Hears, Network as Joined, Networks, RECORDED_MAX, Wanted};
-use rumormill_mesh::{Chronicle, Keys, Network, Told};
+use rumormill_lab_server::networks::{
+    JoinRequest, ListenFuture, Network as Joined, NetworkInfo, NetworkSink, Networks, RECORDED_MAX, SnoopMode,
+};
+use rumormill_mesh::{Keys, Network, SnoopEvent, TraceAdapter};
 
 use super::place::Place;
 use super::{NAME, TITLE};
@@ -25,7 +27,7 @@ pub(super) struct Charts {
 }
 
 impl Networks for Statecharts {
-    fn find(&self, wanted: &Wanted) -> Result<Box<dyn Joined>, Problems> {
+    fn find(&self, wanted: &JoinRequest) -> Result<Box<dyn Joined>, Problems> {
         let place = wanted.place.reveal().parse::<Place>().map_err(|error| Problem::field("place", error.to_string()));
         let keys = wanted.key.reveal().parse::<Keys>().map_err(|error| Problem::field("key", error.to_string()));
         match (place, keys) {
@@ -39,7 +41,7 @@ impl Networks for Statecharts {
 }
 
 impl Joined for Charts {
-    fn about(&self) -> About {
+    fn about(&self) -> NetworkInfo {
         let place = if matches!(self.place, Place::Broker(_)) { "broker" } else { "joined_by" };
         let hears = match self.networks {
             [Network::Trace] => "trace",
@@ -48,38 +50,38 @@ impl Joined for Charts {
         };
         let management = self.place.management().map(|page| ("management", page));
         let facts = [(place, self.place.to_string()), ("hears", hears.into())].into_iter().chain(management).collect();
-        About { name: NAME, title: TITLE, facts, recorded_max: self.recorded_max }
+        NetworkInfo { name: NAME, title: TITLE, facts, recorded_max: self.recorded_max }
     }
 
-    fn hear(self: Box<Self>, ear: Ear) -> Hearing {
-        Box::pin(async move { hear(&self, ear).await.map_err(|error| error.to_string()) })
+    fn hear(self: Box<Self>, sink: NetworkSink) -> ListenFuture {
+        Box::pin(async move { hear(&self, sink).await.map_err(|error| error.to_string()) })
     }
 }
 
-const fn networks(hears: Hears) -> &'static [Network] {
+const fn networks(hears: SnoopMode) -> &'static [Network] {
     match hears {
-        Hears::Trace => &[Network::Trace],
-        Hears::Spy => &[Network::Spy],
-        Hears::Both => &[Network::Trace, Network::Spy],
+        SnoopMode::Trace => &[Network::Trace],
+        SnoopMode::Spy => &[Network::Spy],
+        SnoopMode::Both => &[Network::Trace, Network::Spy],
     }
 }
 
-async fn hear(charts: &Charts, mut ear: Ear) -> std::io::Result<()> {
+async fn hear(charts: &Charts, mut sink: NetworkSink) -> std::io::Result<()> {
     let (mut snoop, _folder) = charts.place.look(charts.networks, &charts.keys).await?;
-    let mut chronicle = Chronicle::new(ear.began());
+    let mut adapter = TraceAdapter::new(sink.began());
     let mut look = tokio::time::interval(LOOK_EVERY);
     loop {
         let told = tokio::select! {
             told = snoop.next() => told,
             _ = look.tick() => {
-                chronicle.pass(SystemTime::now(), &mut ear);
+                adapter.pass(SystemTime::now(), &mut sink);
                 continue;
             }
         };
         let Some(told) = told else { return Ok(()) };
-        if let Told::Portrait(portrait, _) = &told {
-            ear.publish(&portrait.chart);
+        if let SnoopEvent::Portrait(descriptor, _) = &told {
+            sink.publish(&descriptor.chart);
         }
-        chronicle.take(SystemTime::now(), &told, &mut ear);
+        adapter.take(SystemTime::now(), &told, &mut sink);
     }
 }

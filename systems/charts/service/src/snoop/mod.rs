@@ -1,4 +1,4 @@
-//! `rumormill snoop`: looks at what statecharts elsewhere do, and `rumormill keygen`: makes keys for their networks.
+//! `rumormill snoop`, which observes remote statecharts, and `rumormill keygen`, which generates their network keys.
 
 mod find;
 mod joined;
@@ -15,7 +15,7 @@ use clap::{Args, ValueEnum};
 use rumormill_core::Outcome;
 use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_lab_server::networks::Network as Joined;
-use rumormill_mesh::{Broker, Chronicle, Colors, Contact, Diagram, Keys, Line, Network, Told as Heard};
+use rumormill_mesh::{Broker, Colors, Contact, Diagram, Keys, Line, Network, SnoopEvent, TraceAdapter};
 use rumormill_trace::{Messages, Mode, Recorder, RunFile};
 use serde_json::json;
 use tokio::runtime::Runtime;
@@ -39,7 +39,7 @@ const TITLE: &str = "Statecharts that tell what they do";
 pub(crate) struct SnoopArgs {
     /// What to hear
     #[arg(value_name = "NETWORK", value_enum)]
-    network: Told,
+    network: Selection,
     /// The broker that the charts use
     #[arg(long, value_name = "URL", default_value = "amqp://guest:guest@127.0.0.1:5672")]
     broker: Broker,
@@ -87,9 +87,9 @@ pub(crate) struct SnoopArgs {
     json: JsonArgs,
 }
 
-/// What charts tell.
+/// The snoop networks to listen to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-enum Told {
+enum Selection {
     /// Which event led from which state to which
     Trace,
     /// Everything that a state was asked
@@ -98,7 +98,7 @@ enum Told {
     Both,
 }
 
-impl Told {
+impl Selection {
     const fn networks(self) -> &'static [Network] {
         match self {
             Self::Trace => &[Network::Trace],
@@ -164,15 +164,15 @@ fn from_environment(networks: &[Network]) -> Result<Keys, Failure> {
     all.join(",").parse().map_err(Failure::input)
 }
 
-/// What is made of all lines together.
-struct Kept {
+/// The outputs that are built from all received lines.
+struct Outputs {
     diagram: Diagram,
     recorder: Option<Recorder>,
     events: u64,
     messages: Messages,
 }
 
-impl Kept {
+impl Outputs {
     fn begin(args: &SnoopArgs) -> Result<Self, Failure> {
         let file = RunFile { experiment: NAME.into(), title: TITLE.into(), mode: Mode::Reporter, ..RunFile::default() };
         let file = RunFile { trace_bytes_max: Some(args.record_max), ..file };
@@ -182,13 +182,13 @@ impl Kept {
     }
 
     /// Keeps what was heard.
-    fn take(&mut self, chronicle: &mut Chronicle, told: &Heard) {
+    fn take(&mut self, adapter: &mut TraceAdapter, told: &SnoopEvent) {
         let now = SystemTime::now();
-        if let (Heard::Portrait(portrait, _), Some(recorder)) = (told, &mut self.recorder) {
-            recorder.publish(&portrait.chart);
+        if let (SnoopEvent::Portrait(descriptor, _), Some(recorder)) = (told, &mut self.recorder) {
+            recorder.publish(&descriptor.chart);
         }
-        chronicle.pass(now, self);
-        chronicle.take(now, told, self);
+        adapter.pass(now, self);
+        adapter.take(now, told, self);
     }
 
     /// Prints the diagram if that is wanted, and closes the recording.
@@ -217,7 +217,7 @@ impl Kept {
     }
 }
 
-impl Sink for Kept {
+impl Sink for Outputs {
     fn event(&mut self, event: &Event) {
         self.events += 1;
         match event.kind {
@@ -243,7 +243,7 @@ async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
         () = asked.notified() => return Ok(Exit::Interrupted),
     };
     let (mut snoop, _folder) = place.look(args.network.networks(), &keys).await.map_err(Failure::run)?;
-    let (begun, mut chronicle, mut kept) = (Instant::now(), Chronicle::new(SystemTime::now()), Kept::begin(args)?);
+    let (begun, mut adapter, mut kept) = (Instant::now(), TraceAdapter::new(SystemTime::now()), Outputs::begin(args)?);
     let over = tokio::time::sleep(args.span.unwrap_or(Duration::MAX));
     tokio::pin!(over);
     let (ended, outcome) = loop {
@@ -254,19 +254,19 @@ async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
         };
         let Some(told) = told else { break (Exit::Success, Outcome::Completed) };
         match &told {
-            Heard::Line(line, _) if !is_wanted(args, line) => continue,
+            SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
             // Whoever filters wants to know of nobody else.
-            Heard::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
-            Heard::Line(line, _) => show(args, line),
-            Heard::Refused(why) => output::note(&format!("warning: refused a message: {why}")),
-            Heard::Away(why) => output::note(&format!("{why}; trying again")),
-            Heard::Alone => output::note("no other program answers; trying again"),
-            Heard::Here => output::note(&output::quiet(&format!("hearing {place}"))),
+            SnoopEvent::Portrait(..) if args.name.is_some() || args.signal.is_some() => continue,
+            SnoopEvent::Line(line, _) => show(args, line),
+            SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),
+            SnoopEvent::Away(why) => output::note(&format!("{why}; trying again")),
+            SnoopEvent::Alone => output::note("no other program answers; trying again"),
+            SnoopEvent::Here => output::note(&output::quiet(&format!("hearing {place}"))),
             _ => {}
         }
-        kept.take(&mut chronicle, &told);
+        kept.take(&mut adapter, &told);
     };
-    kept.end(args, chronicle.charts(), begun.elapsed(), outcome)?;
+    kept.end(args, adapter.charts(), begun.elapsed(), outcome)?;
     Ok(ended)
 }
 

@@ -1,11 +1,11 @@
-//! Where statecharts are: at a broker, or in programs that have links to each other.
+//! The address of a statechart network: a broker, or programs connected by direct links.
 
 use std::fmt;
 use std::io;
 use std::net::SocketAddr;
 use std::str::FromStr;
 
-use rumormill_mesh::{Broker, BrokerError, Carrier, Contact, Keys, Links, Network, Snoop, own_address};
+use rumormill_mesh::{Broker, BrokerError, Contact, Keys, Links, Network, Snoop, Transport, own_address};
 use tempfile::TempDir;
 
 use rumormill_cli::temp_dir;
@@ -35,8 +35,8 @@ pub(super) enum PlaceError {
 impl Place {
     /// Begins to look at networks there. What comes beside it is kept as long.
     pub(super) async fn look(&self, networks: &[Network], keys: &Keys) -> Result<(Snoop, Option<TempDir>), io::Error> {
-        let (carrier, folder) = match self {
-            Self::Broker(broker) => (Carrier::from(Broker::clone(broker)), None),
+        let (transport, folder) = match self {
+            Self::Broker(broker) => (Transport::from(Broker::clone(broker)), None),
             Self::Programs(programs) => {
                 let folder = temp_dir::folder("snoop")?;
                 let first = programs.first().map_or(([127, 0, 0, 1], 0).into(), |first| first.address);
@@ -45,7 +45,7 @@ impl Place {
                 (links.into(), Some(folder))
             }
         };
-        Ok((Snoop::start(carrier, networks, keys), folder))
+        Ok((Snoop::start(transport, networks, keys), folder))
     }
 
     /// The page from which a broker is managed, where RabbitMQ has it.

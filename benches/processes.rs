@@ -1,0 +1,28 @@
+//! Helpers for benchmarks of processes: the binary under test, and the CPU time of processes.
+
+use std::path::PathBuf;
+
+/// The program that was built beside the bench, or the one that `RUMORMILL_BENCH_PROGRAM` names.
+pub fn program() -> PathBuf {
+    if let Some(program) = std::env::var_os("RUMORMILL_BENCH_PROGRAM") {
+        return program.into();
+    }
+    // A bench runs as target/release/deps/NAME-….
+    let here = std::env::current_exe().unwrap();
+    let program = here.parent().unwrap().parent().unwrap().join("rumormill");
+    assert!(program.exists(), "{} is not there: cargo build --release", program.display());
+    program
+}
+
+/// For how long these processes have used a processor, in nanoseconds, where the system tells.
+pub fn busy(pids: &[u32]) -> Option<u64> {
+    let of = |pid: &u32| -> Option<u64> {
+        let threads = std::fs::read_dir(format!("/proc/{pid}/task")).ok()?;
+        let spans = threads.filter_map(|thread| {
+            let text = std::fs::read_to_string(thread.ok()?.path().join("schedstat")).ok()?;
+            text.split_whitespace().next()?.parse::<u64>().ok()
+        });
+        Some(spans.sum())
+    };
+    pids.iter().map(of).sum()
+}

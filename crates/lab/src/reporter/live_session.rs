@@ -1,0 +1,110 @@
+//! Presents a reporter session as a live run in the run manager, from the first record until all peers have ended.
+
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+
+use rumormill_core::Outcome;
+use rumormill_trace::RunFile;
+
+use super::parser::{BadRecord, Record};
+use super::session::{Client, Session};
+use crate::external_run::{ExternalRun, ExternalRunError};
+use crate::run_manager::RunManager;
+
+/// What such runs are called.
+const NAME: &str = "reporter";
+
+/// The session has ended; a new client belongs to the next one.
+#[derive(Debug)]
+pub(super) struct SessionEnded;
+
+/// A reporter session and the live run that shows it.
+pub(super) struct LiveSession {
+    inner: Mutex<Inner>,
+    over: tokio::sync::watch::Sender<Option<Outcome>>,
+}
+
+struct Inner {
+    session: Session,
+    external: ExternalRun,
+    is_over: bool,
+}
+
+impl LiveSession {
+    /// Begins a run, recorded if wanted. Writes files: not for a thread that others wait for.
+    pub fn begin(manager: &RunManager, is_recorded: bool) -> Result<Arc<Self>, ExternalRunError> {
+        let file = RunFile { experiment: NAME.into(), title: "Programs that report".into(), ..RunFile::default() };
+        let external = ExternalRun::begin(manager, file, is_recorded)?;
+        let run = Arc::clone(external.run());
+        let inner = Mutex::new(Inner { session: Session::default(), external, is_over: false });
+        let live_session = Arc::new(Self { inner, over: tokio::sync::watch::Sender::new(None) });
+        let stopped = Arc::downgrade(&live_session);
+        run.on_stop(move || {
+            if let Some(live_session) = stopped.upgrade() {
+                live_session.end(&mut live_session.lock(), Outcome::Stopped);
+            }
+        });
+        Ok(live_session)
+    }
+
+    /// Tells how the run ends, once it does.
+    pub fn over(&self) -> tokio::sync::watch::Receiver<Option<Outcome>> {
+        self.over.subscribe()
+    }
+
+    /// A client said something.
+    pub fn say(&self, client: Client, said: &Result<Record, BadRecord>) -> Result<(), SessionEnded> {
+        let mut inner = self.lock();
+        if inner.is_over {
+            return Err(SessionEnded);
+        }
+        let Inner { session, external, .. } = &mut *inner;
+        let now = external.now();
+        match said {
+            Ok(record) => session.record(client, now, record, external),
+            Err(bad_record) => session.bad_record(now, bad_record, external),
+        }
+        self.end_if_over(&mut inner);
+        Ok(())
+    }
+
+    /// A client has gone.
+    pub fn left(&self, client: Client) {
+        let mut inner = self.lock();
+        if !inner.is_over {
+            let Inner { session, external, .. } = &mut *inner;
+            session.left(client, external.now(), external);
+            self.end_if_over(&mut inner);
+        }
+    }
+
+    /// Shows how the time goes by.
+    pub fn tick(&self) {
+        let inner = self.lock();
+        if !inner.is_over {
+            inner.external.tick();
+        }
+    }
+
+    /// Is it over?
+    pub fn is_over(&self) -> bool {
+        self.lock().is_over
+    }
+
+    fn end_if_over(&self, inner: &mut Inner) {
+        if let Some(outcome) = inner.session.outcome() {
+            self.end(inner, outcome);
+        }
+    }
+
+    fn end(&self, inner: &mut Inner, outcome: Outcome) {
+        if !std::mem::replace(&mut inner.is_over, true) {
+            let error = (outcome == Outcome::Failed).then(|| "every program left without END".to_owned());
+            inner.external.end(outcome, error);
+            self.over.send_replace(Some(outcome));
+        }
+    }
+
+    fn lock(&self) -> MutexGuard<'_, Inner> {
+        self.inner.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+}

@@ -1,0 +1,169 @@
+//! Batching over links: messages published in quick succession are sent together and encrypted [once](envelope).
+//!
+//! Each token and each hand-off between threads has a fixed cost. The publisher therefore packs consecutive queued
+//! messages with the same routing key into one batch, which preserves their order. It never delays a message to fill a
+//! batch. Network keys apply to a batch as they do to a message: a batch is decrypted whole, or rejected whole and
+//! once.
+//!
+//! **Bounds.** Messages per batch: [`MESSAGES_MAX`]. A batch of [`FULL`] bytes accepts no more.
+
+use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc::Receiver;
+
+use crate::publisher::Outgoing;
+use crate::{Keys, Links, ListenerEvent, Message, Network, Stamp, envelope};
+
+/// Messages that travel together, at most.
+pub(crate) const MESSAGES_MAX: usize = 64;
+
+/// So many bytes are enough: more of them would not make it cheaper.
+const FULL: usize = 32 << 10;
+
+/// Room for a message of the usual length.
+const EACH: usize = 384;
+
+/// What somebody said, as it lies in a parcel; a stamp follows it.
+#[derive(Serialize, Deserialize)]
+enum Form<'a> {
+    Text(&'a str),
+    /// The payload is JSON.
+    Event {
+        from: &'a str,
+        signal: &'a str,
+        #[serde(with = "serde_bytes")]
+        payload: &'a [u8],
+    },
+}
+
+/// The bytes of a message. Those of several, one after the other, are a parcel.
+pub(crate) fn write(said: &Message, stamp: Option<&Stamp>) -> Vec<u8> {
+    let mut json = Vec::with_capacity(EACH);
+    let form = match said {
+        Message::Text(text) => Form::Text(text),
+        Message::Event { from, signal, payload } => {
+            // A value of JSON is always JSON.
+            let _ = serde_json::to_writer(&mut json, payload);
+            Form::Event { from, signal, payload: &json }
+        }
+    };
+    // What is in memory can be written there.
+    postcard::to_extend(&(form, stamp), Vec::with_capacity(EACH)).unwrap_or_default()
+}
+
+/// Publishes queued messages in batches until every sender is dropped.
+pub(crate) async fn run_publisher(links: Links, network: Network, keys: Keys, mut next: Receiver<Outgoing>) {
+    let mut waiting = Vec::with_capacity(MESSAGES_MAX);
+    while next.recv_many(&mut waiting, MESSAGES_MAX).await > 0 {
+        let mut letters = waiting.drain(..).peekable();
+        while let Some(Outgoing { key, body: mut batch, .. }) = letters.next() {
+            batch.reserve_exact(letters.len() * EACH + envelope::MORE);
+            let fits = |more: &Outgoing, bytes: usize| more.key == key && bytes + more.body.len() <= FULL;
+            while let Some(more) = letters.next_if(|more| fits(more, batch.len())) {
+                batch.extend(more.body);
+            }
+            let Some(sealed) = envelope::seal(&keys, batch) else {
+                tracing::error!(key, "not sent: the system has no randomness to encrypt it with");
+                continue;
+            };
+            if !links.say(network, key, sealed).await {
+                return;
+            }
+        }
+    }
+}
+
+/// All that was said in a parcel, or why nobody can tell.
+pub(crate) fn open(keys: &Keys, sealed: Vec<u8>) -> Vec<ListenerEvent> {
+    envelope::open(keys, sealed).map_or_else(|| vec![ListenerEvent::Refused(keys.refusal())], |opened| read(&opened))
+}
+
+fn read(mut rest: &[u8]) -> Vec<ListenerEvent> {
+    let mut all = Vec::new();
+    while !rest.is_empty() {
+        let next = if all.len() < MESSAGES_MAX { take(&mut rest) } else { Err("there are too many messages in it") };
+        let is_over = next.is_err();
+        all.push(next.unwrap_or_else(ListenerEvent::Refused));
+        if is_over {
+            break;
+        }
+    }
+    all
+}
+
+fn take(rest: &mut &[u8]) -> Result<ListenerEvent, &'static str> {
+    let ((form, stamp), after) =
+        postcard::take_from_bytes(rest).map_err(|_| "there is neither an event nor a text in it")?;
+    *rest = after;
+    let said = match form {
+        Form::Text(text) => Message::Text(text.into()),
+        Form::Event { from, signal, payload } => {
+            let payload = serde_json::from_slice(payload).map_err(|_| "there is no event in it")?;
+            Message::Event { from: from.into(), signal: signal.into(), payload }
+        }
+    };
+    Ok(ListenerEvent::Said(said, stamp))
+}
+
+/// Fuzzes the decoder of a decrypted batch, which any holder of the network key can send.
+///
+/// # Panics
+/// When the decoded messages do not survive a round trip.
+#[doc(hidden)]
+pub fn fuzz_batch(bytes: &[u8]) {
+    let heard = read(bytes);
+    assert!(heard.len() <= MESSAGES_MAX + 1, "more than may go together");
+    let said = heard.iter().filter_map(|heard| match heard {
+        ListenerEvent::Said(said, stamp) => Some(write(said, stamp.as_ref())),
+        _ => None,
+    });
+    let (count, again) = said.fold((0, Vec::new()), |(count, all), said| (count + 1, [all, said].concat()));
+    let again = read(&again);
+    assert!(
+        again.len() == count && again.iter().all(|heard| matches!(heard, ListenerEvent::Said(..))),
+        "it does not come back"
+    );
+}
+
+#[cfg(test)]
+mod tests {
+    use serde_json::{Value, json};
+
+    use super::*;
+    use crate::Cause;
+
+    fn said(number: u64) -> (Message, Option<Stamp>) {
+        let cause = Cause { by: "east".into(), time: number, signal: "GO".into() };
+        let stamp = Stamp { by: "north".into(), time: number + 1, cause: (number > 1).then_some(cause), chart: None };
+        match number % 3 {
+            0 => (Message::Text("é".repeat(number as usize)), None),
+            1 => (Message::Event { from: String::new(), signal: String::new(), payload: Value::Null }, Some(stamp)),
+            _ => {
+                (Message::Event { from: "::1".into(), signal: "GO".into(), payload: json!([number, {}]) }, Some(stamp))
+            }
+        }
+    }
+
+    #[test]
+    fn what_goes_together_comes_in_order_and_with_its_key_only() {
+        let [keys, other]: [Keys; 2] = [(); 2].map(|()| Keys::generate().parse().unwrap());
+        let all: Vec<_> = (0..MESSAGES_MAX as u64).map(said).collect();
+        let batch: Vec<u8> = all.iter().flat_map(|(said, stamp)| write(said, stamp.as_ref())).collect();
+        let sealed = envelope::seal(&keys, batch).unwrap();
+        let heard: Vec<_> = all.into_iter().map(|(said, stamp)| ListenerEvent::Said(said, stamp)).collect();
+        assert_eq!(open(&keys, sealed.clone()), heard);
+        assert_eq!(open(&other, sealed), [ListenerEvent::Refused(other.refusal())], "once for all of them");
+    }
+
+    #[test]
+    fn what_is_wrong_in_it_is_told_once_after_what_is_right() {
+        let (said, stamp) = said(2);
+        let right = write(&said, stamp.as_ref());
+        let many = read(&right.repeat(MESSAGES_MAX + 9));
+        assert_eq!(
+            (many.len(), many.last()),
+            (MESSAGES_MAX + 1, Some(&ListenerEvent::Refused("there are too many messages in it")))
+        );
+        let cut = read(&[&right[..], &right[1..], &right].concat());
+        assert!(matches!(&cut[..], [ListenerEvent::Said(..), ListenerEvent::Refused(_)]), "{cut:?}");
+    }
+}

@@ -1,0 +1,51 @@
+//! Deduplicates the messages that a chart receives. Duplicates arise because unconfirmed messages are published again
+//! after a broker fails, and because one broker may be known by two addresses.
+
+use std::collections::{HashSet, VecDeque};
+use std::hash::{BuildHasher as _, RandomState};
+
+use crate::{Stamp, WAITING_MAX};
+
+/// Messages that are remembered: what 16 speakers may say again when a broker comes back.
+const KNOWN_MAX: usize = 16 * WAITING_MAX;
+
+/// The most recently received messages, identified by sender and time.
+#[derive(Debug, Default)]
+pub(crate) struct Deduplicator {
+    hasher: RandomState,
+    all: HashSet<(u64, u64)>,
+    /// First heard first.
+    order: VecDeque<(u64, u64)>,
+}
+
+impl Deduplicator {
+    /// Whether a message is heard for the first time.
+    pub(crate) fn is_new(&mut self, stamp: &Stamp) -> bool {
+        let message = (self.hasher.hash_one(&stamp.by), stamp.time);
+        let is_new = self.all.insert(message);
+        if is_new {
+            self.order.push_back(message);
+        }
+        if self.order.len() > KNOWN_MAX
+            && let Some(first) = self.order.pop_front()
+        {
+            self.all.remove(&first);
+        }
+        is_new
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_message_is_new_once_and_those_of_long_ago_are_forgotten() {
+        let mut known = Deduplicator::default();
+        let mut hear = |by: &str, time| known.is_new(&Stamp { by: by.into(), time, cause: None, chart: None });
+        assert_eq!([hear("east", 1), hear("north", 1), hear("east", 2), hear("east", 1)], [true, true, true, false]);
+        assert!((3..KNOWN_MAX as u64 + 9).all(|time| hear("east", time)));
+        assert!(hear("north", 1) && !hear("east", 900));
+        assert_eq!((known.all.len(), known.order.len()), (KNOWN_MAX, KNOWN_MAX));
+    }
+}

@@ -1,0 +1,176 @@
+//! Methods for discovering brokers, and programs to join, on a local network. No host is probed until discovery is
+//! requested.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::time::Duration;
+
+use if_addrs::{IfAddr, get_if_addrs};
+use rumormill_net::lan::{self, NoMulticast, Presence};
+use tokio::net::{TcpStream, lookup_host};
+use tokio::task::JoinSet;
+use tokio::time::timeout;
+
+use crate::{Broker, Contact, Links};
+
+/// How programs that have links to each other announce themselves, and how brokers are by those who look after them.
+const PROGRAMS: &str = "_rumormill-mesh._udp.local.";
+const BROKERS: &str = "_amqp._tcp.local.";
+
+/// Hosts that are asked, at most, and so many at a time: it takes four seconds at the very most.
+const ASKED_MAX: usize = 512;
+const AT_ONCE: usize = 128;
+
+/// Who does not answer in this time has no broker. An address takes less than a name, which somebody else must know.
+const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
+const NEAR_WITHIN: Duration = Duration::from_millis(500);
+
+/// The largest subnet of which everybody is asked, as the length of its prefix: 254 hosts.
+const PREFIX_MIN: u8 = 24;
+
+/// A way to look for brokers on a local network.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Search {
+    /// Asks the machines with which this one has talked lately (on Linux).
+    Neighbors,
+    /// Asks every machine of the subnet, or of the 256 addresses around this machine's own where it is larger: whether somebody
+    /// listens on the broker's port. It takes a second. Who watches a network may not like it.
+    Subnet,
+    /// Asks by multicast DNS who announces a broker (`_amqp._tcp`). It takes up to three seconds.
+    Mdns,
+}
+
+impl Search {
+    /// Brokers like this one: on its port, with its user and password. They are looked for on the network in which this machine has
+    /// the address `at`, mostly [`this_address`](crate::this_address), and come in the order of theirs.
+    ///
+    /// # Errors
+    /// When the network takes no multicast, and that is needed.
+    pub async fn brokers(self, at: Ipv4Addr, like: &Broker) -> Result<Vec<Broker>, NoMulticast> {
+        let found = self.addresses(at, like.port()).await?;
+        Ok(found.into_iter().map(|address| like.at(address)).collect())
+    }
+
+    /// Where brokers are.
+    pub(crate) async fn addresses(self, at: Ipv4Addr, port: u16) -> Result<BTreeSet<Ipv4Addr>, NoMulticast> {
+        let hosts = match self {
+            Self::Neighbors => neighbors(&fs::read_to_string("/proc/net/arp").unwrap_or_default()),
+            Self::Subnet => subnet(at, prefix_of(at)).map(|address| address.to_string()).collect(),
+            Self::Mdns => {
+                let found = lan::services(BROKERS, at.into()).await?;
+                found.iter().filter(|found| found.port() == port).map(|found| found.ip().to_string()).collect()
+            }
+        };
+        Ok(answering(hosts, port, NEAR_WITHIN).await)
+    }
+}
+
+impl Links {
+    /// Tells the local network that programs may join by this one, for as long as what it returns lives.
+    ///
+    /// # Errors
+    /// When the network takes no multicast.
+    pub fn announce(&self) -> Result<Presence, NoMulticast> {
+        Presence::announce(PROGRAMS, &self.contact())
+    }
+
+    /// Programs that [announce](Self::announce) themselves on the network in which this machine has the address `at`: for
+    /// [`Links::open`]. It takes up to three seconds.
+    ///
+    /// # Errors
+    /// When the network takes no multicast.
+    pub async fn find(at: IpAddr) -> Result<Vec<Contact>, NoMulticast> {
+        lan::nodes(PROGRAMS, at).await
+    }
+}
+
+/// Whom a table of Linux's neighbours names (proc_net(5), `arp`): those that have answered.
+fn neighbors(table: &str) -> Vec<String> {
+    let lines = table.lines().skip(1).map(|line| line.split_whitespace().collect::<Vec<_>>());
+    let is_there = |line: &Vec<&str>| line.get(2).is_some_and(|flags| *flags != "0x0");
+    lines.filter(is_there).map(|line| line[0].to_string()).collect()
+}
+
+/// How large the subnet of an address of this machine is, as the length of its prefix.
+fn prefix_of(here: Ipv4Addr) -> u8 {
+    let of = |address: &IfAddr| match address {
+        IfAddr::V4(address) if address.ip == here => Some(address.prefixlen),
+        _ => None,
+    };
+    get_if_addrs().unwrap_or_default().iter().find_map(|interface| of(&interface.addr)).unwrap_or(PREFIX_MIN)
+}
+
+/// The hosts around an address, itself included.
+fn subnet(here: Ipv4Addr, prefix: u8) -> impl Iterator<Item = Ipv4Addr> {
+    let others = u32::MAX.checked_shr(prefix.max(PREFIX_MIN).into()).unwrap_or(0);
+    let (first, last) = (u32::from(here) & !others, u32::from(here) | others);
+    // The first address means the subnet itself and the last one everybody, but for the smallest ones (RFC 3021).
+    let is_host = move |address: &u32| others < 2 || (*address != first && *address != last);
+    (first..=last).filter(is_host).map(Ipv4Addr::from)
+}
+
+/// The hosts, by names or addresses, where somebody listens on this port.
+async fn answering(hosts: Vec<String>, port: u16, within: Duration) -> BTreeSet<Ipv4Addr> {
+    let mut found = BTreeSet::new();
+    for some in hosts[..hosts.len().min(ASKED_MAX)].chunks(AT_ONCE) {
+        let ask = |host: String| async move {
+            let asked = async {
+                let there = lookup_host((host.as_str(), port)).await.ok()?.find(SocketAddr::is_ipv4)?;
+                TcpStream::connect(there).await.ok().map(|_| there)
+            };
+            timeout(within, asked).await.ok()?
+        };
+        let asked: JoinSet<Option<SocketAddr>> = some.iter().cloned().map(ask).collect();
+        found.extend(asked.join_all().await.into_iter().flatten().filter_map(|address| match address.ip() {
+            IpAddr::V4(address) => Some(address),
+            IpAddr::V6(_) => None,
+        }));
+    }
+    found
+}
+
+/// Which of the hosts that a person named have a broker.
+pub(crate) async fn named(hosts: Vec<String>, port: u16) -> BTreeSet<Ipv4Addr> {
+    answering(hosts, port, ANSWERS_WITHIN).await
+}
+
+#[cfg(test)]
+mod tests {
+    use std::net::TcpListener;
+
+    use super::*;
+
+    #[test]
+    fn neighbors_are_those_that_have_answered() {
+        let table = "IP address       HW type     Flags       HW address            Mask     Device
+192.168.7.2      0x1         0x2         aa:bb:cc:dd:ee:ff     *        eth0
+10.0.0.9         0x1         0x0         00:00:00:00:00:00     *        eth0
+";
+        assert_eq!(neighbors(table), ["192.168.7.2"]);
+        assert!(neighbors("").is_empty() && neighbors("x\n\ny").is_empty());
+    }
+
+    #[test]
+    fn a_subnet_has_254_hosts_at_most() {
+        let hosts =
+            |address: [u8; 4], prefix| subnet(address.into(), prefix).map(|host| host.octets()).collect::<Vec<_>>();
+        let large = hosts([10, 1, 2, 3], 8);
+        assert_eq!((large.len(), large[0], large[253]), (254, [10, 1, 2, 1], [10, 1, 2, 254]));
+        assert_eq!(hosts([10, 1, 2, 6], 30), [[10, 1, 2, 5], [10, 1, 2, 6]]);
+        assert_eq!(hosts([10, 1, 2, 6], 31), [[10, 1, 2, 6], [10, 1, 2, 7]]);
+        assert_eq!(hosts([255; 4], 32), [[255; 4]]);
+    }
+
+    #[tokio::test]
+    async fn everybody_in_the_subnet_is_asked() {
+        let first = TcpListener::bind("127.0.0.9:0").unwrap();
+        let port = first.local_addr().unwrap().port();
+        let _second = TcpListener::bind(("127.0.0.200", port)).unwrap();
+        let like: Broker = format!("amqp://bob:dobbs@127.0.0.1:{port}").parse().unwrap();
+        let found = Search::Subnet.brokers(Ipv4Addr::LOCALHOST, &like).await.unwrap();
+        let found: Vec<String> = found.iter().map(ToString::to_string).collect();
+        assert_eq!(found, [format!("127.0.0.9:{port}"), format!("127.0.0.200:{port}")]);
+    }
+}

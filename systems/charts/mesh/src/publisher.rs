@@ -1,0 +1,236 @@
+//! Publishes messages on a network. Unconfirmed messages are published again once the broker and its listeners are
+//! back. Messages that the broker had accepted but not yet delivered when it failed are lost.
+
+use std::collections::BTreeMap;
+use std::pin::pin;
+use std::sync::Arc;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use amqprs::callbacks::ChannelCallback;
+use amqprs::channel::{BasicPublishArguments, Channel, ConfirmSelectArguments};
+use amqprs::error::Error;
+use amqprs::{Ack, BasicProperties, Cancel, CloseChannel, Nack, Return};
+use async_trait::async_trait;
+use tokio::sync::mpsc::{Receiver, Sender, UnboundedSender, channel, unbounded_channel};
+use tokio::time::sleep;
+
+use crate::exchange::KEY_MAX;
+use crate::listener::PAUSES;
+use crate::{
+    BODY_MAX, Broker, BrokerError, Keys, Message, Network, Stamp, Transport, WAITING_MAX, batch, broker, brokers,
+    envelope,
+};
+
+/// Bytes of a stamp, at most: a broker takes headers in one frame only, of 128 KiB as a rule. A longer one is left out.
+const STAMP_MAX: usize = 64 << 10;
+
+/// So long after a broker has come back, whoever was there before is there again: the longest pause before they try, and some time
+/// to join.
+const REJOINED: Duration = PAUSES[1].saturating_add(Duration::from_secs(1));
+
+/// A queued message: encrypted for a broker, or encoded as part of a [batch] for links.
+#[derive(Clone, Debug)]
+pub(crate) struct Outgoing {
+    pub(crate) key: String,
+    pub(crate) body: Vec<u8>,
+    stamp: Option<String>,
+}
+
+impl Outgoing {
+    #[cfg(test)]
+    pub(crate) const fn new(key: String) -> Self {
+        Self { key, body: Vec::new(), stamp: None }
+    }
+}
+
+/// Publishes messages on a network. Messages queued before it is dropped are still sent if the broker is reachable.
+/// Over links, a message goes to the peers connected at that moment, as long as the [`Links`](crate::Links) are alive.
+#[derive(Clone, Debug)]
+pub struct Publisher {
+    letters: Sender<Outgoing>,
+    keys: Keys,
+    has_broker: bool,
+}
+
+impl Publisher {
+    /// Begins to speak.
+    #[must_use]
+    pub fn start(transport: impl Into<Transport>, network: Network, keys: Keys) -> Self {
+        let (letters, next) = channel(WAITING_MAX);
+        let transport = transport.into();
+        let has_broker = matches!(transport, Transport::Brokers(_));
+        match transport {
+            Transport::Brokers(brokers) => drop(tokio::spawn(brokers::run_publisher(brokers, network, next))),
+            Transport::Links(links) => drop(tokio::spawn(batch::run_publisher(links, network, keys.clone(), next))),
+        }
+        Self { letters, keys, has_broker }
+    }
+
+    /// Publishes a message under a routing key. Waits while too many messages are in flight.
+    pub async fn publish(&self, key: impl Into<String>, said: &Message) {
+        self.publish_stamped(key, said, None).await;
+    }
+
+    /// Like [`Publisher::publish`], with a stamp that gives the sender, time and cause.
+    pub async fn publish_stamped(&self, key: impl Into<String>, said: &Message, stamp: Option<&Stamp>) {
+        if let Some(letter) = self.write(key.into(), said, stamp) {
+            // The task ends only after all speakers.
+            let _ = self.letters.send(letter).await;
+        }
+    }
+
+    /// Says something, unless too much is on its way. False when it is not said.
+    pub(crate) fn try_say(&self, key: &str, said: &Message, stamp: &Stamp) -> bool {
+        let write = || self.write(key.into(), said, Some(stamp));
+        self.letters.capacity() > 0 && write().is_some_and(|letter| self.letters.try_send(letter).is_ok())
+    }
+
+    /// Whether nothing waits to be sent.
+    pub(crate) fn is_idle(&self) -> bool {
+        self.letters.capacity() == WAITING_MAX
+    }
+
+    /// What travels; none when it is so long that everybody would refuse it.
+    fn write(&self, key: String, said: &Message, stamp: Option<&Stamp>) -> Option<Outgoing> {
+        if key.len() > KEY_MAX {
+            tracing::warn!(bytes = key.len(), "not sent: a key has at most {KEY_MAX} bytes");
+            return None;
+        }
+        let (letter, bytes) = if self.has_broker {
+            let stamp = stamp.map(|stamp| stamp.seal(&self.keys)).filter(|stamp| stamp.len() <= STAMP_MAX);
+            let body = said.seal(&self.keys);
+            let bytes = body.len();
+            (Outgoing { key, body, stamp }, bytes)
+        } else {
+            let body = batch::write(said, stamp);
+            let bytes = body.len() + envelope::MORE;
+            (Outgoing { key, body, stamp: None }, bytes)
+        };
+        if bytes > BODY_MAX {
+            tracing::warn!(key = letter.key, bytes, "too long to be sent: at most {BODY_MAX} bytes are");
+        }
+        (bytes <= BODY_MAX).then_some(letter)
+    }
+}
+
+/// The state of the connection to a broker.
+struct BrokerState {
+    /// Whether it takes what is said.
+    is_here: Arc<AtomicBool>,
+    was_away: bool,
+    /// Before it is tried again.
+    pause: Duration,
+    /// Messages that it has not confirmed, by the numbers that they have on this connection.
+    unconfirmed: BTreeMap<u64, Outgoing>,
+}
+
+/// Publishes every message to one broker, and reports in `is_here` whether the broker accepts messages.
+pub(crate) async fn run_publisher(
+    broker: Broker,
+    network: Network,
+    mut next: Receiver<Outgoing>,
+    is_here: Arc<AtomicBool>,
+) {
+    let mut standing = BrokerState { is_here, was_away: false, pause: PAUSES[0], unconfirmed: BTreeMap::new() };
+    while let Err(error) = send(&broker, network, &mut next, &mut standing).await {
+        tracing::debug!(%error, "cannot speak");
+        standing.is_here.store(false, Ordering::Relaxed);
+        standing.was_away = true;
+        // Nobody is left who would know whether it was said.
+        if next.is_closed() {
+            return;
+        }
+        sleep(standing.pause).await;
+        standing.pause = (standing.pause * 2).min(PAUSES[1]);
+    }
+}
+
+/// Sends for as long as the broker is there. Ends well when there is nothing more to say, and the broker has all of it.
+async fn send(
+    broker: &Broker,
+    network: Network,
+    next: &mut Receiver<Outgoing>,
+    BrokerState { is_here, was_away, pause, unconfirmed }: &mut BrokerState,
+) -> Result<(), BrokerError> {
+    let failed = |why: String| BrokerError::Connection { broker: broker.to_string(), why };
+    let (connection, channel) = broker.open(network).await?;
+    let (confirm, mut confirmed) = unbounded_channel();
+    channel.register_callback(Confirms(confirm)).await.map_err(|error| failed(error.to_string()))?;
+    channel.confirm_select(ConfirmSelectArguments::new(false)).await.map_err(|error| failed(error.to_string()))?;
+    *pause = PAUSES[0];
+    if *was_away {
+        // A broker keeps nothing for those who are still on their way.
+        sleep(REJOINED).await;
+    }
+    is_here.store(true, Ordering::Relaxed);
+    *unconfirmed = (1..).zip(std::mem::take(unconfirmed).into_values()).collect();
+    for letter in unconfirmed.values() {
+        publish(&channel, network, letter).await.map_err(&failed)?;
+    }
+    let mut last = unconfirmed.len() as u64;
+    let mut is_over = false;
+    let mut lost = pin!(connection.listen_network_io_failure());
+    while !(is_over && unconfirmed.is_empty()) {
+        tokio::select! {
+            tag = confirmed.recv() => match tag {
+                Some((tag, true)) => *unconfirmed = unconfirmed.split_off(&tag.saturating_add(1)),
+                Some((tag, false)) => _ = unconfirmed.remove(&tag),
+                None => return Err(failed("it has gone".into())),
+            },
+            _ = &mut lost => return Err(failed("it has gone".into())),
+            letter = next.recv(), if !is_over && unconfirmed.len() < WAITING_MAX => {
+                let Some(letter) = letter else {
+                    is_over = true;
+                    continue;
+                };
+                last += 1;
+                let sent = publish(&channel, network, &letter).await;
+                unconfirmed.insert(last, letter);
+                sent.map_err(&failed)?;
+            }
+        }
+    }
+    Ok(())
+}
+
+async fn publish(channel: &Channel, network: Network, Outgoing { key, body, stamp }: &Outgoing) -> Result<(), String> {
+    // That it is no JSON, nobody minds: all nodes say so.
+    let mut properties = BasicProperties::default();
+    properties.with_content_type("application/json").with_app_id("rumormill");
+    if let Some(stamp) = stamp {
+        properties.with_headers(broker::headers(stamp));
+    }
+    let arguments = BasicPublishArguments::new(network.exchange(), key);
+    channel.basic_publish(properties.finish(), body.clone(), arguments).await.map_err(|error| error.to_string())
+}
+
+/// Passes on which messages the broker has: the one of this number, or (true) all up to it.
+struct Confirms(UnboundedSender<(u64, bool)>);
+
+#[async_trait]
+impl ChannelCallback for Confirms {
+    async fn publish_ack(&mut self, _: &Channel, ack: Ack) {
+        let _ = self.0.send((ack.delivery_tag(), ack.mutiple()));
+    }
+
+    /// What it does not take it would not take a second time either.
+    async fn publish_nack(&mut self, _: &Channel, nack: Nack) {
+        tracing::warn!("the broker refuses a message");
+        let _ = self.0.send((nack.delivery_tag(), nack.multiple()));
+    }
+
+    async fn publish_return(&mut self, _: &Channel, _: Return, _: BasicProperties, _: Vec<u8>) {}
+
+    async fn close(&mut self, _: &Channel, _: CloseChannel) -> Result<(), Error> {
+        Ok(())
+    }
+
+    async fn cancel(&mut self, _: &Channel, _: Cancel) -> Result<(), Error> {
+        Ok(())
+    }
+
+    async fn flow(&mut self, _: &Channel, is_active: bool) -> Result<bool, Error> {
+        Ok(is_active)
+    }
+}

@@ -1,0 +1,389 @@
+//! Converts snoop messages to trace events, so that networked charts are recorded and drawn like any other run.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::time::{Duration, SystemTime};
+
+use rumormill_core::trace::{Event, EventId, Kind, Sink};
+use rumormill_core::{Instant, PeerId};
+
+use crate::stamp::{AHEAD_MAX, Cause, Stamp, micros};
+use crate::{ChartDescriptor, Line, Network, SnoopEvent, descriptor};
+
+/// The most charts; what further ones tell is passed over.
+const CHARTS_MAX: usize = 10_000;
+
+/// Names of charts, states and signals are cut to so many characters, and lines to so many.
+const NAME_CHARS_MAX: usize = 100;
+const LINE_CHARS_MAX: usize = 1_000;
+
+/// Messages that a chart heard lately: lines of one step come on both networks, and not at once.
+const HEARD_MAX: usize = 16;
+
+/// A chart that has shown itself and does so no longer for this time is gone.
+const GONE_AFTER: Duration = descriptor::EVERY.saturating_mul(3);
+
+/// The name of a note that says what a peer is called, as the lab reads it.
+pub(crate) const LABEL: &str = "label";
+
+/// Converts snoop messages to trace events. Each chart is a peer, and the cause of a chart's step becomes a message to
+/// it.
+#[derive(Clone, Debug)]
+pub struct TraceAdapter {
+    begun: u64,
+    charts: BTreeMap<String, Chart>,
+    /// Events of the network itself.
+    remarks: u64,
+    /// Is the network not heard? Then nobody can tell who is gone.
+    is_away: bool,
+}
+
+#[derive(Clone, Debug, Default)]
+struct Chart {
+    number: u32,
+    events: u64,
+    /// The statechart that it follows, as a community of those that do; of one that does not say, its own name.
+    community: String,
+    /// The state in which it is, and since when.
+    state: Option<(String, u64)>,
+    /// The last messages that it heard, and the events of them.
+    heard: VecDeque<(Cause, EventId)>,
+    /// When it showed itself last, by the clock here; none: it never does, or is gone.
+    shown: Option<u64>,
+    is_gone: bool,
+}
+
+impl TraceAdapter {
+    /// One that begins now.
+    #[must_use]
+    pub fn new(now: SystemTime) -> Self {
+        Self { begun: micros(now), charts: BTreeMap::new(), remarks: 0, is_away: false }
+    }
+
+    /// How many charts there were.
+    #[must_use]
+    pub fn charts(&self) -> u32 {
+        self.charts.len() as u32
+    }
+
+    /// Somebody who looks is told this.
+    pub fn take(&mut self, now: SystemTime, told: &SnoopEvent, out: &mut impl Sink) {
+        match told {
+            SnoopEvent::Line(line, stamp) => self.add(now, line, stamp.as_ref(), out),
+            SnoopEvent::Portrait(descriptor, stamp) => self.show(now, descriptor, stamp, out),
+            SnoopEvent::Refused(why) => self.remark(now, "refused", &format!("refused a message: {why}"), out),
+            SnoopEvent::Away(why) => {
+                self.is_away = true;
+                self.remark(now, "away", &format!("{why}; trying again"), out);
+            }
+            SnoopEvent::Alone => self.remark(now, "away", "no other program answers; trying again", out),
+            SnoopEvent::Here => {
+                self.is_away = false;
+                self.remark(now, "here", "hearing the network", out);
+                let now = micros(now);
+                self.charts.values_mut().filter_map(|chart| chart.shown.as_mut()).for_each(|shown| *shown = now);
+            }
+        }
+    }
+
+    /// Somebody told this. Charts in Python do not say when that was: then it is now.
+    pub fn add(&mut self, now: SystemTime, line: &Line, stamp: Option<&Stamp>, out: &mut impl Sink) {
+        let (name, time) = (short(&line.name, NAME_CHARS_MAX), time_of(now, stamp));
+        if name.is_empty() || !self.meet(name, time, out) {
+            return;
+        }
+        self.follows(name, stamp);
+        let heard = stamp.and_then(|stamp| self.hear(name, time, stamp.cause.as_ref()?, out));
+        let words = short(line.words(), LINE_CHARS_MAX);
+        let Some((from, to)) = line.states() else {
+            let network = if line.network == Network::Spy { "spy" } else { "trace" };
+            self.tell(name, time, Kind::Note, out, |event| {
+                (event.cause, event.name, event.text) = (heard, network.into(), words.into());
+            });
+            return;
+        };
+        // What comes from nobody else, it told itself.
+        let own = line.signal().filter(|_| heard.is_none() && from != "top");
+        let cause = heard.or_else(|| {
+            let signal = short(own?, NAME_CHARS_MAX).to_string();
+            self.tell(name, time, Kind::Indicated, out, |event| event.name = signal.into())
+        });
+        self.go(name, time, (from, to), (cause, words), out);
+    }
+
+    /// A chart shows itself: it is there, and in this state.
+    fn show(&mut self, now: SystemTime, descriptor: &ChartDescriptor, stamp: &Stamp, out: &mut impl Sink) {
+        let (name, time) = (short(&stamp.by, NAME_CHARS_MAX), time_of(now, Some(stamp)));
+        if name.is_empty() || !self.meet(name, time, out) {
+            return;
+        }
+        self.follows(name, Some(stamp));
+        let Some(chart) = self.charts.get_mut(name) else { return };
+        chart.shown = Some(micros(now));
+        let before = chart.state.clone();
+        let is_news = before.as_ref().is_none_or(|(state, since)| *state != descriptor.state && *since < time);
+        if is_news {
+            let from = before.map_or_else(|| "top".into(), |(state, _)| state);
+            self.go(name, time, (&from, &descriptor.state), (None, ""), out);
+        }
+    }
+
+    /// Time goes by: who has shown itself and does so no longer is gone.
+    pub fn pass(&mut self, now: SystemTime, out: &mut impl Sink) {
+        let time = micros(now);
+        let is_late = |shown: u64| time.saturating_sub(shown) > GONE_AFTER.as_micros() as u64;
+        if self.is_away {
+            return;
+        }
+        let late = self.charts.iter().filter(|(_, chart)| chart.shown.is_some_and(is_late));
+        for name in late.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
+            self.tell(&name, time, Kind::Stopped, out, |event| event.text = "it shows itself no longer".into());
+            if let Some(chart) = self.charts.get_mut(&name) {
+                (chart.shown, chart.state, chart.is_gone) = (None, None, true);
+            }
+        }
+    }
+
+    /// Something is to be said of the network itself.
+    fn remark(&mut self, now: SystemTime, name: &'static str, text: &str, out: &mut impl Sink) {
+        self.remarks += 1;
+        let mut event = Event::new(EventId::new(0, self.remarks), self.instant(micros(now)), PeerId(0), Kind::Note);
+        (event.name, event.text) = (name.into(), text.into());
+        out.event(&event);
+    }
+
+    /// A chart tells something, maybe for the first time, or again. False when there are too many.
+    fn meet(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
+        if self.charts.get_mut(name).is_some_and(|chart| std::mem::take(&mut chart.is_gone)) {
+            self.tell(name, time, Kind::Restarted, out, |_| {});
+        }
+        self.know(name, time, out)
+    }
+
+    /// Makes a peer of a chart that is new. False when there are too many.
+    fn know(&mut self, name: &str, time: u64, out: &mut impl Sink) -> bool {
+        if self.charts.contains_key(name) {
+            return true;
+        }
+        if self.charts.len() >= CHARTS_MAX {
+            return false;
+        }
+        let number = self.charts() + 1;
+        self.charts.insert(name.into(), Chart { number, ..Chart::default() });
+        self.tell(name, time, Kind::Started, out, |_| {});
+        self.tell(name, time, Kind::Note, out, |event| (event.name, event.text) = (LABEL.into(), name.into()));
+        true
+    }
+
+    /// The first thing that a chart tells says which statechart it follows.
+    fn follows(&mut self, name: &str, stamp: Option<&Stamp>) {
+        let Some(chart) = self.charts.get_mut(name).filter(|chart| chart.community.is_empty()) else { return };
+        let follows = stamp.and_then(|stamp| stamp.chart.as_deref()).filter(|follows| !follows.is_empty());
+        chart.community = short(follows.unwrap_or(name), NAME_CHARS_MAX).into();
+    }
+
+    /// A chart has gone from a state to a state, for this reason and in these words.
+    fn go(
+        &mut self,
+        name: &str,
+        time: u64,
+        (from, to): (&str, &str),
+        (cause, words): (Option<EventId>, &str),
+        out: &mut impl Sink,
+    ) {
+        let [from, to] = [from, to].map(|state| short(state, NAME_CHARS_MAX).to_string());
+        let state = self.charts.get_mut(name).and_then(|chart| chart.state.replace((to.clone(), time)));
+        match state {
+            Some(_) if from == "top" => {
+                self.tell(name, time, Kind::Stopped, out, |_| {});
+                self.tell(name, time, Kind::Restarted, out, |_| {});
+            }
+            // What led there was not heard.
+            Some((state, _)) if state != from => {
+                _ = self.tell(name, time, Kind::Exited, out, |event| event.name = state.into())
+            }
+            _ => {}
+        }
+        if from != "top" {
+            self.tell(name, time, Kind::Exited, out, |event| (event.cause, event.name) = (cause, from.into()));
+        }
+        self.tell(name, time, Kind::Entered, out, |event| {
+            (event.cause, event.name, event.text) = (cause, to.into(), words.into());
+        });
+    }
+
+    /// A chart has heard a message, which is told once. Returns the event of that.
+    fn hear(&mut self, name: &str, time: u64, cause: &Cause, out: &mut impl Sink) -> Option<EventId> {
+        let [by, signal] = [&cause.by, &cause.signal].map(|text| short(text, NAME_CHARS_MAX).to_string());
+        let cause = Cause { by, time: cause.time, signal };
+        let heard = self.charts.get(name).into_iter().flat_map(|chart| &chart.heard);
+        if let Some((_, event)) = heard.into_iter().find(|(known, _)| *known == cause) {
+            return Some(*event);
+        }
+        // It was sent before it was heard, whatever the clocks say.
+        let sent_at = cause.time.min(time);
+        if !self.know(&cause.by, sent_at, out) {
+            return None;
+        }
+        let [from, to] = [&*cause.by, name].map(|name| self.charts.get(name).map(|chart| PeerId(chart.number.into())));
+        let sent = self.tell(&cause.by, sent_at, Kind::Sent, out, |event| {
+            (event.other, event.name) = (to, cause.signal.clone().into());
+        });
+        let event = self.tell(name, time, Kind::Delivered, out, |event| {
+            (event.other, event.cause, event.name) = (from, sent, cause.signal.clone().into());
+        })?;
+        let heard = &mut self.charts.get_mut(name)?.heard;
+        heard.truncate(HEARD_MAX - 1);
+        heard.push_front((cause, event));
+        Some(event)
+    }
+
+    fn tell(
+        &mut self,
+        name: &str,
+        time: u64,
+        kind: Kind,
+        out: &mut impl Sink,
+        fill: impl FnOnce(&mut Event),
+    ) -> Option<EventId> {
+        let time = self.instant(time);
+        let chart = self.charts.get_mut(name)?;
+        chart.events += 1;
+        let id = EventId::new(chart.number, chart.events);
+        let mut event = Event::new(id, time, PeerId(chart.number.into()), kind);
+        // Messages go from statechart to statechart, and belong to none.
+        if !matches!(kind, Kind::Sent | Kind::Delivered) {
+            event.community = chart.community.clone().into();
+        }
+        fill(&mut event);
+        out.event(&event);
+        Some(id)
+    }
+
+    /// A time as the run's clock shows it.
+    const fn instant(&self, time: u64) -> Instant {
+        Instant::from_nanos(time.saturating_sub(self.begun).saturating_mul(1_000))
+    }
+}
+
+/// When something was told, as far as its sender's clock can be believed.
+fn time_of(now: SystemTime, stamp: Option<&Stamp>) -> u64 {
+    stamp.map_or_else(|| micros(now), |stamp| stamp.time.min(micros(now).saturating_add(AHEAD_MAX)))
+}
+
+/// The first characters of a text.
+fn short(text: &str, chars_max: usize) -> &str {
+    text.char_indices().nth(chars_max).map_or(text, |(end, _)| &text[..end])
+}
+
+#[cfg(test)]
+mod tests {
+    use std::time::UNIX_EPOCH;
+
+    use super::*;
+
+    /// A chronicle, the events of it, and a clock in seconds.
+    struct Desk(TraceAdapter, Vec<Event>);
+
+    impl Desk {
+        fn new() -> Self {
+            Self(TraceAdapter::new(UNIX_EPOCH), Vec::new())
+        }
+
+        fn take(&mut self, seconds: u64, told: &SnoopEvent) -> Vec<(Kind, String)> {
+            let before = self.1.len();
+            self.0.take(at(seconds), told, &mut self.1);
+            self.since(before)
+        }
+
+        fn pass(&mut self, seconds: u64) -> Vec<(Kind, String)> {
+            let before = self.1.len();
+            self.0.pass(at(seconds), &mut self.1);
+            self.since(before)
+        }
+
+        fn since(&self, before: usize) -> Vec<(Kind, String)> {
+            self.1[before..].iter().map(|event| (event.kind, event.name.to_string())).collect()
+        }
+    }
+
+    fn at(seconds: u64) -> SystemTime {
+        UNIX_EPOCH + Duration::from_secs(seconds)
+    }
+
+    fn stamp(seconds: u64) -> Stamp {
+        Stamp { by: "east".into(), time: seconds * 1_000_000, cause: None, chart: Some("light".into()) }
+    }
+
+    fn descriptor(seconds: u64, state: &str) -> SnoopEvent {
+        let chart = rumormill_core::chart::Chart::new("light", "red").state("red").state("green");
+        SnoopEvent::Portrait(Box::new(ChartDescriptor { chart, state: state.into() }), stamp(seconds))
+    }
+
+    fn line(network: Network, seconds: u64, text: &str, cause: Option<u64>) -> SnoopEvent {
+        let cause = cause.map(|time| Cause { by: "north".into(), time, signal: "GO".into() });
+        SnoopEvent::Line(Line::read(network, text), Some(Stamp { cause, ..stamp(seconds) }))
+    }
+
+    fn entered(state: &str) -> (Kind, String) {
+        (Kind::Entered, state.into())
+    }
+
+    #[test]
+    fn a_chart_at_rest_is_seen_and_one_that_is_gone_is_missed() {
+        let mut desk = Desk::new();
+        assert_eq!(desk.take(1, &descriptor(1, "red")).last(), Some(&entered("red")));
+        assert_eq!(desk.1.last().unwrap().community, "light");
+        assert!(desk.take(4, &descriptor(4, "red")).is_empty() && desk.pass(10).is_empty());
+        // What it showed before it went on is no news.
+        desk.take(6, &line(Network::Trace, 6, "[now] [east] e->TIME() red->green", None));
+        assert!(desk.take(6, &descriptor(5, "red")).is_empty());
+        assert_eq!(desk.pass(16), [(Kind::Stopped, String::new())]);
+        assert!(desk.pass(17).is_empty());
+        assert_eq!(desk.take(20, &descriptor(20, "red")), [(Kind::Restarted, String::new()), entered("red")]);
+        // While nobody is heard, nobody is missed.
+        desk.take(21, &SnoopEvent::Away("no broker".into()));
+        assert!(desk.pass(90).is_empty());
+        desk.take(100, &SnoopEvent::Here);
+        assert!(desk.pass(105).is_empty());
+        assert_eq!(desk.pass(110), [(Kind::Stopped, String::new())]);
+    }
+
+    #[test]
+    fn a_chart_is_in_one_state_whatever_was_missed() {
+        let mut desk = Desk::new();
+        let exited = |state: &str| (Kind::Exited, state.to_string());
+        let mut step = |text: &str| {
+            let told = desk.take(1, &line(Network::Trace, 1, &format!("[now] [east] {text}"), Some(1)));
+            told.into_iter().filter(|(kind, _)| !matches!(kind, Kind::Sent | Kind::Delivered)).collect::<Vec<_>>()
+        };
+        assert_eq!(step("e->start_at() top->red").last(), Some(&entered("red")));
+        assert_eq!(step("e->GO() green->yellow"), [exited("red"), exited("green"), entered("yellow")]);
+        let again = [(Kind::Stopped, String::new()), (Kind::Restarted, String::new()), entered("red")];
+        assert_eq!(step("e->start_at() top->red"), again);
+    }
+
+    #[test]
+    fn a_message_is_told_once_though_lines_of_two_networks_follow_from_it() {
+        let mut desk = Desk::new();
+        for (time, text) in [(1, "red->green"), (2, "green->red"), (3, "red->green")] {
+            desk.take(9, &line(Network::Trace, 9, &format!("[now] [east] e->GO() {text}"), Some(time)));
+        }
+        for time in [1, 1, 2, 3] {
+            desk.take(9, &line(Network::Spy, 9, "east GO:red", Some(time)));
+        }
+        let count = |kind| desk.1.iter().filter(|event| event.kind == kind).count();
+        assert_eq!((count(Kind::Sent), count(Kind::Delivered), count(Kind::Entered)), (3, 3, 3));
+        let spied = desk.1.iter().rfind(|event| event.kind == Kind::Note && event.name == "spy").unwrap();
+        assert_eq!((&*spied.text, desk.0.charts()), ("GO:red", 2));
+    }
+
+    #[test]
+    fn what_is_too_long_is_cut() {
+        let mut desk = Desk::new();
+        let long = "ü".repeat(5_000);
+        desk.take(1, &line(Network::Trace, 1, &format!("[now] [{long}] e->{long}() {long}->{long}"), None));
+        let lengths = desk.1.iter().map(|event| event.name.chars().count().max(event.community.chars().count()));
+        assert_eq!(lengths.max(), Some(NAME_CHARS_MAX));
+        assert!(desk.1.iter().all(|event| event.text.chars().count() <= LINE_CHARS_MAX));
+    }
+}

@@ -1,0 +1,81 @@
+//! The transport of the networks: AMQP brokers, or direct links between programs.
+
+use std::fmt;
+use std::net::{IpAddr, SocketAddr};
+use std::time::Duration;
+
+use tokio::net::lookup_host;
+use tokio::time::timeout;
+
+use crate::{Broker, Brokers, Links, lan};
+
+/// For so long, a chart waits for the address that belongs to a broker's name.
+const ANSWERS_WITHIN: Duration = Duration::from_secs(1);
+
+/// The transport of the networks. Charts and listeners work the same way on each.
+#[derive(Clone)]
+#[non_exhaustive]
+pub enum Transport {
+    /// Brokers that speak AMQP: also for nodes in Python.
+    Brokers(Brokers),
+    /// Links from program to program.
+    Links(Links),
+}
+
+impl Transport {
+    /// Where this program is, as it tells others. Python's nodes know each broker by its machine's address on the network: whoever
+    /// says another one is a stranger to them, and they fall silent.
+    pub(crate) async fn address(&self) -> IpAddr {
+        match self {
+            Self::Brokers(brokers) => {
+                let broker = brokers.own();
+                let asked = timeout(ANSWERS_WITHIN, lookup_host((broker.host(), broker.port()))).await;
+                let found = asked.ok().and_then(Result::ok).and_then(|mut found| found.find(SocketAddr::is_ipv4));
+                let found = found.map(|found| found.ip()).filter(|address| !address.is_loopback());
+                found.unwrap_or_else(|| lan::this_address().into())
+            }
+            Self::Links(links) => links.contact().address.ip(),
+        }
+    }
+}
+
+impl From<Broker> for Transport {
+    fn from(broker: Broker) -> Self {
+        Self::Brokers(broker.into())
+    }
+}
+
+impl From<Brokers> for Transport {
+    fn from(brokers: Brokers) -> Self {
+        Self::Brokers(brokers)
+    }
+}
+
+impl From<Links> for Transport {
+    fn from(links: Links) -> Self {
+        Self::Links(links)
+    }
+}
+
+impl fmt::Debug for Transport {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        match self {
+            Self::Brokers(brokers) => f.debug_list().entries(brokers.all()).finish(),
+            Self::Links(links) => write!(f, "{}", links.contact()),
+        }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn others_are_told_an_address_that_they_know_too() {
+        let carrier = |host: &str| Transport::from(format!("amqp://guest:guest@{host}").parse::<Broker>().unwrap());
+        assert_eq!(carrier("192.0.2.7").address().await, IpAddr::from([192, 0, 2, 7]));
+        for here in ["127.0.0.1", "localhost"] {
+            assert_eq!(carrier(here).address().await, lan::this_address(), "{here}");
+        }
+    }
+}
