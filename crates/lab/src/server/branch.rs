@@ -1,4 +1,4 @@
-//! Branching a run: a new one that is the same up to a moment.
+//! The route that branches a run at a given time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -95,7 +95,7 @@ fn begin(lab: &Lab, id: &str, new: New) -> Result<String, ApiError> {
     let resolved = lab.workbench.branch(&known.file, at, &new.change()?)?;
     let order = Order {
         speed: speed.as_deref().unwrap_or("1").parse()?,
-        record: record.then(|| lab.bench.runs_dir().to_path_buf()),
+        record: record.then(|| lab.manager.runs_dir().to_path_buf()),
         ..resolved.order
     };
     Ok(start::start_resolved(lab, rumormill_run::Resolved { order, ..resolved })?)

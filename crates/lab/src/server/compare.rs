@@ -1,4 +1,4 @@
-//! Runs beside each other.
+//! The route that compares runs.
 
 use std::collections::BTreeSet;
 use std::sync::Arc;
@@ -11,21 +11,21 @@ use serde::Deserialize;
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::Found;
 use crate::compare::{Compared, RUNS_MAX, compare};
+use crate::run_manager::Found;
 use crate::view::RunLine;
 
-/// Which runs.
+/// The query parameters that select the runs to compare.
 #[derive(Deserialize)]
 #[serde(deny_unknown_fields)]
-pub(super) struct Wanted {
+pub(super) struct CompareParams {
     runs: Option<String>,
 }
 
 /// `GET /api/compare?runs=a,b`: totals, what was asked differently, the first event that differs.
 pub(super) async fn runs(
     State(lab): State<Arc<Lab>>,
-    wanted: Result<Query<Wanted>, QueryRejection>,
+    wanted: Result<Query<CompareParams>, QueryRejection>,
 ) -> Result<Json<Compared>, ApiError> {
     let wanted = wanted?.0.runs.unwrap_or_default();
     let ids: Vec<String> = wanted.split(',').filter(|id| !id.is_empty()).map(str::to_owned).collect();
@@ -46,7 +46,7 @@ pub(super) async fn runs(
 
 /// The run's recording, under the id that it has in this lab.
 fn open(lab: &Lab, id: &str) -> Result<(RunLine, Run), ApiError> {
-    let line = lab.bench.find(id)?.view().lock().run().clone();
+    let line = lab.manager.find(id)?.view().lock().run().clone();
     let folder = line.folder.as_deref().ok_or_else(|| {
         ApiError::conflict(format!("{} is not recorded, and so there are no events to compare", line.name))
             .next("run it again with recording")
@@ -57,8 +57,8 @@ fn open(lab: &Lab, id: &str) -> Result<(RunLine, Run), ApiError> {
 
 /// Its numbers over time, which the lab may have already.
 fn meter(lab: &Lab, id: &str) -> Result<Meter, ApiError> {
-    match lab.bench.find(id)? {
+    match lab.manager.find(id)? {
         Found::Live(run) => Ok(run.meter().clone()),
-        Found::Recorded(_) => Ok(lab.bench.meters().with(lab.bench.runs_dir(), id, |meter| meter.clone())?),
+        Found::Recorded(_) => Ok(lab.manager.meters().with(lab.manager.runs_dir(), id, |meter| meter.clone())?),
     }
 }

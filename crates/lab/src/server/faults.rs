@@ -1,4 +1,4 @@
-//! Breaking a run by hand.
+//! The route that injects a manual fault into a run.
 
 use std::sync::Arc;
 
@@ -12,7 +12,7 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::Found;
+use crate::run_manager::Found;
 use rumormill_experiment::Problem;
 use rumormill_run::InjectError;
 
@@ -30,7 +30,7 @@ pub(super) async fn inject(
     new: Result<Json<New>, JsonRejection>,
 ) -> Result<Json<Value>, ApiError> {
     let Json(New { fault }) = new?;
-    let timed = lab.work(move |lab| match lab.bench.find(&id)? {
+    let timed = lab.work(move |lab| match lab.manager.find(&id)? {
         Found::Live(run) => Ok(run.inject(fault)?),
         Found::Recorded(_) => Err(over("this lab does not run it")),
     });

@@ -1,4 +1,4 @@
-//! Questions about what is recorded of a run: opened recordings, and answers that may be asked for again.
+//! Support for queries on a run's recording: caches of open recordings and of responses.
 
 use std::collections::VecDeque;
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
@@ -40,7 +40,7 @@ struct Answers {
 impl History {
     /// The recording of a run, as far as it goes by now.
     pub(super) fn run(&self, lab: &Lab, id: &str) -> Result<Arc<Run>, ApiError> {
-        let folder = lab.bench.find(id)?.view().lock().run().folder.clone();
+        let folder = lab.manager.find(id)?.view().lock().run().folder.clone();
         let folder = folder.ok_or_else(|| {
             ApiError::conflict("this run is not recorded, so there is nothing to look it up in")
                 .next("run it again with recording on")

@@ -1,9 +1,10 @@
-//! The lab's server: the page, its API, and the WebSockets on which it watches runs. Loopback only.
+//! The lab's server: the page, its HTTP API, and the WebSockets that stream runs. It listens on loopback only.
 
 mod access;
 mod assets;
 mod branch;
 mod chart;
+mod client_message;
 mod compare;
 mod error;
 mod explore;
@@ -29,7 +30,6 @@ mod state;
 mod sweep;
 mod timeline;
 mod tree;
-mod wish;
 
 use std::io;
 use std::net::SocketAddr;
@@ -43,10 +43,10 @@ use tokio::task::JoinHandle;
 
 use access::Access;
 
-use crate::bench::Bench;
 use crate::jobs::Jobs;
 use crate::networks::{JoinError, Network, Networks};
 use crate::reporter::Reporter;
+use crate::run_manager::RunManager;
 use rumormill_run::{Order, Workbench};
 
 pub use services::{
@@ -58,8 +58,8 @@ pub use start::{LabStartError, RunsFull};
 /// How long runs and pages get to end when the lab does.
 const GOODBYE_TIME: Duration = Duration::from_secs(15);
 
-/// How many checks, searches in recordings and the like are worked on at once.
-const DESKS: usize = 4;
+/// The maximum number of concurrent checks, searches in recordings and similar tasks.
+const WORKERS: usize = 4;
 
 /// What a lab serves, and where.
 #[derive(Clone)]
@@ -124,14 +124,14 @@ pub enum ServeError {
 /// What all requests share.
 pub(crate) struct Lab {
     access: Arc<Access>,
-    bench: Arc<Bench>,
+    manager: Arc<RunManager>,
     jobs: Jobs,
     workbench: Workbench,
     is_closing: watch::Sender<bool>,
     /// Room for pages.
     pages: Arc<Semaphore>,
     /// Room for work that takes a processor or a disk for a while.
-    desks: Semaphore,
+    workers: Semaphore,
     /// What was asked lately about recordings.
     history: history::History,
     /// Simulations that somebody looks into.
@@ -148,7 +148,7 @@ impl Lab {
         work: impl FnOnce(&Self) -> T + Send + 'static,
     ) -> Result<T, error::ApiError> {
         let lab = Arc::clone(self);
-        let _desk = self.desks.acquire().await;
+        let _desk = self.workers.acquire().await;
         let done = tokio::task::spawn_blocking(move || work(&lab)).await;
         done.map_err(|panic| error::ApiError::internal(format!("the lab is at fault: {panic}")))
     }
@@ -169,23 +169,23 @@ pub struct Serving {
 pub async fn serve(options: LabOptions) -> Result<Serving, ServeError> {
     let listener = listen(options.listen, "--listen").await?;
     let address = listener.local_addr().unwrap_or(options.listen);
-    let bench = Arc::new(Bench::new(options.runs_dir));
+    let manager = Arc::new(RunManager::new(options.runs_dir));
     let reporter = match options.reporter {
         Some(address) => {
             let listener = listen(address, "--reporter").await?;
-            let started = Reporter::start(listener, Arc::clone(&bench), true);
+            let started = Reporter::start(listener, Arc::clone(&manager), true);
             Some(started.map_err(|source| ServeError::Listen { address, option: "--reporter", source })?)
         }
         None => None,
     };
     let lab = Arc::new(Lab {
         access: Arc::new(Access::new(address).map_err(ServeError::Token)?),
-        bench,
+        manager,
         jobs: Jobs::default(),
         workbench: options.workbench,
         is_closing: watch::Sender::new(false),
         pages: Arc::new(Semaphore::new(live::PAGES_MAX)),
-        desks: Semaphore::new(DESKS),
+        workers: Semaphore::new(WORKERS),
         history: history::History::default(),
         rewinds: crate::rewind::Rewinds::default(),
         services: services::Services::new(options.services),
@@ -262,17 +262,17 @@ impl Serving {
     /// When too many runs are under way, or it cannot be recorded.
     pub async fn join(&self, network: Box<dyn Network>) -> Result<String, JoinError> {
         let lab = Arc::clone(&self.lab);
-        let joined = tokio::task::spawn_blocking(move || crate::networks::join(&lab.bench, network)).await;
+        let joined = tokio::task::spawn_blocking(move || crate::networks::join(&lab.manager, network)).await;
         joined.unwrap_or_else(|panic| Err(JoinError::Run(panic.to_string())))
     }
 
     /// Stops all runs, says goodbye to all pages, and ends. Returns `false` when a run did not end in time.
     pub async fn stop(mut self) -> bool {
-        self.lab.bench.stop_all();
+        self.lab.manager.stop_all();
         self.lab.jobs.stop_all();
         self.reporter = None;
         let deadline = tokio::time::Instant::now() + GOODBYE_TIME;
-        let is_idle = |lab: &Lab| lab.bench.is_idle() && lab.jobs.is_idle();
+        let is_idle = |lab: &Lab| lab.manager.is_idle() && lab.jobs.is_idle();
         while !is_idle(&self.lab) && tokio::time::Instant::now() < deadline {
             tokio::time::sleep(Duration::from_millis(20)).await;
         }
@@ -285,7 +285,7 @@ impl Serving {
 
 impl Drop for Serving {
     fn drop(&mut self) {
-        self.lab.bench.stop_all();
+        self.lab.manager.stop_all();
         self.lab.jobs.stop_all();
         self.lab.is_closing.send_replace(true);
         self.task.abort();

@@ -1,4 +1,4 @@
-//! Joining a network of programs elsewhere.
+//! The route that joins an external network.
 
 use std::sync::Arc;
 
@@ -10,16 +10,16 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use crate::networks::{self, Wanted};
+use crate::networks::{self, JoinRequest};
 
 /// `POST /api/networks`: joins one; what is heard there is a run.
 pub(super) async fn join(
     State(lab): State<Arc<Lab>>,
-    wanted: Result<Json<Wanted>, JsonRejection>,
+    wanted: Result<Json<JoinRequest>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let Json(wanted) = wanted?;
     let network = lab.networks.find(&wanted)?;
-    let run = lab.work(move |lab| networks::join(&lab.bench, network)).await?;
+    let run = lab.work(move |lab| networks::join(&lab.manager, network)).await?;
     let run = run.map_err(|error| ApiError::conflict(error.to_string()))?;
     Ok((StatusCode::CREATED, Json(json!({ "run": run }))))
 }

@@ -11,7 +11,7 @@ use prometheus::{Counter, Gauge, Opts, Registry, TextEncoder};
 use super::Lab;
 use super::error::ApiError;
 use super::live::PAGES_MAX;
-use crate::bench::LiveRun;
+use crate::run_manager::LiveRun;
 use crate::view::{RunLine, State as RunState};
 
 /// When this process began to serve: close enough to when it started.
@@ -52,7 +52,7 @@ impl Samples {
 
 fn collect(lab: &Lab) -> Samples {
     let samples = Samples::default();
-    let lines: Vec<RunLine> = lab.bench.own().iter().map(|run| add_run(&samples, run)).collect();
+    let lines: Vec<RunLine> = lab.manager.own().iter().map(|run| add_run(&samples, run)).collect();
     for (name, state) in [("starting", RunState::Starting), ("running", RunState::Running), ("ended", RunState::Ended)]
     {
         let count = lines.iter().filter(|line| line.state == state).count();

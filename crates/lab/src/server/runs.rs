@@ -1,4 +1,4 @@
-//! Runs: start, see, stop, delete, watch.
+//! The routes that start, show, stop, delete and watch runs.
 
 use std::path::Path as FilePath;
 use std::sync::Arc;
@@ -17,13 +17,13 @@ use serde_json::{Value, json};
 use super::error::ApiError;
 use super::live::{MESSAGE_BYTES_MAX, PAGES_MAX, Page};
 use super::{Lab, gallery, start};
-use crate::bench::Found;
+use crate::run_manager::Found;
 use rumormill_experiment::{Problem, Values};
 use rumormill_run::{Mode, Order};
 
 /// `GET /api/runs`: all, live ones first.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
-    let runs = lab.work(|lab| lab.bench.list()).await?;
+    let runs = lab.work(|lab| lab.manager.list()).await?;
     Ok(Json(json!({ "runs": runs })))
 }
 
@@ -67,14 +67,14 @@ pub(super) async fn start(
     State(lab): State<Arc<Lab>>,
     new: Result<Json<NewRun>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
-    let order = new?.0.order(lab.bench.runs_dir())?;
+    let order = new?.0.order(lab.manager.runs_dir())?;
     let run = lab.work(move |lab| start::start(lab, order)).await??;
     Ok((StatusCode::CREATED, Json(json!({ "run": run }))))
 }
 
 /// `GET /api/runs/{id}`: one run, with what was asked.
 pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
-    let found = lab.work(move |lab| lab.bench.find(&id)).await??;
+    let found = lab.work(move |lab| lab.manager.find(&id)).await??;
     let mut run = serde_json::to_value(found.view().lock().run()).unwrap_or_default();
     if let (Value::Object(run), Value::Object(asked)) = (&mut run, found.asked()) {
         run.extend(asked);
@@ -84,7 +84,7 @@ pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> 
 
 /// `POST /api/runs/{id}/stop`: asks it to end; it does so a moment later.
 pub(super) async fn stop(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
-    match lab.work(move |lab| lab.bench.find(&id)).await?? {
+    match lab.work(move |lab| lab.manager.find(&id)).await?? {
         Found::Live(run) => run.stop(),
         Found::Recorded(_) => return Err(ApiError::conflict("this lab does not run it, and so cannot stop it")),
     }
@@ -98,7 +98,7 @@ pub(super) async fn delete(State(lab): State<Arc<Lab>>, Path(id): Path<String>) 
 }
 
 fn delete_run(lab: &Lab, id: &str) -> Result<(), ApiError> {
-    let folder = match lab.bench.find(id)? {
+    let folder = match lab.manager.find(id)? {
         Found::Live(run) if !run.has_ended() => {
             return Err(ApiError::conflict("the run is still under way").next("stop it first"));
         }
@@ -107,12 +107,12 @@ fn delete_run(lab: &Lab, id: &str) -> Result<(), ApiError> {
     };
     let name = folder.as_deref().and_then(|folder| FilePath::new(folder).file_name()?.to_str());
     if let Some(name) = name {
-        rumormill_trace::delete(name, lab.bench.runs_dir())?;
+        rumormill_trace::delete(name, lab.manager.runs_dir())?;
         lab.history.forget(name);
         // Somebody may look at the past of a run that this lab ran.
-        lab.bench.forget(name);
+        lab.manager.forget(name);
     }
-    lab.bench.forget(id);
+    lab.manager.forget(id);
     lab.rewinds.forget(id);
     Ok(())
 }
@@ -128,7 +128,7 @@ pub(super) async fn live(
         let message = format!("{PAGES_MAX} pages are watching, and no more can");
         return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).next("close one of them"));
     };
-    let found = lab.work(move |lab| lab.bench.find(&id)).await??;
+    let found = lab.work(move |lab| lab.manager.find(&id)).await??;
     let page = Page::new(Arc::clone(&lab), found);
     let is_closing = lab.is_closing.subscribe();
     let upgrade = upgrade.max_message_size(MESSAGE_BYTES_MAX).max_frame_size(MESSAGE_BYTES_MAX);

@@ -1,4 +1,4 @@
-//! A run, with what was done to it by hand, as an experiment of its own.
+//! Saves a run, including its manual faults, as a new experiment.
 
 use std::io::{self, Write};
 use std::path::{Path as FilePath, PathBuf};
@@ -15,7 +15,7 @@ use serde_json::{Value, json};
 
 use super::Lab;
 use super::error::ApiError;
-use crate::bench::Found;
+use crate::run_manager::Found;
 use rumormill_experiment::{Experiment, Problem, Setup, Stop, Values, Written};
 
 /// The longest name of an experiment.
@@ -43,7 +43,7 @@ pub(super) async fn save(
     let Json(new) = new?;
     check(&new)?;
     lab.work(move |lab| {
-        let file = match lab.bench.find(&id)? {
+        let file = match lab.manager.find(&id)? {
             Found::Live(run) => run.file().ok_or_else(|| ApiError::conflict("the run has not begun yet"))?,
             Found::Recorded(past) => past.run().file().clone(),
         };
