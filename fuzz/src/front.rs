@@ -8,7 +8,7 @@ use rumormill_core::{Launch, Parameters, PeerId, Seat, Value, Wire};
 use rumormill_store_protocol::apps::KeyValue;
 use rumormill_store_protocol::apps::kv::Answer;
 use rumormill_store_protocol::{
-    Ended, Message, Op, Refusal, Replicas, Replies, Reply, Roam, Slot, Store, Timestamp, Token,
+    ClientMigration, Message, Op, Refusal, Replicas, Replies, Reply, RetiredIncarnation, Slot, Store, Timestamp, Token,
 };
 
 type Front = TestPeer<Store<KeyValue>>;
@@ -96,12 +96,12 @@ pub fn samples() -> Vec<Vec<u8>> {
         for result in results {
             let replies = vec![Reply { id: call.id, update, label: 0, result }];
             let replicas = Some(Replicas { version: 1, members: [2, 3].map(PeerId).to_vec() });
-            let ended = vec![Ended { slot: Slot { replica: PeerId(2), incarnation: 7 }, last: 3, nth: 1 }];
+            let ended = vec![RetiredIncarnation { slot: Slot { replica: PeerId(2), incarnation: 7 }, last: 3, nth: 1 }];
             let replies = Replies { labels: vec![label.clone()], replies, time: 5, replicas, ended };
             samples.push(encode(&Message::Replies(replies)));
         }
     }
-    let roam = Roam { client: 3, moves: 1, calls: 2, token: token.to_string() };
+    let roam = ClientMigration { client: 3, moves: 1, calls: 2, token: token.to_string() };
     samples.push(encode(&Message::Roam(roam)));
     samples.push(encode(&Message::Arrived { client: 1, moves: 1 }));
     let disk = front.host.disk.borrow();

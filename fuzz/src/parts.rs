@@ -2,7 +2,7 @@
 
 use rumormill_core::Rng;
 use rumormill_store_protocol::apps::Bundle;
-use rumormill_store_protocol::{Application, CallId, Changed, Exercise, Op, SessionId, Stamp};
+use rumormill_store_protocol::{Application, CallId, Changed, Exercise, HlcTimestamp, Op, SessionId};
 
 /// Whose the updates are that are made here: nobody else's stamps are theirs, as no call is executed twice.
 const SESSION: SessionId = SessionId(0x70_6172_7473 << 80);
@@ -21,7 +21,7 @@ pub fn parts(bytes: &[u8]) {
     assert_eq!(again(&state).digest(), state.digest());
     let mut rng = Rng::new(bytes.len() as u64);
     for nth in 1..20 {
-        let stamp = Stamp { time: nth << 24, call: CallId { session: SESSION, number: nth } };
+        let stamp = HlcTimestamp { time: nth << 24, call: CallId { session: SESSION, number: nth } };
         match Bundle::draw(&mut rng, SESSION, nth, 0.7, 0..5) {
             Op::Update(update) => drop(state.update(stamp, &update, &mut changed)),
             Op::Query(query) => drop(state.query(&query)),
@@ -67,7 +67,7 @@ fn sample(seed: u64) -> Vec<u8> {
     let commands = ["set x 5", "hset h f 1", "hincrby h f 2", "hdel h f", "sadd h m", "srem h m", "del x", "incr n"];
     for nth in 1..12 {
         let session = SessionId(u128::from(seed));
-        let stamp = Stamp { time: (1 + rng.below(20)) << 24, call: CallId { session, number: nth } };
+        let stamp = HlcTimestamp { time: (1 + rng.below(20)) << 24, call: CallId { session, number: nth } };
         let typed = rng.choose(&commands).and_then(|command| Bundle::parse(command));
         let drawn = Bundle::draw(&mut rng, session, nth + 1, 1.0, 0..4);
         for op in [typed, Some(drawn)].into_iter().flatten() {

@@ -3,7 +3,7 @@
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Duration, Launch, Parameters, PeerId, Protocol, Seat, Value, Wire};
 use rumormill_raft_protocol::journal::{Message, Request, Timer};
-use rumormill_raft_protocol::{self as raft, Journal};
+use rumormill_raft_protocol::{self as raft, ReplicatedLog};
 
 const PEERS: u32 = 3;
 
@@ -29,7 +29,7 @@ pub fn raft(bytes: &[u8]) {
         member.timer(Timer::Raft(raft::Timer::Beat(1)));
         // What it wrote must be something to boot from.
         let seat = Seat { peerid: member.me.0 as u32, peers: PEERS };
-        member.state = Journal::peer(&member.config, seat);
+        member.state = ReplicatedLog::peer(&member.config, seat);
         member.start();
     }
 }
@@ -42,7 +42,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     // Peer 3 loses its disk, and knocks.
     if let Some(third) = members.get_mut(2) {
         third.host = Default::default();
-        third.state = Journal::peer(&third.config, Seat { peerid: 3, peers: PEERS });
+        third.state = ReplicatedLog::peer(&third.config, Seat { peerid: 3, peers: PEERS });
         let effects = third.start();
         samples.extend(talk(&mut members, 3, effects));
     }
@@ -63,7 +63,7 @@ pub fn samples() -> Vec<Vec<u8>> {
 }
 
 /// Peers, and messages that they sent each other.
-type Group = (Vec<TestPeer<Journal>>, Vec<Vec<u8>>);
+type Group = (Vec<TestPeer<ReplicatedLog>>, Vec<Vec<u8>>);
 
 /// Three founders of whom the first leads, some lines written and compacted, and what they said.
 fn group() -> Option<Group> {
@@ -75,8 +75,8 @@ fn group() -> Option<Group> {
     let parameters = Parameters(parameters.map(|(name, value)| (name.to_string(), value)).into());
     let mut members = Vec::new();
     for peerid in 1..=PEERS {
-        let config = <Journal as Launch>::config(&parameters).ok()?;
-        let state = Journal::peer(&config, Seat { peerid, peers: PEERS });
+        let config = <ReplicatedLog as Launch>::config(&parameters).ok()?;
+        let state = ReplicatedLog::peer(&config, Seat { peerid, peers: PEERS });
         let others: Vec<PeerId> =
             (1..=PEERS).filter(|&other| other != peerid).map(|other| PeerId(other.into())).collect();
         let mut member = TestPeer::new(state, config, PeerId(peerid.into()), &others);
@@ -87,7 +87,7 @@ fn group() -> Option<Group> {
     }
     let mut samples = Vec::new();
     let mut step = |members: &mut Vec<_>, peerid, timer| {
-        let effects = member(members, peerid, |member: &mut TestPeer<Journal>| member.timer(timer));
+        let effects = member(members, peerid, |member: &mut TestPeer<ReplicatedLog>| member.timer(timer));
         samples.extend(talk(members, peerid, effects));
     };
     step(&mut members, 1, Timer::Raft(raft::Timer::Patience));
@@ -99,15 +99,15 @@ fn group() -> Option<Group> {
 }
 
 fn member(
-    members: &mut [TestPeer<Journal>],
+    members: &mut [TestPeer<ReplicatedLog>],
     peerid: u64,
-    act: impl FnOnce(&mut TestPeer<Journal>) -> Vec<EffectOf<Journal>>,
-) -> Vec<EffectOf<Journal>> {
+    act: impl FnOnce(&mut TestPeer<ReplicatedLog>) -> Vec<EffectOf<ReplicatedLog>>,
+) -> Vec<EffectOf<ReplicatedLog>> {
     members.get_mut(peerid as usize - 1).map(act).unwrap_or_default()
 }
 
 /// Delivers what a member sent, and all that follows; what was said.
-fn talk(members: &mut [TestPeer<Journal>], from: u64, effects: Vec<EffectOf<Journal>>) -> Vec<Vec<u8>> {
+fn talk(members: &mut [TestPeer<ReplicatedLog>], from: u64, effects: Vec<EffectOf<ReplicatedLog>>) -> Vec<Vec<u8>> {
     let mut said = Vec::new();
     let mut open = vec![(from, effects)];
     while let Some((from, effects)) = open.pop() {
@@ -121,7 +121,7 @@ fn talk(members: &mut [TestPeer<Journal>], from: u64, effects: Vec<EffectOf<Jour
     said
 }
 
-fn encode(message: &<Journal as Protocol>::Message) -> Vec<u8> {
+fn encode(message: &<ReplicatedLog as Protocol>::Message) -> Vec<u8> {
     let mut bytes = Vec::new();
     message.encode(&mut bytes);
     bytes

@@ -3,7 +3,7 @@
 use std::net::TcpListener;
 use std::time::Duration;
 
-use rumormill_mesh::{Cause, Keys, Links, Network, Said, Speaker, Stamp};
+use rumormill_mesh::{Cause, Keys, Links, Message, Network, Publisher, Stamp};
 
 use crate::support::{folder, run};
 
@@ -28,12 +28,12 @@ fn a_broker_that_is_away_is_named_once_and_waited_for() {
 
 /// What a chart tells that was told to go, again and again.
 async fn tell(links: Links, keys: Keys) {
-    let speaker = Speaker::start(links, Network::Trace, keys);
+    let speaker = Publisher::start(links, Network::Trace, keys);
     for time in 1.. {
         let cause = Cause { by: "north".into(), time, signal: "GO".into() };
         let stamp = Stamp { by: "east".into(), time: time + 1, cause: Some(cause), chart: None };
-        let line = Said::Text("[now] [east] e->GO() red->green".into());
-        speaker.say_as(Network::Trace.key(), &line, Some(&stamp)).await;
+        let line = Message::Text("[now] [east] e->GO() red->green".into());
+        speaker.publish_stamped(Network::Trace.key(), &line, Some(&stamp)).await;
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }

@@ -5,8 +5,8 @@ use std::io::{Read as _, Write as _};
 use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
 
 use rumormill::protocols::store::Token;
-use rumormill_net::{Identity, Right};
 use rumormill_dht_service::ring::Invitation;
+use rumormill_net::{Identity, Right};
 use serde_json::{Value, json};
 
 use crate::fixture;

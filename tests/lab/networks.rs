@@ -6,7 +6,9 @@ use rumormill_core::chart::Chart;
 use rumormill_core::trace::{Event, EventId, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
 use rumormill_experiment::{Problem, Problems};
-use rumormill_lab_server::networks::{About, Ear, Hearing, Network, Networks, RECORDED_MAX, Wanted};
+use rumormill_lab_server::networks::{
+    JoinRequest, ListenFuture, Network, NetworkInfo, NetworkSink, Networks, RECORDED_MAX,
+};
 use serde_json::{Value, json};
 
 use crate::client::Lab;
@@ -19,7 +21,7 @@ pub struct Played;
 struct Play(String);
 
 impl Networks for Played {
-    fn find(&self, wanted: &Wanted) -> Result<Box<dyn Network>, Problems> {
+    fn find(&self, wanted: &JoinRequest) -> Result<Box<dyn Network>, Problems> {
         match wanted.key.reveal() {
             KEY => Ok(Box::new(Play(wanted.place.reveal().into()))),
             _ => Err(Problem::field("key", "this is no key").into()),
@@ -28,12 +30,12 @@ impl Networks for Played {
 }
 
 impl Network for Play {
-    fn about(&self) -> About {
+    fn about(&self) -> NetworkInfo {
         let facts = vec![("broker", self.0.clone())];
-        About { name: "played", title: "A network that is played", facts, recorded_max: RECORDED_MAX }
+        NetworkInfo { name: "played", title: "A network that is played", facts, recorded_max: RECORDED_MAX }
     }
 
-    fn hear(self: Box<Self>, mut ear: Ear) -> Hearing {
+    fn hear(self: Box<Self>, mut ear: NetworkSink) -> ListenFuture {
         Box::pin(async move {
             if self.0 == "nowhere" {
                 return Err("there is no way to nowhere".into());

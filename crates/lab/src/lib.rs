@@ -17,4 +17,3 @@ mod rewind;
 mod run_manager;
 pub mod server;
 pub mod view;
-

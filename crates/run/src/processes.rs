@@ -5,7 +5,7 @@ use std::time::Duration;
 use rumormill_core::plan::Timed;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome};
-use rumormill_net::{Launchpad, NetReport, Remote, StartError, Supervisor};
+use rumormill_net::{LaunchConfig, NetReport, Remote, StartError, Supervisor};
 use rumormill_trace::{Messages, Target};
 use tokio::time::MissedTickBehavior;
 
@@ -69,7 +69,7 @@ impl Running {
     async fn start_processes(&self) -> Result<Supervisor, StartError> {
         let (setup, order) = (&self.resolved.setup, &self.resolved.order);
         let (protocol, parameters) = (&self.resolved.experiment.protocol, setup.parameters.clone());
-        let mut launchpad = Launchpad::new(self.peer.binary.clone(), protocol, parameters, setup.peers);
+        let mut launchpad = LaunchConfig::new(self.peer.binary.clone(), protocol, parameters, setup.peers);
         launchpad.args.clone_from(&self.peer.args);
         launchpad.seed = order.seed;
         launchpad.peers_per_process = limits::peers_per_process(&self.resolved);

@@ -41,7 +41,7 @@ impl Workbench {
         let wanted =
             if names.is_empty() { vec![rumormill_experiment::ALL_PROPERTIES.to_string()] } else { names.to_vec() };
         let chosen = checks::resolve(&wanted, &known)?;
-        let mut judge = protocol.judge(&chosen);
+        let mut judge = protocol.trace_checker(&chosen);
         let names_checked: Vec<&str> = judge.names().collect();
         let is_chosen = |line: &&PropertyLine| chosen.iter().any(|name| name == line.name);
         let (checked, not_checked): (Vec<_>, Vec<_>) =

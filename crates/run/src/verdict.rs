@@ -3,7 +3,7 @@
 use std::time::Duration;
 
 use crate::Checked;
-use rumormill_check::Judge;
+use rumormill_check::TraceChecker;
 use rumormill_core::Outcome;
 use rumormill_core::trace::{Event, EventId, Kind, Sink};
 use rumormill_core::{Instant, PeerId};
@@ -42,7 +42,7 @@ impl Running {
 
     /// Starts checking the trace properties of a run of real peers. Other properties are not checked.
     pub(super) fn start_checker(&mut self) {
-        let checker = self.protocol.judge(&self.file.checks);
+        let checker = self.protocol.trace_checker(&self.file.checks);
         self.file.checks = checker.names().map(String::from).collect();
         if !self.file.checks.is_empty() {
             self.sinks.lock().trace_checker = Some(TraceChecker { checker, count: 0 });
@@ -75,7 +75,7 @@ impl EventSinks {
 
 /// Checks the trace of real peers as it arrives.
 pub(super) struct TraceChecker {
-    checker: Judge,
+    checker: TraceChecker,
     /// Violations told.
     count: u64,
 }
@@ -136,7 +136,7 @@ mod tests {
 
     fn trace_checker() -> TraceChecker {
         let property = |name| Property::<Flood>::on_trace(name, "", Rules::default);
-        TraceChecker { checker: Judge::new(&[property("one"), property("two")]), count: 0 }
+        TraceChecker { checker: TraceChecker::new(&[property("one"), property("two")]), count: 0 }
     }
 
     fn event(kind: Kind) -> Event {

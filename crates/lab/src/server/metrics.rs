@@ -108,7 +108,9 @@ fn chosen(lab: &Lab, id: &str, choice: &Choice) -> Result<Metrics, ApiError> {
                 line if line.state == RunState::Ended => line.virtual_seconds,
                 _ => 0.0,
             };
-            lab.manager.meters().with(lab.manager.runs_dir(), id, |meter| meter.metrics(choice.width, instant(until)))?
+            lab.manager
+                .meters()
+                .with(lab.manager.runs_dir(), id, |meter| meter.metrics(choice.width, instant(until)))?
         }
     };
     metrics.series.retain(|series| choice.wants(series));

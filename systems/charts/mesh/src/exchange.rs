@@ -17,7 +17,7 @@ use std::time::Duration;
 use rumormill_core::{Context, Instant, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use serde::{Deserialize, Serialize};
 
-use rumormill_charts::hears;
+use rumormill_charts::topic_matches;
 
 /// Peers that one knows, at most.
 pub const PEERS_MAX: usize = 1_024;
@@ -299,8 +299,9 @@ impl Exchange {
         let route = (letter.network, letter.key);
         if !self.routes.contains_key(&route) {
             let (network, key) = (route.0, &route.1);
-            let is_heard =
-                |topics: &[Topic]| topics.iter().any(|topic| topic.network == network && hears(&topic.pattern, key));
+            let is_heard = |topics: &[Topic]| {
+                topics.iter().any(|topic| topic.network == network && topic_matches(&topic.pattern, key))
+            };
             let others = self.peers.iter().filter(|(_, known)| is_heard(&known.topics)).map(|(peer, _)| *peer);
             let hearers = others.chain(is_heard(&self.topics).then_some(cx.me)).collect();
             if self.routes.len() >= ROUTES_MAX {

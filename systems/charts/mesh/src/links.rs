@@ -10,7 +10,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
 
 use bytes::Bytes;
-use rumormill_charts::hears;
+use rumormill_charts::topic_matches;
 use rumormill_net::{Contact, Indications, Member, NodeError, NodeHandle, NodeSettings};
 use tokio::sync::{mpsc, watch};
 
@@ -147,7 +147,8 @@ async fn hear(
         match indication {
             Indication::Heard { letter, .. } => {
                 let Some(links) = links.upgrade() else { return };
-                let is_for = |topic: &Topic| topic.network == letter.network && hears(&topic.pattern, &letter.key);
+                let is_for =
+                    |topic: &Topic| topic.network == letter.network && topic_matches(&topic.pattern, &letter.key);
                 let subscriptions: Vec<_> = links
                     .subscriptions()
                     .all

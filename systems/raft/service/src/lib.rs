@@ -2,10 +2,10 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 use rumormill_cli::{Experiments, Protocols, register};
-use rumormill_raft_protocol::Journal;
+use rumormill_raft_protocol::ReplicatedLog;
 use rumormill_raft_protocol::election::Election;
 
-register!(Protocols(|registry| registry.protocol::<Journal>("raft").protocol::<Election>("election")));
+register!(Protocols(|registry| registry.protocol::<ReplicatedLog>("raft").protocol::<Election>("election")));
 register!(Experiments(&[
     ("raft", include_str!("../experiments/raft.star")),
     ("election", include_str!("../experiments/election.star")),

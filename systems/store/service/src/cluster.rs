@@ -9,7 +9,7 @@ use std::time::Duration;
 
 use rumormill_core::Instant;
 use rumormill_net::{Member, PeerKey};
-use rumormill_store_protocol::{Ack, Config, council};
+use rumormill_store_protocol::{Ack, Config, consensus_config};
 use serde::{Deserialize, Serialize};
 
 /// The name of the cluster file in a store's folder.
@@ -295,7 +295,7 @@ impl Cluster {
             gossip_every: Duration::from_millis(settings.gossip_ms),
             delta: Duration::from_millis(settings.delta_ms),
             ack: settings.ack,
-            council: council(Duration::from_millis(settings.council_ms)),
+            council: consensus_config(Duration::from_millis(settings.council_ms)),
             lease: settings.lease_ms.map(Duration::from_millis),
             retry_after: Duration::from_millis(settings.retry_ms),
             overload: settings.overload,

@@ -8,8 +8,8 @@ use std::time::Duration;
 use rumormill_core::PeerId;
 use rumormill_net::NodeHandle;
 use rumormill_store_protocol::{
-    Answered, Application, Ask, Errand, Failure, Indication, Op, Order, Refusal, Request, SessionId, Slot, Status,
-    Store, Token,
+    AdminCommand, Answered, Application, ClientCall, Failure, Indication, Op, Order, Refusal, Request, SessionId, Slot,
+    Status, Store, Token,
 };
 use tokio::sync::{Notify, oneshot};
 use tokio::time::timeout;
@@ -87,7 +87,7 @@ pub(crate) struct Desk<A: Application> {
     node: NodeHandle<Store<A>>,
     waiting: RefCell<Vec<Option<Waiter<A>>>>,
     free: RefCell<Vec<usize>>,
-    asked: RefCell<Vec<Ask<A>>>,
+    asked: RefCell<Vec<ClientCall<A>>>,
     /// Sessions that are over with what was asked.
     closed: RefCell<Vec<SessionId>>,
     /// Errands to replicas that are under way, by their tickets.
@@ -126,7 +126,7 @@ impl<A: Application> Desk<A> {
         let Manner { session, seen, order, wait, patience } = manner;
         let Some(place) = self.seat(waiter) else { return };
         let mut asked = self.asked.borrow_mut();
-        asked.push(Ask { ticket: place as u64, session, seen, order, wait, op, patience });
+        asked.push(ClientCall { ticket: place as u64, session, seen, order, wait, op, patience });
         if asked.len() == 1 {
             self.news.notify_one();
         }
@@ -148,7 +148,7 @@ impl<A: Application> Desk<A> {
     }
 
     /// Sends a replica on an errand, by its number; `None` when it does not answer, or there is none.
-    pub async fn manage(&self, replica: u32, errand: Errand) -> Option<Told> {
+    pub async fn manage(&self, replica: u32, errand: AdminCommand) -> Option<Told> {
         let replica = self.node.id_of(replica)?;
         let ticket = self.errand.replace(self.errand.get() + 1);
         let (answer, answered) = oneshot::channel();
@@ -219,7 +219,7 @@ impl<A: Application> Desk<A> {
 
     /// The next calls, and the sessions that are over with them: a session that ended before its calls came would
     /// begin anew with them, and stay.
-    fn next(&self) -> (Vec<Ask<A>>, Vec<SessionId>) {
+    fn next(&self) -> (Vec<ClientCall<A>>, Vec<SessionId>) {
         let mut asked = self.asked.borrow_mut();
         let count = asked.len().min(MAX_BATCH);
         // The next ones will be about as many.

@@ -8,7 +8,7 @@ use std::str::FromStr;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use rumormill_net::{Gate, Identity, Pass, PassError, PeerKey};
+use rumormill_net::{AdmissionPolicy, CapabilityChain, Identity, PassError, PeerKey};
 use serde::{Deserialize, Serialize};
 
 use super::{Contact, RingError};
@@ -83,31 +83,31 @@ impl FromStr for Invitation {
 }
 
 /// The gate of a node with this folder; none on a ring that is open, or goes by a list.
-pub(super) fn gate(access: &Access, folder: &Path, identity: &Identity) -> Result<Option<Gate>, RingError> {
+pub(super) fn gate(access: &Access, folder: &Path, identity: &Identity) -> Result<Option<AdmissionPolicy>, RingError> {
     let pass = match access {
         Access::Listed(_) => return Ok(None),
         Access::Invited(invitation) => Some(invitation.right.accept(identity.key())?),
         Access::Open | Access::Closed => {
             let stored = stored(folder)?;
-            stored.or((*access == Access::Closed).then(|| Pass::founder(identity.key())))
+            stored.or((*access == Access::Closed).then(|| CapabilityChain::founder(identity.key())))
         }
     };
     if let Some(pass) = &pass {
         store(folder, pass).map_err(|error| RingError::Pass(format!("cannot write down the pass: {error}")))?;
     }
-    Ok(pass.map(Gate::new))
+    Ok(pass.map(AdmissionPolicy::new))
 }
 
-fn stored(folder: &Path) -> Result<Option<Pass>, RingError> {
+fn stored(folder: &Path) -> Result<Option<CapabilityChain>, RingError> {
     let path = folder.join(FILE);
     match fs::read(&path) {
-        Ok(bytes) => Ok(Some(Pass::decode(&bytes)?)),
+        Ok(bytes) => Ok(Some(CapabilityChain::decode(&bytes)?)),
         Err(error) if error.kind() == ErrorKind::NotFound => Ok(None),
         Err(error) => Err(RingError::Pass(format!("cannot read {}: {error}", path.display()))),
     }
 }
 
-fn store(folder: &Path, pass: &Pass) -> std::io::Result<()> {
+fn store(folder: &Path, pass: &CapabilityChain) -> std::io::Result<()> {
     rumormill_fs::replace(&folder.join(FILE), pass.encode())
 }
 
@@ -127,7 +127,7 @@ mod tests {
     fn an_invitation_is_a_text_that_lets_a_node_in_for_good() {
         let folder = tempfile::tempdir().unwrap();
         let [founder, guest] = [1, 2].map(|seed| Identity::from_seed(&[seed; 32]));
-        let pass = Pass::founder(founder.key());
+        let pass = CapabilityChain::founder(founder.key());
         let granted = Granted { right: Right::Write, until: u64::MAX };
         let contact = Contact { key: founder.key(), address: ([127, 0, 0, 1], 7300).into() };
         let right = rumormill_net::Invitation::new(&pass, &founder, granted, 0).unwrap();
@@ -153,7 +153,7 @@ mod tests {
         let founder = Identity::from_seed(&[1; 32]);
         assert!(gate(&Access::Open, folder.path(), &founder).unwrap().is_none());
         let own = gate(&Access::Closed, folder.path(), &founder).unwrap().unwrap();
-        assert_eq!(*own.own(), Pass::founder(founder.key()));
+        assert_eq!(*own.own(), CapabilityChain::founder(founder.key()));
         fs::write(folder.path().join(FILE), "no pass").unwrap();
         assert!(gate(&Access::Open, folder.path(), &founder).unwrap_err().to_string().contains("no pass"));
     }

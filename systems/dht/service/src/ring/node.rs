@@ -7,11 +7,11 @@ use std::time::{Duration, SystemTime};
 
 use rumormill_core::Bytes;
 use rumormill_core::PeerId;
-use rumormill_dht_protocol::depot::{self, Depot};
 use rumormill_dht_protocol::dht::{Content, Failure, Held, Indication, Options, Request, Status, Value, signed_key};
 use rumormill_dht_protocol::ring::{self, Id};
+use rumormill_dht_protocol::storage_node::{self, StorageNode};
 use rumormill_net::{
-    Gate, Granted, Identity, Indications, Member, NodeError, NodeHandle, NodeSettings, PeerKey, Right,
+    AdmissionPolicy, Granted, Identity, Indications, Member, NodeError, NodeHandle, NodeSettings, PeerKey, Right,
 };
 use tokio::time::{Instant, sleep, timeout};
 
@@ -69,14 +69,14 @@ pub struct Place {
 pub struct Node(Arc<Inner>);
 
 struct Inner {
-    net: NodeHandle<Depot>,
+    net: NodeHandle<StorageNode>,
     calls: Arc<Calls>,
     shares: Arc<Shares>,
     folder: PathBuf,
     copies: usize,
     advertise: Option<SocketAddr>,
     /// Of a closed ring.
-    gate: Option<Gate>,
+    gate: Option<AdmissionPolicy>,
     /// Whom it has written down.
     known: Mutex<Vec<Contact>>,
 }
@@ -106,7 +106,7 @@ impl Node {
             node.allow = Some(keys.iter().copied().collect());
         }
         node.members = (2..).zip(&contacts).map(|(number, contact)| member(number, *contact)).collect();
-        let (net, indications) = rumormill_net::Node::<Depot>::start_on_thread(node, config).await?;
+        let (net, indications) = rumormill_net::Node::<StorageNode>::start_on_thread(node, config).await?;
 
         let (copies, advertise, folder, known) =
             (settings.copies, settings.advertise, settings.folder, Mutex::default());
@@ -136,7 +136,7 @@ impl Node {
     }
 
     /// Who is let in, on a closed ring.
-    pub(super) fn gate(&self) -> Option<&Gate> {
+    pub(super) fn gate(&self) -> Option<&AdmissionPolicy> {
         self.0.gate.as_ref()
     }
 
@@ -420,7 +420,11 @@ fn done(answer: Indication) -> Option<Result<(), Failure>> {
 }
 
 /// Hears what a node reports, for as long as it lives.
-async fn hear(node: Weak<Inner>, (calls, shares): (Arc<Calls>, Arc<Shares>), mut indications: Indications<Depot>) {
+async fn hear(
+    node: Weak<Inner>,
+    (calls, shares): (Arc<Calls>, Arc<Shares>),
+    mut indications: Indications<StorageNode>,
+) {
     while let Some(indication) = indications.recv().await {
         let indication = match indication {
             depot::Indication::Table(indication) => indication,

@@ -5,8 +5,8 @@ use std::num::NonZeroU64;
 use std::path::PathBuf;
 
 use rumormill_core::{Launch, ParameterError, Parameters, Value};
-use rumormill_dht_protocol::depot::{Config, Depot};
-use rumormill_dht_protocol::dht::COPIES_MAX;
+use rumormill_dht_protocol::depot::{Config, StorageNode};
+use rumormill_dht_protocol::dht::REPLICATION_FACTOR_MAX;
 
 use super::{Access, Contact};
 
@@ -58,8 +58,8 @@ impl Settings {
 
     /// The protocol's configuration.
     pub(super) fn config(&self) -> Result<Config, ParameterError> {
-        if !(1..=COPIES_MAX).contains(&self.copies) {
-            let why = format!("{} is not between 1 and {COPIES_MAX}", self.copies);
+        if !(1..=REPLICATION_FACTOR_MAX).contains(&self.copies) {
+            let why = format!("{} is not between 1 and {REPLICATION_FACTOR_MAX}", self.copies);
             return Err(ParameterError::Range { name: "copies".into(), why });
         }
         // Each node stands for itself: it knows no others by number.
@@ -67,7 +67,7 @@ impl Settings {
         let copies = self.copies;
         let intake = count("intake", INTAKE);
         let parameters = [count("peers", 1), count("copies", copies), count("write", copies), intake];
-        let mut config = <Depot as Launch>::config(&Parameters(parameters.into()))?;
+        let mut config = <StorageNode as Launch>::config(&Parameters(parameters.into()))?;
         config.swarm.upload_limit = self.upload_limit;
         config.table.ring.doubt = true;
         Ok(config)

@@ -12,4 +12,4 @@ mod tests;
 pub use config::{Config, LINE_BYTES, NUMBERS, PACKET_BYTES, PORT};
 pub use packet::{Cost, Link, Node, Packet, Reason, Stamp, fuzz_packet, overlay_lines};
 pub use registry::{Announced, Member, Reply, Tracker};
-pub use rumormill_core::roll::{Event, Gone, Happened, Standing};
+pub use rumormill_core::roll::{Event, EventRecord, Gone, Standing};

@@ -4,7 +4,7 @@
 use std::collections::BTreeMap;
 
 use rumormill_core::Instant;
-use rumormill_core::roll::{self, Event, Gone, Roll};
+use rumormill_core::membership::{self, Event, Gone, MembershipTable};
 use serde::{Deserialize, Serialize};
 
 use super::config::{Config, LINE_BYTES, NUMBERS};
@@ -49,7 +49,7 @@ impl Reply {
 pub struct Tracker {
     #[serde(skip)]
     config: Config,
-    roll: Roll<Node, Announced>,
+    roll: MembershipTable<Node, Announced>,
     /// Updates that were seen, and when they may be forgotten.
     #[serde(skip)]
     seen: BTreeMap<String, Instant>,
@@ -59,7 +59,7 @@ impl Tracker {
     /// A tracker of an empty overlay.
     #[must_use]
     pub fn new(config: Config) -> Self {
-        Self { config, roll: Roll::new(config.rules()), seen: BTreeMap::new() }
+        Self { config, roll: MembershipTable::new(config.rules()), seen: BTreeMap::new() }
     }
 
     /// The same, working like this: that is not saved with what it knows.

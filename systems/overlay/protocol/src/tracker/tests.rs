@@ -31,7 +31,7 @@ fn registered(nodes: u64) -> Tracker {
 }
 
 /// What happened, and in which second.
-fn told<'a>(events: impl IntoIterator<Item = &'a Happened>) -> Vec<(u64, Event)> {
+fn told<'a>(events: impl IntoIterator<Item = &'a EventRecord>) -> Vec<(u64, Event)> {
     events.into_iter().map(|happened| (happened.at.as_nanos() / 1_000_000_000, happened.event)).collect()
 }
 

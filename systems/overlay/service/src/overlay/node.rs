@@ -10,7 +10,7 @@ use rumormill_core::PeerId;
 use rumormill_net::{Indications, Member, NodeHandle, NodeSettings};
 use rumormill_overlay_protocol::Router;
 use rumormill_overlay_protocol::overlay;
-use rumormill_overlay_protocol::router::{Account, Indication, Neighbor, Request, StreamId};
+use rumormill_overlay_protocol::router::{Indication, Neighbor, Request, StreamId, WiringReport};
 use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
 use tokio::time::timeout;
@@ -143,7 +143,7 @@ impl Node {
     ///
     /// # Errors
     /// When it does not answer.
-    pub async fn explain(&self, node: PeerId) -> Result<Account, OverlayError> {
+    pub async fn explain(&self, node: PeerId) -> Result<WiringReport, OverlayError> {
         match self.ask(|call| Request::Explain { node, call }).await? {
             Indication::Explained { account, .. } => Ok(account),
             _ => Err(OverlayError::Stopped),

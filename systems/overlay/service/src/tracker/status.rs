@@ -11,7 +11,7 @@ use axum::{Json, Router, middleware};
 use prometheus::core::Collector as _;
 use prometheus::{IntGauge, TEXT_FORMAT, TextEncoder};
 use rumormill_core::Instant;
-use rumormill_overlay_protocol::tracker::{Event, Happened, Link, Node, Standing};
+use rumormill_overlay_protocol::tracker::{Event, EventRecord, Link, Node, Standing};
 use serde::Serialize;
 use tokio::net::TcpListener;
 
@@ -82,7 +82,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
 async fn overlay(State(shared): State<Arc<Shared>>) -> Json<Overlay> {
     let now = shared.now();
     let ago = |at: Instant| now.since(at).as_secs_f64();
-    let past = |happened: &Happened| (ago(happened.at), happened.event, happened.by.clone());
+    let past = |happened: &EventRecord| (ago(happened.at), happened.event, happened.by.clone());
     let both = shared.lock();
     let tracker = &both.0;
     let nodes = tracker.members().iter().map(|(node, member)| Member {

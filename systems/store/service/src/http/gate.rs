@@ -7,7 +7,7 @@ use std::time::Duration;
 use rumormill_core::PeerId;
 use rumormill_store_protocol::apps::Bundle;
 use rumormill_store_protocol::apps::bundle::{Query as BundleQuery, Update as BundleUpdate};
-use rumormill_store_protocol::{Errand, Op, Refusal, Slot, Status};
+use rumormill_store_protocol::{AdminCommand, Op, Refusal, Slot, Status};
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
 
@@ -21,7 +21,7 @@ enum Job {
     /// A call.
     Call { op: Box<Op<BundleUpdate, BundleQuery>>, manner: Box<Manner>, answer: oneshot::Sender<Answer<Bundle>> },
     /// An errand to a replica, by its number.
-    Errand { replica: u32, errand: Errand, answer: oneshot::Sender<Option<Told>> },
+    Errand { replica: u32, errand: AdminCommand, answer: oneshot::Sender<Option<Told>> },
 }
 
 /// What a replica said to an errand: how far it is, and the numbers of those that it names.
@@ -94,7 +94,7 @@ impl Gate {
     }
 
     /// Sends a replica on an errand; `None` when it does not answer.
-    pub async fn manage(&self, replica: u32, errand: Errand) -> Option<Told> {
+    pub async fn manage(&self, replica: u32, errand: AdminCommand) -> Option<Told> {
         let (answer, answered) = oneshot::channel();
         self.jobs.send(Job::Errand { replica, errand, answer }).await.ok()?;
         answered.await.ok()?

@@ -6,7 +6,7 @@ use axum::Json;
 use axum::body::Bytes as Body;
 use axum::extract::{Path, State};
 use rumormill_core::PeerId;
-use rumormill_store_protocol::{Errand, Refusal};
+use rumormill_store_protocol::{AdminCommand, Refusal};
 use serde::Deserialize;
 use serde_json::Value;
 use tokio::time::{Instant, sleep};
@@ -52,9 +52,9 @@ pub(super) async fn change(
     let number = number(&gate, &replica)?;
     let peer = gate.peer_of(number).ok_or_else(super::failure::stopped)?;
     let errand = match wanted {
-        NewMember { member: true, dead: false } => Errand::Add(peer),
-        NewMember { member: false, dead: false } => Errand::Remove(peer),
-        NewMember { member: false, dead: true } => Errand::Evict(peer),
+        NewMember { member: true, dead: false } => AdminCommand::Add(peer),
+        NewMember { member: false, dead: false } => AdminCommand::Remove(peer),
+        NewMember { member: false, dead: true } => AdminCommand::Evict(peer),
         NewMember { member: true, dead: true } => {
             return Err(Problem::bad("dead", "dead: whoever is dead cannot be taken in; leave it out"));
         }
@@ -109,7 +109,7 @@ impl Course {
     }
 
     /// Asks once, and looks whether it is done: then how far the replica is.
-    async fn step(&mut self, gate: &Gate, errand: Errand, since: Duration) -> Result<Option<Answered>, Problem> {
+    async fn step(&mut self, gate: &Gate, errand: AdminCommand, since: Duration) -> Result<Option<Answered>, Problem> {
         let Some(told) = ask(gate, self.to, errand).await.told else {
             self.go_on(gate, format!("replica {} does not answer", self.to));
             return Ok(None);
@@ -127,7 +127,7 @@ impl Course {
                     return Err(super::failure::not_changed(&self.why));
                 }
             }
-            Err(Refusal::Overloaded) if matches!(errand, Errand::Evict(_)) => {
+            Err(Refusal::Overloaded) if matches!(errand, AdminCommand::Evict(_)) => {
                 self.why = format!("replica {} may have a lease yet, or another change is under way", self.number);
             }
             Err(Refusal::Overloaded) => self.why = "another change is under way".into(),
@@ -154,7 +154,7 @@ impl Course {
             };
             return None;
         }
-        let own = ask(gate, self.number, Errand::Status).await;
+        let own = ask(gate, self.number, AdminCommand::Status).await;
         if self.member && own.told.as_ref().is_none_or(|told| told.status.fenced) {
             self.why = format!("replica {} is a member, and has not caught up yet", self.number);
             return None;

@@ -5,7 +5,7 @@ use std::time::{Duration, Instant};
 use axum::Json;
 use axum::body::Bytes as Body;
 use axum::extract::{Path, State};
-use rumormill_store_protocol::{Errand, Service};
+use rumormill_store_protocol::{AdminCommand, Service};
 use serde::Deserialize;
 use serde_json::{Value, json};
 
@@ -34,7 +34,7 @@ pub(super) async fn ask_all(gate: &Gate) -> Vec<Answered> {
         .iter()
         .map(|&(number, _)| {
             let gate = gate.clone();
-            (number, tokio::spawn(async move { ask(&gate, number, Errand::Status).await }))
+            (number, tokio::spawn(async move { ask(&gate, number, AdminCommand::Status).await }))
         })
         .collect();
     let mut all = Vec::new();
@@ -45,7 +45,7 @@ pub(super) async fn ask_all(gate: &Gate) -> Vec<Answered> {
 }
 
 /// Sends one of them on an errand.
-pub(super) async fn ask(gate: &Gate, number: u32, errand: Errand) -> Answered {
+pub(super) async fn ask(gate: &Gate, number: u32, errand: AdminCommand) -> Answered {
     let asked = Instant::now();
     let told = gate.manage(number, errand).await;
     Answered { number, told, after: asked.elapsed() }
@@ -72,15 +72,15 @@ pub(super) async fn switch(
     body: Body,
 ) -> Result<Json<Value>, Problem> {
     let NewService { service } = parsed(&body)?;
-    errand(&gate, &replica, Errand::Switch(service)).await
+    errand(&gate, &replica, AdminCommand::Switch(service)).await
 }
 
 /// `POST /v1/replicas/{replica}/gossip`: has it tell the others the news now.
 pub(super) async fn gossip(State(gate): State<Gate>, Path(replica): Path<String>) -> Result<Json<Value>, Problem> {
-    errand(&gate, &replica, Errand::Gossip).await
+    errand(&gate, &replica, AdminCommand::Gossip).await
 }
 
-async fn errand(gate: &Gate, replica: &str, errand: Errand) -> Result<Json<Value>, Problem> {
+async fn errand(gate: &Gate, replica: &str, errand: AdminCommand) -> Result<Json<Value>, Problem> {
     let number = number(gate, replica)?;
     let answered = ask(gate, number, errand).await;
     let members = answered.told.as_ref().map(|told| &told.members).ok_or_else(|| super::failure::unreached(number))?;

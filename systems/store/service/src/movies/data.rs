@@ -253,7 +253,7 @@ mod tests {
     use rumormill_store_protocol::apps::Ratings;
     use rumormill_store_protocol::apps::ratings::rows::imports;
     use rumormill_store_protocol::apps::ratings::{Answer, Average, Query};
-    use rumormill_store_protocol::{Application, CallId, Changed, SessionId, Stamp};
+    use rumormill_store_protocol::{Application, CallId, Changed, HlcTimestamp, SessionId};
 
     use super::*;
 
@@ -269,7 +269,7 @@ mod tests {
     fn imported(data: &Data) -> Ratings {
         let mut state = Ratings::default();
         for (nth, update) in (1..).zip(imports(data.movies.clone(), data.ratings.clone())) {
-            let stamp = Stamp { time: nth, call: CallId { session: SessionId(1), number: nth } };
+            let stamp = HlcTimestamp { time: nth, call: CallId { session: SessionId(1), number: nth } };
             state.update(stamp, &update, &mut Changed::default());
         }
         state

@@ -7,8 +7,8 @@ use rumormill_sim::{Settings, Simulation, StopRule};
 use rumormill_store_protocol::apps::bundle;
 use rumormill_store_protocol::apps::ratings::{Answer, Query, Update};
 use rumormill_store_protocol::{
-    Ack, Answered, Ask, Config, Failure, Indication, Message, Op, Order, Request, Service, SessionId, Store, Timer,
-    apps::Bundle, council,
+    Ack, Answered, ClientCall, Config, Failure, Indication, Message, Op, Order, Request, Service, SessionId, Store,
+    Timer, apps::Bundle, consensus_config,
 };
 use serde::Serialize;
 
@@ -61,7 +61,7 @@ impl Embedded {
             checkpoint_after: 64 << 20,
             delta: Duration::from_secs(30),
             ack: Ack::Memory,
-            council: council(Duration::from_secs(1)),
+            council: consensus_config(Duration::from_secs(1)),
             lease: None,
             retry_after: Duration::from_millis(250),
             overload,
@@ -84,7 +84,7 @@ impl Embedded {
         let (ticket, session, seen) = (self.calls, self.session, None);
         // Every server is asked once, as the users of the old system are used to.
         let patience = Duration::ZERO;
-        let ask = Ask { ticket, session, seen, order: Order::Causal, wait: true, op, patience };
+        let ask = ClientCall { ticket, session, seen, order: Order::Causal, wait: true, op, patience };
         self.simulation.request(FRONT_END, Request::Calls(vec![ask]));
         let began = self.simulation.now();
         while self.simulation.now().since(began) < PATIENCE {

@@ -85,6 +85,6 @@ pub(super) async fn ask(State(Served { node, .. }): State<Served>, request: Requ
 
 fn check(node: &Node, invitation: &Invitation, needs: Right) -> Result<(), String> {
     let Some(gate) = node.gate() else { return Ok(()) };
-    let (pass, key) = (invitation.right.pass(), invitation.right.key());
+    let (pass, key) = (invitation.right.chain(), invitation.right.key());
     gate.check(pass, &key, needs).map(drop).map_err(|error| error.to_string())
 }
