@@ -4,6 +4,7 @@
 pub mod connections;
 pub mod known;
 pub mod middleware;
+pub mod openapi;
 pub mod problem;
 pub mod tcp;
 

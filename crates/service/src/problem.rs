@@ -7,7 +7,8 @@ use axum::Json;
 use axum::extract::rejection::QueryRejection;
 use axum::http::StatusCode;
 use axum::response::{IntoResponse, Response};
-use serde_json::json;
+use serde::Serialize;
+use utoipa::ToSchema;
 
 /// An HTTP error response.
 #[derive(Debug)]
@@ -73,9 +74,24 @@ impl Problem {
     }
 }
 
+/// The body of an error response.
+#[derive(Serialize, ToSchema)]
+pub(crate) struct Body {
+    #[schema(inline)]
+    error: Detail,
+}
+
+#[derive(Serialize, ToSchema)]
+struct Detail {
+    /// What is wrong, and what to do about it.
+    message: String,
+    /// The invalid part of the request, if there is one.
+    field: Option<String>,
+}
+
 impl IntoResponse for Problem {
     fn into_response(self) -> Response {
-        let body = json!({ "error": { "message": self.message, "field": self.field } });
+        let body = Body { error: Detail { message: self.message, field: self.field.map(Cow::into_owned) } };
         (self.status, Json(body)).into_response()
     }
 }

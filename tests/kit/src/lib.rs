@@ -6,7 +6,7 @@ pub mod world;
 
 use std::io::Write as _;
 
-pub use openapi::is_described;
+pub use openapi::assert_openapi;
 
 /// The flood system's experiments, for tests of the workbench, which has none of its own.
 pub const FLOOD_EXPERIMENTS: &[(&str, &str)] = &[

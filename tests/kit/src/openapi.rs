@@ -1,35 +1,35 @@
-//! Compares a router with its OpenAPI description.
+//! Checks a generated OpenAPI document.
 
 use std::collections::BTreeSet;
 
 use serde_json::Value;
 
-/// The addresses of the router in the text of a file, as they are written.
-fn served(file: &str) -> BTreeSet<(String, String)> {
-    let (router, _) = file.split_once(".fallback(").unwrap();
-    let methods = ["get(", "put(", "post(", "delete("];
-    let mut all = BTreeSet::new();
-    for route in router.split(".route(").skip(1) {
-        let path = route.split('"').nth(1).unwrap();
-        for method in methods.iter().filter(|method| route.contains(**method)) {
-            all.insert((path.to_string(), method.trim_end_matches('(').to_string()));
+/// Asserts that a document has exactly these operations (a path, and its methods separated by spaces), that each has a
+/// summary, a unique id and the parameters of its path, and that every `$ref` resolves.
+#[track_caller]
+pub fn assert_openapi(document: &Value, expected: &[(&str, &str)]) {
+    let (mut found, mut ids) = (BTreeSet::new(), BTreeSet::new());
+    for (path, item) in document["paths"].as_object().unwrap() {
+        let wanted: BTreeSet<_> =
+            path.split('/').filter_map(|part| part.strip_prefix('{')?.strip_suffix('}')).collect();
+        for (method, operation) in item.as_object().unwrap() {
+            found.insert((path.as_str(), method.as_str()));
+            assert!(operation["summary"].is_string(), "{method} {path} has no summary");
+            assert!(ids.insert(operation["operationId"].as_str().unwrap()), "{method} {path} repeats an id");
+            let parameters = operation["parameters"].as_array().into_iter().flatten();
+            let declared = parameters.filter(|it| it["in"] == "path").map(|it| it["name"].as_str().unwrap());
+            assert_eq!(declared.collect::<BTreeSet<_>>(), wanted, "path parameters of {method} {path}");
         }
     }
-    all
-}
+    let expected = expected.iter().flat_map(|&(path, methods)| methods.split(' ').map(move |method| (path, method)));
+    assert_eq!(found, expected.collect());
 
-/// What a description in the form of OpenAPI has.
-fn described(description: &str) -> BTreeSet<(String, String)> {
-    let description: Value = serde_json::from_str(description).unwrap();
-    let paths = description["paths"].as_object().unwrap();
-    let methods = |methods: &Value| methods.as_object().unwrap().keys().cloned().collect::<Vec<_>>();
-    paths.iter().flat_map(|(path, all)| methods(all).into_iter().map(|method| (path.clone(), method))).collect()
-}
-
-/// The router in the text of a file serves what is described, and nothing else.
-#[track_caller]
-pub fn is_described(file: &str, description: &str) {
-    let described = described(description);
-    assert!(!described.is_empty());
-    assert_eq!(served(file), described);
+    let mut unvisited = vec![document];
+    while let Some(value) = unvisited.pop() {
+        if let Some(target) = value["$ref"].as_str() {
+            assert!(document.pointer(target.trim_start_matches('#')).is_some(), "{target} does not resolve");
+        }
+        unvisited.extend(value.as_array().into_iter().flatten());
+        unvisited.extend(value.as_object().into_iter().flat_map(|object| object.values()));
+    }
 }

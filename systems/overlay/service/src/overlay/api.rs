@@ -1,26 +1,23 @@
-//! A node over HTTP, for programs of this machine. Described in `openapi.json`.
+//! A node over HTTP, for programs of this machine.
 
 use std::net::SocketAddr;
 
 use axum::extract::rejection::JsonRejection;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use axum::http::header::CONTENT_TYPE;
-use axum::response::IntoResponse;
-use axum::routing::{delete, get};
 use axum::{Json, Router, middleware};
 use rumormill_core::PeerId;
 use rumormill_net::PeerKey;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use utoipa::ToSchema;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 use super::{Contact, Known, Node, OverlayError};
 use rumormill_service::problem::Problem;
-use rumormill_service::{connections, middleware as guard};
-
-/// The description of all that can be asked, which a test holds to what is served.
-const OPENAPI: &str = include_str!("openapi.json");
+use rumormill_service::{connections, middleware as guard, openapi};
 
 type Reply<T> = Result<Json<T>, Problem>;
 
@@ -30,80 +27,84 @@ pub struct Api {
     task: JoinHandle<()>,
 }
 
-/// The node that is asked, and all that it knows: `GET /v1/overlay`.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// The status of the node that responds, and its view of the overlay: `GET /v1/overlay`.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct About {
-    /// Its process.
+    /// Its process id.
     pub pid: u32,
-    /// What others need to join by it.
+    /// `KEY@HOST:PORT`: its public key and the address at which other nodes reach it.
+    #[schema(value_type = String)]
     pub contact: Contact,
-    /// Connections that it carries at this moment, at either end.
+    /// The number of open streams that start or end here.
     pub streams: usize,
-    /// What other nodes' programs can connect to here.
+    /// Local addresses that programs on other nodes may connect to.
+    #[schema(value_type = Vec<String>)]
     pub exposed: Vec<SocketAddr>,
-    /// Ports that lead to other nodes.
+    /// Its forwarded ports.
     pub forwards: Vec<Forward>,
-    /// The nodes of the overlay, itself too.
+    /// All nodes of the overlay, including this one.
     pub nodes: Vec<Other>,
 }
 
 /// A node of the overlay.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Other {
     /// Its name: the first digits of its key's hash.
     pub name: String,
-    /// Where it can be reached, if that is known, and the key that it proves there.
+    /// `KEY@HOST:PORT`: its public key and the address at which other nodes reach it, if known.
+    #[schema(value_type = Option<String>)]
     pub contact: Option<Contact>,
-    /// How far it is from the node that is asked, one way in milliseconds; none when it does not answer.
+    /// One-way delay from the responding node, in milliseconds; none if it does not respond.
     pub delay_ms: Option<f64>,
     /// Its links.
     pub links: Vec<Links>,
 }
 
 /// A link.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Links {
-    /// To whom it leads, by name.
+    /// The name of the node that it leads to.
     pub to: String,
-    /// What it costs, as its owner says, in milliseconds.
+    /// Its cost in milliseconds, as its owner reports it.
     pub cost_ms: f64,
 }
 
-/// A port that leads to another node.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A local port that is forwarded to another node.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Forward {
-    /// Where programs of this machine connect to; port 0 for any.
+    /// The local address that programs connect to; port 0 picks a free port.
+    #[schema(value_type = String)]
     pub listen: SocketAddr,
-    /// The other node: the beginning of its name or key, or its address.
+    /// The other node: a prefix of its name or key, or its address.
     pub node: String,
-    /// A port that it exposes.
+    /// A port that the other node exposes.
     pub port: u16,
 }
 
-/// Why a node has its links: `GET /v1/explain/{node}`. All costs are for reaching all others, in milliseconds.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// Why a node chose its links: `GET /v1/explain/{node}`. Costs are for reaching all other nodes, in milliseconds.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Reasons {
-    /// Which node.
+    /// The node's name.
     pub node: String,
-    /// What it pays; none when it does not reach all.
+    /// Its cost; none if it does not reach every node.
     pub cost_ms: Option<f64>,
     /// Its links.
     pub links: Vec<Reason>,
 }
 
-/// What a link is worth.
-#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+/// The utility of a link.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
 pub struct Reason {
-    /// To whom it leads.
+    /// The name of the node that it leads to.
     pub to: String,
-    /// What it costs itself.
+    /// The cost of the link itself.
     pub direct_ms: f64,
-    /// For how many others it is the first hop.
+    /// The number of nodes for which it is the first hop.
     pub carries: u32,
-    /// What the node would pay without it; none when it would not reach all.
+    /// The node's cost without this link; none if it would not reach every node.
     pub without_ms: Option<f64>,
-    /// The best other link in its place, and what the node would pay then.
+    /// The best replacement for this link, and the node's cost with it.
     pub instead: Option<Links>,
 }
 
@@ -131,13 +132,20 @@ impl Drop for Api {
     }
 }
 
+fn routes() -> OpenApiRouter<Node> {
+    let description = "A node of a selfish overlay: its view of the topology, why each node chose its links, and local \
+        ports that are forwarded to other nodes.";
+    let tags = [("overlay", "The nodes, and why they chose their links."), ("forwards", "Port forwarding.")];
+    openapi::api("Rumormill overlay", description, &tags)
+        .routes(routes!(overlay))
+        .routes(routes!(explain))
+        .routes(routes!(forwards, forward))
+        .routes(routes!(unforward))
+}
+
 fn router(node: Node) -> Router {
-    Router::new()
-        .route("/openapi.json", get(openapi))
-        .route("/v1/overlay", get(overlay))
-        .route("/v1/explain/{node}", get(explain))
-        .route("/v1/forwards", get(forwards).post(forward))
-        .route("/v1/forwards/{listen}", delete(unforward))
+    openapi::finish(routes())
+        .0
         .fallback(|| async {
             Problem::not_found("there is nothing at this address; GET /openapi.json lists what there is")
         })
@@ -147,12 +155,11 @@ fn router(node: Node) -> Router {
         .with_state(node)
 }
 
-/// `GET /openapi.json`.
-async fn openapi() -> impl IntoResponse {
-    ([(CONTENT_TYPE, "application/json")], OPENAPI)
-}
-
-/// `GET /v1/overlay`.
+/// Get this node's status and its view of the overlay.
+#[utoipa::path(
+    get, path = "/v1/overlay", tag = "overlay",
+    responses((status = 200, description = "The overlay.", body = About), Stopped),
+)]
 async fn overlay(State(node): State<Node>) -> Reply<About> {
     let nodes = node.nodes().await?;
     Ok(Json(About {
@@ -165,7 +172,12 @@ async fn overlay(State(node): State<Node>) -> Reply<About> {
     }))
 }
 
-/// `GET /v1/explain/{node}`.
+/// Ask a node why it chose its links.
+#[utoipa::path(
+    get, path = "/v1/explain/{node}", tag = "overlay",
+    params(("node" = String, Path, description = "A prefix of its name or key, or its address.")),
+    responses((status = 200, description = "Its reasons.", body = Reasons), BadNode, TimedOut),
+)]
 async fn explain(State(node): State<Node>, Path(name): Path<String>) -> Reply<Reasons> {
     let account = node.explain(find(&node, &name).await?).await?;
     let links = account.links.into_iter().map(|link| Reason {
@@ -178,12 +190,20 @@ async fn explain(State(node): State<Node>, Path(name): Path<String>) -> Reply<Re
     Ok(Json(Reasons { node: account.node.to_string(), cost_ms: account.cost, links: links.collect() }))
 }
 
-/// `GET /v1/forwards`.
+/// List the forwarded ports.
+#[utoipa::path(
+    get, path = "/v1/forwards", tag = "forwards",
+    responses((status = 200, description = "The ports.", body = Vec<Forward>)),
+)]
 async fn forwards(State(node): State<Node>) -> Json<Vec<Forward>> {
     Json(all_forwards(&node))
 }
 
-/// `POST /v1/forwards`.
+/// Forward a local port to another node.
+#[utoipa::path(
+    post, path = "/v1/forwards", tag = "forwards", request_body = Forward,
+    responses((status = 200, description = "The port is open.", body = Forward), BadNode, PortInUse),
+)]
 async fn forward(State(node): State<Node>, wanted: Result<Json<Forward>, JsonRejection>) -> Reply<Forward> {
     let Json(wanted) = wanted.map_err(|error| Problem::bad("body", error.body_text()))?;
     let to = find(&node, &wanted.node).await?;
@@ -194,7 +214,12 @@ async fn forward(State(node): State<Node>, wanted: Result<Json<Forward>, JsonRej
     Ok(Json(Forward { listen: made.listen, node: to.to_string(), port: made.port }))
 }
 
-/// `DELETE /v1/forwards/{listen}`.
+/// Close a forwarded port and its connections.
+#[utoipa::path(
+    delete, path = "/v1/forwards/{listen}", tag = "forwards",
+    params(("listen" = String, Path, description = "The local address, such as 127.0.0.1:8080.")),
+    responses((status = 204, description = "The port is closed."), BadPort),
+)]
 async fn unforward(State(node): State<Node>, Path(listen): Path<String>) -> Result<StatusCode, Problem> {
     let listen = listen.parse().map_err(|_| Problem::bad("listen", "write an address such as 127.0.0.1:8080"))?;
     node.unforward(listen)?;
@@ -237,6 +262,14 @@ impl From<&Known> for Other {
     }
 }
 
+rumormill_service::error_responses! {
+    BadNode { 400: "The request is invalid, or the name matches several nodes.", 404: "No node has this name." }
+    BadPort { 400: "The address is invalid.", 404: "Nothing is forwarded from this address." }
+    PortInUse { 409: "The node cannot listen on this address." }
+    Stopped { 503: "The node has stopped." }
+    TimedOut { 504: "The other node did not respond in time." }
+}
+
 impl From<OverlayError> for Problem {
     fn from(error: OverlayError) -> Self {
         let status = match &error {
@@ -252,7 +285,15 @@ impl From<OverlayError> for Problem {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn what_is_served_is_what_is_described() {
-        rumormill_test_kit::is_described(include_str!("api.rs"), super::OPENAPI);
+    fn the_openapi_document_lists_every_route() {
+        let (_, document) = rumormill_service::openapi::finish(super::routes());
+        let expected = [
+            ("/openapi.json", "get"),
+            ("/v1/overlay", "get"),
+            ("/v1/explain/{node}", "get"),
+            ("/v1/forwards", "get post"),
+            ("/v1/forwards/{listen}", "delete"),
+        ];
+        rumormill_test_kit::assert_openapi(&document, &expected);
     }
 }

@@ -4,6 +4,24 @@ use axum::http::StatusCode;
 use rumormill_service::problem::Problem;
 use rumormill_store_protocol::{Failure, Refusal};
 
+rumormill_service::error_responses! {
+    pub(super) NotFound { 404: "It does not exist." }
+    pub(super) BadBody { 400: "The request is invalid; the message says where.", 413: "The body is too large." }
+    pub(super) Unreachable { 502: "The replica does not respond." }
+    pub(super) CallFailed {
+        400: "The request is invalid; the message says where.",
+        409: "The operation does not apply to the stored value, or a replica refuses it.",
+        412: "The session depends on updates that are lost, unknown to every replica, or ahead of all clocks.",
+        503: "Not executed: all replicas are busy, or the order needs an unreachable replica, which the message names.",
+        504: "Timed out: the outcome is unknown.",
+    }
+    pub(super) ChangeFailed {
+        409: "The replica is the last member; a store needs at least one.",
+        503: "The membership is unchanged: no primary is reachable, or the primary has not heard from the replica.",
+        504: "The change has begun but is not complete; repeat the request to keep waiting.",
+    }
+}
+
 /// The response to a failed call.
 pub(super) fn failed(failure: Failure) -> Problem {
     let status = match failure {

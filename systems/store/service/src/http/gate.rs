@@ -8,8 +8,10 @@ use rumormill_core::PeerId;
 use rumormill_store_protocol::apps::Bundle;
 use rumormill_store_protocol::apps::bundle::{Query as BundleQuery, Update as BundleUpdate};
 use rumormill_store_protocol::{Errand, Op, Refusal, Slot, Status};
+use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
+use utoipa::ToSchema;
 
 use crate::desk::{self, Answer, Desk, Manner, Waiter};
 
@@ -36,11 +38,13 @@ pub(super) struct Told {
     pub members: Vec<u32>,
 }
 
-/// A line of updates, as a replica knows it.
+/// A vector-clock entry: how many updates of one stream a replica holds and has executed.
+#[derive(Clone, Serialize, ToSchema)]
 pub(super) struct Line {
-    /// The number of the replica that gave out its numbers; none for the forced ones.
+    /// The replica that originated the updates; null for forced updates, or for a peer that is not a replica.
     pub replica: Option<u32>,
-    pub is_forced: bool,
+    /// Whether this is the stream of forced and immediate updates.
+    pub forced: bool,
     pub incarnation: u32,
     pub held: u64,
     pub executed: u64,
@@ -113,7 +117,7 @@ fn told(desk: &Desk<Bundle>, desk::Told { result, status }: desk::Told) -> Told 
     let (held, executed) = (&status.replica_timestamp, &status.value_timestamp);
     let lines = held.parts().map(|(slot, count)| Line {
         replica: desk.number_of(slot.replica),
-        is_forced: slot == Slot::FORCED,
+        forced: slot == Slot::FORCED,
         incarnation: slot.incarnation,
         held: count,
         executed: executed.get(slot),

@@ -8,12 +8,13 @@ use axum::extract::{Path, State};
 use rumormill_core::PeerId;
 use rumormill_store_protocol::{Errand, Refusal};
 use serde::Deserialize;
-use serde_json::Value;
 use tokio::time::{Instant, sleep};
+use utoipa::ToSchema;
 
+use super::failure::{BadBody, ChangeFailed, NotFound};
 use super::gate::{Gate, Told};
 use super::kv::parsed;
-use super::replicas::{Answered, ask, ask_all, newest_members, number, shown};
+use super::replicas::{Answered, Replica, ask, ask_all, newest_members, number, shown};
 use crate::cluster::Settings;
 use rumormill_service::problem::Problem;
 
@@ -26,12 +27,13 @@ const KNOCK_WITHIN: Duration = Duration::from_secs(6);
 /// Between two questions.
 const PAUSE: Duration = Duration::from_millis(100);
 
-/// Shall a replica be a member?
-#[derive(Debug, Deserialize)]
+/// Whether a replica is to be a member.
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct NewMember {
     member: bool,
-    /// It does not answer any more, and never will: what only it holds is lost.
+    /// With `member: false`: evict a replica that will never respond again; updates that only it holds are lost. A
+    /// replica that does respond is removed without loss.
     #[serde(default)]
     dead: bool,
 }
@@ -42,12 +44,22 @@ pub(super) fn patience(settings: &Settings) -> Duration {
     PATIENCE + Duration::from_millis(settings.lease_ms.unwrap_or(0)) * 5 / 4
 }
 
-/// `PUT /v1/replicas/{replica}/member`: takes it in, lets it go, or goes on without it.
+/// Add a replica to the membership, remove it, or evict a dead one.
+///
+/// Responds when the change is complete, also if there was nothing to change.
+#[utoipa::path(
+    put, path = "/v1/replicas/{replica}/member", tag = "server", operation_id = "changeMember",
+    params(("replica" = u32, Path, minimum = 1, description = "The replica's number.")), request_body = NewMember,
+    responses(
+        (status = 200, description = "Done; the replica's status.", body = Replica),
+        BadBody, NotFound, ChangeFailed,
+    ),
+)]
 pub(super) async fn change(
     State(gate): State<Gate>,
     Path(replica): Path<String>,
     body: Body,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<Replica>, Problem> {
     let wanted: NewMember = parsed(&body)?;
     let number = number(&gate, &replica)?;
     let peer = gate.peer_of(number).ok_or_else(super::failure::stopped)?;

@@ -1,6 +1,5 @@
-//! HTTP with JSON: the key-value store, the ratings, and how far everybody is. Described in `openapi.json`.
+//! HTTP with JSON: the key-value store, the ratings, and how far everybody is.
 
-mod api;
 mod failure;
 mod gate;
 mod kv;
@@ -12,17 +11,19 @@ mod session;
 use std::rc::Rc;
 
 use axum::extract::DefaultBodyLimit;
-use axum::routing::{get, post, put};
-use axum::{Router, middleware};
+use axum::{Json, Router, middleware};
 use rumormill_store_protocol::MAX_OPERATION_BYTES;
 use rumormill_store_protocol::apps::Bundle;
+use serde_json::{Value, json};
 use tokio::net::TcpListener;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 use crate::cluster::Cluster;
 use crate::desk::Desk;
 use gate::Gate;
 use rumormill_service::problem::Problem;
-use rumormill_service::{BODY_WITHIN, connections, middleware as guard};
+use rumormill_service::{BODY_WITHIN, connections, middleware as guard, openapi};
 
 /// Serves clients for as long as the front end lives.
 pub(crate) async fn listen(listener: TcpListener, desk: Rc<Desk<Bundle>>, cluster: Cluster) {
@@ -31,26 +32,55 @@ pub(crate) async fn listen(listener: TcpListener, desk: Rc<Desk<Bundle>>, cluste
     connections::serve(listener, router(gate), connections::USUAL).await;
 }
 
+fn routes() -> OpenApiRouter<Gate> {
+    let description = "A front end of the replicated store. Send each response's Rumormill-Session header with the next \
+        request, to this or any other front end, to get read-your-writes, monotonic reads and causal consistency. \
+        Without it, each request is a session of its own. A request whose body takes longer than 30 s gets 408.";
+    let tags = [
+        ("keys", "Strings, counters, hashes and sets: the same keys as over the Redis protocol."),
+        ("movies", "Movies by id, and users' ratings of them."),
+    ];
+    let mut calls = OpenApiRouter::default()
+        .routes(routes!(kv::keys))
+        .routes(routes!(kv::read, kv::write, kv::delete))
+        .routes(routes!(kv::add))
+        .routes(routes!(kv::fields))
+        .routes(routes!(kv::field, kv::set_field, kv::delete_field))
+        .routes(routes!(kv::add_to_field))
+        .routes(routes!(kv::members))
+        .routes(routes!(kv::is_member, kv::add_member, kv::remove_member))
+        .routes(routes!(ratings::find, ratings::import))
+        .routes(routes!(ratings::movie))
+        .routes(routes!(ratings::view, ratings::rate, ratings::delete))
+        .routes(routes!(ratings::titles));
+    session::describe(calls.get_openapi_mut());
+    openapi::api("Rumormill store", description, &tags)
+        .merge(calls)
+        .routes(routes!(index))
+        .routes(routes!(replicas::all))
+        .routes(routes!(members::change))
+        .routes(routes!(replicas::switch))
+        .routes(routes!(replicas::gossip))
+}
+
+/// Get the server's name, version and entry points.
+#[utoipa::path(
+    get, path = "/", tag = "server",
+    responses((status = 200, description = "Names and paths.", body = Object)),
+)]
+async fn index() -> Json<Value> {
+    Json(json!({
+        "name": "rumormill store",
+        "version": env!("CARGO_PKG_VERSION"),
+        "description": "/openapi.json",
+        "keys": "/v1/keys",
+        "movies": "/v1/movies",
+    }))
+}
+
 fn router(gate: Gate) -> Router {
-    Router::new()
-        .route("/", get(api::index))
-        .route("/openapi.json", get(api::openapi))
-        .route("/v1/keys", get(kv::keys))
-        .route("/v1/keys/{key}", get(kv::read).put(kv::write).delete(kv::delete))
-        .route("/v1/keys/{key}/add", post(kv::add))
-        .route("/v1/keys/{key}/fields", get(kv::fields))
-        .route("/v1/keys/{key}/fields/{field}", get(kv::field).put(kv::set_field).delete(kv::delete_field))
-        .route("/v1/keys/{key}/fields/{field}/add", post(kv::add_to_field))
-        .route("/v1/keys/{key}/members", get(kv::members))
-        .route("/v1/keys/{key}/members/{member}", get(kv::is_member).put(kv::add_member).delete(kv::remove_member))
-        .route("/v1/movies", get(ratings::find).post(ratings::import))
-        .route("/v1/movies/{movie}", get(ratings::movie))
-        .route("/v1/movies/{movie}/ratings/{user}", put(ratings::rate).get(ratings::view).delete(ratings::delete))
-        .route("/v1/titles", get(ratings::titles))
-        .route("/v1/replicas", get(replicas::all))
-        .route("/v1/replicas/{replica}/member", put(members::change))
-        .route("/v1/replicas/{replica}/service", put(replicas::switch))
-        .route("/v1/replicas/{replica}/gossip", post(replicas::gossip))
+    openapi::finish(routes())
+        .0
         .fallback(|| async {
             Problem::not_found("there is nothing at this address; GET /openapi.json lists what there is")
         })
@@ -74,8 +104,29 @@ pub fn fuzz(body: &[u8]) {
 #[cfg(test)]
 mod tests {
     #[test]
-    fn what_is_served_is_what_is_described() {
-        rumormill_test_kit::is_described(include_str!("mod.rs"), super::api::OPENAPI);
+    fn the_openapi_document_lists_every_route() {
+        let (_, document) = rumormill_service::openapi::finish(super::routes());
+        let expected = [
+            ("/", "get"),
+            ("/openapi.json", "get"),
+            ("/v1/keys", "get"),
+            ("/v1/keys/{key}", "get put delete"),
+            ("/v1/keys/{key}/add", "post"),
+            ("/v1/keys/{key}/fields", "get"),
+            ("/v1/keys/{key}/fields/{field}", "get put delete"),
+            ("/v1/keys/{key}/fields/{field}/add", "post"),
+            ("/v1/keys/{key}/members", "get"),
+            ("/v1/keys/{key}/members/{member}", "get put delete"),
+            ("/v1/movies", "get post"),
+            ("/v1/movies/{movie}", "get"),
+            ("/v1/movies/{movie}/ratings/{user}", "get put delete"),
+            ("/v1/titles", "get"),
+            ("/v1/replicas", "get"),
+            ("/v1/replicas/{replica}/member", "put"),
+            ("/v1/replicas/{replica}/service", "put"),
+            ("/v1/replicas/{replica}/gossip", "post"),
+        ];
+        rumormill_test_kit::assert_openapi(&document, &expected);
     }
 
     #[test]

@@ -6,15 +6,16 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query as Address, State};
 use rumormill_store_protocol::apps::bundle::{Answer as BundleAnswer, Query as BundleQuery, Update as BundleUpdate};
 use rumormill_store_protocol::apps::ratings::{Answer, Average, Movie, MovieId, Query, Row, Score, Update, UserId};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
+use super::failure::{BadBody, NotFound};
 use super::gate::Gate;
 use super::kv::parsed;
 use super::session::{Seen, Session};
 use rumormill_service::problem::Problem;
 
-type Reply = Result<Seen<Json<Value>>, Problem>;
+type Reply<T> = Result<Seen<Json<T>>, Problem>;
 
 /// What to look for.
 #[derive(Debug, Default, Deserialize)]
@@ -25,15 +26,16 @@ pub(super) struct Wanted {
     most: Option<u32>,
 }
 
-/// A rating that a request brings.
-#[derive(Debug, Deserialize)]
+/// A rating to write.
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct NewRating {
+    #[schema(minimum = 0, maximum = 5)]
     stars: f64,
 }
 
-/// Data that a request brings.
-#[derive(Debug, Deserialize)]
+/// Movies and ratings to import.
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct Data {
     #[serde(default)]
@@ -42,7 +44,7 @@ struct Data {
     ratings: Vec<NewRow>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct NewMovie {
     id: u32,
@@ -53,42 +55,99 @@ struct NewMovie {
     genres: Vec<String>,
 }
 
-#[derive(Debug, Deserialize)]
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct NewRow {
     user: u64,
     movie: u32,
+    #[schema(minimum = 0, maximum = 5)]
     stars: f64,
+    /// Seconds since 1970. Of two rows for the same user and movie, the later one wins.
     time: u64,
 }
 
-/// `GET /v1/movies?title=`: movies by their title; without a title, how many there are.
+#[derive(Serialize, ToSchema)]
+pub(super) struct RatedMovie {
+    id: u32,
+    title: String,
+    year: Option<u16>,
+    genres: Vec<String>,
+    /// Null if the movie has no ratings.
+    average: Option<f64>,
+    ratings: u64,
+    /// The sum of all ratings in hundredths of a star, for exact averages.
+    sum: u64,
+}
+
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+pub(super) enum Found {
+    Movies { found: Vec<RatedMovie>, total: u32 },
+    Counts { movies: u64, rated: u64, ratings: u64 },
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Imported {
+    /// Always true.
+    ok: bool,
+    movies: u32,
+    ratings: u32,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Rating {
+    /// Null if the user has not rated the movie.
+    stars: Option<f64>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Replaced {
+    /// Always true.
+    ok: bool,
+    /// The user's earlier rating; null if there was none.
+    before: Option<f64>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Titles {
+    titles: Vec<String>,
+}
+
+/// Find movies by title, or count them if no title is given.
+///
+/// A title matches exactly, ignoring case, or by containing all the words.
+#[utoipa::path(
+    get, path = "/v1/movies", tag = "movies", operation_id = "findMovies", params(("title" = Option<String>, Query)),
+    responses((status = 200, description = "Movies, or counts.", body = Found)),
+)]
 pub(super) async fn find(
     State(gate): State<Gate>,
     session: Session,
     wanted: Result<Address<Wanted>, QueryRejection>,
-) -> Reply {
+) -> Reply<Found> {
     let Address(wanted) = wanted.map_err(|error| Problem::address(&error))?;
     let Some(title) = wanted.title else {
         return ask(&gate, session, Query::Counts, |answer| match answer {
             Answer::Counts(counts) => {
-                Some(json!({ "movies": counts.movies, "rated": counts.rated, "ratings": counts.ratings }))
+                Some(Found::Counts { movies: counts.movies, rated: counts.rated, ratings: counts.ratings })
             }
             _ => None,
         })
         .await;
     };
     ask(&gate, session, Query::Find(title), |answer| match answer {
-        Answer::Movies { found, total } => {
-            Some(json!({ "found": found.iter().map(shown).collect::<Vec<_>>(), "total": total }))
-        }
+        Answer::Movies { found, total } => Some(Found::Movies { found: found.iter().map(shown).collect(), total }),
         _ => None,
     })
     .await
 }
 
-/// `POST /v1/movies`: takes in movies and ratings.
-pub(super) async fn import(State(gate): State<Gate>, session: Session, body: Body) -> Reply {
+/// Import movies and ratings. The import is idempotent.
+#[utoipa::path(
+    post, path = "/v1/movies", tag = "movies", operation_id = "importMovies", request_body = Data,
+    responses((status = 200, description = "How many were new.", body = Imported), BadBody),
+)]
+pub(super) async fn import(State(gate): State<Gate>, session: Session, body: Body) -> Reply<Imported> {
     let data: Data = parsed(&body)?;
     let movies = data.movies.into_iter().map(|new| {
         let NewMovie { id, title, year, genres } = new;
@@ -100,14 +159,18 @@ pub(super) async fn import(State(gate): State<Gate>, session: Session, body: Bod
     let ratings = data.ratings.into_iter().map(row).collect::<Result<_, Problem>>()?;
     let update = Update::Import { movies: movies.collect(), ratings };
     change(&gate, session, update, |answer| match answer {
-        Answer::Imported { movies, ratings } => Some(json!({ "ok": true, "movies": movies, "ratings": ratings })),
+        Answer::Imported { movies, ratings } => Some(Imported { ok: true, movies, ratings }),
         _ => None,
     })
     .await
 }
 
-/// `GET /v1/movies/{movie}`.
-pub(super) async fn movie(State(gate): State<Gate>, Path(movie): Path<String>, session: Session) -> Reply {
+/// Read a movie and its average rating.
+#[utoipa::path(
+    get, path = "/v1/movies/{movie}", tag = "movies", params(("movie" = u32, Path)),
+    responses((status = 200, description = "The movie.", body = RatedMovie), NotFound),
+)]
+pub(super) async fn movie(State(gate): State<Gate>, Path(movie): Path<String>, session: Session) -> Reply<RatedMovie> {
     let query = Query::Movie(movie_id(&movie)?);
     ask(&gate, session, query, |answer| match answer {
         Answer::Movies { found, .. } => found.first().map(shown),
@@ -116,81 +179,101 @@ pub(super) async fn movie(State(gate): State<Gate>, Path(movie): Path<String>, s
     .await
 }
 
-/// `GET /v1/movies/{movie}/ratings/{user}`.
+/// Read a user's rating of a movie.
+#[utoipa::path(
+    get, path = "/v1/movies/{movie}/ratings/{user}", tag = "movies", operation_id = "viewRating",
+    params(("movie" = u32, Path), ("user" = u64, Path)),
+    responses((status = 200, description = "The rating.", body = Rating), NotFound),
+)]
 pub(super) async fn view(
     State(gate): State<Gate>,
     Path((movie, user)): Path<(String, String)>,
     session: Session,
-) -> Reply {
+) -> Reply<Rating> {
     let query = Query::View { user: user_id(&user)?, movie: movie_id(&movie)? };
     ask(&gate, session, query, |answer| match answer {
-        Answer::Rating(score) => Some(json!({ "stars": score.map(Score::stars) })),
+        Answer::Rating(score) => Some(Rating { stars: score.map(Score::stars) }),
         _ => None,
     })
     .await
 }
 
-/// `PUT /v1/movies/{movie}/ratings/{user}`.
+/// Rate a movie, replacing any earlier rating.
+#[utoipa::path(
+    put, path = "/v1/movies/{movie}/ratings/{user}", tag = "movies",
+    params(("movie" = u32, Path), ("user" = u64, Path)), request_body = NewRating,
+    responses((status = 200, description = "Done.", body = Replaced), NotFound, BadBody),
+)]
 pub(super) async fn rate(
     State(gate): State<Gate>,
     Path((movie, user)): Path<(String, String)>,
     session: Session,
     body: Body,
-) -> Reply {
+) -> Reply<Replaced> {
     let score = score(parsed::<NewRating>(&body)?.stars)?;
     let update = Update::Rate { user: user_id(&user)?, movie: movie_id(&movie)?, score };
     change(&gate, session, update, |answer| match answer {
-        Answer::Rated { before } => Some(json!({ "ok": true, "before": before.map(Score::stars) })),
+        Answer::Rated { before } => Some(Replaced { ok: true, before: before.map(Score::stars) }),
         _ => None,
     })
     .await
 }
 
-/// `DELETE /v1/movies/{movie}/ratings/{user}`.
+/// Delete a rating.
+#[utoipa::path(
+    delete, path = "/v1/movies/{movie}/ratings/{user}", tag = "movies", operation_id = "deleteRating",
+    params(("movie" = u32, Path), ("user" = u64, Path)),
+    responses((status = 200, description = "Done.", body = Replaced), NotFound),
+)]
 pub(super) async fn delete(
     State(gate): State<Gate>,
     Path((movie, user)): Path<(String, String)>,
     session: Session,
-) -> Reply {
+) -> Reply<Replaced> {
     let update = Update::Delete { user: user_id(&user)?, movie: movie_id(&movie)? };
     change(&gate, session, update, |answer| match answer {
-        Answer::Deleted { before } => Some(json!({ "ok": true, "before": before.map(Score::stars) })),
+        Answer::Deleted { before } => Some(Replaced { ok: true, before: before.map(Score::stars) }),
         _ => None,
     })
     .await
 }
 
-/// `GET /v1/titles?prefix=`: titles that begin so.
+/// List the titles that have a prefix, ignoring case.
+#[utoipa::path(
+    get, path = "/v1/titles", tag = "movies",
+    params(("prefix" = Option<String>, Query), ("most" = Option<u32>, Query, description = "20 by default.")),
+    responses((status = 200, description = "Titles with their years.", body = Titles)),
+)]
 pub(super) async fn titles(
     State(gate): State<Gate>,
     session: Session,
     wanted: Result<Address<Wanted>, QueryRejection>,
-) -> Reply {
+) -> Reply<Titles> {
     const USUAL: u32 = 20;
     let Address(wanted) = wanted.map_err(|error| Problem::address(&error))?;
     let query = Query::Titles { prefix: wanted.prefix.unwrap_or_default(), most: wanted.most.unwrap_or(USUAL) };
     ask(&gate, session, query, |answer| match answer {
-        Answer::Titles(titles) => Some(json!({ "titles": titles })),
+        Answer::Titles(titles) => Some(Titles { titles }),
         _ => None,
     })
     .await
 }
 
-async fn ask(gate: &Gate, session: Session, query: Query, shape: impl FnOnce(Answer) -> Option<Value>) -> Reply {
+async fn ask<T>(gate: &Gate, session: Session, query: Query, shape: impl FnOnce(Answer) -> Option<T>) -> Reply<T> {
     let (token, answer) = session.query(gate, BundleQuery::Ratings(query)).await?;
     reply(token, answer, shape)
 }
 
-async fn change(gate: &Gate, session: Session, update: Update, shape: impl FnOnce(Answer) -> Option<Value>) -> Reply {
+async fn change<T>(gate: &Gate, session: Session, update: Update, shape: impl FnOnce(Answer) -> Option<T>) -> Reply<T> {
     let (token, answer) = session.update(gate, BundleUpdate::Ratings(update)).await?;
     reply(token, answer, shape)
 }
 
-fn reply(
+fn reply<T>(
     token: rumormill_store_protocol::Token,
     answer: BundleAnswer,
-    shape: impl FnOnce(Answer) -> Option<Value>,
-) -> Reply {
+    shape: impl FnOnce(Answer) -> Option<T>,
+) -> Reply<T> {
     match answer {
         BundleAnswer::Ratings(Answer::UnknownMovie) => {
             Err(Problem::not_found("no such movie; GET /v1/movies?title=... finds them"))
@@ -202,16 +285,9 @@ fn reply(
     }
 }
 
-fn shown((movie, average): &(Movie, Average)) -> Value {
-    json!({
-        "id": movie.id.0,
-        "title": movie.title,
-        "year": movie.year,
-        "genres": movie.genres,
-        "average": average.stars(),
-        "ratings": average.count,
-        "sum": average.sum,
-    })
+fn shown((movie, average): &(Movie, Average)) -> RatedMovie {
+    let Movie { id, title, year, genres } = movie.clone();
+    RatedMovie { id: id.0, title, year, genres, average: average.stars(), ratings: average.count, sum: average.sum }
 }
 
 fn movie_id(text: &str) -> Result<MovieId, Problem> {

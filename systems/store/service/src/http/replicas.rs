@@ -6,18 +6,80 @@ use axum::Json;
 use axum::body::Bytes as Body;
 use axum::extract::{Path, State};
 use rumormill_store_protocol::{Errand, Service};
-use serde::Deserialize;
-use serde_json::{Value, json};
+use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa::openapi::ObjectBuilder;
 
+use super::failure::{BadBody, NotFound, Unreachable};
 use super::gate::{Gate, Line, Told};
 use super::kv::parsed;
 use rumormill_service::problem::Problem;
 
-/// What a replica shall be.
-#[derive(Debug, Deserialize)]
+/// Whether a replica is to serve calls.
+#[derive(Debug, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 struct NewService {
+    #[schema(schema_with = service_schema)]
     service: Service,
+}
+
+fn service_schema() -> ObjectBuilder {
+    rumormill_service::openapi::one_of(&["online", "offline", "overloaded"])
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct Replicas {
+    replicas: Vec<Replica>,
+}
+
+/// The status of a replica or spare.
+#[derive(Serialize, ToSchema)]
+#[serde(untagged)]
+pub(super) enum Replica {
+    Reached(ReachedReplica),
+    Unreached(UnreachedReplica),
+}
+
+/// A replica that did not respond within two seconds.
+#[derive(Serialize, ToSchema)]
+#[serde(deny_unknown_fields)]
+pub(super) struct UnreachedReplica {
+    replica: u32,
+    /// Always false.
+    reached: bool,
+    /// Null if no replica was reached.
+    member: Option<bool>,
+}
+
+#[derive(Serialize, ToSchema)]
+pub(super) struct ReachedReplica {
+    replica: u32,
+    /// Always true.
+    reached: bool,
+    /// Its response time in milliseconds.
+    after_ms: f64,
+    /// A spare is not a member until it is added.
+    member: Option<bool>,
+    /// It accepts no calls: it is not a member, or it lost its disk and has not caught up yet.
+    fenced: bool,
+    /// It accepts no calls: it has not reached the primary for a whole lease, so it may have been evicted.
+    out_of_touch: bool,
+    /// It accepts no calls for a moment, while an immediate call is being ordered.
+    stopped: bool,
+    /// The number of membership changes that it knows of.
+    version: u64,
+    #[schema(schema_with = service_schema)]
+    service: Service,
+    /// The entries of its vector clocks.
+    lines: Vec<Line>,
+    log: u64,
+    sessions: u64,
+    waiting: u64,
+    gossip_sent: u64,
+    gossip_received: u64,
+    executed: u64,
+    queries: u64,
+    primary: Option<u32>,
 }
 
 /// What one of them said, if it was reached, and how long after the question.
@@ -57,30 +119,47 @@ pub(super) fn newest_members(all: &[Answered]) -> Option<&[u32]> {
     reached.max_by_key(|told| (told.status.version, !told.status.fenced)).map(|told| &told.members[..])
 }
 
-/// `GET /v1/replicas`: all of them; one that does not answer is `reached: false`.
-pub(super) async fn all(State(gate): State<Gate>) -> Json<Value> {
+/// Get the status of every replica and spare.
+#[utoipa::path(
+    get, path = "/v1/replicas", tag = "server", operation_id = "replicas",
+    responses((status = 200, description = "All replicas and spares.", body = Replicas)),
+)]
+pub(super) async fn all(State(gate): State<Gate>) -> Json<Replicas> {
     let all = ask_all(&gate).await;
     let members = newest_members(&all);
     let rows = all.iter().map(|one| shown(one, members.map(|members| members.contains(&one.number))));
-    Json(json!({ "replicas": rows.collect::<Vec<_>>() }))
+    Json(Replicas { replicas: rows.collect() })
 }
 
-/// `PUT /v1/replicas/{replica}/service`: has it answer calls, or not.
+/// Set whether a replica serves calls. It gossips in any case.
+#[utoipa::path(
+    put, path = "/v1/replicas/{replica}/service", tag = "server", operation_id = "switchReplica",
+    params(("replica" = u32, Path, minimum = 1, description = "The replica's number.")), request_body = NewService,
+    responses(
+        (status = 200, description = "Done; the replica's status.", body = Replica),
+        BadBody, NotFound, Unreachable,
+    ),
+)]
 pub(super) async fn switch(
     State(gate): State<Gate>,
     Path(replica): Path<String>,
     body: Body,
-) -> Result<Json<Value>, Problem> {
+) -> Result<Json<Replica>, Problem> {
     let NewService { service } = parsed(&body)?;
     errand(&gate, &replica, Errand::Switch(service)).await
 }
 
-/// `POST /v1/replicas/{replica}/gossip`: has it tell the others the news now.
-pub(super) async fn gossip(State(gate): State<Gate>, Path(replica): Path<String>) -> Result<Json<Value>, Problem> {
+/// Make a replica gossip now.
+#[utoipa::path(
+    post, path = "/v1/replicas/{replica}/gossip", tag = "server",
+    params(("replica" = u32, Path, minimum = 1, description = "The replica's number.")),
+    responses((status = 200, description = "Done; the replica's status.", body = Replica), NotFound, Unreachable),
+)]
+pub(super) async fn gossip(State(gate): State<Gate>, Path(replica): Path<String>) -> Result<Json<Replica>, Problem> {
     errand(&gate, &replica, Errand::Gossip).await
 }
 
-async fn errand(gate: &Gate, replica: &str, errand: Errand) -> Result<Json<Value>, Problem> {
+async fn errand(gate: &Gate, replica: &str, errand: Errand) -> Result<Json<Replica>, Problem> {
     let number = number(gate, replica)?;
     let answered = ask(gate, number, errand).await;
     let members = answered.told.as_ref().map(|told| &told.members).ok_or_else(|| super::failure::unreached(number))?;
@@ -96,39 +175,30 @@ pub(super) fn number(gate: &Gate, text: &str) -> Result<u32, Problem> {
     })
 }
 
-/// A row for a client. `is_member`, if anybody knows.
-pub(super) fn shown(Answered { number, told, after }: &Answered, is_member: Option<bool>) -> Value {
+/// A replica's status for a client. `member` is `None` if no replica could say.
+pub(super) fn shown(&Answered { number: replica, ref told, after }: &Answered, member: Option<bool>) -> Replica {
     let Some(Told { status, lines, primary, .. }) = told else {
-        return json!({ "replica": number, "reached": false, "member": is_member });
+        return Replica::Unreached(UnreachedReplica { replica, reached: false, member });
     };
-    let line = |line: &Line| {
-        json!({
-            "replica": line.replica,
-            "forced": line.is_forced,
-            "incarnation": line.incarnation,
-            "held": line.held,
-            "executed": line.executed,
-        })
-    };
-    json!({
-        "replica": number,
-        "reached": true,
-        "after_ms": after.as_micros() as f64 / 1e3,
-        "member": is_member,
-        "fenced": status.fenced,
-        "out_of_touch": status.out_of_touch,
-        "stopped": status.stopped,
-        "version": status.version,
-        "service": status.service,
-        "lines": lines.iter().map(line).collect::<Vec<_>>(),
-        "log": status.log,
-        "sessions": status.calls,
-        "waiting": status.waiting,
-        "gossip_sent": status.gossip_sent,
-        "gossip_received": status.gossip_received,
-        "executed": status.executed,
-        "queries": status.queries,
-        "primary": primary,
+    Replica::Reached(ReachedReplica {
+        replica,
+        reached: true,
+        after_ms: after.as_micros() as f64 / 1e3,
+        member,
+        fenced: status.fenced,
+        out_of_touch: status.out_of_touch,
+        stopped: status.stopped,
+        version: status.version,
+        service: status.service,
+        lines: lines.clone(),
+        log: status.log,
+        sessions: status.calls,
+        waiting: status.waiting,
+        gossip_sent: status.gossip_sent,
+        gossip_received: status.gossip_received,
+        executed: status.executed,
+        queries: status.queries,
+        primary: *primary,
     })
 }
 

@@ -9,10 +9,16 @@ use axum::response::{IntoResponse, IntoResponseParts, Response, ResponseParts};
 use rumormill_store_protocol::apps::bundle::{Answer as BundleAnswer, Query as BundleQuery, Update as BundleUpdate};
 use rumormill_store_protocol::{Op, Order, Token};
 use serde::Deserialize;
+use utoipa::openapi::header::HeaderBuilder;
+use utoipa::openapi::path::{ParameterBuilder, ParameterIn};
+use utoipa::openapi::{ObjectBuilder, OpenApi, RefOr};
+use utoipa::{IntoParams, IntoResponses as _, PartialSchema as _};
 
+use super::failure::CallFailed;
 use super::gate::Gate;
 use crate::desk::Manner;
 use crate::random;
+use rumormill_service::openapi;
 use rumormill_service::problem::Problem;
 
 /// The header that carries the session token, in both directions.
@@ -32,12 +38,46 @@ pub(super) struct Session {
     patience: Duration,
 }
 
-/// What the address may say about it.
-#[derive(Debug, Default, Deserialize)]
+/// The query parameters of every call.
+#[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default)]
+#[into_params(parameter_in = Query)]
 struct Wishes {
+    #[param(schema_with = order_schema)]
     order: Option<String>,
+    /// The timeout in milliseconds, retries included. With 0, each replica is tried once.
+    #[param(maximum = 60000, default = 10000)]
     patience_ms: Option<u64>,
+}
+
+fn order_schema() -> ObjectBuilder {
+    openapi::one_of(&["causal", "forced", "immediate"]).default(Some("causal".into())).description(Some(
+        "causal: ordered after everything that the session has seen. forced: in addition, forced updates are totally \
+         ordered; needs a majority of the replicas, and queries stay causal. immediate: ordered after every call that \
+         completed before it, in any session, and before every call that begins after it completes; needs all replicas.",
+    ))
+}
+
+/// Adds the session's parameters, response header and errors to every operation of this document.
+pub(super) fn describe(document: &mut OpenApi) {
+    const NAME: &str = "Rumormill-Session";
+    let sent = ParameterBuilder::new().name(NAME).parameter_in(ParameterIn::Header).schema(Some(String::schema()));
+    let sent = sent.description(Some("The session token from the previous response.")).build();
+    let returned = HeaderBuilder::new().description(Some("The session token after this call.")).build();
+    for query in document.paths.paths.values_mut().filter_map(|item| item.get.as_mut()) {
+        let description = "The response exceeds 2 MiB; request less at once, such as single fields or members.";
+        query.responses.responses.extend([openapi::error(422, description)]);
+    }
+    for (_, operation) in openapi::operations(document) {
+        let parameters = operation.parameters.get_or_insert_default();
+        parameters.push(sent.clone());
+        parameters.extend(Wishes::into_params(|| None));
+        let responses = &mut operation.responses.responses;
+        responses.extend(CallFailed::responses());
+        if let Some(RefOr::T(success)) = responses.get_mut("200") {
+            success.headers.insert(NAME.into(), returned.clone());
+        }
+    }
 }
 
 impl<S: Send + Sync> FromRequestParts<S> for Session {

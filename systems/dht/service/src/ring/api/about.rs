@@ -8,8 +8,11 @@ use axum::extract::{Path, Query as Address, State};
 use rumormill_dht_protocol::dht::{self, HELD_MAX, Value};
 use rumormill_dht_protocol::ring::{Id, IdError};
 use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 
 use super::Served;
+use super::keys::KEY_PARAMETER;
+use super::trouble::{BadHash, Unavailable};
 use crate::ring::{Contact, Place, key_of};
 use rumormill_service::problem::Problem;
 
@@ -30,87 +33,99 @@ pub(super) mod digits {
 }
 
 /// A node of the ring.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Member {
-    /// Its place on the circle.
+    /// Its identifier on the ring.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub id: Id,
-    /// Where it can be reached, if that is known, and the key that it proves there.
+    /// `KEY@HOST:PORT`: its public key and the address at which other nodes reach it, if known.
+    #[schema(value_type = Option<String>)]
     pub contact: Option<Contact>,
 }
 
-/// The node that is asked: `GET /v1/ring`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The status of the node that responds: `GET /v1/ring`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct About {
-    /// Its process.
+    /// Its process id.
     pub pid: u32,
-    /// Its place on the circle.
+    /// Its identifier on the ring.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub id: Id,
-    /// What others need to join by it.
+    /// `KEY@HOST:PORT`: its public key and the address at which other nodes reach it.
+    #[schema(value_type = String)]
     pub contact: Contact,
-    /// Where it speaks HTTP.
+    /// Its HTTP address.
+    #[schema(value_type = String)]
     pub http: SocketAddr,
-    /// Is it a member of a ring?
+    /// Whether it has joined a ring.
     pub is_member: bool,
-    /// Who is before it; none when it is alone.
+    /// Its predecessor; none if it is alone.
     pub predecessor: Option<Member>,
-    /// Those after it, the nearest first.
+    /// Its successor list, nearest first.
     pub successors: Vec<Member>,
-    /// Does its ring let in only who was invited?
+    /// Whether its ring admits only invited nodes.
     pub is_closed: bool,
-    /// So many nodes hold each key.
+    /// Replication factor: the number of nodes that store each key.
+    #[doc(alias = "replication_factor")]
     pub copies: usize,
-    /// Keys that it holds, also deleted ones that it remembers.
+    /// The number of keys that it stores, tombstones included.
     pub keys: usize,
-    /// Bytes of all values that it holds.
+    /// The total size of its values.
     pub bytes: u64,
-    /// Calls that it sees to at the moment.
+    /// The number of calls in flight.
     pub calls: usize,
 }
 
 /// All nodes of the ring: `GET /v1/peers`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Peers {
-    /// In the order of the circle, from the one that was asked on.
+    /// In ring order, starting with the node that responds.
     pub peers: Vec<Member>,
 }
 
-/// Who has a key: `GET /v1/lookup/{key}`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The preference list of a key: `GET /v1/lookup/{key}`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Owners {
-    /// The key's place on the circle.
+    /// The key's identifier on the ring.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub key: Id,
-    /// Its owner, and the nodes after it that keep copies.
+    /// Its owner, then the successors that store replicas.
     pub owners: Vec<Member>,
 }
 
-/// What the node that is asked holds: `GET /v1/held`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A page of the node's own storage: `GET /v1/held`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Held {
-    /// The keys, at most 256 of them.
+    /// At most 256 keys.
+    #[schema(max_items = 256)]
     pub held: Vec<HeldKey>,
-    /// Where to go on, with `?after=`; none when these were the last ones.
+    /// The `after` parameter of the next page; none after the last page.
     pub next: Option<String>,
 }
 
-/// What a node holds of a key.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// What a node stores under a key.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct HeldKey {
-    /// The key's place on the circle.
+    /// The key's identifier on the ring.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub key: Id,
-    /// Its values: short ones as text, of long ones the hash.
+    /// Its values: short ones as text, long ones as their hash.
     pub values: Vec<String>,
-    /// The length of a block that has this hash: a piece of a long value.
+    /// The length of the block of a long value that has this hash, if there is one.
     pub block: Option<usize>,
 }
 
-/// Where to begin.
-#[derive(Debug, Default, Deserialize)]
+/// Selects a page of keys.
+#[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default)]
+#[into_params(parameter_in = Query)]
 pub(super) struct After {
+    /// Start after this key.
+    #[param(pattern = "^[0-9a-f]{64}$")]
     after: Option<String>,
 }
 
@@ -120,7 +135,11 @@ impl From<Place> for Member {
     }
 }
 
-/// `GET /v1/ring`.
+/// Get this node's status and neighbors.
+#[utoipa::path(
+    get, path = "/v1/ring", tag = "ring",
+    responses((status = 200, description = "The node.", body = About), Unavailable),
+)]
 pub(super) async fn ring(State(Served { node, http }): State<Served>) -> Reply<About> {
     let status = node.status().await?;
     let mut next = node.places(&status.successors).await?.into_iter().map(Member::from);
@@ -141,20 +160,32 @@ pub(super) async fn ring(State(Served { node, http }): State<Served>) -> Reply<A
     }))
 }
 
-/// `GET /v1/peers`.
+/// List all nodes of the ring.
+#[utoipa::path(
+    get, path = "/v1/peers", tag = "ring",
+    responses((status = 200, description = "The nodes.", body = Peers), Unavailable),
+)]
 pub(super) async fn peers(State(Served { node, .. }): State<Served>) -> Reply<Peers> {
     let peers = node.peers().await?.into_iter().map(Member::from).collect();
     Ok(Json(Peers { peers }))
 }
 
-/// `GET /v1/lookup/{key}`.
+/// Find the nodes that store a key.
+#[utoipa::path(
+    get, path = "/v1/lookup/{key}", tag = "ring", params(("key" = String, Path, description = KEY_PARAMETER)),
+    responses((status = 200, description = "The preference list.", body = Owners), Unavailable),
+)]
 pub(super) async fn lookup(State(Served { node, .. }): State<Served>, Path(key): Path<String>) -> Reply<Owners> {
     let key = key_of(&key);
     let owners = node.lookup(key).await?.into_iter().take(node.copies()).map(Member::from).collect();
     Ok(Json(Owners { key, owners }))
 }
 
-/// `GET /v1/held`.
+/// List the keys that this node stores.
+#[utoipa::path(
+    get, path = "/v1/held", tag = "ring", params(After),
+    responses((status = 200, description = "A page of keys.", body = Held), BadHash, Unavailable),
+)]
 pub(super) async fn held(
     State(Served { node, .. }): State<Served>,
     after: Result<Address<After>, QueryRejection>,

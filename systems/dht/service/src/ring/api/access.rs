@@ -11,39 +11,54 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use rumormill_net::{PeerKey, Right};
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa::openapi::ObjectBuilder;
 
 use super::Served;
+use super::trouble::{NotInvited, NotRevoked, Unavailable};
 use crate::ring::{Invitation, Node};
 use rumormill_service::problem::Problem;
 
-/// What an invitation is to allow: `POST /v1/invitations`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A request for an invitation: `POST /v1/invitations`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Wanted {
-    /// What the guest may do.
+    /// The permission to grant.
+    #[schema(schema_with = right_schema)]
     pub right: Right,
-    /// For how many seconds from now on.
+    /// How many seconds the invitation is valid.
     pub seconds: u64,
 }
 
-/// An invitation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An invitation. Anyone who has it can use it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Invited {
-    /// The text that lets whoever has it in.
+    /// The text for `rumormill ring node --join`, or for use as a bearer token.
     pub invitation: String,
-    /// Its own key, to take it back by.
+    /// The key by which to revoke the invitation.
+    #[schema(pattern = "^[0-9a-f]{64}$")]
     pub key: String,
 }
 
-/// Who is not wanted any more: `POST /v1/revocations`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A revocation: `POST /v1/revocations`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
 pub struct Unwanted {
-    /// The key of a node, or of an invitation.
+    /// The key of a node, or of an invitation and so of every node that joined with it.
+    #[schema(pattern = "^[0-9a-f]{64}$")]
     pub key: String,
 }
 
-/// `POST /v1/invitations`.
+fn right_schema() -> ObjectBuilder {
+    let description = "write includes read, and allows a node to store values; admin also allows inviting others.";
+    rumormill_service::openapi::one_of(&["read", "write", "admin"]).description(Some(description))
+}
+
+/// Create an invitation.
+#[utoipa::path(
+    post, path = "/v1/invitations", tag = "access", request_body = Wanted,
+    responses((status = 200, description = "The invitation.", body = Invited), NotInvited),
+)]
 pub(super) async fn invite(
     State(Served { node, .. }): State<Served>,
     wanted: Result<Json<Wanted>, JsonRejection>,
@@ -53,7 +68,14 @@ pub(super) async fn invite(
     Ok(Json(Invited { invitation: invitation.to_string(), key: invitation.right.key().to_string() }))
 }
 
-/// `POST /v1/revocations`.
+/// Revoke an invitation or a node.
+#[utoipa::path(
+    post, path = "/v1/revocations", tag = "access", request_body = Unwanted,
+    responses(
+        (status = 204, description = "Other nodes learn of it within about ten seconds."),
+        NotRevoked, Unavailable,
+    ),
+)]
 pub(super) async fn revoke(
     State(Served { node, .. }): State<Served>,
     unwanted: Result<Json<Unwanted>, JsonRejection>,

@@ -15,9 +15,11 @@ use rumormill_dht_protocol::dht::{Content, VALUE_MAX, Value};
 use rumormill_dht_protocol::ring::Id;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
+use utoipa::{IntoParams, ToSchema};
 
 use super::Served;
 use super::about::digits;
+use super::trouble::{Absent, BadRead, BadUpload, Unavailable};
 use crate::ring::{Node, Reading, Stored, key_of};
 use rumormill_service::BODY_WITHIN;
 use rumormill_service::problem::Problem;
@@ -31,20 +33,35 @@ pub const KIND: &str = "rumormill-kind";
 /// The header with the number of values that stand beside each other, written by some who did not know of each other's.
 const VALUES: &str = "rumormill-values";
 
-/// What was written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// Describes the path parameter `key`.
+pub(super) const KEY_PARAMETER: &str =
+    "A name, or 64 hexadecimal digits: an identifier on the ring, or a value's hash.";
+
+/// Describes the path parameter `name`.
+const NAME_PARAMETER: &str =
+    "The key is derived from this name and the node's public key, so a reader knows who wrote the value.";
+
+/// Raw bytes.
+#[derive(ToSchema)]
+#[schema(value_type = String, format = Binary)]
+pub(super) struct Binary(());
+
+/// The result of a write.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Written {
-    /// The key's place on the circle.
+    /// The key's identifier on the ring.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub key: Id,
     /// The hash that verifies the value.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub hash: Id,
-    /// Its length.
+    /// The value's length.
     pub bytes: u64,
-    /// Pieces in which it is kept.
+    /// The number of blocks in which it is stored.
     pub pieces: u64,
-    /// How many of them were there already.
+    /// How many of those blocks were already stored.
     pub found: u64,
 }
 
@@ -56,16 +73,21 @@ impl Written {
     }
 }
 
-/// Which value is wanted, and from where on.
-#[derive(Debug, Default, Deserialize)]
+/// Selects a value, and the offset to read from.
+#[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default)]
+#[into_params(parameter_in = Query)]
 pub(super) struct Part {
+    /// Skip this many bytes.
+    #[param(default = 0)]
     from: u64,
+    /// Which of several concurrently written values to read, from 0.
+    #[param(default = 0)]
     nth: usize,
 }
 
-/// What a value is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+/// The type of a value: `file` by default. A directory is a list of names and hashes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
 enum Sort {
     #[default]
@@ -73,10 +95,12 @@ enum Sort {
     Directory,
 }
 
-/// What is said of a value that comes.
-#[derive(Debug, Default, Deserialize)]
+/// The query parameters of an upload.
+#[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default)]
+#[into_params(parameter_in = Query)]
 pub(super) struct Nature {
+    #[param(inline)]
     kind: Sort,
 }
 
@@ -87,7 +111,21 @@ impl Nature {
     }
 }
 
-/// `GET /v1/keys/{key}`.
+/// Read a value.
+///
+/// A long value is streamed as it is assembled. If a block is unavailable, the body ends short of its Content-Length;
+/// resume with `from`.
+#[utoipa::path(
+    get, path = "/v1/keys/{key}", tag = "keys", params(("key" = String, Path, description = KEY_PARAMETER), Part),
+    responses(
+        (status = 200, description = "The value.", body = Binary, content_type = "application/octet-stream", headers(
+            ("rumormill-hash" = String, description = "The hash that verifies the whole value: 64 hexadecimal digits."),
+            ("rumormill-kind" = String, description = "`file` or `directory`."),
+            ("rumormill-values" = u64, description = "The number of values; more than 1 after concurrent writes."),
+        )),
+        Absent, BadRead, Unavailable,
+    ),
+)]
 pub(super) async fn read(
     State(Served { node, .. }): State<Served>,
     Path(name): Path<String>,
@@ -147,7 +185,15 @@ fn blocks(reading: Reading) -> impl Stream<Item = io::Result<Bytes>> + Send {
     })
 }
 
-/// `PUT /v1/keys/{key}`.
+/// Write a value, replacing any earlier one.
+#[utoipa::path(
+    put, path = "/v1/keys/{key}", tag = "keys", params(("key" = String, Path, description = KEY_PARAMETER), Nature),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses(
+        (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
+        BadUpload, Unavailable,
+    ),
+)]
 pub(super) async fn write(
     State(Served { node, .. }): State<Served>,
     Path(name): Path<String>,
@@ -157,7 +203,15 @@ pub(super) async fn write(
     keep(&node, Under::Key(key_of(&name)), nature, body).await
 }
 
-/// `PUT /v1/own/{name}`: as a write, where only this node can.
+/// Write a signed value, under a key that only this node can write.
+#[utoipa::path(
+    put, path = "/v1/own/{name}", tag = "keys", params(("name" = String, Path, description = NAME_PARAMETER), Nature),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses(
+        (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
+        BadUpload, Unavailable,
+    ),
+)]
 pub(super) async fn sign(
     State(Served { node, .. }): State<Served>,
     Path(name): Path<String>,
@@ -167,7 +221,11 @@ pub(super) async fn sign(
     keep(&node, Under::Name(Id::of(name.as_bytes())), nature, body).await
 }
 
-/// `DELETE /v1/own/{name}`.
+/// Delete a signed value.
+#[utoipa::path(
+    delete, path = "/v1/own/{name}", tag = "keys", params(("name" = String, Path, description = NAME_PARAMETER)),
+    responses((status = 204, description = "Deleted."), Unavailable),
+)]
 pub(super) async fn unsign(
     State(Served { node, .. }): State<Served>,
     Path(name): Path<String>,
@@ -176,7 +234,15 @@ pub(super) async fn unsign(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `POST /v1/keys`: as a write, under the value's own hash.
+/// Write a value under its own hash.
+#[utoipa::path(
+    post, path = "/v1/keys", tag = "keys", params(Nature),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses(
+        (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
+        BadUpload, Unavailable,
+    ),
+)]
 pub(super) async fn add(
     State(Served { node, .. }): State<Served>,
     nature: Result<Address<Nature>, QueryRejection>,
@@ -185,7 +251,13 @@ pub(super) async fn add(
     keep(&node, Under::Hash, nature, body).await
 }
 
-/// `DELETE /v1/keys/{key}`. Blocks of a long value stay: others may count on them.
+/// Delete a value.
+///
+/// The blocks of a long value remain, because other values may share them.
+#[utoipa::path(
+    delete, path = "/v1/keys/{key}", tag = "keys", params(("key" = String, Path, description = KEY_PARAMETER)),
+    responses((status = 204, description = "Deleted."), Absent, Unavailable),
+)]
 pub(super) async fn delete(
     State(Served { node, .. }): State<Served>,
     Path(name): Path<String>,

@@ -1,4 +1,4 @@
-//! A node over HTTP: values as they are, and JSON about the ring. Described in `openapi.json`.
+//! A node over HTTP: values as they are, and JSON about the ring.
 
 mod about;
 mod access;
@@ -8,25 +8,21 @@ mod trouble;
 
 use std::net::SocketAddr;
 
-use axum::http::header::CONTENT_TYPE;
-use axum::response::IntoResponse;
-use axum::routing::{get, post, put};
 use axum::{Json, Router, middleware};
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
+use utoipa_axum::router::OpenApiRouter;
+use utoipa_axum::routes;
 
 use super::Node;
 use rumormill_service::problem::Problem;
-use rumormill_service::{connections, middleware as guard};
+use rumormill_service::{connections, middleware as guard, openapi};
 
 pub use about::{About, Held, HeldKey, Member, Owners, Peers};
 pub use access::{Invited, Unwanted, Wanted};
 pub use keys::{HASH, KIND, Written};
 pub use shared::{AllShared, Sharing};
-
-/// The description of all that can be asked, which a test holds to what is served.
-const OPENAPI: &str = include_str!("openapi.json");
 
 /// A node that other programs can use over HTTP, for as long as this lives.
 pub struct Api {
@@ -71,21 +67,34 @@ impl Drop for Api {
     }
 }
 
+fn routes() -> OpenApiRouter<Served> {
+    let description = "A node of a distributed hash table. Any node accepts and returns any value, whichever nodes store \
+        it. Values are raw bytes of any length. Any client that reaches this address can read and write everything, \
+        unless the ring is closed: then clients on other machines must send an invitation that grants the request.";
+    let tags = [
+        ("ring", "The nodes, and which keys each stores."),
+        ("keys", "Values."),
+        ("sharing", "Content that nodes download from each other without storing it in the ring."),
+        ("access", "Admission to a closed ring."),
+    ];
+    openapi::api("Rumormill ring", description, &tags)
+        .routes(routes!(index))
+        .routes(routes!(about::ring))
+        .routes(routes!(about::peers))
+        .routes(routes!(about::lookup))
+        .routes(routes!(about::held))
+        .routes(routes!(keys::add))
+        .routes(routes!(keys::read, keys::write, keys::delete))
+        .routes(routes!(keys::sign, keys::unsign))
+        .routes(routes!(shared::all, shared::keep))
+        .routes(routes!(shared::share, shared::unshare))
+        .routes(routes!(access::invite))
+        .routes(routes!(access::revoke))
+}
+
 fn router(served: Served) -> Router {
-    Router::new()
-        .route("/", get(index))
-        .route("/openapi.json", get(openapi))
-        .route("/v1/ring", get(about::ring))
-        .route("/v1/peers", get(about::peers))
-        .route("/v1/lookup/{key}", get(about::lookup))
-        .route("/v1/held", get(about::held))
-        .route("/v1/keys", post(keys::add))
-        .route("/v1/keys/{key}", get(keys::read).put(keys::write).delete(keys::delete))
-        .route("/v1/own/{name}", put(keys::sign).delete(keys::unsign))
-        .route("/v1/shared", get(shared::all).post(shared::keep))
-        .route("/v1/shared/{hash}", put(shared::share).delete(shared::unshare))
-        .route("/v1/invitations", post(access::invite))
-        .route("/v1/revocations", post(access::revoke))
+    openapi::finish(routes())
+        .0
         .fallback(|| async {
             Problem::not_found("there is nothing at this address; GET /openapi.json lists what there is")
         })
@@ -95,7 +104,11 @@ fn router(served: Served) -> Router {
         .with_state(served)
 }
 
-/// `GET /`: what this is.
+/// Get the server's name, version and entry points.
+#[utoipa::path(
+    get, path = "/", tag = "server",
+    responses((status = 200, description = "Names and paths.", body = Object)),
+)]
 async fn index() -> Json<Value> {
     Json(json!({
         "name": "rumormill ring",
@@ -106,15 +119,26 @@ async fn index() -> Json<Value> {
     }))
 }
 
-/// `GET /openapi.json`.
-async fn openapi() -> impl IntoResponse {
-    ([(CONTENT_TYPE, "application/json")], OPENAPI)
-}
-
 #[cfg(test)]
 mod tests {
     #[test]
-    fn what_is_served_is_what_is_described() {
-        rumormill_test_kit::is_described(include_str!("mod.rs"), super::OPENAPI);
+    fn the_openapi_document_lists_every_route() {
+        let (_, document) = rumormill_service::openapi::finish(super::routes());
+        let expected = [
+            ("/", "get"),
+            ("/openapi.json", "get"),
+            ("/v1/ring", "get"),
+            ("/v1/peers", "get"),
+            ("/v1/lookup/{key}", "get"),
+            ("/v1/held", "get"),
+            ("/v1/keys", "post"),
+            ("/v1/keys/{key}", "get put delete"),
+            ("/v1/own/{name}", "put delete"),
+            ("/v1/shared", "get post"),
+            ("/v1/shared/{hash}", "put delete"),
+            ("/v1/invitations", "post"),
+            ("/v1/revocations", "post"),
+        ];
+        rumormill_test_kit::assert_openapi(&document, &expected);
     }
 }

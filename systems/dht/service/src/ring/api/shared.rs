@@ -7,39 +7,43 @@ use axum::extract::{Path, Query as Address, State};
 use axum::http::StatusCode;
 use rumormill_dht_protocol::ring::{Id, IdError};
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
 
 use super::Served;
 use super::about::digits;
-use super::keys::{Nature, Written, next};
+use super::keys::{Binary, Nature, Written, next};
+use super::trouble::{BadHash, BadUpload, NotShared};
 use crate::ring::Shared;
 use rumormill_service::problem::Problem;
 
-/// How far a content is that the node shares.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// The download progress of shared content.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Sharing {
-    /// The hash that verifies all of it.
+    /// The root hash, which verifies all of the content.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub hash: Id,
-    /// Files and folders that are here.
+    /// The number of files and folders that the node has.
     pub contents: u32,
-    /// Of so many that are known.
+    /// The number of files and folders known so far.
     pub of: u32,
-    /// Bytes that are here, about.
+    /// Approximately how many bytes the node has.
     pub here: u64,
-    /// Of so many; 0 as long as that is not known.
+    /// The total size; 0 while it is unknown.
     pub bytes: u64,
-    /// Nodes from which more is coming.
+    /// The number of nodes that it is downloading from.
     pub from: u32,
-    /// Is all of it here?
+    /// Whether the node has all of it.
     pub is_complete: bool,
-    /// Why it cannot be had.
+    /// Error: why the content cannot be downloaded.
+    #[doc(alias = "error")]
     pub trouble: Option<String>,
 }
 
-/// All that the node shares: `GET /v1/shared`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// All content that the node shares: `GET /v1/shared`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct AllShared {
-    /// In the order of their hashes.
+    /// Sorted by hash.
     pub shared: Vec<Sharing>,
 }
 
@@ -54,12 +58,23 @@ fn hash(text: &str) -> Result<Id, Problem> {
     text.parse().map_err(|error: IdError| Problem::bad("hash", error.to_string()))
 }
 
-/// `GET /v1/shared`.
+/// List the content that this node shares, with its progress.
+#[utoipa::path(
+    get, path = "/v1/shared", tag = "sharing", operation_id = "shared",
+    responses((status = 200, description = "The content.", body = AllShared)),
+)]
 pub(super) async fn all(State(Served { node, .. }): State<Served>) -> Json<AllShared> {
     Json(AllShared { shared: node.shared().into_iter().map(Sharing::from).collect() })
 }
 
-/// `POST /v1/shared`: keeps a content here. It is offered when its hash, or that of a folder with it, is shared.
+/// Store content on this node only.
+///
+/// It is offered to other nodes once its hash, or that of a folder containing it, is shared.
+#[utoipa::path(
+    post, path = "/v1/shared", tag = "sharing", params(Nature),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses((status = 200, description = "The content is on this node's disk.", body = Written), BadUpload),
+)]
 pub(super) async fn keep(
     State(Served { node, .. }): State<Served>,
     nature: Result<Address<Nature>, QueryRejection>,
@@ -73,7 +88,15 @@ pub(super) async fn keep(
     Ok(Json(Written::of(writing.finish().await?)))
 }
 
-/// `PUT /v1/shared/{hash}`.
+/// Download content from the nodes that share it, and share it.
+///
+/// Blocks that the node has are not downloaded again, and a download resumes after a restart. `GET /v1/shared` reports
+/// its progress.
+#[utoipa::path(
+    put, path = "/v1/shared/{hash}", tag = "sharing",
+    params(("hash" = String, Path, description = "The root hash: 64 hexadecimal digits.")),
+    responses((status = 200, description = "The download has begun.", body = Sharing), BadHash),
+)]
 pub(super) async fn share(
     State(Served { node, .. }): State<Served>,
     Path(text): Path<String>,
@@ -81,7 +104,12 @@ pub(super) async fn share(
     Ok(Json(node.share(hash(&text)?).await?.into()))
 }
 
-/// `DELETE /v1/shared/{hash}`.
+/// Stop sharing content, and remove it from this node.
+#[utoipa::path(
+    delete, path = "/v1/shared/{hash}", tag = "sharing",
+    params(("hash" = String, Path, description = "The root hash: 64 hexadecimal digits.")),
+    responses((status = 204, description = "It is no longer shared."), BadHash, NotShared),
+)]
 pub(super) async fn unshare(
     State(Served { node, .. }): State<Served>,
     Path(text): Path<String>,

@@ -6,6 +6,20 @@ use rumormill_dht_protocol::dht::Failure;
 use crate::ring::RingError;
 use rumormill_service::problem::Problem;
 
+rumormill_service::error_responses! {
+    pub(super) Unavailable {
+        503: "The node is not a member of a ring, or is overloaded.",
+        504: "Too few nodes responded in time. A write may still have taken effect.",
+    }
+    pub(super) BadUpload { 400: "The body is truncated.", 408: "The body stalled for more than 30 s." }
+    pub(super) BadHash { 400: "The parameter is not 64 hexadecimal digits." }
+    pub(super) Absent { 404: "The key has no value.", 410: "The value was deleted." }
+    pub(super) BadRead { 400: "The key has fewer values than `nth` needs.", 422: "The stored blocks are not valid content." }
+    pub(super) NotShared { 404: "The node does not share this content." }
+    pub(super) NotInvited { 400: "The body is invalid.", 403: "This node may not invite others.", 409: "The ring is open." }
+    pub(super) NotRevoked { 400: "The body is invalid.", 403: "Too many keys are revoked.", 409: "The ring is open." }
+}
+
 impl From<RingError> for Problem {
     fn from(error: RingError) -> Self {
         let status = match &error {
