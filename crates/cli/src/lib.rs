@@ -35,6 +35,7 @@ pub mod interrupt;
 mod lab;
 mod list;
 pub mod new;
+pub mod node;
 mod options;
 pub mod output;
 pub mod parent;

@@ -1,10 +1,14 @@
-//! Building blocks for a system's servers: TCP and HTTP listeners with limits, JSON errors, and a node's list of known peers.
+//! Building blocks for a system's servers: TCP and HTTP listeners with limits, routers with JSON errors and an OpenAPI
+//! document, and the parts that every node with open membership needs.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod connections;
+pub mod http;
 pub mod known;
 pub mod middleware;
+pub mod node;
 pub mod openapi;
+pub mod pending;
 pub mod problem;
 pub mod tcp;
 

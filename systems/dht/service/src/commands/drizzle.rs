@@ -1,16 +1,14 @@
 //! `rumormill ring node --wire bitdrizzle`: a node among those of BitDrizzle.
 
 use std::net::SocketAddr;
-use std::sync::Arc;
 
 use crate::drizzle::{DrizzleError, Node, Settings};
 use anyhow::anyhow;
 use serde::Serialize;
-use tokio::sync::Notify;
 use tokio::task::LocalSet;
 
 use super::args::{Joint, NodeArgs};
-use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::node::{runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
 /// Where nodes listen that are told nothing else: BitDrizzle's own ports lie among those that systems give to
@@ -30,8 +28,7 @@ struct Ready {
 
 /// Is one node until a person stops it.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
-    LocalSet::new().block_on(&runtime, run(args))
+    LocalSet::new().block_on(&runtime()?, run(args))
 }
 
 async fn run(args: &NodeArgs) -> CommandResult {
@@ -44,11 +41,7 @@ async fn run(args: &NodeArgs) -> CommandResult {
         [Joint::At { host, port }] => Some((host, *port)),
         _ => return Err(Failure::Input(anyhow!("on BitDrizzle's wire, --join one node by its HOST:PORT"))),
     };
-    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
-    interrupt.tell({
-        let asked = Arc::clone(&asked);
-        move || asked.notify_one()
-    });
+    let shutdown = shutdown_signal();
     let node = start(args).await.map_err(Failure::input)?;
     if !node.address().ip().is_loopback() {
         output::note(&format!(
@@ -65,10 +58,10 @@ async fn run(args: &NodeArgs) -> CommandResult {
     };
     let nodes = tokio::select! {
         nodes = ready => nodes.map_err(Failure::run)?,
-        () = asked.notified() => return Ok(Exit::Interrupted),
+        () = shutdown.notified() => return Ok(Exit::Interrupted),
     };
     tell(args, &node, nodes);
-    asked.notified().await;
+    shutdown.notified().await;
     if let Err(error) = node.leave().await {
         output::note(&error.to_string());
     }

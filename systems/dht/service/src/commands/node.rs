@@ -4,23 +4,17 @@ use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroU64;
 use std::path::Path;
-use std::sync::Arc;
 
 use crate::ring::{Access, Api, Contact, Node, RingError, Settings, lan};
 use anyhow::{Context as _, anyhow};
 use rumormill_net::NodeError;
 use serde::Serialize;
 use tokio::net::TcpListener;
-use tokio::sync::Notify;
 
 use super::args::{Joint, NodeArgs, joint};
 use super::client::{Client, PORTS};
-use rumormill_cli::interrupt::Interrupt;
-use rumormill_cli::temp_dir::Folder;
-use rumormill_cli::{CommandResult, Exit, Failure, output, parent};
-
-/// How often another port is taken when one turns out to be in use.
-const TRIES: usize = 32;
+use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
+use rumormill_cli::{CommandResult, Exit, Failure, output};
 
 /// What `--json` says, on one line, when the node is ready.
 #[derive(Serialize)]
@@ -33,11 +27,8 @@ struct Ready {
 
 /// Is one node until a person stops it.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
-    if let Some(pid) = args.parent {
-        parent::tie_to(pid).map_err(Failure::run)?;
-    }
-    let folder = Folder::of(args.dir.as_deref(), "ring").map_err(Failure::run)?;
-    let mut settings = Settings::new(folder.path(), here(PORTS.start));
+    let folder = prepare(args.parent, args.dir.as_deref(), "ring")?;
+    let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
     settings.access = access(args)?;
     let others = args.join.iter().filter(|joint| !matches!(joint, Joint::Invited(_)));
     settings.join = others.map(contact).collect::<Result<_, _>>()?;
@@ -46,25 +37,20 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     settings.found = args.found;
     settings.copies = args.copies.map_or(settings.copies, usize::from);
     settings.upload_limit = args.upload_limit.and_then(|kib| NonZeroU64::new(u64::from(kib.get()) << 10));
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
-    runtime.block_on(run(args, settings))
+    runtime()?.block_on(run(args, settings))
 }
 
 async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
-    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
-    interrupt.tell({
-        let asked = Arc::clone(&asked);
-        move || asked.notify_one()
-    });
+    let shutdown = shutdown_signal();
     let (node, api) = tokio::select! {
         started = start(args, settings) => started?,
-        () = asked.notified() => return Ok(Exit::Interrupted),
+        () = shutdown.notified() => return Ok(Exit::Interrupted),
     };
     let presence = args.mdns.then(|| lan::announce(&node.contact())).transpose().map_err(Failure::run)?;
     tell(args, &node, &api);
     tokio::select! {
         ended = node.ended() => return ended.map(|()| Exit::Success).map_err(Failure::run),
-        () = asked.notified() => {}
+        () = shutdown.notified() => {}
     }
     drop(presence);
     match node.leave().await {
@@ -79,17 +65,7 @@ async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
 /// Starts the node where it was told to listen, or at the first place that is free. Nodes and programs reach it by the
 /// same number: one by UDP, the others by TCP.
 async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), Failure> {
-    let places: Vec<SocketAddr> = match args.listen {
-        Some(listen) if listen.ip().is_unspecified() && args.advertise.is_none() => {
-            let why =
-                "is no address that others can call; give the one by which they reach this machine, or --advertise it";
-            return Err(Failure::Input(anyhow!("{listen} {why}")));
-        }
-        // Which port that is, the system says anew each time.
-        Some(listen) if listen.port() == 0 => vec![listen; TRIES],
-        Some(listen) => vec![listen],
-        None => PORTS.map(here).collect(),
-    };
+    let places = listen_addresses(args.listen, args.advertise, PORTS)?;
     let mut last = None;
     if args.mdns {
         let others = lan::find(places[0].ip()).await.map_err(Failure::input)?;
@@ -210,9 +186,4 @@ fn tell(args: &NodeArgs, node: &Node, api: &Api) {
         output::line(&output::quiet("nothing stays here when it ends; --dir keeps it"));
     }
     output::line(&output::quiet("Ctrl-C leaves the ring"));
-}
-
-/// A port of this machine.
-fn here(port: u16) -> SocketAddr {
-    (Ipv4Addr::LOCALHOST, port).into()
 }

@@ -10,15 +10,13 @@ use rumormill_core::PeerId;
 use rumormill_dht_protocol::depot::{self, Depot};
 use rumormill_dht_protocol::dht::{Content, Failure, Held, Indication, Options, Request, Status, Value, signed_key};
 use rumormill_dht_protocol::ring::{self, Id};
-use rumormill_net::{
-    Gate, Granted, Identity, Indications, Member, NodeError, NodeHandle, NodeSettings, PeerKey, Right,
-};
+use rumormill_net::{Gate, Granted, Identity, Indications, NodeError, NodeHandle, PeerKey, Right};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::calls::{Calls, Phase};
 use super::sharing::Shares;
 use super::{Access, Contact, Invitation, RingError, Settings, access, revoked};
-use rumormill_service::known;
+use rumormill_service::{known, node};
 
 /// The name by which nodes know each other's protocol. The number is of the wire.
 const PROTOCOL: &str = "ring 2";
@@ -95,17 +93,14 @@ impl Node {
         if !settings.found {
             contacts.extend(known::load(&settings.folder, KNOWN));
         }
-        contacts.sort_unstable();
-        contacts.dedup_by_key(|contact| contact.key);
         let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
         let gate = access::gate(&settings.access, &settings.folder, &identity)?;
-        let mut node = NodeSettings::new(PROTOCOL, &settings.folder, 1, settings.listen);
-        (node.open, node.gate) = (true, gate.clone());
-        node.advertise = settings.advertise.into_iter().collect();
+        let mut node = node::settings(PROTOCOL, &settings.folder, settings.listen, settings.advertise, contacts);
+        node.gate.clone_from(&gate);
         if let Access::Listed(keys) = &settings.access {
             node.allow = Some(keys.iter().copied().collect());
         }
-        node.members = (2..).zip(&contacts).map(|(number, contact)| member(number, *contact)).collect();
+        let contacts = node.members.len();
         let (net, indications) = rumormill_net::Node::<Depot>::start_on_thread(node, config).await?;
 
         let (copies, advertise, folder, known) =
@@ -121,7 +116,7 @@ impl Node {
         };
         if !joined {
             let _ = node.0.net.stop().await;
-            return Err(RingError::NoRing { known: contacts.len(), within: JOIN_WITHIN });
+            return Err(RingError::NoRing { known: contacts, within: JOIN_WITHIN });
         }
         if node.gate().is_some() {
             tokio::spawn(revoked::watch(Weakly(Arc::downgrade(&node.0))));
@@ -292,11 +287,8 @@ impl Node {
     /// Where these nodes are.
     pub(super) async fn places(&self, nodes: &[ring::Node]) -> Result<Vec<Place>, RingError> {
         let contacts = self.0.net.contacts(nodes.iter().map(|node| node.peer()).collect()).await?;
-        let place = |(node, contact): (&ring::Node, Option<rumormill_net::book::Contact>)| {
-            let contact = contact.and_then(|contact| Some((contact.key, *contact.addresses.first()?)));
-            let contact = contact.map(|(key, address)| Contact { key, address });
-            Place { id: node.id(), peer: node.peer(), contact }
-        };
+        let place =
+            |(at, entry): (&ring::Node, _)| Place { id: at.id(), peer: at.peer(), contact: node::contact(entry) };
         Ok(nodes.iter().zip(contacts).map(place).collect())
     }
 
@@ -389,15 +381,10 @@ impl Node {
         request: impl FnOnce(u64) -> Request,
         read: impl FnOnce(Indication) -> Option<Result<T, Failure>>,
     ) -> Result<T, RingError> {
-        let (call, answered) = self.0.calls.begin();
-        self.tell_table(request(call)).await?;
-        match timeout(ANSWER_WITHIN, answered).await {
-            Ok(answer) => Ok(answer.ok().and_then(read).ok_or(RingError::Stopped)??),
-            Err(_) => {
-                self.0.calls.give_up(call);
-                Err(RingError::Late(ANSWER_WITHIN))
-            }
-        }
+        let call = self.0.calls.requests.begin();
+        self.tell_table(request(call.id)).await?;
+        let answer = call.response(ANSWER_WITHIN).await.ok_or(RingError::Late(ANSWER_WITHIN))?;
+        Ok(read(answer).ok_or(RingError::Stopped)??)
     }
 }
 
@@ -409,10 +396,6 @@ impl Weakly {
     pub(super) fn get(&self) -> Option<Node> {
         self.0.upgrade().map(Node)
     }
-}
-
-fn member(number: u32, contact: Contact) -> Member {
-    Member { number, key: contact.key, addresses: vec![contact.address] }
 }
 
 fn done(answer: Indication) -> Option<Result<(), Failure>> {

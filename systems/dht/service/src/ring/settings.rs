@@ -7,6 +7,7 @@ use std::path::PathBuf;
 use rumormill_core::{Launch, ParameterError, Parameters, Value};
 use rumormill_dht_protocol::depot::{Config, Depot};
 use rumormill_dht_protocol::dht::COPIES_MAX;
+use rumormill_service::node::check_count;
 
 use super::{Access, Contact};
 
@@ -58,10 +59,7 @@ impl Settings {
 
     /// The protocol's configuration.
     pub(super) fn config(&self) -> Result<Config, ParameterError> {
-        if !(1..=COPIES_MAX).contains(&self.copies) {
-            let why = format!("{} is not between 1 and {COPIES_MAX}", self.copies);
-            return Err(ParameterError::Range { name: "copies".into(), why });
-        }
+        check_count("copies", self.copies, COPIES_MAX)?;
         // Each node stands for itself: it knows no others by number.
         let count = |name: &str, count: usize| (name.to_string(), Value::Count(count as u64));
         let copies = self.copies;

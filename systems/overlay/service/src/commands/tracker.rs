@@ -2,7 +2,6 @@
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
-use std::sync::Arc;
 use std::time::Duration;
 
 use crate::tracker::journal::{Entry, JOURNAL_FILE, What, replay};
@@ -12,11 +11,10 @@ use rumormill_core::Instant;
 use rumormill_lab_server::server::{RunningService, ServiceAddress, ServiceKind};
 use rumormill_overlay_protocol::tracker::{Config, PORT};
 use serde::Serialize;
-use tokio::sync::Notify;
 
 use rumormill_cli::JsonArgs;
 use rumormill_cli::announce::{Announcement, announce};
-use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::node::{runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
 /// `rumormill tracker`.
@@ -71,8 +69,7 @@ pub(super) fn tracker(args: &TrackerArgs) -> CommandResult {
     }
     let folder = args.dir.clone();
     let settings = Settings { listen: args.listen, http: args.http, folder, config };
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
-    runtime.block_on(run(args, settings))
+    runtime()?.block_on(run(args, settings))
 }
 
 /// All its times follow from the epoch, as they do from the usual one.
@@ -91,11 +88,7 @@ fn config(args: &TrackerArgs) -> Config {
 }
 
 async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
-    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
-    interrupt.tell({
-        let asked = Arc::clone(&asked);
-        move || asked.notify_one()
-    });
+    let shutdown = shutdown_signal();
     let server = Server::start(settings).await.map_err(Failure::input)?;
     let http = format!("http://{}", server.http());
     let announcement = announced(args, &server);
@@ -115,7 +108,7 @@ async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
         let kept = args.dir.as_ref().map(|dir| format!("kept in {}; ", dir.display())).unwrap_or_default();
         output::line(&output::quiet(&format!("{kept}Ctrl-C ends it")));
     }
-    asked.notified().await;
+    shutdown.notified().await;
     Ok(Exit::Interrupted)
 }
 

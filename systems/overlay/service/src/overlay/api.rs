@@ -2,30 +2,26 @@
 
 use std::net::SocketAddr;
 
+use axum::Json;
 use axum::extract::rejection::JsonRejection;
 use axum::extract::{Path, State};
 use axum::http::StatusCode;
-use axum::{Json, Router, middleware};
 use rumormill_core::PeerId;
 use rumormill_net::PeerKey;
 use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
-use tokio::task::JoinHandle;
 use utoipa::ToSchema;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::{Contact, Known, Node, OverlayError};
 use rumormill_service::problem::Problem;
-use rumormill_service::{connections, middleware as guard, openapi};
+use rumormill_service::{http, openapi};
 
 type Reply<T> = Result<Json<T>, Problem>;
 
 /// A node that other programs can use over HTTP, for as long as this lives.
-pub struct Api {
-    address: SocketAddr,
-    task: JoinHandle<()>,
-}
+pub struct Api(http::Server);
 
 /// The status of the node that responds, and its view of the overlay: `GET /v1/overlay`.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
@@ -114,21 +110,13 @@ impl Api {
     /// # Errors
     /// When the listener has no address.
     pub fn open(node: Node, listener: TcpListener) -> std::io::Result<Self> {
-        let address = listener.local_addr()?;
-        let task = tokio::spawn(connections::serve(listener, router(node), connections::USUAL));
-        Ok(Self { address, task })
+        http::Server::spawn(listener, |_| http::router(routes(), node, None)).map(Self)
     }
 
     /// Where it speaks HTTP.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
-        self.address
-    }
-}
-
-impl Drop for Api {
-    fn drop(&mut self) {
-        self.task.abort();
+        self.0.address()
     }
 }
 
@@ -141,18 +129,6 @@ fn routes() -> OpenApiRouter<Node> {
         .routes(routes!(explain))
         .routes(routes!(forwards, forward))
         .routes(routes!(unforward))
-}
-
-fn router(node: Node) -> Router {
-    openapi::finish(routes())
-        .0
-        .fallback(|| async {
-            Problem::not_found("there is nothing at this address; GET /openapi.json lists what there is")
-        })
-        .method_not_allowed_fallback(|| async { Problem::method() })
-        .layer(middleware::from_fn(guard::in_json))
-        .layer(middleware::from_fn(guard::same_site))
-        .with_state(node)
 }
 
 /// Get this node's status and its view of the overlay.

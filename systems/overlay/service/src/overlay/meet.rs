@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::Contact;
-use super::node::{Node, Weakly, member};
+use super::node::{Node, Weakly};
 use rumormill_service::connections::USUAL;
 use rumormill_service::tcp;
 
@@ -88,7 +88,7 @@ impl Meeting {
         if self.known.len() < OTHERS_MAX
             && !self.known.contains(&other)
             && let Some(contact) = who(&other).await
-            && node.net().admit(member(self.number, contact)).await.is_ok()
+            && node.net().admit(rumormill_service::node::member(self.number, contact)).await.is_ok()
         {
             self.number += 1;
             self.known.insert(other);

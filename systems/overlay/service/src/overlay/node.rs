@@ -1,24 +1,21 @@
 //! A node of the overlay, and what it can be asked.
 
-use std::collections::BTreeMap;
 use std::net::SocketAddr;
-use std::sync::atomic::{AtomicU64, Ordering};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError, Weak};
+use std::sync::{Arc, Mutex, PoisonError, Weak};
 use std::time::{Duration, SystemTime};
 
 use rumormill_core::PeerId;
-use rumormill_net::{Indications, Member, NodeHandle, NodeSettings};
+use rumormill_net::{Indications, NodeHandle};
 use rumormill_overlay_protocol::Router;
 use rumormill_overlay_protocol::overlay;
 use rumormill_overlay_protocol::router::{Account, Indication, Neighbor, Request, StreamId};
-use tokio::sync::oneshot;
 use tokio::task::JoinHandle;
-use tokio::time::timeout;
 
 use super::carry::{End, Ends};
 use super::forward::{Forwarded, Forwards, reach};
 use super::{Contact, OverlayError, Settings, meet};
-use rumormill_service::known;
+use rumormill_service::pending::PendingRequests;
+use rumormill_service::{known, node};
 
 /// The name by which nodes know each other's protocol. The number is of the wire.
 const PROTOCOL: &str = "overlay 1";
@@ -47,20 +44,9 @@ struct Inner {
     settings: Settings,
     ends: Arc<Ends>,
     forwards: Forwards,
-    calls: Calls,
-    /// Numbers of streams and calls: they begin with the time, so that none comes again in another life.
-    next: AtomicU64,
+    /// Also numbers streams. Ids start at the wall-clock time, so that no incarnation repeats one.
+    calls: PendingRequests<Indication>,
     meeting: Mutex<Option<JoinHandle<()>>>,
-}
-
-/// Questions that wait for their answers.
-#[derive(Default)]
-struct Calls(Mutex<BTreeMap<u64, oneshot::Sender<Indication>>>);
-
-impl Calls {
-    fn open(&self) -> MutexGuard<'_, BTreeMap<u64, oneshot::Sender<Indication>>> {
-        self.0.lock().unwrap_or_else(PoisonError::into_inner)
-    }
 }
 
 impl Node {
@@ -72,12 +58,8 @@ impl Node {
         let config = settings.config()?;
         let mut contacts = settings.join.clone();
         contacts.extend(known::load(&settings.folder, KNOWN));
-        contacts.sort_unstable();
-        contacts.dedup_by_key(|contact| contact.key);
-        let mut node = NodeSettings::new(PROTOCOL, &settings.folder, 1, settings.listen);
-        node.open = true;
-        node.advertise = settings.advertise.into_iter().collect();
-        node.members = (2..).zip(&contacts).map(|(number, contact)| member(number, *contact)).collect();
+        let node = node::settings(PROTOCOL, &settings.folder, settings.listen, settings.advertise, contacts);
+        let next_member = node.members.len() as u32 + 2;
         let (net, indications) = rumormill_net::Node::<Router>::start_on_thread(node, config).await?;
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default();
         let inner = Inner {
@@ -85,14 +67,13 @@ impl Node {
             settings,
             ends: Arc::default(),
             forwards: Forwards::default(),
-            calls: Calls::default(),
-            next: AtomicU64::new(now.as_nanos() as u64),
+            calls: PendingRequests::new(now.as_nanos() as u64),
             meeting: Mutex::default(),
         };
         let node = Self(Arc::new(inner));
         tokio::spawn(hear(Arc::downgrade(&node.0), indications));
         if let Some(tracker) = &node.0.settings.tracker {
-            let meeting = tokio::spawn(meet::others(node.weakly(), tracker.clone(), contacts.len() as u32 + 2));
+            let meeting = tokio::spawn(meet::others(node.weakly(), tracker.clone(), next_member));
             *node.0.meeting.lock().unwrap_or_else(PoisonError::into_inner) = Some(meeting);
         }
         Ok(node)
@@ -132,10 +113,7 @@ impl Node {
             return Err(OverlayError::Stopped);
         };
         let contacts = self.0.net.contacts(neighbors.iter().map(|neighbor| neighbor.node).collect()).await?;
-        let contact = |contact: rumormill_net::book::Contact| {
-            Some(Contact { key: contact.key, address: *contact.addresses.first()? })
-        };
-        let contacts = contacts.into_iter().map(|known| known.and_then(contact));
+        let contacts = contacts.into_iter().map(node::contact);
         Ok(neighbors.into_iter().zip(contacts).map(|(neighbor, contact)| Known { neighbor, contact }).collect())
     }
 
@@ -181,7 +159,7 @@ impl Node {
 
     /// Wants a stream to a port that another node exposes.
     pub(super) async fn open(&self, to: PeerId, port: u16) -> Result<End<'_>, OverlayError> {
-        let number = self.0.next.fetch_add(1, Ordering::Relaxed);
+        let number = self.0.calls.next_id();
         let end = self.0.ends.begin(&self.0.net, StreamId { by: self.me(), number });
         self.0.net.request(Request::Open { to, number, service: port.to_string() }).await?;
         Ok(end)
@@ -189,13 +167,9 @@ impl Node {
 
     /// Makes a call, and waits for its answer.
     async fn ask(&self, request: impl FnOnce(u64) -> Request) -> Result<Indication, OverlayError> {
-        let (answer, answered) = oneshot::channel();
-        let call = self.0.next.fetch_add(1, Ordering::Relaxed);
-        self.0.calls.open().insert(call, answer);
-        self.0.net.request(request(call)).await?;
-        let answer = timeout(ANSWER_WITHIN, answered).await;
-        self.0.calls.open().remove(&call);
-        answer.map_err(|_| OverlayError::Late(ANSWER_WITHIN))?.map_err(|_| OverlayError::Stopped)
+        let call = self.0.calls.begin();
+        self.0.net.request(request(call.id)).await?;
+        call.response(ANSWER_WITHIN).await.ok_or(OverlayError::Late(ANSWER_WITHIN))
     }
 
     /// Stops it; others find ways around it.
@@ -223,10 +197,7 @@ impl Node {
     /// Writes down whom it has links to, for its next life.
     async fn remember(&self, links: Vec<PeerId>) {
         let Ok(contacts) = self.0.net.contacts(links).await else { return };
-        let address = |contact: rumormill_net::book::Contact| {
-            Some(Contact { key: contact.key, address: *contact.addresses.first()? })
-        };
-        let contacts: Vec<Contact> = contacts.into_iter().flatten().filter_map(address).collect();
+        let contacts: Vec<Contact> = contacts.into_iter().filter_map(node::contact).collect();
         // When all others are gone, they may come back.
         if !contacts.is_empty()
             && let Err(error) = known::save(&self.0.settings.folder, KNOWN, &contacts)
@@ -265,10 +236,6 @@ impl Weakly {
     }
 }
 
-pub(super) fn member(number: u32, contact: Contact) -> Member {
-    Member { number, key: contact.key, addresses: vec![contact.address] }
-}
-
 /// Hears what a node reports, for as long as it lives.
 async fn hear(node: Weak<Inner>, mut indications: Indications<Router>) {
     while let Some(indication) = indications.recv().await {
@@ -278,9 +245,7 @@ async fn hear(node: Weak<Inner>, mut indications: Indications<Router>) {
                 drop(tokio::spawn(async move { node.admit(stream, &service).await }));
             }
             Some(heard @ (Indication::Explained { call, .. } | Indication::Mapped { call, .. })) => {
-                let answer = node.0.calls.open().remove(&call);
-                // Whoever no longer waits for an answer does not mind.
-                drop(answer.map(|answer| answer.send(heard)));
+                node.0.calls.complete(call, heard);
             }
             Some(Indication::Overlay(overlay::Indication::Rewired { links })) => {
                 drop(tokio::spawn(async move { node.remember(links).await }));

@@ -7,6 +7,7 @@ use std::time::Duration;
 use rumormill_core::{Launch, ParameterError, Parameters, Value};
 use rumormill_overlay_protocol::Router;
 use rumormill_overlay_protocol::overlay::Config;
+use rumormill_service::node::check_count;
 
 use super::Contact;
 
@@ -59,12 +60,9 @@ impl Settings {
 
     /// The protocol's configuration. All times follow from the epoch.
     pub(super) fn config(&self) -> Result<Config, ParameterError> {
-        let range = |name: &str, why: &str| Err(ParameterError::Range { name: name.into(), why: why.into() });
-        if !(1..=DEGREE_MAX).contains(&self.degree) {
-            return range("degree", &format!("{} is not between 1 and {DEGREE_MAX}", self.degree));
-        }
+        check_count("degree", self.degree, DEGREE_MAX)?;
         if self.epoch < Duration::from_secs(1) {
-            return range("epoch", "must be at least 1s");
+            return Err(ParameterError::Range { name: "epoch".into(), why: "must be at least 1s".into() });
         }
         let values = [
             // Each node stands for itself: it knows no others by number.

@@ -14,8 +14,9 @@ use serde::Serialize;
 use tokio::net::TcpListener;
 
 use super::Shared;
+use rumormill_service::connections;
+use rumormill_service::middleware::same_site;
 use rumormill_service::problem::Problem;
-use rumormill_service::{connections, middleware as guard};
 
 /// The page: it asks for [`Overlay`] again and again.
 const PAGE: &str = include_str!("page.html");
@@ -71,7 +72,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
         .route("/metrics", get(metrics))
         .fallback(async || Problem::not_found("there is nothing at this address; see /, /v1/overlay and /metrics"))
         .method_not_allowed_fallback(async || Problem::method())
-        .layer(middleware::from_fn(guard::same_site))
+        .layer(middleware::from_fn(same_site))
         .with_state(shared);
     connections::serve(listener, router, connections::USUAL).await;
 }

@@ -10,8 +10,7 @@ mod session;
 
 use std::rc::Rc;
 
-use axum::extract::DefaultBodyLimit;
-use axum::{Json, Router, middleware};
+use axum::Json;
 use rumormill_store_protocol::MAX_OPERATION_BYTES;
 use rumormill_store_protocol::apps::Bundle;
 use serde_json::{Value, json};
@@ -22,14 +21,14 @@ use utoipa_axum::routes;
 use crate::cluster::Cluster;
 use crate::desk::Desk;
 use gate::Gate;
-use rumormill_service::problem::Problem;
-use rumormill_service::{BODY_WITHIN, connections, middleware as guard, openapi};
+use rumormill_service::{connections, http, openapi};
 
 /// Serves clients for as long as the front end lives.
 pub(crate) async fn listen(listener: TcpListener, desk: Rc<Desk<Bundle>>, cluster: Cluster) {
     let replicas: Vec<u32> = cluster.holders().map(|place| place.number).collect();
     let gate = Gate::open(desk, &replicas, members::patience(&cluster.settings));
-    connections::serve(listener, router(gate), connections::USUAL).await;
+    let router = http::router(routes(), gate, Some(MAX_OPERATION_BYTES));
+    connections::serve(listener, router, connections::USUAL).await;
 }
 
 fn routes() -> OpenApiRouter<Gate> {
@@ -76,20 +75,6 @@ async fn index() -> Json<Value> {
         "keys": "/v1/keys",
         "movies": "/v1/movies",
     }))
-}
-
-fn router(gate: Gate) -> Router {
-    openapi::finish(routes())
-        .0
-        .fallback(|| async {
-            Problem::not_found("there is nothing at this address; GET /openapi.json lists what there is")
-        })
-        .method_not_allowed_fallback(|| async { Problem::method() })
-        .layer(middleware::from_fn_with_state((BODY_WITHIN, MAX_OPERATION_BYTES), guard::whole))
-        .layer(DefaultBodyLimit::max(MAX_OPERATION_BYTES))
-        .layer(middleware::from_fn(guard::in_json))
-        .layer(middleware::from_fn(guard::same_site))
-        .with_state(gate)
 }
 
 /// For fuzzing: reads a body as each of the kinds there are.

@@ -8,16 +8,15 @@ mod trouble;
 
 use std::net::SocketAddr;
 
-use axum::{Json, Router, middleware};
+use axum::Json;
+use axum::middleware::from_fn_with_state;
 use serde_json::{Value, json};
 use tokio::net::TcpListener;
-use tokio::task::JoinHandle;
 use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Node;
-use rumormill_service::problem::Problem;
-use rumormill_service::{connections, middleware as guard, openapi};
+use rumormill_service::{http, openapi};
 
 pub use about::{About, Held, HeldKey, Member, Owners, Peers};
 pub use access::{Invited, Unwanted, Wanted};
@@ -25,10 +24,7 @@ pub use keys::{HASH, KIND, Written};
 pub use shared::{AllShared, Sharing};
 
 /// A node that other programs can use over HTTP, for as long as this lives.
-pub struct Api {
-    address: SocketAddr,
-    task: JoinHandle<()>,
-}
+pub struct Api(http::Server);
 
 /// What the handlers know.
 #[derive(Clone)]
@@ -43,27 +39,19 @@ impl Api {
     /// # Errors
     /// When the listener has no address.
     pub fn open(node: Node, listener: TcpListener) -> std::io::Result<Self> {
-        let address = listener.local_addr()?;
-        let is_asked = node.gate().is_some() && !address.ip().is_loopback();
-        let served = Served { node, http: address };
-        let mut router = router(served.clone());
-        if is_asked {
-            router = router.layer(middleware::from_fn_with_state(served, access::ask));
-        }
-        let task = tokio::spawn(connections::serve(listener, router, connections::USUAL));
-        Ok(Self { address, task })
+        http::Server::spawn(listener, |address| {
+            let needs_invitation = node.gate().is_some() && !address.ip().is_loopback();
+            let state = Served { node, http: address };
+            let router = http::router(routes(), state.clone(), None);
+            if needs_invitation { router.layer(from_fn_with_state(state, access::ask)) } else { router }
+        })
+        .map(Self)
     }
 
     /// Where it speaks HTTP.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
-        self.address
-    }
-}
-
-impl Drop for Api {
-    fn drop(&mut self) {
-        self.task.abort();
+        self.0.address()
     }
 }
 
@@ -90,18 +78,6 @@ fn routes() -> OpenApiRouter<Served> {
         .routes(routes!(shared::share, shared::unshare))
         .routes(routes!(access::invite))
         .routes(routes!(access::revoke))
-}
-
-fn router(served: Served) -> Router {
-    openapi::finish(routes())
-        .0
-        .fallback(|| async {
-            Problem::not_found("there is nothing at this address; GET /openapi.json lists what there is")
-        })
-        .method_not_allowed_fallback(|| async { Problem::method() })
-        .layer(middleware::from_fn(guard::in_json))
-        .layer(middleware::from_fn(guard::same_site))
-        .with_state(served)
 }
 
 /// Get the server's name, version and entry points.

@@ -1,23 +1,17 @@
 //! `rumormill overlay node`: one node of the overlay, and its door for programs.
 
-use std::net::{Ipv4Addr, SocketAddr};
-use std::sync::Arc;
+use std::net::SocketAddr;
 
 use crate::overlay::{Api, Contact, Node, OverlayError, Settings};
 use anyhow::anyhow;
 use rumormill_net::NodeError;
 use serde::Serialize;
 use tokio::net::TcpListener;
-use tokio::sync::Notify;
 
 use super::args::NodeArgs;
 use super::client::{Client, PORTS};
-use rumormill_cli::interrupt::Interrupt;
-use rumormill_cli::temp_dir::Folder;
-use rumormill_cli::{CommandResult, Exit, Failure, output, parent};
-
-/// How often another port is taken when one turns out to be in use.
-const TRIES: usize = 32;
+use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
+use rumormill_cli::{CommandResult, Exit, Failure, output};
 
 /// What `--json` says, on one line, when the node is up.
 #[derive(Serialize)]
@@ -30,19 +24,15 @@ struct Ready {
 
 /// Is one node until a person stops it.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
-    if let Some(pid) = args.parent {
-        parent::tie_to(pid).map_err(Failure::run)?;
-    }
-    let folder = Folder::of(args.dir.as_deref(), "overlay").map_err(Failure::run)?;
-    let mut settings = Settings::new(folder.path(), here(PORTS.start));
+    let folder = prepare(args.parent, args.dir.as_deref(), "overlay")?;
+    let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
     settings.join = args.join.iter().map(|text| contact(text)).collect::<Result<_, _>>()?;
     settings.advertise = args.advertise;
     settings.tracker.clone_from(&args.tracker);
     settings.expose.clone_from(&args.expose);
     settings.degree = args.degree.unwrap_or(settings.degree);
     settings.epoch = args.epoch.unwrap_or(settings.epoch);
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
-    runtime.block_on(run(args, settings))
+    runtime()?.block_on(run(args, settings))
 }
 
 /// Whom to join by: a contact as it is, or the address of a node on this machine, which is asked for its own.
@@ -55,16 +45,12 @@ fn contact(text: &str) -> Result<Contact, Failure> {
 }
 
 async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
-    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
-    interrupt.tell({
-        let asked = Arc::clone(&asked);
-        move || asked.notify_one()
-    });
+    let shutdown = shutdown_signal();
     let (node, api) = start(args, settings).await?;
     tell(args, &node, &api);
     tokio::select! {
         ended = node.ended() => return ended.map(|()| Exit::Success).map_err(Failure::run),
-        () = asked.notified() => {}
+        () = shutdown.notified() => {}
     }
     drop(api);
     node.stop().await.map_err(Failure::run)?;
@@ -74,20 +60,10 @@ async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
 /// Starts the node where it was told to listen, or at the first place that is free. Nodes and programs reach it by the same
 /// number: one by UDP, the others by TCP and from this machine only.
 async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), Failure> {
-    let places: Vec<SocketAddr> = match args.listen {
-        Some(listen) if listen.ip().is_unspecified() && args.advertise.is_none() => {
-            let why =
-                "is no address that others can call; give the one by which they reach this machine, or --advertise it";
-            return Err(Failure::Input(anyhow!("{listen} {why}")));
-        }
-        // Which port that is, the system says anew each time.
-        Some(listen) if listen.port() == 0 => vec![listen; TRIES],
-        Some(listen) => vec![listen],
-        None => PORTS.step_by(2).map(here).collect(),
-    };
+    let places = listen_addresses(args.listen, args.advertise, PORTS.step_by(2))?;
     let mut last = None;
     for listen in places {
-        let door = match TcpListener::bind(here(listen.port())).await {
+        let door = match TcpListener::bind(loopback(listen.port())).await {
             Ok(door) => door,
             Err(error) => {
                 last = Some(format!("port {}: {error}", listen.port()));
@@ -128,9 +104,4 @@ fn tell(args: &NodeArgs, node: &Node, api: &Api) {
         output::line(&format!("port {} is reached from other nodes: {}", exposed.port(), output::strong(&forward)));
     }
     output::line(&output::quiet("Ctrl-C ends it"));
-}
-
-/// A port of this machine.
-fn here(port: u16) -> SocketAddr {
-    (Ipv4Addr::LOCALHOST, port).into()
 }

@@ -7,7 +7,7 @@ use crate::{CLUSTER_FILE, Cluster, Keeper, Ready, Recipe};
 use anyhow::Context as _;
 use rumormill_lab_server::server::{RunningService, ServiceAddress, ServiceKind};
 use serde::Serialize;
-use tokio::sync::{Notify, oneshot};
+use tokio::sync::oneshot;
 use tokio::task::LocalSet;
 
 use super::args::UpArgs;
@@ -18,7 +18,7 @@ use crate::movies::Remote;
 use crate::movies::data::Data;
 use rumormill_cli::announce::{self, Announcement};
 use rumormill_cli::bar::Bar;
-use rumormill_cli::interrupt::Interrupt;
+use rumormill_cli::node::{runtime, shutdown_signal};
 use rumormill_cli::temp_dir::Folder;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
@@ -48,8 +48,7 @@ pub(super) fn up(args: &UpArgs) -> CommandResult {
     })?;
     let mut ports = Ports::new();
     let cluster = create::open(&folder, args, &mut ports).map_err(Failure::Input)?;
-    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)?;
-    LocalSet::new().block_on(&runtime, keep(args, cluster, &folder, filling))
+    LocalSet::new().block_on(&runtime()?, keep(args, cluster, &folder, filling))
 }
 
 fn filling(args: &UpArgs) -> Result<Option<Filling>, Failure> {
@@ -65,14 +64,10 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
     let (file, replicas) = (folder.join(CLUSTER_FILE), cluster.replicas.len() as u32);
     let program = std::env::current_exe().map_err(Failure::run)?;
     let recipe = Recipe { program, cluster_file: file.clone(), founding: !cluster.founded, apart: args.apart };
-    let (interrupt, asked) = (Interrupt::listen(), Arc::new(Notify::new()));
-    interrupt.tell({
-        let asked = Arc::clone(&asked);
-        move || asked.notify_one()
-    });
+    let shutdown = shutdown_signal();
     let keeper = tokio::select! {
         keeper = Keeper::start(recipe, &cluster, Arc::new(output::note)) => keeper.map_err(Failure::run)?,
-        () = asked.notified() => return Ok(Exit::Interrupted),
+        () = shutdown.notified() => return Ok(Exit::Interrupted),
     };
     if !cluster.founded {
         cluster.founded = true;
@@ -87,14 +82,14 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
                 keeper.stop().await;
                 return Err(Failure::Run(error));
             },
-            () = asked.notified() => {
+            () = shutdown.notified() => {
                 keeper.stop().await;
                 return Ok(Exit::Interrupted);
             }
         }
     }
     say_ready(args, &keeper.ready(), (folder, replicas), announcement.is_some());
-    asked.notified().await;
+    shutdown.notified().await;
     output::note("ending the store");
     keeper.stop().await;
     Ok(Exit::Interrupted)

@@ -1,0 +1,49 @@
+//! Configuration of a node with open membership: it knows only some bootstrap contacts, and any peer may connect.
+
+use std::net::SocketAddr;
+use std::path::Path;
+
+use rumormill_core::ParameterError;
+use rumormill_net::{Contact, Member, NodeSettings, book};
+
+/// The settings of such a node. It is member 1; its contacts, one for each key, are members 2 and up.
+#[must_use]
+pub fn settings(
+    protocol: &str,
+    folder: &Path,
+    listen: SocketAddr,
+    advertise: Option<SocketAddr>,
+    mut contacts: Vec<Contact>,
+) -> NodeSettings {
+    contacts.sort_unstable();
+    contacts.dedup_by_key(|contact| contact.key);
+    let mut settings = NodeSettings::new(protocol, folder, 1, listen);
+    settings.open = true;
+    settings.advertise = advertise.into_iter().collect();
+    settings.members = (2..).zip(contacts).map(|(number, contact)| member(number, contact)).collect();
+    settings
+}
+
+/// A contact as the member with this number.
+#[must_use]
+pub fn member(number: u32, contact: Contact) -> Member {
+    Member { number, key: contact.key, addresses: vec![contact.address] }
+}
+
+/// The key and the first address of an entry in the address book, if the entry exists and has an address.
+#[must_use]
+pub fn contact(entry: Option<book::Contact>) -> Option<Contact> {
+    let entry = entry?;
+    Some(Contact { key: entry.key, address: *entry.addresses.first()? })
+}
+
+/// Checks a setting that counts something.
+///
+/// # Errors
+/// When `value` is not in `1..=max`.
+pub fn check_count(name: &str, value: usize, max: usize) -> Result<(), ParameterError> {
+    if (1..=max).contains(&value) {
+        return Ok(());
+    }
+    Err(ParameterError::Range { name: name.into(), why: format!("{value} is not between 1 and {max}") })
+}
