@@ -1,4 +1,4 @@
-//! Connections of HTTP clients: how many there may be, and how long one may lie idle.
+//! Serves HTTP connections, with limits on their number and idle time.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -50,7 +50,7 @@ mod tests {
     use tokio::net::TcpStream;
 
     use super::*;
-    use crate::middleware::whole;
+    use crate::middleware::read_body;
 
     const SHORT: Duration = Duration::from_millis(200);
 
@@ -60,7 +60,7 @@ mod tests {
         let address = listener.local_addr().unwrap();
         let router = Router::new()
             .route("/", post(async |body: Bytes| body))
-            .layer(middleware::from_fn_with_state((SHORT, 1024), whole));
+            .layer(middleware::from_fn_with_state((SHORT, 1024), read_body));
         tokio::spawn(serve(listener, router, Limits { connections, head_within: SHORT }));
         address
     }
@@ -77,8 +77,8 @@ mod tests {
     async fn a_client_that_dawdles_is_left() {
         let address = echo(9).await;
         let connect = async || TcpStream::connect(address).await.unwrap();
-        let whole = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nwell";
-        assert!(said(&mut connect().await, whole).await.ends_with("well"), "and when it then says nothing more");
+        let complete = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nwell";
+        assert!(said(&mut connect().await, complete).await.ends_with("well"), "and when it then says nothing more");
         for head in ["", "POST / HTTP/1.1\r\nHo"] {
             said(&mut connect().await, head).await;
         }

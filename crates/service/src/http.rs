@@ -13,11 +13,11 @@ use utoipa_axum::router::OpenApiRouter;
 use crate::problem::Problem;
 use crate::{BODY_WITHIN, connections, middleware, openapi};
 
-/// Builds the router of these routes. It also serves `GET /openapi.json`, refuses cross-site requests, and reports every
-/// error as a [`Problem`].
+/// Builds the router of these routes. It also serves `GET /openapi.json`, refuses cross-site requests, and reports
+/// every error as a [`Problem`].
 ///
-/// With a `body_limit` in bytes, a request's whole body is read before its handler runs. Without one, handlers can stream
-/// bodies and must set their own timeouts.
+/// With a `body_limit` in bytes, a request's whole body is read before its handler runs. Without one, handlers can
+/// stream bodies and must set their own timeouts.
 pub fn router<S: Clone + Send + Sync + 'static>(
     routes: OpenApiRouter<S>,
     state: S,
@@ -30,10 +30,10 @@ pub fn router<S: Clone + Send + Sync + 'static>(
         })
         .method_not_allowed_fallback(|| async { Problem::method() });
     if let Some(limit) = body_limit {
-        router = router.layer(from_fn_with_state((BODY_WITHIN, limit), middleware::whole));
+        router = router.layer(from_fn_with_state((BODY_WITHIN, limit), middleware::read_body));
         router = router.layer(DefaultBodyLimit::max(limit));
     }
-    router.layer(from_fn(middleware::in_json)).layer(from_fn(middleware::same_site)).with_state(state)
+    router.layer(from_fn(middleware::json_errors)).layer(from_fn(middleware::same_site)).with_state(state)
 }
 
 /// An HTTP server in a background task. It stops accepting connections when it is dropped.

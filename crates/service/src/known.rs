@@ -1,4 +1,5 @@
-//! Whom a node knew when it last lived: a file in its folder, so that it finds its ring again by itself.
+//! The peers that a node knew in its previous incarnation, kept in a file so that it can rejoin without bootstrap
+//! contacts.
 
 use std::fs;
 use std::io;

@@ -1,4 +1,4 @@
-//! What a request passes before a handler sees it: who may come in, and how long a body may take.
+//! HTTP middleware: refuses cross-site requests, reads bodies with a timeout, and turns rejections into JSON errors.
 
 use std::time::Duration;
 
@@ -15,14 +15,14 @@ use super::problem::Problem;
 /// A page of another site, under whatever name it reached this address, must not talk to it.
 pub async fn same_site(request: Request, next: Next) -> Response {
     let authority = request.uri().authority().map(|authority| authority.as_str());
-    if !is_welcome(request.method(), request.headers(), authority) {
+    if !is_allowed(request.method(), request.headers(), authority) {
         return Problem::forbidden().into_response();
     }
     next.run(request).await
 }
 
-/// Reads the body before anything else is done: a client that sends it byte by byte holds up nobody for long.
-pub async fn whole(State((within, bytes_max)): State<(Duration, usize)>, request: Request, next: Next) -> Response {
+/// Reads the whole body before the handler runs, with a timeout, so that a slow client cannot hold a handler.
+pub async fn read_body(State((within, bytes_max)): State<(Duration, usize)>, request: Request, next: Next) -> Response {
     let (parts, body) = request.into_parts();
     let for_body = Request::from_parts(parts.clone(), body);
     match timeout(within, Bytes::from_request(for_body, &())).await {
@@ -35,8 +35,8 @@ pub async fn whole(State((within, bytes_max)): State<(Duration, usize)>, request
     }
 }
 
-/// What the library refuses before a handler sees it is said as everything else is.
-pub async fn in_json(request: Request, next: Next) -> Response {
+/// Turns axum's plain-text rejections into JSON errors.
+pub async fn json_errors(request: Request, next: Next) -> Response {
     let response = next.run(request).await;
     let is_json = response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
     if response.status() == StatusCode::BAD_REQUEST && !is_json {
@@ -45,13 +45,13 @@ pub async fn in_json(request: Request, next: Next) -> Response {
     response
 }
 
-/// May a request with these headers come in? `authority`: that of its address, if it has one.
+/// Whether a request with these headers is allowed. `authority` is that of its URI, if it has one.
 ///
 /// The host must be a number or this machine's own name: any other name might be another site's, which its owner now
 /// lets point here ("DNS rebinding"). A number cannot be made to, whatever it is, so nothing is to be set up where a
 /// front end is reached from other machines or through a forwarded port. And browsers say where a page is from that
 /// makes a request; programs say nothing.
-fn is_welcome(method: &Method, headers: &HeaderMap, authority: Option<&str>) -> bool {
+fn is_allowed(method: &Method, headers: &HeaderMap, authority: Option<&str>) -> bool {
     let text = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or("?"));
     let host = text(HOST.as_str()).or(authority);
     let is_own = |origin: &str| {
@@ -60,13 +60,13 @@ fn is_welcome(method: &Method, headers: &HeaderMap, authority: Option<&str>) -> 
     };
     // A link that a person follows may be on any page.
     let is_followed = *method == Method::GET && text("sec-fetch-mode") == Some("navigate");
-    host.is_none_or(is_here)
+    host.is_none_or(is_ip_or_localhost)
         && text(ORIGIN.as_str()).is_none_or(is_own)
         && (is_followed || !matches!(text("sec-fetch-site"), Some("cross-site" | "same-site")))
 }
 
-/// Is a host, with or without a port, a number or this machine's own name?
-fn is_here(host: &str) -> bool {
+/// Whether a host, with or without a port, is an IP address or `localhost`.
+fn is_ip_or_localhost(host: &str) -> bool {
     let name = match host.rsplit_once(':') {
         Some((name, port)) if port.parse::<u16>().is_ok() => name,
         _ => host,
@@ -85,7 +85,7 @@ mod tests {
         let headers = lines
             .iter()
             .map(|&(name, value)| (HeaderName::from_static(name), HeaderValue::from_bytes(value.as_bytes()).unwrap()));
-        is_welcome(&method, &headers.collect(), None)
+        is_allowed(&method, &headers.collect(), None)
     }
 
     #[test]

@@ -44,7 +44,6 @@ pub fn api<S: Clone + Send + Sync + 'static>(
 
 /// Returns the router of these routes and `GET /openapi.json`, and the document that it serves. A path parameter that a
 /// handler does not declare is described as a string.
-#[must_use]
 pub fn finish<S: Clone + Send + Sync + 'static>(routes: OpenApiRouter<S>) -> (Router<S>, Value) {
     let (router, mut document) = routes.split_for_parts();
     let (own_router, own) = OpenApiRouter::default().routes(routes!(openapi)).split_for_parts();

@@ -1,4 +1,4 @@
-//! Taking the connections of clients.
+//! Accepts TCP connections from clients.
 
 use std::time::Duration;
 

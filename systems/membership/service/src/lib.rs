@@ -1,5 +1,5 @@
-//! SWIM membership: its protocol, experiments and paper reproduction.
-//! Linking this crate registers them with the workbench.
+//! SWIM membership: its protocol, experiments and paper reproduction. Linking this crate registers them with the
+//! workbench.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod reproduce;

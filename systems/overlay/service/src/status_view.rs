@@ -29,15 +29,15 @@ const LINKS_MAX: usize = 10_000;
 const HAPPENED_MAX: usize = 400;
 const GONE_MAX: usize = 100;
 
-/// How many seconds ago something happened to a node, what, and who reported it, if that was another one.
-type Past = (f64, Event, Option<String>);
+/// An event's age in seconds, the event, and the node that reported it, if that was another node.
+type RecentEvent = (f64, Event, Option<String>);
 
 /// An overlay, as its tracker tells of it.
 #[derive(Debug, Deserialize)]
 struct Overlay {
     nodes: Vec<Member>,
     links: Vec<Link>,
-    gone: Vec<(String, f64, Vec<Past>)>,
+    gone: Vec<(String, f64, Vec<RecentEvent>)>,
     silence_s: f64,
 }
 
@@ -48,7 +48,7 @@ struct Member {
     silent_s: f64,
     incarnation: u64,
     reporters: Vec<String>,
-    events: Vec<Past>,
+    events: Vec<RecentEvent>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -176,7 +176,7 @@ impl From<Member> for Node {
 mod tests {
     use super::*;
 
-    fn member(number: usize, standing: Standing, events: Vec<Past>) -> Member {
+    fn member(number: usize, standing: Standing, events: Vec<RecentEvent>) -> Member {
         let node = format!("10.0.0.1:{number}");
         Member { node, standing, silent_s: 1.0, incarnation: 1, reporters: Vec::new(), events }
     }

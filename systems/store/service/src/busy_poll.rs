@@ -1,8 +1,8 @@
-//! Busy polling: having answered all calls, a front end looks for the next one for a moment before it sleeps.
+//! Busy polling: after answering all calls, a front end briefly polls for the next one before it sleeps.
 //!
-//! To put a core to sleep and wake it takes longer than a call does, above all in a virtual machine. Polling pays only when
-//! clients call again at once, so after each poll in vain twice as many are left out. Linux's `haltpoll` governor adapts for
-//! the same reason.
+//! Putting a core to sleep and waking it takes longer than a call, especially in a virtual machine. Polling pays off
+//! only when clients call again at once, so each unsuccessful poll doubles the number of polls that are skipped.
+//! Linux's `haltpoll` governor adapts for the same reason.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The cluster file: who the replicas and front ends of a store are, and how they work. All of them read it.
+//! The cluster file: a store's replicas, front ends and settings. Every process of the store reads it.
 
 use std::collections::BTreeSet;
 use std::fs::{self, File};

@@ -1,4 +1,4 @@
-//! A front end as a process of its own: clients over HTTP and the Redis protocol, replicas over links.
+//! A front end as a process: serves clients over HTTP and the Redis protocol, and reaches replicas over network links.
 
 use std::net::SocketAddr;
 use std::path::Path;
@@ -13,7 +13,7 @@ use tokio::task::{JoinHandle, spawn_local};
 
 use crate::busy_poll::BusyPoll;
 use crate::cluster::Cluster;
-use crate::desk::Desk;
+use crate::pending::PendingCalls;
 use crate::replica::{Neighbors, ServeError, settings, tell};
 use crate::{http, resp};
 
@@ -44,15 +44,15 @@ impl FrontEnd {
         let settings = settings(cluster, folder, place);
         let is_alone = neighbors.is_empty();
         let (node, mut indications) = Node::start_beside(neighbors, settings, cluster.config(false)).await?;
-        let desk = Rc::new(Desk::new(node.clone(), is_alone));
-        let (hands_in, hands_out) = (Rc::clone(&desk), Rc::clone(&desk));
-        let redis_desk = Rc::clone(&desk);
+        let pending = Rc::new(PendingCalls::new(node.clone(), is_alone));
+        let (hands_in, hands_out) = (Rc::clone(&pending), Rc::clone(&pending));
+        let redis_desk = Rc::clone(&pending);
         let mut busy_poll = BusyPoll::new(Duration::from_micros(cluster.settings.busy_poll_us));
         let tasks = vec![
-            spawn_local(async move { hands_in.hand_in().await }),
+            spawn_local(async move { hands_in.submit_batches().await }),
             spawn_local(async move {
                 while let Some(indication) = indications.recv().await {
-                    if let Some(other) = hands_out.hand_out(indication) {
+                    if let Some(other) = hands_out.dispatch(indication) {
                         tell(&other);
                     }
                     busy_poll.until(|| hands_out.waiting() > 0).await;
@@ -63,7 +63,7 @@ impl FrontEnd {
                     tracing::error!(%error, "the Redis protocol is served no more");
                 }
             }),
-            spawn_local(http::listen(http_listener, desk, cluster.clone())),
+            spawn_local(http::listen(http_listener, pending, cluster.clone())),
         ];
         Ok(Self { node, http, redis, tasks })
     }

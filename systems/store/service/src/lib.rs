@@ -6,17 +6,18 @@
 mod busy_poll;
 mod cluster;
 mod commands;
-mod desk;
+mod deprecated;
 mod front;
 mod http;
-mod keeper;
 pub mod movies;
+mod pending;
 mod process;
 mod random;
 mod replica;
 mod reproduce;
 mod resp;
 mod status_view;
+mod supervisor;
 
 use rumormill_cli::{Experiments, Protocols, StatusView, register};
 use rumormill_store_protocol::Store;
@@ -25,14 +26,15 @@ use rumormill_store_protocol::apps::Bundle;
 #[doc(hidden)]
 pub use cluster::fuzz as fuzz_cluster;
 pub use cluster::{CLUSTER_FILE, Cluster, ClusterError, DISK_FORMAT, MAX_BUSY_POLL_US, MAX_PLACES, Place, Settings};
+pub use deprecated::*;
 pub use front::FrontEnd;
 #[doc(hidden)]
 pub use http::fuzz as fuzz_http;
-pub use keeper::{KeepError, Keeper, Ready, Recipe, Tell};
 pub use process::Process;
 pub use replica::{Neighbors, Replica, ServeError};
 #[doc(hidden)]
 pub use resp::fuzz as fuzz_resp;
+pub use supervisor::{LaunchSpec, LogCallback, Ready, Supervisor, SupervisorError};
 
 register!(Protocols(|registry| registry.protocol::<Store<Bundle>>("store")));
 register!(Experiments(&[

@@ -1,4 +1,4 @@
-//! One process of a store: a replica, front ends, or a replica and the front ends that ask it first.
+//! One process of a store: a replica, front ends, or a replica together with the front ends that prefer it.
 
 use std::path::Path;
 
@@ -7,8 +7,8 @@ use futures_util::{FutureExt as _, StreamExt as _};
 
 use crate::cluster::Cluster;
 use crate::front::FrontEnd;
-use crate::keeper::Ready;
 use crate::replica::{Neighbors, Replica, ServeError};
+use crate::supervisor::Ready;
 
 /// Who of a store runs in this process. A front end asks the replica beside it without a link, and others over links when
 /// that one takes no calls.

@@ -1,4 +1,4 @@
-//! Names that nobody else has.
+//! Random, globally unique session ids.
 
 use std::io;
 

@@ -1,4 +1,4 @@
-//! A replica as a process of its own.
+//! A replica as a process.
 
 use std::net::SocketAddr;
 use std::path::Path;

@@ -62,7 +62,7 @@ struct Replica {
     service: Option<Service>,
     /// Its timestamps.
     #[serde(default)]
-    lines: Vec<Line>,
+    lines: Vec<ClockEntry>,
     /// Updates in its log.
     #[serde(default)]
     log: u64,
@@ -86,9 +86,9 @@ struct Replica {
     primary: Option<u32>,
 }
 
-/// A line of updates: how many of it a replica holds, and how many it has executed.
+/// A vector-clock entry: how many updates of one stream a replica holds and has executed.
 #[derive(Debug, Serialize, Deserialize)]
-struct Line {
+struct ClockEntry {
     /// Whose line it is; none: the forced updates.
     replica: Option<u32>,
     #[serde(default)]

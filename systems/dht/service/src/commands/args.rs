@@ -1,4 +1,4 @@
-//! What can be typed after `rumormill ring`.
+//! The arguments of `rumormill ring`.
 
 use std::net::{SocketAddr, ToSocketAddrs as _};
 use std::num::NonZeroU32;
@@ -130,9 +130,9 @@ pub(crate) enum Wire {
     Bitdrizzle,
 }
 
-/// By whom to join.
+/// The argument of `--join`.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(crate) enum Joint {
+pub(crate) enum JoinTarget {
     /// The node with this key, at this address.
     Known(Contact),
     /// Those whom an invitation names.
@@ -162,8 +162,8 @@ pub(crate) struct NodeArgs {
     pub(crate) local: Option<SocketAddr>,
     /// Join the ring of this node: on this machine its address is enough, elsewhere KEY@HOST:PORT as it says itself. Or an
     /// invitation
-    #[arg(long, value_name = "HOST:PORT", value_parser = joint)]
-    pub(crate) join: Vec<Joint>,
+    #[arg(long, value_name = "HOST:PORT", value_parser = join_target)]
+    pub(crate) join: Vec<JoinTarget>,
     /// Where others are told to reach it [default: where it listens]
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) advertise: Option<SocketAddr>,
@@ -320,12 +320,15 @@ fn key(text: &str) -> Result<String, String> {
 }
 
 /// By whom to join, as a person writes it.
-pub(super) fn joint(text: &str) -> Result<Joint, String> {
+pub(super) fn join_target(text: &str) -> Result<JoinTarget, String> {
     if Invitation::is_meant(text) {
-        return text.parse().map(|it| Joint::Invited(Box::new(it))).map_err(|error: InvitationError| error.to_string());
+        return text
+            .parse()
+            .map(|it| JoinTarget::Invited(Box::new(it)))
+            .map_err(|error: InvitationError| error.to_string());
     }
     if let Some((key, place)) = text.split_once('@') {
-        let known = |contact| Ok(Joint::Known(contact));
+        let known = |contact| Ok(JoinTarget::Known(contact));
         return text
             .parse()
             .or_else(|error| named(key, place).ok_or(error))
@@ -333,5 +336,5 @@ pub(super) fn joint(text: &str) -> Result<Joint, String> {
     }
     let place = text.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
     let (host, port) = place.ok_or("write for example 127.0.0.1:7300, or 127.0.0.1:20000 on BitDrizzle's wire")?;
-    Ok(Joint::At { host: host.trim_start_matches('[').trim_end_matches(']').into(), port })
+    Ok(JoinTarget::At { host: host.trim_start_matches('[').trim_end_matches(']').into(), port })
 }

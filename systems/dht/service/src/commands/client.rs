@@ -1,10 +1,11 @@
-//! A node of the hash table, spoken to over HTTP.
+//! An HTTP client for a DHT node.
 
 use std::io::Read;
 use std::time::Duration;
 
 use crate::ring::{
-    About, AllShared, HASH, Held, Id, Invited, KIND, Member, Owners, Peers, Sharing, Unwanted, Wanted, Written,
+    About, AllShared, HASH, Held, Id, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation, Sharing,
+    Written,
 };
 use rumormill_dht_protocol::content::Kind;
 use ureq::http::HeaderMap;
@@ -132,13 +133,13 @@ impl Client {
     }
 
     /// Has the node invite somebody.
-    pub(super) fn invite(&self, wanted: &Wanted) -> Result<Invited, Trouble> {
+    pub(super) fn invite(&self, wanted: &InvitationRequest) -> Result<Invited, Trouble> {
         self.0.parsed(self.0.tell("/v1/invitations", wanted)?)
     }
 
     /// Has the node let somebody in no more.
-    pub(super) fn revoke(&self, unwanted: &Unwanted) -> Result<(), Trouble> {
-        self.0.tell("/v1/revocations", unwanted).map(drop)
+    pub(super) fn revoke(&self, revocation: &Revocation) -> Result<(), Trouble> {
+        self.0.tell("/v1/revocations", revocation).map(drop)
     }
 }
 

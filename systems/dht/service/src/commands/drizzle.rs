@@ -1,4 +1,4 @@
-//! `rumormill ring node --wire bitdrizzle`: a node among those of BitDrizzle.
+//! `rumormill ring node --wire bitdrizzle`: runs a node that speaks BitDrizzle's wire protocol.
 
 use std::net::SocketAddr;
 
@@ -7,7 +7,7 @@ use anyhow::anyhow;
 use serde::Serialize;
 use tokio::task::LocalSet;
 
-use super::args::{Joint, NodeArgs};
+use super::args::{JoinTarget, NodeArgs};
 use rumormill_cli::node::{runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
@@ -38,7 +38,7 @@ async fn run(args: &NodeArgs) -> CommandResult {
     }
     let join = match &args.join[..] {
         [] => None,
-        [Joint::At { host, port }] => Some((host, *port)),
+        [JoinTarget::At { host, port }] => Some((host, *port)),
         _ => return Err(Failure::Input(anyhow!("on BitDrizzle's wire, --join one node by its HOST:PORT"))),
     };
     let shutdown = shutdown_signal();

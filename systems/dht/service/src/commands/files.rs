@@ -1,4 +1,4 @@
-//! Files and folders to the ring and back. Whatever passes is hashed here too, so the node need not be trusted.
+//! Uploads and downloads files and folders. The client hashes all content itself, so it need not trust the node.
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Read, Write};

@@ -1,4 +1,4 @@
-//! `rumormill ring`: a hash table on a ring of nodes.
+//! `rumormill ring`: runs and uses a distributed hash table.
 
 mod args;
 mod client;

@@ -1,4 +1,4 @@
-//! `rumormill ring node`: one node of the hash table, and its door for programs.
+//! `rumormill ring node`: runs one DHT node and its HTTP API.
 
 use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
@@ -11,7 +11,7 @@ use rumormill_net::NodeError;
 use serde::Serialize;
 use tokio::net::TcpListener;
 
-use super::args::{Joint, NodeArgs, joint};
+use super::args::{JoinTarget, NodeArgs, join_target};
 use super::client::{Client, PORTS};
 use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
@@ -30,7 +30,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let folder = prepare(args.parent, args.dir.as_deref(), "ring")?;
     let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
     settings.access = access(args)?;
-    let others = args.join.iter().filter(|joint| !matches!(joint, Joint::Invited(_)));
+    let others = args.join.iter().filter(|join_target| !matches!(join_target, JoinTarget::Invited(_)));
     settings.join = others.map(contact).collect::<Result<_, _>>()?;
     settings.join.extend(seeds(args)?);
     settings.advertise = args.advertise;
@@ -103,8 +103,9 @@ async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> R
 fn seeds(args: &NodeArgs) -> Result<Vec<Contact>, Failure> {
     let Some(path) = &args.seeds else { return Ok(Vec::new()) };
     let read = |line: String| {
-        let joint = joint(&line).map_err(|error| Failure::Input(anyhow!("{}: \"{line}\": {error}", path.display())))?;
-        Ok(contact(&joint).ok())
+        let join_target =
+            join_target(&line).map_err(|error| Failure::Input(anyhow!("{}: \"{line}\": {error}", path.display())))?;
+        Ok(contact(&join_target).ok())
     };
     let found: Vec<Contact> =
         lines(path)?.into_iter().map(read).collect::<Result<Vec<_>, Failure>>()?.into_iter().flatten().collect();
@@ -124,8 +125,8 @@ fn lines(path: &Path) -> Result<Vec<String>, Failure> {
 
 /// Who may be on the ring.
 fn access(args: &NodeArgs) -> Result<Access, Failure> {
-    let invitation = args.join.iter().find_map(|joint| match joint {
-        Joint::Invited(invitation) => Some(invitation.clone()),
+    let invitation = args.join.iter().find_map(|join_target| match join_target {
+        JoinTarget::Invited(invitation) => Some(invitation.clone()),
         _ => None,
     });
     match (invitation, &args.allow) {
@@ -141,11 +142,11 @@ fn access(args: &NodeArgs) -> Result<Access, Failure> {
 }
 
 /// Who is at an address: a node on this machine is asked for its key.
-pub(super) fn contact(joint: &Joint) -> Result<Contact, Failure> {
-    match joint {
-        Joint::Known(contact) => Ok(*contact),
-        Joint::Invited(_) => Err(Failure::Input(anyhow!("an invitation is for `rumormill ring node --join`"))),
-        Joint::At { host, port } => {
+pub(super) fn contact(join_target: &JoinTarget) -> Result<Contact, Failure> {
+    match join_target {
+        JoinTarget::Known(contact) => Ok(*contact),
+        JoinTarget::Invited(_) => Err(Failure::Input(anyhow!("an invitation is for `rumormill ring node --join`"))),
+        JoinTarget::At { host, port } => {
             let host = if host.contains(':') { format!("[{host}]") } else { host.clone() };
             let about = Client::at(&format!("{host}:{port}"))?.about();
             let hint = "a node on another machine is named as it says itself: KEY@HOST:PORT";

@@ -1,6 +1,6 @@
-//! One thing asked of a ring, and its answer in words or as JSON.
+//! Subcommands that make one request to a ring, and print the result as text or JSON.
 
-use crate::ring::{Member, Unwanted, Wanted};
+use crate::ring::{InvitationRequest, Member, Revocation};
 use anyhow::anyhow;
 use rumormill_net::Right;
 use serde_json::json;
@@ -109,7 +109,7 @@ pub(super) fn invite(args: &InviteArgs) -> CommandResult {
         Allowed::Write => Right::Write,
         Allowed::Admin => Right::Admin,
     };
-    let wanted = Wanted { right, seconds: args.span.as_secs() };
+    let wanted = InvitationRequest { right, seconds: args.span.as_secs() };
     let invited = Client::find(args.ask.server.as_deref())?.invite(&wanted)?;
     if args.ask.json.json {
         output::json(&invited);
@@ -123,7 +123,7 @@ pub(super) fn invite(args: &InviteArgs) -> CommandResult {
 /// `rumormill ring revoke`.
 pub(super) fn revoke(args: &RevokeArgs) -> CommandResult {
     let key = args.key.to_string();
-    Client::find(args.ask.server.as_deref())?.revoke(&Unwanted { key: key.clone() })?;
+    Client::find(args.ask.server.as_deref())?.revoke(&Revocation { key: key.clone() })?;
     if args.ask.json.json {
         output::json(&json!({ "revoked": key }));
     } else {

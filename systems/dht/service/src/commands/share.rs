@@ -1,4 +1,4 @@
-//! What a node shares with whoever wants it, and gets from others who do.
+//! Subcommands that share content and download it from other nodes.
 
 use std::thread;
 use std::time::{Duration, Instant};

@@ -1,4 +1,4 @@
-//! Who comes to a ring and goes.
+//! Reports nodes as they join and leave a ring.
 
 use std::collections::BTreeMap;
 use std::thread;

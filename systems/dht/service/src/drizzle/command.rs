@@ -1,4 +1,4 @@
-//! What programs on the same machine send to a node's local port, among them BitDrizzle's command line.
+//! The commands that local programs, such as BitDrizzle's command line, send to a node's local port.
 
 use super::id::Key;
 use super::message::{Parsed, text};

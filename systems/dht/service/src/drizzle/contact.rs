@@ -1,4 +1,4 @@
-//! Where a node is, and with that its place on the circle.
+//! A node's address, which determines its identifier on the ring.
 
 use std::fmt;
 use std::net::IpAddr;

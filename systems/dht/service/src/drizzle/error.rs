@@ -1,4 +1,4 @@
-//! What can go wrong with a node on BitDrizzle's wire.
+//! Errors of a node that speaks BitDrizzle's wire protocol.
 
 use std::io;
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! Asking another node: a connection, a message, an answer, and never longer than a while.
+//! One request to another node: connect, send and receive, with a timeout.
 
 use std::io;
 use std::time::Duration;
@@ -10,9 +10,9 @@ use tokio::time::{Instant, timeout, timeout_at};
 use super::listener::SILENCE;
 use super::message::MESSAGE_BYTES_MAX;
 
-/// Why there is no answer.
+/// Why a request got no response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Trouble {
+pub(super) enum ExchangeError {
     /// Nobody takes connections there.
     Gone,
     /// Somebody does, and does not answer, or not so that it makes sense.
@@ -27,13 +27,13 @@ pub(super) async fn exchange(
     message: &str,
     within: Duration,
     is_whole: impl Fn(&str) -> bool,
-) -> Result<String, Trouble> {
+) -> Result<String, ExchangeError> {
     let deadline = Instant::now() + within;
     let connected = timeout_at(deadline, TcpStream::connect((host, port))).await;
-    let Ok(Ok(mut stream)) = connected else { return Err(Trouble::Gone) };
+    let Ok(Ok(mut stream)) = connected else { return Err(ExchangeError::Gone) };
     // Where nobody listens, the system may connect a port of this machine to itself.
     if stream.local_addr().ok() == stream.peer_addr().ok() {
-        return Err(Trouble::Gone);
+        return Err(ExchangeError::Gone);
     }
     let asked = async {
         stream.set_nodelay(true)?;
@@ -43,8 +43,8 @@ pub(super) async fn exchange(
         answer(&mut stream, is_whole).await
     };
     match timeout_at(deadline, asked).await {
-        Ok(Ok(bytes)) if !bytes.is_empty() => String::from_utf8(bytes).map_err(|_| Trouble::Silent),
-        _ => Err(Trouble::Silent),
+        Ok(Ok(bytes)) if !bytes.is_empty() => String::from_utf8(bytes).map_err(|_| ExchangeError::Silent),
+        _ => Err(ExchangeError::Silent),
     }
 }
 

@@ -1,4 +1,4 @@
-//! Finding a network, and counting its nodes.
+//! Finds a ring, and counts its nodes.
 
 use futures_util::future::join_all;
 use tokio::time::{sleep, timeout};

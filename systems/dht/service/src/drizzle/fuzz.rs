@@ -1,4 +1,4 @@
-//! For fuzzing: bytes as what arrives at a node's two ports, and as what other nodes answer.
+//! The fuzz target: treats bytes as input to a node's two ports, and as other nodes' responses.
 
 use std::fmt::Debug;
 

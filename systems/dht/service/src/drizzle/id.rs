@@ -1,4 +1,4 @@
-//! Places on the circle: MD5 hashes, which BitDrizzle writes as text and compares as text.
+//! Ring identifiers: MD5 hashes, which BitDrizzle writes and compares as text.
 
 use std::fmt;
 

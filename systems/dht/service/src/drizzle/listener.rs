@@ -1,4 +1,4 @@
-//! Taking connections: a message each, an answer, and the end. Whoever is slow or silent harms nobody else.
+//! Accepts connections, each for one request and one response. A slow or silent client does not block others.
 
 use std::cell::RefCell;
 use std::collections::BTreeMap;
@@ -82,13 +82,13 @@ async fn hear<T>(stream: &mut TcpStream, parse: fn(&[u8]) -> Parsed<T>) -> io::R
     let (deadline, mut bytes) = (Instant::now() + HEAR_WITHIN, Vec::with_capacity(1_024));
     loop {
         let parsed = parse(&bytes);
-        let patience = match parsed {
+        let deadline = match parsed {
             Parsed::Whole(message) => return Ok(Some(message)),
             Parsed::Wrong => return Ok(None),
             Parsed::Perhaps(_) => deadline.min(Instant::now() + SILENCE),
             Parsed::Part => deadline,
         };
-        match timeout_at(patience, stream.read_buf(&mut bytes)).await {
+        match timeout_at(deadline, stream.read_buf(&mut bytes)).await {
             Ok(Ok(1..)) => {}
             Ok(Err(error)) => return Err(error),
             Ok(Ok(0)) | Err(_) => return parsed.at_end().map(Some).ok_or(io::ErrorKind::UnexpectedEof.into()),

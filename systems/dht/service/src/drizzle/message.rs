@@ -1,7 +1,7 @@
-//! What nodes send to each other's peer ports.
+//! The messages that nodes send to each other's peer ports.
 //!
-//! Nothing in a message says where it ends: BitDrizzle takes what arrives at once for all of it. Here a message is
-//! whole when its hash is true of what it says; otherwise it counts when nothing more comes.
+//! Messages have no framing: BitDrizzle treats the bytes of one read as a whole message. Here a message is complete
+//! when its hash matches its content, or otherwise when no more bytes arrive.
 
 use super::contact::Contact;
 use super::id::Key;

@@ -1,26 +1,26 @@
-//! A node on the wire of [BitDrizzle](https://github.com/paullj1/BitDrizzle), a small hash table on a ring in Python:
-//! ours join rings of theirs and theirs of ours.
+//! A node that speaks the wire protocol of [BitDrizzle](https://github.com/paullj1/BitDrizzle), a small DHT in Python.
+//! Nodes of either implementation can join the other's rings.
 //!
-//! `id`, `contact`, `message` and `command` are what travels; `ring` and `state` are a node without I/O; `peer` is the
-//! node that asks others, with `place` (joining, leaving), `values` and `rounds` (mending the ring) as its parts;
-//! `listener` and `answers` are its two ports, and `program` is the other side of one of them.
+//! `id`, `contact`, `message` and `command` define the wire format. `ring` and `state` are a node's state, without I/O.
+//! `peer` sends requests to other nodes, with `membership` (join and leave), `values` and `stabilization` (ring repair)
+//! as its parts. `listener` and `handlers` serve the two ports, and `program` is the client of the local port.
 
-mod answers;
 mod command;
 mod contact;
 mod error;
 mod exchange;
 mod find;
 mod fuzz;
+mod handlers;
 mod id;
 mod listener;
+mod membership;
 mod message;
 mod node;
 mod peer;
-mod place;
 mod program;
 mod ring;
-mod rounds;
+mod stabilization;
 mod state;
 #[cfg(test)]
 mod tests;

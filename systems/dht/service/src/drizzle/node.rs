@@ -1,4 +1,4 @@
-//! A node on BitDrizzle's wire, for who runs one.
+//! The public handle of a node that speaks BitDrizzle's wire protocol.
 
 use std::net::{IpAddr, SocketAddr};
 use std::ops::RangeInclusive;
@@ -15,7 +15,7 @@ use super::message::Message;
 use super::peer::Peer;
 use super::state::State;
 use super::values::Found;
-use super::{answers, listener};
+use super::{handlers, listener};
 
 /// Nodes that BitDrizzle looks for on one machine, in as many ports.
 const PORTS: u16 = 24;
@@ -77,12 +77,12 @@ impl Node {
         let [to_node, to_program] = [(); 2].map(|()| Rc::clone(&peer));
         let tasks = [
             spawn_local(listener::serve(peers, Message::parse, async move |message| {
-                answers::to_node(Rc::clone(&to_node), message).await
+                handlers::to_node(Rc::clone(&to_node), message).await
             })),
             spawn_local(listener::serve(programs, Command::parse, async move |command| {
-                answers::to_program(Rc::clone(&to_program), command).await
+                handlers::to_program(Rc::clone(&to_program), command).await
             })),
-            spawn_local(Rc::clone(&peer).tend()),
+            spawn_local(Rc::clone(&peer).stabilize()),
         ];
         Ok(Self { peer, address, local, tasks })
     }

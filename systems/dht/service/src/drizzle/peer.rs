@@ -1,4 +1,4 @@
-//! One node: what it knows, and how it asks others.
+//! A node's shared state, and its requests to other nodes.
 
 use std::cell::{Ref, RefCell};
 use std::collections::BTreeSet;
@@ -10,7 +10,7 @@ use tokio::time::{sleep, timeout};
 
 use super::contact::Contact;
 use super::error::DrizzleError;
-use super::exchange::{Trouble, exchange};
+use super::exchange::{ExchangeError, exchange};
 use super::id::{Id, Key};
 use super::message::Message;
 use super::ring::{MEMBERS_MAX, Phase, Ring};
@@ -95,14 +95,14 @@ impl Peer {
     }
 
     /// Sends a message to another node, and returns its answer.
-    pub async fn ask(&self, to: &Contact, message: &Message) -> Result<String, Trouble> {
+    pub async fn ask(&self, to: &Contact, message: &Message) -> Result<String, ExchangeError> {
         if !self.trusts(to) {
-            return Err(Trouble::Gone);
+            return Err(ExchangeError::Gone);
         }
         let within = if matches!(message, Message::Insert(_)) { INSERT_WITHIN } else { ASK_WITHIN };
         let text = message.text(&self.me());
         let answer = exchange(&to.host, to.port, &text, within, |answer| message.is_answered(answer)).await;
-        if answer == Err(Trouble::Silent)
+        if answer == Err(ExchangeError::Silent)
             && let Message::Write { value, .. } = message
             && value.contains('|')
         {
@@ -124,9 +124,9 @@ impl Peer {
     }
 
     /// Asks another node something that is answered by naming a node.
-    pub async fn ask_node(&self, to: &Contact, message: &Message) -> Result<Contact, Trouble> {
+    pub async fn ask_node(&self, to: &Contact, message: &Message) -> Result<Contact, ExchangeError> {
         let answer = self.ask(to, message).await?;
-        Contact::answered(&answer).filter(|node| self.trusts(node)).ok_or(Trouble::Silent)
+        Contact::answered(&answer).filter(|node| self.trusts(node)).ok_or(ExchangeError::Silent)
     }
 
     /// The node that has this key, asked for from here; a step at a time, as everybody does on this wire.
@@ -148,7 +148,7 @@ impl Peer {
     }
 
     /// The node that has this key, beginning with that one: asked is who is named, until one names itself.
-    pub async fn owner_from(&self, start: Contact, key: &Key) -> Result<Contact, Trouble> {
+    pub async fn owner_from(&self, start: Contact, key: &Key) -> Result<Contact, ExchangeError> {
         let (me, mut at) = (self.me(), start);
         for _ in 0..MEMBERS_MAX {
             let next = if at == me {
@@ -161,6 +161,6 @@ impl Peer {
             }
             at = next;
         }
-        Err(Trouble::Silent)
+        Err(ExchangeError::Silent)
     }
 }

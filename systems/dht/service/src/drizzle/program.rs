@@ -1,4 +1,4 @@
-//! Programs and the local port of a node: texts of any length, in pieces that fit.
+//! A client for a node's local port. It splits text of any length into pieces that fit a message.
 
 use std::net::SocketAddr;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! A node's place among the others: who comes before and after it, and whom else it knows.
+//! A node's routing state: its predecessors, its successor and the other members that it knows.
 
 use super::contact::Contact;
 use super::id::{Id, Key};

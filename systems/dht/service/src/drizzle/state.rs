@@ -1,4 +1,4 @@
-//! What a node knows and keeps, without I/O: its place on the ring, its values, and which of them others should have.
+//! A node's state, without I/O: its position on the ring, its values, and which of them it must replicate to others.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::Arc;

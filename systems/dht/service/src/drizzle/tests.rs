@@ -1,4 +1,4 @@
-//! Rings of our own nodes on loopback: they grow, shrink, lose nodes, and keep what was written.
+//! Rings of Rumormill nodes on loopback: they grow, shrink and lose nodes without losing values.
 
 use std::collections::VecDeque;
 use std::time::Duration;
@@ -244,7 +244,7 @@ fn nobody_has_a_node_on_loopback_call_elsewhere() {
         for verb in ["INSERT", "UPDATE_PRED", "UPDATE_SUCC"] {
             let message = format!("{verb}|0|192.0.2.1|80");
             let answer = exchange("127.0.0.1", node.me().port, &message, Duration::from_secs(5), |_| false).await;
-            assert_eq!(answer, Err(super::exchange::Trouble::Silent), "{verb}");
+            assert_eq!(answer, Err(super::exchange::ExchangeError::Silent), "{verb}");
         }
         assert_eq!(node.neighbors(), (node.me(), node.me()));
         assert!(matches!(node.join("127.0.0.1", 1).await, Err(DrizzleError::NoNetwork(_))));

@@ -1,4 +1,4 @@
-//! Values: writing and reading them wherever they lie, and bringing them to where they belong.
+//! Routes reads and writes to a key's owner, and moves values to the nodes that should store them.
 
 use std::sync::Arc;
 use std::time::Duration;
@@ -141,7 +141,7 @@ impl Peer {
         match self.ask(node, &Message::Read(key.clone())).await {
             Ok(answer) => Some(Found::answered(key, answer)),
             // An empty value looks like no answer; that a node has none, it says in words.
-            Err(super::exchange::Trouble::Silent) if key.is_of("") => Some(Found::Value(String::new())),
+            Err(super::exchange::ExchangeError::Silent) if key.is_of("") => Some(Found::Value(String::new())),
             Err(_) => None,
         }
     }

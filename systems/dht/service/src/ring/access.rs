@@ -1,4 +1,4 @@
-//! Who may be on a ring: everybody, those on a list, or those who were invited.
+//! A ring's admission policy: open, by allow list, or by invitation.
 
 use std::fmt;
 use std::fs;
@@ -82,8 +82,8 @@ impl FromStr for Invitation {
     }
 }
 
-/// The gate of a node with this folder; none on a ring that is open, or goes by a list.
-pub(super) fn gate(access: &Access, folder: &Path, identity: &Identity) -> Result<Option<Gate>, RingError> {
+/// The admission policy of the node with this folder; `None` if the ring is open or has an allow list.
+pub(super) fn admission(access: &Access, folder: &Path, identity: &Identity) -> Result<Option<Gate>, RingError> {
     let pass = match access {
         Access::Listed(_) => return Ok(None),
         Access::Invited(invitation) => Some(invitation.right.accept(identity.key())?),
@@ -143,22 +143,22 @@ mod tests {
         }
 
         let invited = Access::Invited(Box::new(invitation));
-        let own = gate(&invited, folder.path(), &guest).unwrap().unwrap();
+        let own = admission(&invited, folder.path(), &guest).unwrap().unwrap();
         assert_eq!(own.own().network(), founder.key());
         // Next time nobody needs to invite it.
-        let again = gate(&Access::Open, folder.path(), &guest).unwrap().unwrap();
+        let again = admission(&Access::Open, folder.path(), &guest).unwrap().unwrap();
         assert_eq!(again.own(), own.own());
-        assert!(gate(&Access::Listed(Vec::new()), folder.path(), &guest).unwrap().is_none());
+        assert!(admission(&Access::Listed(Vec::new()), folder.path(), &guest).unwrap().is_none());
     }
 
     #[test]
     fn only_who_says_so_closes_its_ring() {
         let folder = tempfile::tempdir().unwrap();
         let founder = Identity::from_seed(&[1; 32]);
-        assert!(gate(&Access::Open, folder.path(), &founder).unwrap().is_none());
-        let own = gate(&Access::Closed, folder.path(), &founder).unwrap().unwrap();
+        assert!(admission(&Access::Open, folder.path(), &founder).unwrap().is_none());
+        let own = admission(&Access::Closed, folder.path(), &founder).unwrap().unwrap();
         assert_eq!(*own.own(), Pass::founder(founder.key()));
         fs::write(folder.path().join(FILE), "no pass").unwrap();
-        assert!(gate(&Access::Open, folder.path(), &founder).unwrap_err().to_string().contains("no pass"));
+        assert!(admission(&Access::Open, folder.path(), &founder).unwrap_err().to_string().contains("no pass"));
     }
 }

@@ -1,4 +1,4 @@
-//! Calls under way at a node, and what it says of itself.
+//! A node's requests in flight, and its membership phase.
 
 use std::collections::VecDeque;
 use std::sync::{Mutex, MutexGuard, PoisonError};

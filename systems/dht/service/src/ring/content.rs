@@ -1,4 +1,4 @@
-//! Files and directories on the ring: cut into blocks as they come, each kept under its hash, and put together again.
+//! Files and directories on the ring: streamed into content-addressed blocks, and reassembled from them.
 
 use std::collections::BTreeMap;
 use std::sync::Arc;

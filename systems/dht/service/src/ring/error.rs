@@ -1,4 +1,4 @@
-//! What can go wrong with a node of the hash table.
+//! Errors of a DHT node.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! Nodes of a ring that find each other on a local network, when somebody asks for it.
+//! Opt-in discovery of a ring's nodes on the local network.
 
 use std::net::IpAddr;
 

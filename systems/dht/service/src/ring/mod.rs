@@ -1,10 +1,10 @@
-//! A hash table of real nodes: each takes values and gives them back, wherever on the ring they are kept.
+//! A distributed hash table of real nodes: any node accepts and returns any value, wherever on the ring it is stored.
 //!
-//! [`Node`] is one of them, in a program of yours; [`Api`] lets other programs on this machine use it over HTTP. What a
-//! node does is [`Depot`](rumormill_dht_protocol::Depot)'s; here are its folder, its links, and the calls that wait for answers.
+//! [`Node`] runs a node in your program, and [`Api`] serves it to other programs over HTTP. The protocol is implemented
+//! by [`rumormill_dht_protocol`]; this module adds the node's folder, its network links and its requests in flight.
 //!
 //! ```no_run
-//! # use crate::ring::{Node, RingError, Settings, key_of};
+//! # use rumormill_dht_service::ring::{Node, RingError, Settings, key_of};
 //! # async fn example() -> Result<(), RingError> {
 //! let first = Node::start(Settings::new("one", ([127, 0, 0, 1], 7300).into())).await?;
 //! let mut settings = Settings::new("two", ([127, 0, 0, 1], 7301).into());
@@ -17,8 +17,9 @@
 //! # }
 //! ```
 //!
-//! Links are encrypted, and each node proves the key that its place on the ring follows from, so that none can pass for
-//! another. Whoever reaches a node may join, read and write, unless the ring is closed or goes by a list: see [`Access`].
+//! Links are encrypted, and each node authenticates with the key from which its ring identifier is derived, so no node
+//! can impersonate another. Any peer that reaches a node may join, read and write, unless the ring is closed or has an
+//! allow list: see [`Access`].
 
 mod access;
 mod api;
@@ -33,8 +34,8 @@ mod sharing;
 
 pub use access::{Access, Invitation, InvitationError};
 pub use api::{
-    About, AllShared, Api, HASH, Held, HeldKey, Invited, KIND, Member, Owners, Peers, Sharing, Unwanted, Wanted,
-    Written,
+    About, AllShared, Api, HASH, Held, HeldKey, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation,
+    Sharing, Written,
 };
 pub use content::{Reading, Stored, Writing};
 pub use error::RingError;
@@ -44,6 +45,14 @@ pub use rumormill_dht_protocol::ring::Id;
 pub use rumormill_net::{Contact, ContactError};
 pub use settings::Settings;
 pub use sharing::Shared;
+
+/// The former name of [`InvitationRequest`].
+#[deprecated(note = "renamed to `InvitationRequest`")]
+pub type Wanted = InvitationRequest;
+
+/// The former name of [`Revocation`].
+#[deprecated(note = "renamed to `Revocation`")]
+pub type Unwanted = Revocation;
 
 /// The place of a key on the ring: 64 hexadecimal digits are one, and any other text has that of its hash.
 #[must_use]

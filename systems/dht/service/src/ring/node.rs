@@ -1,4 +1,4 @@
-//! A node of the hash table, and what it can be asked.
+//! A DHT node and its operations.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;
@@ -33,7 +33,7 @@ const CONTACTS_MAX: usize = 3;
 /// How long a node may look for its place on the ring.
 const JOIN_WITHIN: Duration = Duration::from_secs(20);
 
-/// A call's own patience is shorter, so that the ring can say why it failed.
+/// The protocol's own timeout is shorter, so that the ring can say why it failed.
 pub(super) const ANSWER_WITHIN: Duration = Duration::from_secs(15);
 
 /// How long it may take to list the ring.
@@ -42,14 +42,14 @@ const LIST_WITHIN: Duration = Duration::from_secs(60);
 /// How long a node that leaves may take to hand over its keys: somewhat longer than it tries to.
 const LEAVE_WITHIN: Duration = Duration::from_secs(35);
 
-/// Others who are there are found again within a few rounds of the ring, also on a busy machine.
-const HEIRS_WITHIN: Duration = Duration::from_secs(4);
+/// Live successors are rediscovered within a few stabilization rounds, even on a busy machine.
+const SUCCESSORS_WITHIN: Duration = Duration::from_secs(4);
 
-/// So long after it has left, its neighbors have heard so.
-const FAREWELL: Duration = Duration::from_millis(200);
+/// The time for the leave notifications to reach the neighbors.
+const LEAVE_GRACE: Duration = Duration::from_millis(200);
 
-/// So soon after its neighbors have changed, a node looks after them again.
-const SETTLE_AFTER: Duration = Duration::from_millis(20);
+/// The delay between a change of neighbors and an extra stabilization round.
+const STABILIZE_AFTER: Duration = Duration::from_millis(20);
 
 /// A node of a ring, and where it is on it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -74,7 +74,7 @@ struct Inner {
     copies: usize,
     advertise: Option<SocketAddr>,
     /// Of a closed ring.
-    gate: Option<Gate>,
+    admission: Option<Gate>,
     /// Whom it has written down.
     known: Mutex<Vec<Contact>>,
 }
@@ -94,9 +94,9 @@ impl Node {
             contacts.extend(known::load(&settings.folder, KNOWN));
         }
         let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
-        let gate = access::gate(&settings.access, &settings.folder, &identity)?;
+        let admission = access::admission(&settings.access, &settings.folder, &identity)?;
         let mut node = node::settings(PROTOCOL, &settings.folder, settings.listen, settings.advertise, contacts);
-        node.gate.clone_from(&gate);
+        node.gate.clone_from(&admission);
         if let Access::Listed(keys) = &settings.access {
             node.allow = Some(keys.iter().copied().collect());
         }
@@ -106,7 +106,7 @@ impl Node {
         let (copies, advertise, folder, known) =
             (settings.copies, settings.advertise, settings.folder, Mutex::default());
         let (calls, shares) = (Arc::new(Calls::new()), Arc::new(Shares::default()));
-        let inner = Inner { net, calls, shares, folder, copies, advertise, gate, known };
+        let inner = Inner { net, calls, shares, folder, copies, advertise, admission, known };
         let node = Self(Arc::new(inner));
         tokio::spawn(hear(Arc::downgrade(&node.0), (node.0.calls.clone(), node.0.shares.clone()), indications));
         let mut phase = node.0.calls.phase();
@@ -118,8 +118,8 @@ impl Node {
             let _ = node.0.net.stop().await;
             return Err(RingError::NoRing { known: contacts, within: JOIN_WITHIN });
         }
-        if node.gate().is_some() {
-            tokio::spawn(revoked::watch(Weakly(Arc::downgrade(&node.0))));
+        if node.admission().is_some() {
+            tokio::spawn(revoked::watch(WeakNode(Arc::downgrade(&node.0))));
         }
         Ok(node)
     }
@@ -127,12 +127,12 @@ impl Node {
     /// Does its ring let in only who was invited?
     #[must_use]
     pub fn is_closed(&self) -> bool {
-        self.gate().is_some()
+        self.admission().is_some()
     }
 
-    /// Who is let in, on a closed ring.
-    pub(super) fn gate(&self) -> Option<&Gate> {
-        self.0.gate.as_ref()
+    /// The admission policy, on a closed ring.
+    pub(super) fn admission(&self) -> Option<&Gate> {
+        self.0.admission.as_ref()
     }
 
     /// What is known of what it shares.
@@ -161,13 +161,13 @@ impl Node {
     /// # Errors
     /// When the ring is open, or this node may not invite others.
     pub fn invite(&self, right: Right, keep_for: Duration) -> Result<Invitation, RingError> {
-        let gate = self.gate().ok_or(RingError::IsOpen)?;
+        let admission = self.admission().ok_or(RingError::IsOpen)?;
         let identity = Identity::load_or_create(&self.0.folder).map_err(NodeError::from)?;
         let now = SystemTime::now().duration_since(SystemTime::UNIX_EPOCH).unwrap_or_default().as_secs();
         let given = Granted { right, until: now.saturating_add(keep_for.as_secs()) };
         let mut contacts = vec![self.contact()];
         contacts.extend(self.0.known.lock().unwrap_or_else(PoisonError::into_inner).iter().take(CONTACTS_MAX));
-        Ok(Invitation { right: rumormill_net::Invitation::new(gate.own(), &identity, given, now)?, contacts })
+        Ok(Invitation { right: rumormill_net::Invitation::new(admission.own(), &identity, given, now)?, contacts })
     }
 
     /// What others need to join by this node.
@@ -298,7 +298,7 @@ impl Node {
     /// # Errors
     /// When it has stopped already, or does not come to an end.
     pub async fn leave(self) -> Result<usize, RingError> {
-        self.await_heirs().await?;
+        self.await_successors().await?;
         let mut phase = self.0.calls.phase();
         self.tell_table(Request::Leave).await?;
         let left = timeout(LEAVE_WITHIN, phase.wait_for(|phase| matches!(phase, Phase::Left(_)))).await;
@@ -307,7 +307,7 @@ impl Node {
             tracing::warn!(%error, "the node will look for the ring that it has left");
         }
         // Its last words are on their way: a socket that is closed says nothing more.
-        sleep(FAREWELL).await;
+        sleep(LEAVE_GRACE).await;
         self.stop().await?;
         match left {
             Ok(Ok(Phase::Left(behind))) => Ok(behind),
@@ -316,13 +316,13 @@ impl Node {
         }
     }
 
-    /// Waits a little while there seems to be nobody who could take its keys, though there was: on a busy machine, others
-    /// may have been silent for so long that they were taken for dead.
-    async fn await_heirs(&self) -> Result<(), RingError> {
+    /// Waits briefly if the node had successors but now has none to hand its keys to: on a busy machine they may have
+    /// been wrongly declared dead.
+    async fn await_successors(&self) -> Result<(), RingError> {
         let knew_some = !self.0.known.lock().unwrap_or_else(PoisonError::into_inner).is_empty();
-        let until = Instant::now() + HEIRS_WITHIN;
+        let until = Instant::now() + SUCCESSORS_WITHIN;
         while knew_some && Instant::now() < until && self.status().await?.successors.is_empty() {
-            sleep(HEIRS_WITHIN / 20).await;
+            sleep(SUCCESSORS_WITHIN / 20).await;
         }
         Ok(())
     }
@@ -388,10 +388,10 @@ impl Node {
     }
 }
 
-/// A node that does not live because of this.
-pub(super) struct Weakly(Weak<Inner>);
+/// A reference that does not keep the node running.
+pub(super) struct WeakNode(Weak<Inner>);
 
-impl Weakly {
+impl WeakNode {
     /// The node, while it lives.
     pub(super) fn get(&self) -> Option<Node> {
         self.0.upgrade().map(Node)
@@ -418,7 +418,7 @@ async fn hear(node: Weak<Inner>, (calls, shares): (Arc<Calls>, Arc<Shares>), mut
             Some(Indication::Moved) => {
                 let node = Weak::clone(&node);
                 tokio::spawn(async move {
-                    sleep(SETTLE_AFTER).await;
+                    sleep(STABILIZE_AFTER).await;
                     if let Some(node) = node.upgrade().map(Node) {
                         // A node with too much to do does so in the next round.
                         let _ = node.0.net.try_request(depot::Request::Table(Request::Stabilize));

@@ -1,8 +1,8 @@
-//! Who is not wanted any more, on a closed ring.
+//! Revocation lists of a closed ring.
 //!
-//! Whoever invites keeps a list of those whose invitations they take back. It lies on the ring itself, signed, so that
-//! nobody else can change it; and each node reads the lists of those who let it and the nodes that it has met in. Who was on
-//! a list stays out, also when the list cannot be read any more.
+//! Each inviter keeps a list of the keys that it has revoked. The list is stored on the ring itself, signed so that no
+//! other node can change it. A node reads the lists of the inviters that admitted it and the nodes that it has met. A
+//! key that was once on a list stays revoked, even if the list becomes unreadable.
 
 use std::time::Duration;
 
@@ -29,12 +29,12 @@ impl Node {
     /// # Errors
     /// When this node invites nobody, or as [`Node::put`].
     pub async fn revoke(&self, key: PeerKey) -> Result<(), RingError> {
-        let gate = self.gate().ok_or(RingError::IsOpen)?;
+        let admission = self.admission().ok_or(RingError::IsOpen)?;
         let me = self.contact().key;
-        gate.check(gate.own(), &me, Right::Admin)?;
+        admission.check(admission.own(), &me, Right::Admin)?;
         // The list may have been lost, or be hidden by who is on it: what this node remembers stays.
-        let mut unwanted = gate.revoke(me, self.revoked_by(me).await?);
-        let mut keys = gate.revoked_by(me);
+        let mut revocation = admission.revoke(me, self.revoked_by(me).await?);
+        let mut keys = admission.revoked_by(me);
         if !keys.contains(&key) {
             keys.push(key);
         }
@@ -43,8 +43,8 @@ impl Node {
         }
         let bytes: Vec<u8> = keys.iter().flat_map(|key| key.0).collect();
         self.sign(Id::of(NAME), Some(Value::Bytes(bytes.into()))).await?;
-        unwanted.extend(gate.revoke(me, [key]));
-        self.turn_out(unwanted).await
+        revocation.extend(admission.revoke(me, [key]));
+        self.disconnect(revocation).await
     }
 
     /// Whom somebody has revoked.
@@ -56,8 +56,8 @@ impl Node {
         Ok(bytes.as_chunks().0.iter().map(|key| PeerKey(*key)).collect())
     }
 
-    /// Ends the connections to these.
-    async fn turn_out(&self, keys: Vec<PeerKey>) -> Result<(), RingError> {
+    /// Closes the connections to the nodes with these keys.
+    async fn disconnect(&self, keys: Vec<PeerKey>) -> Result<(), RingError> {
         for key in keys {
             tracing::info!(%key, "revoked");
             self.expel(key).await?;
@@ -67,12 +67,12 @@ impl Node {
 }
 
 /// Reads the lists again and again, for as long as the node lives.
-pub(super) async fn watch(node: super::node::Weakly) {
+pub(super) async fn watch(node: super::node::WeakNode) {
     while let Some(node) = node.get() {
-        let Some(gate) = node.gate() else { return };
-        for who in gate.inviters() {
+        let Some(admission) = node.admission() else { return };
+        for who in admission.inviters() {
             match node.revoked_by(who).await {
-                Ok(keys) => drop(node.turn_out(gate.revoke(who, keys)).await),
+                Ok(keys) => drop(node.disconnect(admission.revoke(who, keys)).await),
                 Err(error) => tracing::debug!(%who, %error, "cannot read who is revoked"),
             }
         }

@@ -1,4 +1,4 @@
-//! What a node of the hash table is started with.
+//! The settings of a DHT node.
 
 use std::net::SocketAddr;
 use std::num::NonZeroU64;
@@ -11,8 +11,8 @@ use rumormill_service::node::check_count;
 
 use super::{Access, Contact};
 
-/// Copies of each key, when nothing else is said.
-const COPIES: usize = 3;
+/// The default replication factor.
+const REPLICATION_FACTOR: usize = 3;
 
 /// Bytes a second that a node keeps for each other one, when nothing else is said: more than a disk takes in the long run.
 const INTAKE: usize = 64 << 20;
@@ -30,12 +30,14 @@ pub struct Settings {
     /// Members of the ring to join; one that answers is enough. Without any, and in a folder that knows none from before,
     /// the node begins a ring.
     pub join: Vec<Contact>,
-    /// Begins a ring with what lies in the folder, whomever it knew before.
+    /// Bootstrap: starts a new ring with the data in the folder, ignoring previously known peers.
+    #[doc(alias = "bootstrap")]
     pub found: bool,
     /// Who may be on the ring.
     pub access: Access,
-    /// So many nodes hold each key, 1 to 16: the same for all nodes of a ring. A write is answered when all of them have
-    /// it on disk, so one less may be lost at once.
+    /// Replication factor, 1 to 16; it must be the same on all nodes of a ring. A write is acknowledged once every
+    /// replica has it on disk, so it survives the simultaneous loss of all but one of them.
+    #[doc(alias = "replication_factor")]
     pub copies: usize,
     /// The most bytes a second that it sends of what it shares; none: as fast as it can.
     pub upload_limit: Option<NonZeroU64>,
@@ -52,7 +54,7 @@ impl Settings {
             join: Vec::new(),
             found: false,
             access: Access::Open,
-            copies: COPIES,
+            copies: REPLICATION_FACTOR,
             upload_limit: None,
         }
     }

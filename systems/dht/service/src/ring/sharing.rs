@@ -1,4 +1,4 @@
-//! Contents that a node shares with whoever wants them: what it has already, and what it gets from others who share it.
+//! The content that a node shares: what it seeds, and what it is still downloading from other nodes.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Mutex, MutexGuard, PoisonError};
@@ -31,7 +31,8 @@ pub struct Shared {
     pub from: u32,
     /// Is all of it here?
     pub is_complete: bool,
-    /// Why it cannot be had.
+    /// Error: why the content cannot be downloaded.
+    #[doc(alias = "error")]
     pub trouble: Option<&'static str>,
 }
 

@@ -1,4 +1,4 @@
-//! How long crashes go unnoticed, and what noticing them costs.
+//! Failure detection time, and the message load that it costs.
 
 use super::mean_and_error;
 use super::setting::Setting;

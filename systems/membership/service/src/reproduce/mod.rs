@@ -1,5 +1,5 @@
-//! How soon SWIM notices a crash, what that costs, and what slow members do to it with and without Lifeguard: Das,
-//! Gupta and Motivala, DSN 2002; Dadgar, Phillips and Currey, DSN Workshops 2018.
+//! SWIM's detection time and load, and its false positives under slow members with and without Lifeguard: Das, Gupta
+//! and Motivala, DSN 2002; Dadgar, Phillips and Currey, DSN Workshops 2018.
 
 mod detection;
 mod setting;

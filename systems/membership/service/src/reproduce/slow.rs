@@ -1,4 +1,4 @@
-//! Members that are well and are held to have failed, because others are slow.
+//! False positives: healthy members that are declared dead because other members are slow.
 
 use super::mean_and_error;
 use super::setting::Setting;

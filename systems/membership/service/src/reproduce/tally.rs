@@ -1,4 +1,4 @@
-//! What peers report of each other, and what they send.
+//! Collects a run's membership events and message counts.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! `rumormill tracker`: where nodes of an overlay meet.
+//! `rumormill tracker`: runs the rendezvous server of an overlay's nodes.
 
 use std::net::SocketAddr;
 use std::path::{Path, PathBuf};
@@ -53,9 +53,9 @@ struct Ready {
     http: String,
 }
 
-/// An entry of the journal, and how many nodes there are after it.
+/// A log entry, and the number of nodes after it.
 #[derive(Serialize)]
-struct Told<'a> {
+struct ReplayedEntry<'a> {
     #[serde(flatten)]
     entry: &'a Entry,
     nodes: usize,
@@ -129,7 +129,7 @@ fn show(args: &TrackerArgs, folder: &Path, config: Config) -> CommandResult {
     let known = replay(&folder.join(JOURNAL_FILE), config, |entry, tracker| {
         let nodes = tracker.members().len();
         if args.json.json {
-            output::json_line(&Told { entry, nodes });
+            output::json_line(&ReplayedEntry { entry, nodes });
             return;
         }
         let since = entry.at.since(*first.get_or_insert(entry.at)).as_secs_f64();

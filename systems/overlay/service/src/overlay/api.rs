@@ -1,4 +1,4 @@
-//! A node over HTTP, for programs of this machine.
+//! A node's HTTP API, for programs on the same machine. `GET /openapi.json` describes it.
 
 use std::net::SocketAddr;
 
@@ -39,12 +39,12 @@ pub struct About {
     /// Its forwarded ports.
     pub forwards: Vec<Forward>,
     /// All nodes of the overlay, including this one.
-    pub nodes: Vec<Other>,
+    pub nodes: Vec<NodeInfo>,
 }
 
 /// A node of the overlay.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Other {
+pub struct NodeInfo {
     /// Its name: the first digits of its key's hash.
     pub name: String,
     /// `KEY@HOST:PORT`: its public key and the address at which other nodes reach it, if known.
@@ -53,12 +53,12 @@ pub struct Other {
     /// One-way delay from the responding node, in milliseconds; none if it does not respond.
     pub delay_ms: Option<f64>,
     /// Its links.
-    pub links: Vec<Links>,
+    pub links: Vec<Link>,
 }
 
 /// A link.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize, ToSchema)]
-pub struct Links {
+pub struct Link {
     /// The name of the node that it leads to.
     pub to: String,
     /// Its cost in milliseconds, as its owner reports it.
@@ -101,7 +101,7 @@ pub struct Reason {
     /// The node's cost without this link; none if it would not reach every node.
     pub without_ms: Option<f64>,
     /// The best replacement for this link, and the node's cost with it.
-    pub instead: Option<Links>,
+    pub instead: Option<Link>,
 }
 
 impl Api {
@@ -144,7 +144,7 @@ async fn overlay(State(node): State<Node>) -> Reply<About> {
         streams: node.streams(),
         exposed: node.settings().expose.clone(),
         forwards: all_forwards(&node),
-        nodes: nodes.iter().map(Other::from).collect(),
+        nodes: nodes.iter().map(NodeInfo::from).collect(),
     }))
 }
 
@@ -161,7 +161,7 @@ async fn explain(State(node): State<Node>, Path(name): Path<String>) -> Reply<Re
         direct_ms: link.direct,
         carries: link.carries,
         without_ms: link.without,
-        instead: link.instead.map(|(to, cost_ms)| Links { to: to.to_string(), cost_ms }),
+        instead: link.instead.map(|(to, cost_ms)| Link { to: to.to_string(), cost_ms }),
     });
     Ok(Json(Reasons { node: account.node.to_string(), cost_ms: account.cost, links: links.collect() }))
 }
@@ -225,10 +225,10 @@ async fn find(node: &Node, name: &str) -> Result<PeerId, Problem> {
     }
 }
 
-impl From<&Known> for Other {
+impl From<&Known> for NodeInfo {
     fn from(known: &Known) -> Self {
         let neighbor = &known.neighbor;
-        let link = |&(to, micros): &(PeerId, u32)| Links { to: to.to_string(), cost_ms: f64::from(micros) / 1_000.0 };
+        let link = |&(to, micros): &(PeerId, u32)| Link { to: to.to_string(), cost_ms: f64::from(micros) / 1_000.0 };
         Self {
             name: neighbor.node.to_string(),
             contact: known.contact,

@@ -1,4 +1,4 @@
-//! What can go wrong with a node of the overlay.
+//! Errors of an overlay node.
 
 use std::io;
 use std::net::SocketAddr;

@@ -1,4 +1,4 @@
-//! Ports of this machine that lead to a port of another node's.
+//! Port forwarding from this machine to a port that another node exposes.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -11,7 +11,7 @@ use tokio::sync::Semaphore;
 use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::timeout;
 
-use super::node::{Node, Weakly};
+use super::node::{Node, WeakNode};
 use super::{OverlayError, node};
 use rumormill_service::tcp;
 
@@ -49,7 +49,7 @@ impl Forwards {
     /// Opens a port.
     pub async fn open(
         &self,
-        node: Weakly,
+        node: WeakNode,
         listen: SocketAddr,
         to: PeerId,
         port: u16,
@@ -78,7 +78,7 @@ impl Drop for Forwards {
 }
 
 /// Carries each connection to the other node.
-async fn serve(listener: TcpListener, node: Weakly, to: Forwarded) {
+async fn serve(listener: TcpListener, node: WeakNode, to: Forwarded) {
     let (room, mut connections) = (Arc::new(Semaphore::new(CONNECTIONS_MAX)), JoinSet::new());
     while let Ok(permit) = Arc::clone(&room).acquire_owned().await {
         let connection = tcp::accept(&listener).await;

@@ -1,11 +1,11 @@
-//! Real nodes of a selfish overlay, which carry other programs' connections for each other.
+//! Real nodes of a selfish overlay, which relay other programs' TCP connections for each other.
 //!
-//! [`Node`] is one of them, in a program of yours; [`Api`] lets other programs on this machine see its overlay and forward
-//! ports over HTTP. What a node does is [`Router`](rumormill_overlay_protocol::Router)'s; here are its links, the sockets of
-//! programs, and how nodes find each other.
+//! [`Node`] runs a node in your program, and [`Api`] lets other programs on this machine inspect the overlay and
+//! forward ports over HTTP. The protocol is [`Router`](rumormill_overlay_protocol::Router); this module adds the
+//! network links, the programs' sockets and peer discovery.
 //!
 //! ```no_run
-//! # use crate::overlay::{Node, OverlayError, Settings};
+//! # use rumormill_overlay_service::overlay::{Node, OverlayError, Settings};
 //! # async fn example() -> Result<(), OverlayError> {
 //! let mut settings = Settings::new("one", ([127, 0, 0, 1], 7400).into());
 //! settings.expose.push(([127, 0, 0, 1], 80).into());
@@ -13,27 +13,35 @@
 //! let mut settings = Settings::new("two", ([127, 0, 0, 1], 7402).into());
 //! settings.join.push(first.contact());
 //! let second = Node::start(settings).await?;
-//! // What connects to port 8080 here reaches port 80 there, over whatever path is best.
+//! // Connections to port 8080 here reach port 80 there, over the best path.
 //! second.forward(([127, 0, 0, 1], 8080).into(), first.me(), 80).await?;
 //! # Ok(())
 //! # }
 //! ```
 //!
-//! Links are encrypted, and each node proves its key. Whoever reaches a node may join. Of its machine it sees only the ports
-//! that the node exposes.
+//! Links are encrypted, and each node authenticates with its key. Any peer that reaches a node may join, but can
+//! connect only to the ports that the node exposes.
 
 mod api;
-mod carry;
+mod discovery;
 mod error;
 mod forward;
-mod meet;
 mod node;
 mod settings;
+mod streams;
 
-pub use api::{About, Api, Forward, Links, Other, Reasons};
+pub use api::{About, Api, Forward, Link, NodeInfo, Reasons};
 pub use error::OverlayError;
 pub use forward::Forwarded;
 pub use node::{Known, Node};
 pub use settings::Settings;
 
 pub use rumormill_net::{Contact, ContactError};
+
+/// The former name of [`NodeInfo`].
+#[deprecated(note = "renamed to `NodeInfo`")]
+pub type Other = NodeInfo;
+
+/// The former name of [`Link`].
+#[deprecated(note = "renamed to `Link`")]
+pub type Links = Link;

@@ -1,4 +1,4 @@
-//! A node of the overlay, and what it can be asked.
+//! An overlay node and its operations.
 
 use std::net::SocketAddr;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -11,9 +11,9 @@ use rumormill_overlay_protocol::overlay;
 use rumormill_overlay_protocol::router::{Account, Indication, Neighbor, Request, StreamId};
 use tokio::task::JoinHandle;
 
-use super::carry::{End, Ends};
 use super::forward::{Forwarded, Forwards, reach};
-use super::{Contact, OverlayError, Settings, meet};
+use super::streams::{End, Ends};
+use super::{Contact, OverlayError, Settings, discovery};
 use rumormill_service::pending::PendingRequests;
 use rumormill_service::{known, node};
 
@@ -46,7 +46,7 @@ struct Inner {
     forwards: Forwards,
     /// Also numbers streams. Ids start at the wall-clock time, so that no incarnation repeats one.
     calls: PendingRequests<Indication>,
-    meeting: Mutex<Option<JoinHandle<()>>>,
+    discovery: Mutex<Option<JoinHandle<()>>>,
 }
 
 impl Node {
@@ -68,19 +68,19 @@ impl Node {
             ends: Arc::default(),
             forwards: Forwards::default(),
             calls: PendingRequests::new(now.as_nanos() as u64),
-            meeting: Mutex::default(),
+            discovery: Mutex::default(),
         };
         let node = Self(Arc::new(inner));
         tokio::spawn(hear(Arc::downgrade(&node.0), indications));
         if let Some(tracker) = &node.0.settings.tracker {
-            let meeting = tokio::spawn(meet::others(node.weakly(), tracker.clone(), next_member));
-            *node.0.meeting.lock().unwrap_or_else(PoisonError::into_inner) = Some(meeting);
+            let discovery = tokio::spawn(discovery::others(node.weak(), tracker.clone(), next_member));
+            *node.0.discovery.lock().unwrap_or_else(PoisonError::into_inner) = Some(discovery);
         }
         Ok(node)
     }
 
-    pub(super) fn weakly(&self) -> Weakly {
-        Weakly(Arc::downgrade(&self.0))
+    pub(super) fn weak(&self) -> WeakNode {
+        WeakNode(Arc::downgrade(&self.0))
     }
 
     pub(super) fn net(&self) -> &NodeHandle<Router> {
@@ -134,7 +134,7 @@ impl Node {
     /// # Errors
     /// When the port cannot be had.
     pub async fn forward(&self, listen: SocketAddr, to: PeerId, port: u16) -> Result<Forwarded, OverlayError> {
-        self.0.forwards.open(self.weakly(), listen, to, port).await
+        self.0.forwards.open(self.weak(), listen, to, port).await
     }
 
     /// Closes a port, and the connections that came by it.
@@ -177,11 +177,11 @@ impl Node {
     /// # Errors
     /// When it had failed before.
     pub async fn stop(self) -> Result<(), OverlayError> {
-        if let Some(meeting) = self.0.meeting.lock().unwrap_or_else(PoisonError::into_inner).take() {
-            meeting.abort();
+        if let Some(discovery) = self.0.discovery.lock().unwrap_or_else(PoisonError::into_inner).take() {
+            discovery.abort();
         }
         if let Some(tracker) = &self.0.settings.tracker {
-            meet::leave(tracker, self.contact().address).await;
+            discovery::leave(tracker, self.contact().address).await;
         }
         self.0.net.stop().await.map_err(OverlayError::Ended)
     }
@@ -225,11 +225,11 @@ impl Node {
     }
 }
 
-/// A node that does not live because of this.
+/// A reference that does not keep the node running.
 #[derive(Clone)]
-pub(super) struct Weakly(Weak<Inner>);
+pub(super) struct WeakNode(Weak<Inner>);
 
-impl Weakly {
+impl WeakNode {
     /// The node, while it lives.
     pub fn get(&self) -> Option<Node> {
         self.0.upgrade().map(Node)

@@ -1,4 +1,4 @@
-//! What a node of the overlay is started with.
+//! The settings of an overlay node.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

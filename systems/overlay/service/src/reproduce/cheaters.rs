@@ -1,4 +1,4 @@
-//! What it brings to say that one's links cost more than they do: Figure 5 of EGOIST.
+//! The gain from announcing inflated link costs: Figure 5 of EGOIST.
 
 use rumormill_overlay_protocol::overlay::game::Game;
 use rumormill_overlay_protocol::overlay::wiring::Metric;

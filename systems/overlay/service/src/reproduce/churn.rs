@@ -1,4 +1,4 @@
-//! How well nodes reach each other while others come and go: Figure 4 of EGOIST.
+//! Routing efficiency under churn: Figure 4 of EGOIST.
 
 use std::sync::Arc;
 

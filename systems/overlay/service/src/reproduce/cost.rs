@@ -1,4 +1,4 @@
-//! What overlays cost by policy and number of links, beside best response: Figure 1 of EGOIST.
+//! Overlay cost by wiring policy and degree, relative to best response: Figure 1 of EGOIST.
 
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 

@@ -1,4 +1,4 @@
-//! The protocol itself: where its nodes come to, beside the game without messages, and what they send.
+//! The protocol itself: the wiring that it converges to, compared with the message-free game, and its message load.
 
 use std::collections::BTreeMap;
 

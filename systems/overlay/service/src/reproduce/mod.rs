@@ -1,7 +1,7 @@
-//! What selfish neighbors gain and cost: the tables and figures of EGOIST, ours beside the papers'.
+//! The gains and costs of selfish neighbor selection: EGOIST's tables and figures, measured and as published.
 //!
-//! Most of them come from the game that nodes play without messages, on the 50 sites of PlanetLab that the project carries
-//! or on networks that are drawn; `messages` runs the protocol itself.
+//! Most come from the message-free wiring game, on the 50 bundled PlanetLab sites or on generated networks; `messages`
+//! runs the protocol itself.
 
 mod cheaters;
 mod churn;

@@ -1,4 +1,4 @@
-//! Networks to play on: measured ones, and others drawn after the papers' descriptions.
+//! Networks for the wiring game: measured ones, and ones generated from the papers' descriptions.
 
 use rumormill_core::Rng;
 use rumormill_overlay_protocol::overlay::coordinates::Coordinates;

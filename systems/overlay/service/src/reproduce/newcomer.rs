@@ -1,4 +1,4 @@
-//! What a newcomer pays by how it chooses, on overlays of others: Figure 3 of the journal paper.
+//! A newcomer's cost by its wiring policy, on overlays built with other policies: Figure 3 of the journal paper.
 
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 

@@ -1,4 +1,4 @@
-//! How many ways lead from node to node that have no link in common: Figure 11 of the journal paper.
+//! The number of link-disjoint paths between nodes: Figure 11 of the journal paper.
 
 use std::collections::BTreeSet;
 

@@ -1,4 +1,4 @@
-//! Who plays the game, and how it begins.
+//! The policies that play the wiring game, and its initial state.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! How often links are changed when delays vary, and what it costs to be lazy: Figure 2 of EGOIST.
+//! The rewiring rate under varying delays, and the cost of lazy rewiring: Figure 2 of EGOIST.
 
 use std::sync::Arc;
 
@@ -28,13 +28,13 @@ const SPREAD: f64 = 0.016;
 const STAYS: f64 = 0.99;
 
 /// Delays that vary slowly around their means.
-struct Weather {
+struct DelayDrift {
     spreads: Costs,
     /// How far each is from its mean now, in spreads.
     off: Costs,
 }
 
-impl Weather {
+impl DelayDrift {
     fn new(nodes: usize, rng: &mut Rng) -> Self {
         let square = |of: &mut dyn FnMut() -> f64| (0..nodes).map(|_| (0..nodes).map(|_| of()).collect()).collect();
         let spreads = square(&mut || (SPREAD * (1.6 * normal(rng)).exp()).min(0.7));
@@ -59,12 +59,12 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let truth = networks::planetlab();
     let measured = session.each(jobs.clone(), "overlay", |(which, degree)| {
         let mut rng = Rng::new(session.seed ^ degree as u64);
-        let mut weather = Weather::new(truth.len(), &mut rng);
+        let mut drift = DelayDrift::new(truth.len(), &mut rng);
         let policy: Arc<dyn Policy> = Arc::new(BestResponse { epsilon: EPSILONS[which].0, ..BestResponse::default() });
         let mut game = Game::new(Metric::Delay, truth.clone(), &policy, degree, session.seed);
         let (mut costs, mut changes) = (Vec::new(), Vec::new());
         for epoch in 0..epochs {
-            let delays = weather.next(&truth, &mut rng);
+            let delays = drift.next(&truth, &mut rng);
             let mesh = mean(settled(Metric::Delay, &delays, Who::Mesh, 1, session.seed).costs());
             game.change(delays.clone(), delays);
             let changed = game.round();

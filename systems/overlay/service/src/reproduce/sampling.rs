@@ -1,4 +1,4 @@
-//! What a newcomer pays that looks only at some of the others: Figure 3.7 of the dissertation.
+//! The cost of a newcomer that samples only some of the nodes: Figure 3.7 of the dissertation.
 
 use std::sync::Arc;
 

@@ -1,5 +1,5 @@
-//! How many others a newcomer's searches find that are flooded a few hops far, as Gnutella's are: from the dissertation, which
-//! says how much more at most when links are chosen for that.
+//! The number of nodes that a newcomer reaches by Gnutella-style scoped flooding. The dissertation gives the maximum
+//! gain from choosing links for that purpose.
 
 use std::sync::Arc;
 

@@ -1,4 +1,4 @@
-//! What whole overlays cost on three networks, beside best response: Table I of the journal paper.
+//! The social cost of overlays on three networks, relative to best response: Table I of the journal paper.
 
 use rumormill_overlay_protocol::overlay::wiring::Metric;
 

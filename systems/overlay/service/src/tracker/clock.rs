@@ -1,4 +1,4 @@
-//! The time of day, as it was when the tracker began, and counted from there: it never jumps.
+//! A monotonic wall clock: the time of day at the tracker's start, plus the time elapsed since.
 
 use std::time::{Instant as Monotonic, SystemTime};
 

@@ -1,7 +1,7 @@
-//! All that a tracker was told, a line each: from it, the tracker goes on where it was, and a person sees what happened.
+//! The tracker's log, one input per line. The tracker recovers from it, and an operator can read what happened.
 //!
-//! The first line of the file holds what the tracker knew when the file began. A file that has grown long is replaced by one
-//! that begins with what is known by then.
+//! The first line is a snapshot of the state when the file was created. A long file is compacted: it is replaced by a
+//! file that starts with a new snapshot.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, BufRead as _, BufReader, Write as _};

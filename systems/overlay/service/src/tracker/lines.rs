@@ -1,4 +1,5 @@
-//! Connections of nodes: a line, an answer, and mostly the end. Whoever is silent or talks nonsense harms nobody else.
+//! Nodes' connections: a request line, a response, and usually a close. A silent or malformed client does not block
+//! others.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -18,8 +19,8 @@ use rumormill_service::tcp;
 /// Connections at once, at most: for a further one, the oldest is closed.
 const CONNECTIONS_MAX: usize = 4_096;
 
-/// How long a line may take to come, and an answer to be read.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The timeout for reading a request line, and for writing a response.
+const IO_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// Hears nodes for as long as it is polled.
 pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
@@ -56,7 +57,7 @@ async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
         let mut line = Vec::new();
         // Its end, and one byte more that shows that it is too long.
         let mut limited = (&mut stream).take(LINE_BYTES as u64 + 3);
-        if timeout(PATIENCE, limited.read_until(b'\n', &mut line)).await?? == 0 {
+        if timeout(IO_TIMEOUT, limited.read_until(b'\n', &mut line)).await?? == 0 {
             return Ok(());
         }
         let reply = match read(&line) {
@@ -64,9 +65,9 @@ async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
             Err(reason) => Reply { lines: vec![Packet::Refused(reason)], close: true },
         };
         let text: String = reply.lines.iter().map(|line| format!("{line}\r\n")).collect();
-        timeout(PATIENCE, stream.write_all(text.as_bytes())).await??;
+        timeout(IO_TIMEOUT, stream.write_all(text.as_bytes())).await??;
         if reply.close {
-            return timeout(PATIENCE, stream.shutdown()).await?;
+            return timeout(IO_TIMEOUT, stream.shutdown()).await?;
         }
     }
 }

@@ -1,6 +1,7 @@
-//! The tracker as a server: nodes of overlays meet by its line protocol, people and programs look at it over HTTP.
+//! The tracker server: overlay nodes discover each other over its line protocol, and its status is served over HTTP.
 //!
-//! What it knows is decided in [`rumormill_overlay_protocol::tracker`], without I/O; here are the sockets and the [`journal`].
+//! Its state machine is [`rumormill_overlay_protocol::tracker`], without I/O; this module adds the sockets and the
+//! [`journal`].
 
 mod clock;
 pub mod journal;

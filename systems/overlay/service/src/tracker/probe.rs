@@ -1,4 +1,4 @@
-//! Looking for nodes that are gone: now and then, and those that may be are asked whether they live.
+//! Failure detection: periodically probes the nodes that the tracker suspects.
 
 use std::sync::Arc;
 use std::time::Duration;

@@ -1,4 +1,4 @@
-//! What people and programs see of a tracker: a page, JSON, and numbers for Prometheus.
+//! The tracker's status over HTTP: a page, JSON, and Prometheus metrics.
 
 use std::fmt::Write as _;
 use std::sync::Arc;
@@ -33,13 +33,13 @@ struct Overlay {
     /// Their links.
     links: Vec<Cost>,
     /// Who has gone of late, how many seconds ago, and what happened to it.
-    gone: Vec<(Node, f64, Vec<Told>)>,
+    gone: Vec<(Node, f64, Vec<RecentEvent>)>,
     /// Who is silent for longer, in seconds, is suspected to be gone.
     silence_s: f64,
 }
 
-/// How many seconds ago something happened to a node, what, and who reported it, if that was another one.
-type Told = (f64, Event, Option<String>);
+/// An event's age in seconds, the event, and the node that reported it, if that was another node.
+type RecentEvent = (f64, Event, Option<String>);
 
 /// A node of the overlay.
 #[derive(Debug, Serialize)]
@@ -53,7 +53,7 @@ struct Member {
     /// Who reports that it is gone.
     reporters: Vec<String>,
     /// What happened to it, the last things.
-    events: Vec<Told>,
+    events: Vec<RecentEvent>,
 }
 
 /// A link, and what it costs in milliseconds.

@@ -1,4 +1,4 @@
-//! A tracker and nodes that speak to it by hand.
+//! Tests of a tracker against scripted nodes.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! The store's failures as HTTP errors.
+//! Maps the store's failures to HTTP errors, and describes those for OpenAPI.
 
 use axum::http::StatusCode;
 use rumormill_service::problem::Problem;

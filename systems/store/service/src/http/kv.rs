@@ -1,4 +1,4 @@
-//! The key-value store: strings and numbers, hashes and sets.
+//! HTTP handlers of the key-value store: strings, counters, hashes and sets.
 
 use axum::Json;
 use axum::body::Bytes as Body;
@@ -10,12 +10,12 @@ use rumormill_store_protocol::apps::kv::{Answer, Kind, Query, Update};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
+use super::channel::RequestChannel;
 use super::failure::{BadBody, NotFound};
-use super::gate::Gate;
-use super::session::{Seen, Session};
+use super::session::{Session, WithToken};
 use rumormill_service::problem::Problem;
 
-type Reply<T> = Result<Seen<Json<T>>, Problem>;
+type Reply<T> = Result<WithToken<Json<T>>, Problem>;
 
 /// A value to write.
 #[derive(Debug, Deserialize, ToSchema)]
@@ -106,7 +106,7 @@ pub(super) struct Changed {
     responses((status = 200, description = "A page of keys.", body = Keys)),
 )]
 pub(super) async fn keys(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     session: Session,
     page: Result<Address<Page>, QueryRejection>,
 ) -> Reply<Keys> {
@@ -114,7 +114,7 @@ pub(super) async fn keys(
     let Address(page) = page.map_err(|error| Problem::address(&error))?;
     let (pattern, count) = (page.pattern.map(Bytes::from), page.count.unwrap_or(USUAL));
     let query = Query::Scan { cursor: page.cursor, pattern, count, kind: None };
-    ask(&gate, session, query, |answer| match answer {
+    ask(&channel, session, query, |answer| match answer {
         Answer::Page { cursor, keys } => Some(Keys { cursor: cursor.to_string(), keys: texts(&keys) }),
         _ => None,
     })
@@ -126,9 +126,13 @@ pub(super) async fn keys(
     get, path = "/v1/keys/{key}", tag = "keys",
     responses((status = 200, description = "The type and the value.", body = Entry), NotFound),
 )]
-pub(super) async fn read(State(gate): State<Gate>, Path(key): Path<String>, session: Session) -> Reply<Entry> {
+pub(super) async fn read(
+    State(channel): State<RequestChannel>,
+    Path(key): Path<String>,
+    session: Session,
+) -> Reply<Entry> {
     let name = Bytes::from(key.clone());
-    let (token, kind) = session.query(&gate, BundleQuery::Kv(Query::Kind(name.clone()))).await?;
+    let (token, kind) = session.query(&channel, BundleQuery::Kv(Query::Kind(name.clone()))).await?;
     let BundleAnswer::Kv(Answer::Kind(kind)) = kind else { return Err(super::failure::confused()) };
     let query = match kind {
         Kind::None => return Err(absent("key", &key)),
@@ -137,7 +141,7 @@ pub(super) async fn read(State(gate): State<Gate>, Path(key): Path<String>, sess
         Kind::Set => Query::Members(name),
     };
     // The second look comes after the first.
-    ask(&gate, Session::after(token), query, |answer| match answer {
+    ask(&channel, Session::after(token), query, |answer| match answer {
         Answer::Value(Some(value)) => Some(Entry::String { key, value: text(&value) }),
         Answer::Fields(fields) => Some(Entry::Hash { key, value: pairs(&fields) }),
         Answer::Members(members) => Some(Entry::Set { key, value: texts(&members) }),
@@ -152,13 +156,13 @@ pub(super) async fn read(State(gate): State<Gate>, Path(key): Path<String>, sess
     responses((status = 200, description = "Done.", body = Changed), BadBody),
 )]
 pub(super) async fn write(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path(key): Path<String>,
     session: Session,
     body: Body,
 ) -> Reply<Changed> {
     let NewValue { value } = parsed(&body)?;
-    change(&gate, session, Update::Set([(key.into(), value.into())].into())).await
+    change(&channel, session, Update::Set([(key.into(), value.into())].into())).await
 }
 
 /// Delete a key; `number` is how many keys were deleted.
@@ -166,8 +170,12 @@ pub(super) async fn write(
     delete, path = "/v1/keys/{key}", tag = "keys",
     responses((status = 200, description = "Done.", body = Changed)),
 )]
-pub(super) async fn delete(State(gate): State<Gate>, Path(key): Path<String>, session: Session) -> Reply<Changed> {
-    change(&gate, session, Update::Delete(vec![key.into()])).await
+pub(super) async fn delete(
+    State(channel): State<RequestChannel>,
+    Path(key): Path<String>,
+    session: Session,
+) -> Reply<Changed> {
+    change(&channel, session, Update::Delete(vec![key.into()])).await
 }
 
 /// Add to a counter; a missing key counts as 0.
@@ -176,13 +184,13 @@ pub(super) async fn delete(State(gate): State<Gate>, Path(key): Path<String>, se
     responses((status = 200, description = "Done.", body = Changed), BadBody),
 )]
 pub(super) async fn add(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path(key): Path<String>,
     session: Session,
     body: Body,
 ) -> Reply<Changed> {
     let Sum { by } = parsed(&body)?;
-    change(&gate, session, Update::Add { key: key.into(), by }).await
+    change(&channel, session, Update::Add { key: key.into(), by }).await
 }
 
 /// Read all fields of a hash.
@@ -190,8 +198,12 @@ pub(super) async fn add(
     get, path = "/v1/keys/{key}/fields", tag = "keys",
     responses((status = 200, description = "The fields.", body = Fields)),
 )]
-pub(super) async fn fields(State(gate): State<Gate>, Path(key): Path<String>, session: Session) -> Reply<Fields> {
-    ask(&gate, session, Query::HashAll(key.into()), |answer| match answer {
+pub(super) async fn fields(
+    State(channel): State<RequestChannel>,
+    Path(key): Path<String>,
+    session: Session,
+) -> Reply<Fields> {
+    ask(&channel, session, Query::HashAll(key.into()), |answer| match answer {
         Answer::Fields(fields) => Some(Fields { fields: pairs(&fields) }),
         _ => None,
     })
@@ -204,14 +216,14 @@ pub(super) async fn fields(State(gate): State<Gate>, Path(key): Path<String>, se
     responses((status = 200, description = "The value.", body = FieldValue), NotFound),
 )]
 pub(super) async fn field(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((key, field)): Path<(String, String)>,
     session: Session,
 ) -> Reply<FieldValue> {
     let query = Query::HashGet { key: key.into(), field: field.clone().into() };
-    let (token, answer) = session.query(&gate, BundleQuery::Kv(query)).await?;
+    let (token, answer) = session.query(&channel, BundleQuery::Kv(query)).await?;
     match answer {
-        BundleAnswer::Kv(Answer::Value(Some(value))) => Ok(Seen(token, Json(FieldValue { value: text(&value) }))),
+        BundleAnswer::Kv(Answer::Value(Some(value))) => Ok(WithToken(token, Json(FieldValue { value: text(&value) }))),
         BundleAnswer::Kv(Answer::Value(None)) => Err(absent("field", &field)),
         BundleAnswer::Kv(Answer::Error(error)) => Err(Problem::conflict(error.to_string())),
         _ => Err(super::failure::confused()),
@@ -224,13 +236,13 @@ pub(super) async fn field(
     responses((status = 200, description = "Done.", body = Changed), BadBody),
 )]
 pub(super) async fn set_field(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((key, field)): Path<(String, String)>,
     session: Session,
     body: Body,
 ) -> Reply<Changed> {
     let NewValue { value } = parsed(&body)?;
-    change(&gate, session, Update::HashSet { key: key.into(), fields: vec![(field.into(), value.into())] }).await
+    change(&channel, session, Update::HashSet { key: key.into(), fields: vec![(field.into(), value.into())] }).await
 }
 
 /// Delete a field of a hash.
@@ -239,11 +251,11 @@ pub(super) async fn set_field(
     responses((status = 200, description = "Done.", body = Changed)),
 )]
 pub(super) async fn delete_field(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((key, field)): Path<(String, String)>,
     session: Session,
 ) -> Reply<Changed> {
-    change(&gate, session, Update::HashDelete { key: key.into(), fields: vec![field.into()] }).await
+    change(&channel, session, Update::HashDelete { key: key.into(), fields: vec![field.into()] }).await
 }
 
 /// Add to a numeric field of a hash.
@@ -252,13 +264,13 @@ pub(super) async fn delete_field(
     responses((status = 200, description = "Done.", body = Changed), BadBody),
 )]
 pub(super) async fn add_to_field(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((key, field)): Path<(String, String)>,
     session: Session,
     body: Body,
 ) -> Reply<Changed> {
     let Sum { by } = parsed(&body)?;
-    change(&gate, session, Update::HashAdd { key: key.into(), field: field.into(), by }).await
+    change(&channel, session, Update::HashAdd { key: key.into(), field: field.into(), by }).await
 }
 
 /// Read all members of a set.
@@ -266,8 +278,12 @@ pub(super) async fn add_to_field(
     get, path = "/v1/keys/{key}/members", tag = "keys",
     responses((status = 200, description = "The members, sorted.", body = Members)),
 )]
-pub(super) async fn members(State(gate): State<Gate>, Path(key): Path<String>, session: Session) -> Reply<Members> {
-    ask(&gate, session, Query::Members(key.into()), |answer| match answer {
+pub(super) async fn members(
+    State(channel): State<RequestChannel>,
+    Path(key): Path<String>,
+    session: Session,
+) -> Reply<Members> {
+    ask(&channel, session, Query::Members(key.into()), |answer| match answer {
         Answer::Members(members) => Some(Members { members: texts(&members) }),
         _ => None,
     })
@@ -280,11 +296,11 @@ pub(super) async fn members(State(gate): State<Gate>, Path(key): Path<String>, s
     responses((status = 200, description = "The result.", body = IsMember)),
 )]
 pub(super) async fn is_member(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((key, member)): Path<(String, String)>,
     session: Session,
 ) -> Reply<IsMember> {
-    ask(&gate, session, Query::IsMember { key: key.into(), member: member.into() }, |answer| match answer {
+    ask(&channel, session, Query::IsMember { key: key.into(), member: member.into() }, |answer| match answer {
         Answer::Number(number) => Some(IsMember { member: number == 1 }),
         _ => None,
     })
@@ -297,11 +313,11 @@ pub(super) async fn is_member(
     responses((status = 200, description = "Done.", body = Changed)),
 )]
 pub(super) async fn add_member(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((key, member)): Path<(String, String)>,
     session: Session,
 ) -> Reply<Changed> {
-    change(&gate, session, Update::SetAdd { key: key.into(), members: vec![member.into()] }).await
+    change(&channel, session, Update::SetAdd { key: key.into(), members: vec![member.into()] }).await
 }
 
 /// Remove a member from a set.
@@ -310,30 +326,35 @@ pub(super) async fn add_member(
     responses((status = 200, description = "Done.", body = Changed)),
 )]
 pub(super) async fn remove_member(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((key, member)): Path<(String, String)>,
     session: Session,
 ) -> Reply<Changed> {
-    change(&gate, session, Update::SetRemove { key: key.into(), members: vec![member.into()] }).await
+    change(&channel, session, Update::SetRemove { key: key.into(), members: vec![member.into()] }).await
 }
 
-async fn change(gate: &Gate, session: Session, update: Update) -> Reply<Changed> {
-    let (token, answer) = session.update(gate, BundleUpdate::Kv(update)).await?;
+async fn change(channel: &RequestChannel, session: Session, update: Update) -> Reply<Changed> {
+    let (token, answer) = session.update(channel, BundleUpdate::Kv(update)).await?;
     let body = match answer {
         BundleAnswer::Kv(Answer::Ok) => Changed { ok: true, number: None },
         BundleAnswer::Kv(Answer::Number(number)) => Changed { ok: true, number: Some(number) },
         BundleAnswer::Kv(Answer::Error(error)) => return Err(Problem::conflict(error.to_string())),
         _ => return Err(super::failure::confused()),
     };
-    Ok(Seen(token, Json(body)))
+    Ok(WithToken(token, Json(body)))
 }
 
-async fn ask<T>(gate: &Gate, session: Session, query: Query, shape: impl FnOnce(Answer) -> Option<T>) -> Reply<T> {
-    let (token, answer) = session.query(gate, BundleQuery::Kv(query)).await?;
+async fn ask<T>(
+    channel: &RequestChannel,
+    session: Session,
+    query: Query,
+    shape: impl FnOnce(Answer) -> Option<T>,
+) -> Reply<T> {
+    let (token, answer) = session.query(channel, BundleQuery::Kv(query)).await?;
     match answer {
         BundleAnswer::Kv(Answer::Error(error)) => Err(Problem::conflict(error.to_string())),
         BundleAnswer::Kv(answer) => match shape(answer) {
-            Some(body) => Ok(Seen(token, Json(body))),
+            Some(body) => Ok(WithToken(token, Json(body))),
             None => Err(super::failure::confused()),
         },
         _ => Err(super::failure::confused()),

@@ -1,7 +1,7 @@
-//! HTTP with JSON: the key-value store, the ratings, and how far everybody is.
+//! The store's JSON API over HTTP: keys, movie ratings and replica status. `GET /openapi.json` describes it.
 
+mod channel;
 mod failure;
-mod gate;
 mod kv;
 mod members;
 mod ratings;
@@ -19,21 +19,21 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use crate::cluster::Cluster;
-use crate::desk::Desk;
-use gate::Gate;
+use crate::pending::PendingCalls;
+use channel::RequestChannel;
 use rumormill_service::{connections, http, openapi};
 
 /// Serves clients for as long as the front end lives.
-pub(crate) async fn listen(listener: TcpListener, desk: Rc<Desk<Bundle>>, cluster: Cluster) {
+pub(crate) async fn listen(listener: TcpListener, pending: Rc<PendingCalls<Bundle>>, cluster: Cluster) {
     let replicas: Vec<u32> = cluster.holders().map(|place| place.number).collect();
-    let gate = Gate::open(desk, &replicas, members::patience(&cluster.settings));
-    let router = http::router(routes(), gate, Some(MAX_OPERATION_BYTES));
+    let channel = RequestChannel::open(pending, &replicas, members::timeout(&cluster.settings));
+    let router = http::router(routes(), channel, Some(MAX_OPERATION_BYTES));
     connections::serve(listener, router, connections::USUAL).await;
 }
 
-fn routes() -> OpenApiRouter<Gate> {
-    let description = "A front end of the replicated store. Send each response's Rumormill-Session header with the next \
-        request, to this or any other front end, to get read-your-writes, monotonic reads and causal consistency. \
+fn routes() -> OpenApiRouter<RequestChannel> {
+    let description = "A front end of the replicated store. Send each response's Rumormill-Session header with the \
+        next request, to any front end, to get read-your-writes, monotonic reads and causal consistency. \
         Without it, each request is a session of its own. A request whose body takes longer than 30 s gets 408.";
     let tags = [
         ("keys", "Strings, counters, hashes and sets: the same keys as over the Redis protocol."),

@@ -1,4 +1,4 @@
-//! The ratings: movies by their ids, and what users rate them.
+//! HTTP handlers for movies and their ratings.
 
 use axum::Json;
 use axum::body::Bytes as Body;
@@ -9,18 +9,18 @@ use rumormill_store_protocol::apps::ratings::{Answer, Average, Movie, MovieId, Q
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
+use super::channel::RequestChannel;
 use super::failure::{BadBody, NotFound};
-use super::gate::Gate;
 use super::kv::parsed;
-use super::session::{Seen, Session};
+use super::session::{Session, WithToken};
 use rumormill_service::problem::Problem;
 
-type Reply<T> = Result<Seen<Json<T>>, Problem>;
+type Reply<T> = Result<WithToken<Json<T>>, Problem>;
 
-/// What to look for.
+/// The query parameters of a search.
 #[derive(Debug, Default, Deserialize)]
 #[serde(default)]
-pub(super) struct Wanted {
+pub(super) struct Search {
     title: Option<String>,
     prefix: Option<String>,
     most: Option<u32>,
@@ -121,13 +121,13 @@ pub(super) struct Titles {
     responses((status = 200, description = "Movies, or counts.", body = Found)),
 )]
 pub(super) async fn find(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     session: Session,
-    wanted: Result<Address<Wanted>, QueryRejection>,
+    wanted: Result<Address<Search>, QueryRejection>,
 ) -> Reply<Found> {
     let Address(wanted) = wanted.map_err(|error| Problem::address(&error))?;
     let Some(title) = wanted.title else {
-        return ask(&gate, session, Query::Counts, |answer| match answer {
+        return ask(&channel, session, Query::Counts, |answer| match answer {
             Answer::Counts(counts) => {
                 Some(Found::Counts { movies: counts.movies, rated: counts.rated, ratings: counts.ratings })
             }
@@ -135,7 +135,7 @@ pub(super) async fn find(
         })
         .await;
     };
-    ask(&gate, session, Query::Find(title), |answer| match answer {
+    ask(&channel, session, Query::Find(title), |answer| match answer {
         Answer::Movies { found, total } => Some(Found::Movies { found: found.iter().map(shown).collect(), total }),
         _ => None,
     })
@@ -147,7 +147,7 @@ pub(super) async fn find(
     post, path = "/v1/movies", tag = "movies", operation_id = "importMovies", request_body = Data,
     responses((status = 200, description = "How many were new.", body = Imported), BadBody),
 )]
-pub(super) async fn import(State(gate): State<Gate>, session: Session, body: Body) -> Reply<Imported> {
+pub(super) async fn import(State(channel): State<RequestChannel>, session: Session, body: Body) -> Reply<Imported> {
     let data: Data = parsed(&body)?;
     let movies = data.movies.into_iter().map(|new| {
         let NewMovie { id, title, year, genres } = new;
@@ -158,7 +158,7 @@ pub(super) async fn import(State(gate): State<Gate>, session: Session, body: Bod
     };
     let ratings = data.ratings.into_iter().map(row).collect::<Result<_, Problem>>()?;
     let update = Update::Import { movies: movies.collect(), ratings };
-    change(&gate, session, update, |answer| match answer {
+    change(&channel, session, update, |answer| match answer {
         Answer::Imported { movies, ratings } => Some(Imported { ok: true, movies, ratings }),
         _ => None,
     })
@@ -170,9 +170,13 @@ pub(super) async fn import(State(gate): State<Gate>, session: Session, body: Bod
     get, path = "/v1/movies/{movie}", tag = "movies", params(("movie" = u32, Path)),
     responses((status = 200, description = "The movie.", body = RatedMovie), NotFound),
 )]
-pub(super) async fn movie(State(gate): State<Gate>, Path(movie): Path<String>, session: Session) -> Reply<RatedMovie> {
+pub(super) async fn movie(
+    State(channel): State<RequestChannel>,
+    Path(movie): Path<String>,
+    session: Session,
+) -> Reply<RatedMovie> {
     let query = Query::Movie(movie_id(&movie)?);
-    ask(&gate, session, query, |answer| match answer {
+    ask(&channel, session, query, |answer| match answer {
         Answer::Movies { found, .. } => found.first().map(shown),
         _ => None,
     })
@@ -186,12 +190,12 @@ pub(super) async fn movie(State(gate): State<Gate>, Path(movie): Path<String>, s
     responses((status = 200, description = "The rating.", body = Rating), NotFound),
 )]
 pub(super) async fn view(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((movie, user)): Path<(String, String)>,
     session: Session,
 ) -> Reply<Rating> {
     let query = Query::View { user: user_id(&user)?, movie: movie_id(&movie)? };
-    ask(&gate, session, query, |answer| match answer {
+    ask(&channel, session, query, |answer| match answer {
         Answer::Rating(score) => Some(Rating { stars: score.map(Score::stars) }),
         _ => None,
     })
@@ -205,14 +209,14 @@ pub(super) async fn view(
     responses((status = 200, description = "Done.", body = Replaced), NotFound, BadBody),
 )]
 pub(super) async fn rate(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((movie, user)): Path<(String, String)>,
     session: Session,
     body: Body,
 ) -> Reply<Replaced> {
     let score = score(parsed::<NewRating>(&body)?.stars)?;
     let update = Update::Rate { user: user_id(&user)?, movie: movie_id(&movie)?, score };
-    change(&gate, session, update, |answer| match answer {
+    change(&channel, session, update, |answer| match answer {
         Answer::Rated { before } => Some(Replaced { ok: true, before: before.map(Score::stars) }),
         _ => None,
     })
@@ -226,12 +230,12 @@ pub(super) async fn rate(
     responses((status = 200, description = "Done.", body = Replaced), NotFound),
 )]
 pub(super) async fn delete(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path((movie, user)): Path<(String, String)>,
     session: Session,
 ) -> Reply<Replaced> {
     let update = Update::Delete { user: user_id(&user)?, movie: movie_id(&movie)? };
-    change(&gate, session, update, |answer| match answer {
+    change(&channel, session, update, |answer| match answer {
         Answer::Deleted { before } => Some(Replaced { ok: true, before: before.map(Score::stars) }),
         _ => None,
     })
@@ -245,27 +249,37 @@ pub(super) async fn delete(
     responses((status = 200, description = "Titles with their years.", body = Titles)),
 )]
 pub(super) async fn titles(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     session: Session,
-    wanted: Result<Address<Wanted>, QueryRejection>,
+    wanted: Result<Address<Search>, QueryRejection>,
 ) -> Reply<Titles> {
     const USUAL: u32 = 20;
     let Address(wanted) = wanted.map_err(|error| Problem::address(&error))?;
     let query = Query::Titles { prefix: wanted.prefix.unwrap_or_default(), most: wanted.most.unwrap_or(USUAL) };
-    ask(&gate, session, query, |answer| match answer {
+    ask(&channel, session, query, |answer| match answer {
         Answer::Titles(titles) => Some(Titles { titles }),
         _ => None,
     })
     .await
 }
 
-async fn ask<T>(gate: &Gate, session: Session, query: Query, shape: impl FnOnce(Answer) -> Option<T>) -> Reply<T> {
-    let (token, answer) = session.query(gate, BundleQuery::Ratings(query)).await?;
+async fn ask<T>(
+    channel: &RequestChannel,
+    session: Session,
+    query: Query,
+    shape: impl FnOnce(Answer) -> Option<T>,
+) -> Reply<T> {
+    let (token, answer) = session.query(channel, BundleQuery::Ratings(query)).await?;
     reply(token, answer, shape)
 }
 
-async fn change<T>(gate: &Gate, session: Session, update: Update, shape: impl FnOnce(Answer) -> Option<T>) -> Reply<T> {
-    let (token, answer) = session.update(gate, BundleUpdate::Ratings(update)).await?;
+async fn change<T>(
+    channel: &RequestChannel,
+    session: Session,
+    update: Update,
+    shape: impl FnOnce(Answer) -> Option<T>,
+) -> Reply<T> {
+    let (token, answer) = session.update(channel, BundleUpdate::Ratings(update)).await?;
     reply(token, answer, shape)
 }
 
@@ -279,7 +293,7 @@ fn reply<T>(
             Err(Problem::not_found("no such movie; GET /v1/movies?title=... finds them"))
         }
         BundleAnswer::Ratings(answer) => {
-            shape(answer).map(|body| Seen(token, Json(body))).ok_or_else(super::failure::confused)
+            shape(answer).map(|body| WithToken(token, Json(body))).ok_or_else(super::failure::confused)
         }
         BundleAnswer::Kv(_) => Err(super::failure::confused()),
     }

@@ -1,4 +1,4 @@
-//! The replicas and spares: how far each is, and whether it answers calls.
+//! HTTP handlers for replicas and spares: their status, whether they serve calls, and gossip on demand.
 
 use std::time::{Duration, Instant};
 
@@ -10,8 +10,8 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::ObjectBuilder;
 
+use super::channel::{ClockEntry, ReplicaReport, RequestChannel};
 use super::failure::{BadBody, NotFound, Unreachable};
-use super::gate::{Gate, Line, Told};
 use super::kv::parsed;
 use rumormill_service::problem::Problem;
 
@@ -71,7 +71,7 @@ pub(super) struct ReachedReplica {
     #[schema(schema_with = service_schema)]
     service: Service,
     /// The entries of its vector clocks.
-    lines: Vec<Line>,
+    lines: Vec<ClockEntry>,
     log: u64,
     sessions: u64,
     waiting: u64,
@@ -85,38 +85,38 @@ pub(super) struct ReachedReplica {
 /// What one of them said, if it was reached, and how long after the question.
 pub(super) struct Answered {
     pub number: u32,
-    pub told: Option<Told>,
+    pub report: Option<ReplicaReport>,
     after: Duration,
 }
 
 /// Asks all of them at once how far they are. One that does not answer is waited for two seconds.
-pub(super) async fn ask_all(gate: &Gate) -> Vec<Answered> {
-    let asked: Vec<_> = gate
+pub(super) async fn ask_all(channel: &RequestChannel) -> Vec<Answered> {
+    let asked: Vec<_> = channel
         .replicas
         .iter()
         .map(|&(number, _)| {
-            let gate = gate.clone();
-            (number, tokio::spawn(async move { ask(&gate, number, Errand::Status).await }))
+            let channel = channel.clone();
+            (number, tokio::spawn(async move { ask(&channel, number, Errand::Status).await }))
         })
         .collect();
     let mut all = Vec::new();
     for (number, answer) in asked {
-        all.push(answer.await.unwrap_or(Answered { number, told: None, after: Duration::ZERO }));
+        all.push(answer.await.unwrap_or(Answered { number, report: None, after: Duration::ZERO }));
     }
     all
 }
 
 /// Sends one of them on an errand.
-pub(super) async fn ask(gate: &Gate, number: u32, errand: Errand) -> Answered {
+pub(super) async fn ask(channel: &RequestChannel, number: u32, errand: Errand) -> Answered {
     let asked = Instant::now();
-    let told = gate.manage(number, errand).await;
-    Answered { number, told, after: asked.elapsed() }
+    let report = channel.manage(number, errand).await;
+    Answered { number, report, after: asked.elapsed() }
 }
 
 /// The newest list of members that one of these knows; none when nobody was reached.
 pub(super) fn newest_members(all: &[Answered]) -> Option<&[u32]> {
-    let reached = all.iter().filter_map(|one| one.told.as_ref());
-    reached.max_by_key(|told| (told.status.version, !told.status.fenced)).map(|told| &told.members[..])
+    let reached = all.iter().filter_map(|one| one.report.as_ref());
+    reached.max_by_key(|report| (report.status.version, !report.status.fenced)).map(|report| &report.members[..])
 }
 
 /// Get the status of every replica and spare.
@@ -124,8 +124,8 @@ pub(super) fn newest_members(all: &[Answered]) -> Option<&[u32]> {
     get, path = "/v1/replicas", tag = "server", operation_id = "replicas",
     responses((status = 200, description = "All replicas and spares.", body = Replicas)),
 )]
-pub(super) async fn all(State(gate): State<Gate>) -> Json<Replicas> {
-    let all = ask_all(&gate).await;
+pub(super) async fn all(State(channel): State<RequestChannel>) -> Json<Replicas> {
+    let all = ask_all(&channel).await;
     let members = newest_members(&all);
     let rows = all.iter().map(|one| shown(one, members.map(|members| members.contains(&one.number))));
     Json(Replicas { replicas: rows.collect() })
@@ -141,12 +141,12 @@ pub(super) async fn all(State(gate): State<Gate>) -> Json<Replicas> {
     ),
 )]
 pub(super) async fn switch(
-    State(gate): State<Gate>,
+    State(channel): State<RequestChannel>,
     Path(replica): Path<String>,
     body: Body,
 ) -> Result<Json<Replica>, Problem> {
     let NewService { service } = parsed(&body)?;
-    errand(&gate, &replica, Errand::Switch(service)).await
+    errand(&channel, &replica, Errand::Switch(service)).await
 }
 
 /// Make a replica gossip now.
@@ -155,29 +155,33 @@ pub(super) async fn switch(
     params(("replica" = u32, Path, minimum = 1, description = "The replica's number.")),
     responses((status = 200, description = "Done; the replica's status.", body = Replica), NotFound, Unreachable),
 )]
-pub(super) async fn gossip(State(gate): State<Gate>, Path(replica): Path<String>) -> Result<Json<Replica>, Problem> {
-    errand(&gate, &replica, Errand::Gossip).await
+pub(super) async fn gossip(
+    State(channel): State<RequestChannel>,
+    Path(replica): Path<String>,
+) -> Result<Json<Replica>, Problem> {
+    errand(&channel, &replica, Errand::Gossip).await
 }
 
-async fn errand(gate: &Gate, replica: &str, errand: Errand) -> Result<Json<Replica>, Problem> {
-    let number = number(gate, replica)?;
-    let answered = ask(gate, number, errand).await;
-    let members = answered.told.as_ref().map(|told| &told.members).ok_or_else(|| super::failure::unreached(number))?;
+async fn errand(channel: &RequestChannel, replica: &str, errand: Errand) -> Result<Json<Replica>, Problem> {
+    let number = number(channel, replica)?;
+    let answered = ask(channel, number, errand).await;
+    let members =
+        answered.report.as_ref().map(|report| &report.members).ok_or_else(|| super::failure::unreached(number))?;
     Ok(Json(shown(&answered, Some(members.contains(&number)))))
 }
 
 /// The number of a replica or spare, as an address has it.
-pub(super) fn number(gate: &Gate, text: &str) -> Result<u32, Problem> {
-    let number = text.parse().ok().filter(|&number| gate.peer_of(number).is_some());
+pub(super) fn number(channel: &RequestChannel, text: &str) -> Result<u32, Problem> {
+    let number = text.parse().ok().filter(|&number| channel.peer_of(number).is_some());
     number.ok_or_else(|| {
-        let there: Vec<String> = gate.replicas.iter().map(|(number, _)| number.to_string()).collect();
+        let there: Vec<String> = channel.replicas.iter().map(|(number, _)| number.to_string()).collect();
         Problem::not_found(format!("no replica {}; there are {}", text.escape_debug(), there.join(", ")))
     })
 }
 
 /// A replica's status for a client. `member` is `None` if no replica could say.
-pub(super) fn shown(&Answered { number: replica, ref told, after }: &Answered, member: Option<bool>) -> Replica {
-    let Some(Told { status, lines, primary, .. }) = told else {
+pub(super) fn shown(&Answered { number: replica, ref report, after }: &Answered, member: Option<bool>) -> Replica {
+    let Some(ReplicaReport { status, lines, primary, .. }) = report else {
         return Replica::Unreached(UnreachedReplica { replica, reached: false, member });
     };
     Replica::Reached(ReachedReplica {

@@ -1,4 +1,4 @@
-//! The session of a request: what it has seen comes in a header, and goes out in one.
+//! A request's session: the session token arrives in a request header and is returned in a response header.
 
 use std::convert::Infallible;
 use std::time::Duration;
@@ -14,9 +14,9 @@ use utoipa::openapi::path::{ParameterBuilder, ParameterIn};
 use utoipa::openapi::{ObjectBuilder, OpenApi, RefOr};
 use utoipa::{IntoParams, IntoResponses as _, PartialSchema as _};
 
+use super::channel::RequestChannel;
 use super::failure::CallFailed;
-use super::gate::Gate;
-use crate::desk::Manner;
+use crate::pending::CallOptions;
 use crate::random;
 use rumormill_service::openapi;
 use rumormill_service::problem::Problem;
@@ -24,25 +24,25 @@ use rumormill_service::problem::Problem;
 /// The header that carries the session token, in both directions.
 pub(super) const HEADER: &str = "rumormill-session";
 
-/// How long a call may take, with all its tries, when the client does not say.
-const USUAL_PATIENCE_MS: u64 = 10_000;
+/// The timeout of a call, retries included, unless the client sets one.
+const DEFAULT_TIMEOUT_MS: u64 = 10_000;
 
-/// How long it may take at most.
-const MAX_PATIENCE_MS: u64 = 60_000;
+/// The longest timeout that a client may set.
+const MAX_TIMEOUT_MS: u64 = 60_000;
 
 /// How a request wants to be carried out.
 #[derive(Debug)]
 pub(super) struct Session {
     seen: Token,
     order: Order,
-    patience: Duration,
+    timeout: Duration,
 }
 
 /// The query parameters of every call.
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default)]
 #[into_params(parameter_in = Query)]
-struct Wishes {
+struct CallParameters {
     #[param(schema_with = order_schema)]
     order: Option<String>,
     /// The timeout in milliseconds, retries included. With 0, each replica is tried once.
@@ -54,7 +54,8 @@ fn order_schema() -> ObjectBuilder {
     openapi::one_of(&["causal", "forced", "immediate"]).default(Some("causal".into())).description(Some(
         "causal: ordered after everything that the session has seen. forced: in addition, forced updates are totally \
          ordered; needs a majority of the replicas, and queries stay causal. immediate: ordered after every call that \
-         completed before it, in any session, and before every call that begins after it completes; needs all replicas.",
+         completed before it, in any session, and before every call that begins after it completes; \
+         needs all replicas.",
     ))
 }
 
@@ -71,7 +72,7 @@ pub(super) fn describe(document: &mut OpenApi) {
     for (_, operation) in openapi::operations(document) {
         let parameters = operation.parameters.get_or_insert_default();
         parameters.push(sent.clone());
-        parameters.extend(Wishes::into_params(|| None));
+        parameters.extend(CallParameters::into_params(|| None));
         let responses = &mut operation.responses.responses;
         responses.extend(CallFailed::responses());
         if let Some(RefOr::T(success)) = responses.get_mut("200") {
@@ -92,9 +93,10 @@ impl<S: Send + Sync> FromRequestParts<S> for Session {
                     .map_err(|error: rumormill_store_protocol::TokenError| Problem::bad(HEADER, error.to_string()))?
             }
         };
-        let Query(wishes) =
-            Query::<Wishes>::from_request_parts(parts, state).await.map_err(|error| Problem::address(&error))?;
-        let order = match wishes.order.as_deref() {
+        let Query(query) = Query::<CallParameters>::from_request_parts(parts, state)
+            .await
+            .map_err(|error| Problem::address(&error))?;
+        let order = match query.order.as_deref() {
             None | Some("causal") => Order::Causal,
             Some("forced") => Order::Forced,
             Some("immediate") => Order::Immediate,
@@ -103,16 +105,16 @@ impl<S: Send + Sync> FromRequestParts<S> for Session {
                 return Err(Problem::bad("order", message));
             }
         };
-        let patience_ms = wishes.patience_ms.unwrap_or(USUAL_PATIENCE_MS);
-        if patience_ms > MAX_PATIENCE_MS {
-            return Err(Problem::bad("patience_ms", format!("patience_ms: at most {MAX_PATIENCE_MS}")));
+        let patience_ms = query.patience_ms.unwrap_or(DEFAULT_TIMEOUT_MS);
+        if patience_ms > MAX_TIMEOUT_MS {
+            return Err(Problem::bad("patience_ms", format!("patience_ms: at most {MAX_TIMEOUT_MS}")));
         }
-        Ok(Self { seen, order, patience: Duration::from_millis(patience_ms) })
+        Ok(Self { seen, order, timeout: Duration::from_millis(patience_ms) })
     }
 }
 
-/// An answer, and what the session has seen with it.
-pub(super) struct Seen<T>(pub Token, pub T);
+/// A response, and the session token to return with it.
+pub(super) struct WithToken<T>(pub Token, pub T);
 
 /// Puts the token into the header of a response.
 pub(super) struct TokenHeader(Token);
@@ -128,7 +130,7 @@ impl IntoResponseParts for TokenHeader {
     }
 }
 
-impl<T: IntoResponse> IntoResponse for Seen<T> {
+impl<T: IntoResponse> IntoResponse for WithToken<T> {
     fn into_response(self) -> Response {
         (TokenHeader(self.0), self.1).into_response()
     }
@@ -137,24 +139,32 @@ impl<T: IntoResponse> IntoResponse for Seen<T> {
 impl Session {
     /// A further call of a request: it comes after what `seen` names.
     pub fn after(seen: Token) -> Self {
-        Self { seen, order: Order::Causal, patience: Duration::from_millis(USUAL_PATIENCE_MS) }
+        Self { seen, order: Order::Causal, timeout: Duration::from_millis(DEFAULT_TIMEOUT_MS) }
     }
 
     /// Changes the state.
-    pub async fn update(self, gate: &Gate, update: BundleUpdate) -> Result<(Token, BundleAnswer), Problem> {
-        self.call(gate, Op::Update(update)).await
+    pub async fn update(
+        self,
+        channel: &RequestChannel,
+        update: BundleUpdate,
+    ) -> Result<(Token, BundleAnswer), Problem> {
+        self.call(channel, Op::Update(update)).await
     }
 
     /// Looks at it.
-    pub async fn query(self, gate: &Gate, query: BundleQuery) -> Result<(Token, BundleAnswer), Problem> {
-        self.call(gate, Op::Query(query)).await
+    pub async fn query(self, channel: &RequestChannel, query: BundleQuery) -> Result<(Token, BundleAnswer), Problem> {
+        self.call(channel, Op::Query(query)).await
     }
 
-    async fn call(self, gate: &Gate, op: Op<BundleUpdate, BundleQuery>) -> Result<(Token, BundleAnswer), Problem> {
+    async fn call(
+        self,
+        channel: &RequestChannel,
+        op: Op<BundleUpdate, BundleQuery>,
+    ) -> Result<(Token, BundleAnswer), Problem> {
         let session = random::session().map_err(|_| super::failure::stopped())?;
-        let Self { seen, order, patience } = self;
-        let manner = Manner { session, seen: seen.into_seen(), order, wait: true, patience };
-        let answer = gate.ask(op, manner).await.ok_or_else(super::failure::stopped)?;
+        let Self { seen, order, timeout } = self;
+        let options = CallOptions { session, seen: seen.into_seen(), order, wait: true, timeout };
+        let answer = channel.ask(op, options).await.ok_or_else(super::failure::stopped)?;
         match answer.result.map_err(super::failure::failed)? {
             Some(returned) => Ok((answer.token, returned)),
             None => {

@@ -1,8 +1,8 @@
-//! Reading a catalogue of movies and their ratings, in MovieLens' format, from a folder.
+//! Reads movies and ratings in the MovieLens format from a folder.
 //!
-//! Two files: `movies.csv` with the columns `movieId,title,genres`, and `ratings.csv` with
-//! `userId,movieId,rating,timestamp`. Titles end with the year in brackets, or not; genres are parted by `|`.
-//! What is wrong is said with its file and line; nothing is left out silently.
+//! There are two files: `movies.csv` with the columns `movieId,title,genres`, and `ratings.csv` with
+//! `userId,movieId,rating,timestamp`. A title may end with its year in parentheses; genres are separated by `|`. Errors
+//! name the file and line; no row is skipped silently.
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::fs::File;

@@ -1,4 +1,4 @@
-//! Three servers in this process: replicas and a front end in the simulator, whose time goes on as ours does.
+//! Three replicas and a front end in this process, on a simulator whose clock follows real time.
 
 use std::time::{Duration, Instant as Wall};
 
@@ -12,7 +12,7 @@ use rumormill_store_protocol::{
 };
 use serde::Serialize;
 
-use super::servers::{Servers, Trouble};
+use super::servers::{Servers, ServersError};
 
 /// Replicas: as many as the system had whose users these commands are for.
 const SERVERS: u32 = 3;
@@ -26,8 +26,8 @@ const STEP: Duration = Duration::from_millis(1);
 /// How long they can run on their clock: as long as the simulator lets them.
 const LIFETIME: Duration = Duration::from_secs(365 * 86_400);
 
-/// How long a call may take on the servers' clock.
-const PATIENCE: Duration = Duration::from_secs(60);
+/// The timeout of a call, in simulated time.
+const CALL_TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The most of our time that passes for the servers at once, between two calls.
 const CATCH_UP_MAX: Duration = Duration::from_secs(10);
@@ -47,9 +47,9 @@ impl Embedded {
     ///
     /// # Errors
     /// When `overload` is not at least 0 and below 1: servers that refuse every call cannot take in a movie.
-    pub fn start(overload: f64, seed: u64) -> Result<Self, Trouble> {
+    pub fn start(overload: f64, seed: u64) -> Result<Self, ServersError> {
         if !(0.0..1.0).contains(&overload) {
-            return Err(Trouble::Other(format!("overload: {overload} is not a share of 0 or more and below 1")));
+            return Err(ServersError::Other(format!("overload: {overload} is not a share of 0 or more and below 1")));
         }
         let config = Config {
             replicas: SERVERS,
@@ -72,13 +72,14 @@ impl Embedded {
         settings.topology = Topology::Full;
         settings.stop = StopRule::TimeLimit;
         settings.time_limit = LIFETIME;
-        let mut simulation = Simulation::new(config, settings).map_err(|error| Trouble::Other(error.to_string()))?;
+        let mut simulation =
+            Simulation::new(config, settings).map_err(|error| ServersError::Other(error.to_string()))?;
         simulation.run_for(STEP);
         let services = [Service::Online; SERVERS as usize];
         Ok(Self { simulation, services, session: SessionId(u128::from(seed)), calls: 0, since: Wall::now() })
     }
 
-    fn call(&mut self, op: Op<bundle::Update, bundle::Query>) -> Result<Answer, Trouble> {
+    fn call(&mut self, op: Op<bundle::Update, bundle::Query>) -> Result<Answer, ServersError> {
         self.catch_up();
         self.calls += 1;
         let (ticket, session, seen) = (self.calls, self.session, None);
@@ -87,18 +88,18 @@ impl Embedded {
         let ask = Ask { ticket, session, seen, order: Order::Causal, wait: true, op, patience };
         self.simulation.request(FRONT_END, Request::Calls(vec![ask]));
         let began = self.simulation.now();
-        while self.simulation.now().since(began) < PATIENCE {
+        while self.simulation.now().since(began) < CALL_TIMEOUT {
             self.simulation.run_for(STEP);
             if let Some(result) = self.answer(ticket) {
                 return match result {
                     Ok(Some(bundle::Answer::Ratings(answer))) => Ok(answer),
-                    Ok(_) => Err(Trouble::Other("an answer of another kind".into())),
-                    Err(Failure::Busy) => Err(Trouble::Busy),
-                    Err(failure) => Err(Trouble::Other(failure.to_string())),
+                    Ok(_) => Err(ServersError::Other("an answer of another kind".into())),
+                    Err(Failure::Busy) => Err(ServersError::Busy),
+                    Err(failure) => Err(ServersError::Other(failure.to_string())),
                 };
             }
         }
-        Err(Trouble::Other(format!("no answer within {} s", PATIENCE.as_secs())))
+        Err(ServersError::Other(format!("no answer within {} s", CALL_TIMEOUT.as_secs())))
     }
 
     fn answer(&self, ticket: u64) -> Option<Result<Option<bundle::Answer>, Failure>> {
@@ -116,21 +117,22 @@ impl Embedded {
 }
 
 impl Servers for Embedded {
-    fn update(&mut self, update: Update) -> Result<Answer, Trouble> {
+    fn update(&mut self, update: Update) -> Result<Answer, ServersError> {
         self.call(Op::Update(bundle::Update::Ratings(update)))
     }
 
-    fn query(&mut self, query: Query) -> Result<Answer, Trouble> {
+    fn query(&mut self, query: Query) -> Result<Answer, ServersError> {
         self.call(Op::Query(bundle::Query::Ratings(query)))
     }
 
-    fn services(&mut self) -> Result<Vec<Service>, Trouble> {
+    fn services(&mut self) -> Result<Vec<Service>, ServersError> {
         Ok(self.services.to_vec())
     }
 
-    fn switch(&mut self, server: u32, service: Service) -> Result<(), Trouble> {
+    fn switch(&mut self, server: u32, service: Service) -> Result<(), ServersError> {
         let place = (server as usize).wrapping_sub(1);
-        let known = self.services.get_mut(place).ok_or(Trouble::NoSuchServer { number: server, servers: SERVERS })?;
+        let known =
+            self.services.get_mut(place).ok_or(ServersError::NoSuchServer { number: server, servers: SERVERS })?;
         *known = service;
         self.simulation.request(server, Request::Switch(service));
         self.simulation.run_for(STEP);

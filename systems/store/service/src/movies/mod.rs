@@ -1,4 +1,4 @@
-//! The ratings of movies, for people.
+//! The client side of the movie ratings application.
 
 pub mod data;
 mod embedded;
@@ -7,7 +7,11 @@ mod servers;
 
 pub use embedded::Embedded;
 pub use remote::Remote;
-pub use servers::{Servers, Trouble};
+pub use servers::{Servers, ServersError};
+
+/// The former name of [`ServersError`].
+#[deprecated(note = "renamed to `ServersError`")]
+pub type Trouble = ServersError;
 
 /// For fuzzing: reads bytes as what a front end answers.
 pub(crate) fn fuzz(bytes: &[u8]) {

@@ -1,4 +1,4 @@
-//! Servers elsewhere, behind a front end that speaks HTTP.
+//! A ratings client for a running store, over a front end's HTTP API.
 
 use std::net::IpAddr;
 use std::time::Duration;
@@ -8,7 +8,7 @@ use rumormill_store_protocol::apps::ratings::{Answer, Average, Counts, Movie, Mo
 use serde_json::{Value, json};
 use ureq::http::{Method, Request};
 
-use super::servers::{Servers, Trouble};
+use super::servers::{Servers, ServersError};
 use rumormill_cli::client::escaped;
 
 /// The header that carries what the session has seen.
@@ -30,11 +30,11 @@ impl Remote {
     ///
     /// # Errors
     /// When the address is not one of HTTP.
-    pub fn at(url: &str) -> Result<Self, Trouble> {
+    pub fn at(url: &str) -> Result<Self, ServersError> {
         let base = url.trim_end_matches('/').to_string();
         if !base.starts_with("http://") {
             let why = format!("{url}: a server's address begins with http://, as `rumormill store up` prints it");
-            return Err(Trouble::Other(why));
+            return Err(ServersError::Other(why));
         }
         let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT));
         // A proxy of the environment is for what lies elsewhere: there, this machine is another one.
@@ -42,16 +42,17 @@ impl Remote {
         Ok(Self { agent: config.build().into(), base, token: None })
     }
 
-    fn ask(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<(u16, Value), Trouble> {
-        let lost =
-            |error: &dyn std::fmt::Display| Trouble::Other(format!("{}: {error}; is the front end up?", self.base));
+    fn ask(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<(u16, Value), ServersError> {
+        let lost = |error: &dyn std::fmt::Display| {
+            ServersError::Other(format!("{}: {error}; is the front end up?", self.base))
+        };
         let mut request = Request::builder().method(method).uri(format!("{}{path}", self.base));
         if let Some(token) = &self.token {
             request = request.header(SESSION, token);
         }
         let text = body.map_or_else(String::new, |body| body.to_string());
         let request = request.header("content-type", "application/json").body(text);
-        let request = request.map_err(|error| Trouble::Other(error.to_string()))?;
+        let request = request.map_err(|error| ServersError::Other(error.to_string()))?;
         let mut response = self.agent.run(request).map_err(|error| lost(&error))?;
         let status = response.status().as_u16();
         let token = response.headers().get(SESSION).and_then(|token| token.to_str().ok()).map(String::from);
@@ -61,21 +62,21 @@ impl Remote {
     }
 
     /// Asks for something about movies: an answer, or why there is none.
-    fn call(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<Option<Value>, Trouble> {
+    fn call(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<Option<Value>, ServersError> {
         match self.ask(method, path, body)? {
             (200..=299, answer) => Ok(Some(answer)),
             (404, _) => Ok(None),
-            (503, _) => Err(Trouble::Busy),
+            (503, _) => Err(ServersError::Busy),
             (status, answer) => {
                 let said = answer["error"]["message"].as_str().unwrap_or("no reason given");
-                Err(Trouble::Other(format!("{}: status {status}: {said}", self.base)))
+                Err(ServersError::Other(format!("{}: status {status}: {said}", self.base)))
             }
         }
     }
 }
 
 impl Servers for Remote {
-    fn update(&mut self, update: Update) -> Result<Answer, Trouble> {
+    fn update(&mut self, update: Update) -> Result<Answer, ServersError> {
         // Every server is asked once; the front end says when none takes the call.
         let (method, path, body) = match &update {
             Update::Rate { user, movie, score } => {
@@ -95,13 +96,13 @@ impl Servers for Remote {
                 let body = json!({ "movies": movies.collect::<Vec<_>>(), "ratings": ratings.collect::<Vec<_>>() });
                 (Method::POST, "/v1/movies".to_string(), Some(body))
             }
-            _ => return Err(Trouble::Other("this cannot be asked over HTTP".into())),
+            _ => return Err(ServersError::Other("this cannot be asked over HTTP".into())),
         };
         let Some(answer) = self.call(method, &path, body)? else { return Ok(Answer::UnknownMovie) };
         Ok(changed(&update, &answer))
     }
 
-    fn query(&mut self, query: Query) -> Result<Answer, Trouble> {
+    fn query(&mut self, query: Query) -> Result<Answer, ServersError> {
         let path = match &query {
             Query::Find(title) => format!("/v1/movies?patience_ms=0&title={}", escaped(title)),
             Query::Movie(movie) | Query::Average(movie) => format!("/v1/movies/{}?patience_ms=0", movie.0),
@@ -110,13 +111,13 @@ impl Servers for Remote {
                 format!("/v1/titles?patience_ms=0&most={most}&prefix={}", escaped(prefix))
             }
             Query::Counts => "/v1/movies?patience_ms=0".to_string(),
-            _ => return Err(Trouble::Other("this cannot be asked over HTTP".into())),
+            _ => return Err(ServersError::Other("this cannot be asked over HTTP".into())),
         };
         let Some(answer) = self.call(Method::GET, &path, None)? else { return Ok(Answer::UnknownMovie) };
         Ok(found(&query, &answer))
     }
 
-    fn services(&mut self) -> Result<Vec<Service>, Trouble> {
+    fn services(&mut self) -> Result<Vec<Service>, ServersError> {
         let answer = self.call(Method::GET, "/v1/replicas", None)?.unwrap_or(Value::Null);
         let replicas = answer["replicas"].as_array().cloned().unwrap_or_default();
         // Spares have their numbers after those of front ends.
@@ -124,11 +125,11 @@ impl Servers for Remote {
         Ok(in_order.map(|(replica, _)| service(&replica["service"])).collect())
     }
 
-    fn switch(&mut self, server: u32, service: Service) -> Result<(), Trouble> {
+    fn switch(&mut self, server: u32, service: Service) -> Result<(), ServersError> {
         let body = json!({ "service": service });
         match self.call(Method::PUT, &format!("/v1/replicas/{server}/service"), Some(body))? {
             Some(_) => Ok(()),
-            None => Err(Trouble::NoSuchServer { number: server, servers: self.services()?.len() as u32 }),
+            None => Err(ServersError::NoSuchServer { number: server, servers: self.services()?.len() as u32 }),
         }
     }
 }
@@ -210,7 +211,7 @@ mod tests {
     #[test]
     fn nobody_stands_between_a_client_and_its_own_machine() {
         for url in ["http://127.0.0.1:8080", "http://127.9.9.9", "http://localhost:80/", "http://[::1]:8080"] {
-            let remote = Remote::at(url).unwrap_or_else(|trouble| panic!("{trouble}"));
+            let remote = Remote::at(url).unwrap_or_else(|error| panic!("{error}"));
             assert!(remote.agent.config().proxy().is_none() && is_local(url), "{url}");
         }
         for url in ["http://192.168.0.7:8080", "http://localhost.example.org", "http://example.org/127.0.0.1"] {

@@ -1,4 +1,4 @@
-//! How much more several replicas can do than one.
+//! The capacity of several replicas relative to a single one.
 
 use std::time::Duration;
 

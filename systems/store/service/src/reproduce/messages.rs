@@ -1,4 +1,4 @@
-//! Messages for each operation, against the formulas; and what gossip in batches saves.
+//! Messages per operation compared with the paper's formulas, and the savings from batching gossip.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! How long calls take when there is nothing else to do.
+//! Response times without other load.
 
 use std::time::Duration;
 

@@ -1,4 +1,4 @@
-//! What replicas and front ends send each other, counted within a span of a run.
+//! Counts the messages between replicas and front ends within a time window of a run.
 
 use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::time::Duration;

@@ -1,28 +1,28 @@
-//! Commands about the server itself: PING, INFO, CONFIG, COMMAND.
+//! Server commands: PING, INFO, CONFIG and COMMAND.
 
 use bytes::Bytes;
 
 use super::client::Client;
-use super::commands::{COMMANDS, Command, Deed, find, shown, wrong_count};
+use super::commands::{COMMANDS, Command, Effect, find, shown, wrong_count};
 use super::reply::Reply;
 
 /// `PING [message]`.
-pub(super) fn ping(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
+pub(super) fn ping(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     match words {
-        [_] => Ok(Deed::Reply(Reply::Simple("PONG"))),
-        [_, message] => Ok(Deed::Reply(Reply::Bulk(Bytes::copy_from_slice(message)))),
+        [_] => Ok(Effect::Reply(Reply::Simple("PONG"))),
+        [_, message] => Ok(Effect::Reply(Reply::Bulk(Bytes::copy_from_slice(message)))),
         _ => Err(wrong_count("ping")),
     }
 }
 
 /// `INFO [section ...]`: always all of it, for it is short.
-pub(super) fn info(_: &[&[u8]], client: &mut Client) -> Result<Deed, String> {
-    Ok(Deed::Reply(Reply::text(client.server.info())))
+pub(super) fn info(_: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
+    Ok(Effect::Reply(Reply::text(client.server.info())))
 }
 
 /// `CONFIG GET name ...`, of the two settings without which redis-benchmark warns: every update goes to a log, and no dump is
 /// made by the clock.
-pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
+pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     const SETTINGS: [(&str, &str); 2] = [("appendonly", "yes"), ("save", "")];
     let setting = |word: &&[u8]| {
         let (name, value) = SETTINGS.into_iter().find(|(name, _)| word.eq_ignore_ascii_case(name.as_bytes()))?;
@@ -30,7 +30,7 @@ pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
     };
     let is_get = words.len() > 2 && words[1].eq_ignore_ascii_case(b"get");
     match words[2..].iter().map(setting).collect() {
-        Some(settings) if is_get => Ok(Deed::Reply(Reply::Map(settings))),
+        Some(settings) if is_get => Ok(Effect::Reply(Reply::Map(settings))),
         _ => {
             Err("ERR there is only CONFIG GET of appendonly and save; for settings see rumormill store up --help"
                 .into())
@@ -39,12 +39,12 @@ pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
 }
 
 /// COMMAND, COMMAND COUNT, COMMAND INFO name ..., COMMAND LIST, COMMAND DOCS name ...
-pub(super) fn command(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
+pub(super) fn command(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     let Some(what) = words.get(1) else {
-        return Ok(Deed::Reply(Reply::Array(COMMANDS.iter().map(row).collect())));
+        return Ok(Effect::Reply(Reply::Array(COMMANDS.iter().map(row).collect())));
     };
     let named = || words[2..].iter().map(|name| find(name));
-    Ok(Deed::Reply(match what.to_ascii_lowercase().as_slice() {
+    Ok(Effect::Reply(match what.to_ascii_lowercase().as_slice() {
         b"count" => Reply::Integer(COMMANDS.len() as i64),
         b"list" => Reply::Array(COMMANDS.iter().map(|command| Reply::text(command.name)).collect()),
         b"info" if words.len() == 2 => Reply::Array(COMMANDS.iter().map(row).collect()),

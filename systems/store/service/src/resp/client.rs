@@ -1,4 +1,4 @@
-//! What is known of one client of the Redis protocol.
+//! The state of one Redis client.
 
 use std::rc::Rc;
 use std::time::Duration;
@@ -8,10 +8,10 @@ use rumormill_store_protocol::{MAX_SLOTS, Order, SessionId, Token};
 use super::commands::Command;
 use super::reply::Version;
 use super::server::Server;
-use crate::desk::Manner;
+use crate::pending::CallOptions;
 
-/// How long a command may take, with all its tries; then its outcome is not known.
-const PATIENCE: Duration = Duration::from_secs(30);
+/// The timeout of a command, retries included; after it, the outcome is unknown.
+const CALL_TIMEOUT: Duration = Duration::from_secs(30);
 
 /// One client: its connection is its session.
 pub(super) struct Client {
@@ -41,10 +41,10 @@ impl Client {
 
     /// How the next command is to be carried out; `wait` for what it returns? Forced order is for updates: a query
     /// sees them causally.
-    pub fn manner(&mut self, is_update: bool, wait: bool) -> Manner {
+    pub fn options(&mut self, is_update: bool, wait: bool) -> CallOptions {
         let seen = std::mem::take(&mut self.seen).into_seen();
         let order = if self.order == Order::Forced && !is_update { Order::Causal } else { self.order };
-        Manner { session: self.session, seen, order, wait, patience: PATIENCE }
+        CallOptions { session: self.session, seen, order, wait, timeout: CALL_TIMEOUT }
     }
 
     /// An answer came, and the session has seen this with it.

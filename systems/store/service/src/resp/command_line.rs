@@ -1,8 +1,8 @@
-//! Bytes to commands: finds where one ends, has it decoded, and refuses what no client sends.
+//! Framing of commands: finds the end of each, decodes it, and rejects malformed input.
 //!
-//! A command is an array of bulk strings (<https://redis.io/docs/latest/develop/reference/protocol-spec/>), or a
-//! line of words. A library decodes it; before, it is made sure that it is whole and of bounded size, and a client that
-//! sends it piece by piece does not have it decoded again for each.
+//! A command is an array of bulk strings (<https://redis.io/docs/latest/develop/reference/protocol-spec/>) or an inline
+//! command. A library decodes it, but only once it is known to be complete and of bounded size, so a command that
+//! arrives in fragments is not decoded again for each fragment.
 
 use smallvec::SmallVec;
 

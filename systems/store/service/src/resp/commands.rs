@@ -1,4 +1,4 @@
-//! The commands: what each asks of the store, and what it makes of the answer.
+//! The command table: maps each command to a store operation, and the operation's result to a reply.
 
 use bytes::Bytes as Word;
 use rumormill_store_protocol::apps::bundle::{Answer as BundleAnswer, Query as BundleQuery, Update as BundleUpdate};
@@ -10,8 +10,8 @@ use super::client::Client;
 use super::reply::Reply;
 use super::{about, connected, scan};
 
-/// What a command comes to.
-pub(super) enum Deed {
+/// The effect of a command.
+pub(super) enum Effect {
     /// The reply is known.
     Reply(Reply),
     /// The store is asked.
@@ -38,7 +38,7 @@ pub(super) struct Command {
     /// Redis's flags.
     pub flags: &'static [&'static str],
     /// What it comes to.
-    pub deed: fn(&[&[u8]], &mut Client) -> Result<Deed, String>,
+    pub effect: fn(&[&[u8]], &mut Client) -> Result<Effect, String>,
 }
 
 const READ: &[&str] = &["readonly", "fast"];
@@ -60,7 +60,7 @@ pub(super) const COMMANDS: &[Command] = &[
         add(words[1], by)
     }),
     command("del", -2, ALL, WRITE, |words, _| update(Update::Delete(all(&words[1..])))),
-    command("echo", 2, NONE, SERVER, |words, _| Ok(Deed::Reply(Reply::Bulk(Word::copy_from_slice(words[1]))))),
+    command("echo", 2, NONE, SERVER, |words, _| Ok(Effect::Reply(Reply::Bulk(Word::copy_from_slice(words[1]))))),
     command("exists", -2, ALL, READ, |words, _| query(Query::Exists(all(&words[1..])))),
     command("get", 2, ONE, READ, |words, _| query(Query::Get(own(words[1])))),
     command("hdel", -3, ONE, WRITE, |words, _| {
@@ -83,7 +83,7 @@ pub(super) const COMMANDS: &[Command] = &[
     command("mget", -2, ALL, READ, |words, _| query(Query::GetMany(all(&words[1..])))),
     command("mset", -3, (1, -1, 2), WRITE, |words, _| update(Update::Set(pairs("mset", &words[1..])?.into()))),
     command("ping", -1, NONE, SERVER, about::ping),
-    command("quit", -1, NONE, SERVER, |_, _| Ok(Deed::Quit)),
+    command("quit", -1, NONE, SERVER, |_, _| Ok(Effect::Quit)),
     command("sadd", -3, ONE, WRITE, |words, _| {
         update(Update::SetAdd { key: own(words[1]), members: all(&words[2..]) })
     }),
@@ -105,9 +105,9 @@ const fn command(
     arity: i64,
     keys: (i64, i64, i64),
     flags: &'static [&'static str],
-    deed: fn(&[&[u8]], &mut Client) -> Result<Deed, String>,
+    effect: fn(&[&[u8]], &mut Client) -> Result<Effect, String>,
 ) -> Command {
-    Command { name, arity, keys, flags, deed }
+    Command { name, arity, keys, flags, effect }
 }
 
 /// The command of this name, in letters of either case.
@@ -122,17 +122,17 @@ pub(super) fn find(name: &[u8]) -> Option<&'static Command> {
 }
 
 /// What a command comes to; `words` are not empty.
-pub(super) fn deed(words: &[&[u8]], client: &mut Client) -> Deed {
+pub(super) fn effect(words: &[&[u8]], client: &mut Client) -> Effect {
     client.server.commands.set(client.server.commands.get() + 1);
     // Most clients say the same again and again.
     let same = client.command.filter(|last| words[0].eq_ignore_ascii_case(last.name.as_bytes()));
-    let Some(command) = same.or_else(|| find(words[0])) else { return Deed::Reply(Reply::Error(unknown(words))) };
+    let Some(command) = same.or_else(|| find(words[0])) else { return Effect::Reply(Reply::Error(unknown(words))) };
     client.command = Some(command);
     let count = words.len() as i64;
     if count < command.arity.abs() || (command.arity > 0 && count != command.arity) {
-        return Deed::Reply(Reply::Error(wrong_count(command.name)));
+        return Effect::Reply(Reply::Error(wrong_count(command.name)));
     }
-    (command.deed)(words, client).unwrap_or_else(|why| Deed::Reply(Reply::Error(why)))
+    (command.effect)(words, client).unwrap_or_else(|why| Effect::Reply(Reply::Error(why)))
 }
 
 /// The most bytes of a word that are repeated in an error.
@@ -159,26 +159,26 @@ pub(super) fn wrong_count(name: &str) -> String {
     format!("ERR wrong number of arguments for '{name}' command")
 }
 
-fn set(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
+fn set(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     if words.len() > 3 {
         return Err("ERR syntax error: SET takes a key and a value here, without options".into());
     }
     update(Update::Set([(own(words[1]), own(words[2]))].into()))
 }
 
-fn add(key: &[u8], by: i64) -> Result<Deed, String> {
+fn add(key: &[u8], by: i64) -> Result<Effect, String> {
     update(Update::Add { key: own(key), by })
 }
 
-fn update(update: Update) -> Result<Deed, String> {
+fn update(update: Update) -> Result<Effect, String> {
     // That a key is set needs no answer of the state.
     let wait = !matches!(update, Update::Set(_));
-    Ok(Deed::Ask { op: Op::Update(BundleUpdate::Kv(update)), wait })
+    Ok(Effect::Ask { op: Op::Update(BundleUpdate::Kv(update)), wait })
 }
 
 /// A query of the store.
-pub(super) fn query(query: Query) -> Result<Deed, String> {
-    Ok(Deed::Ask { op: Op::Query(BundleQuery::Kv(query)), wait: true })
+pub(super) fn query(query: Query) -> Result<Effect, String> {
+    Ok(Effect::Ask { op: Op::Query(BundleQuery::Kv(query)), wait: true })
 }
 
 /// The reply to what the store was asked: what it answered, or how it failed; without an answer that nobody waited for, OK.

@@ -1,14 +1,14 @@
-//! Commands about the connection: HELLO, CLIENT, SELECT, and SESSION, which is ours.
+//! Connection commands: HELLO, CLIENT, SELECT, and SESSION, which is Rumormill's extension.
 
 use rumormill_store_protocol::{Order, Token};
 
 use super::client::Client;
-use super::commands::{Deed, integer, shown, wrong_count};
+use super::commands::{Effect, integer, shown, wrong_count};
 use super::reply::{Reply, Version};
 use super::server::REDIS_VERSION;
 
 /// `HELLO [version [SETNAME name]]`: which version of the protocol to speak. There are no passwords here.
-pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Deed, String> {
+pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     let mut version = client.version;
     if let Some(wanted) = words.get(1) {
         version = match *wanted {
@@ -36,7 +36,7 @@ pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Deed, String
         client.name = name;
     }
     let text = Reply::text;
-    Ok(Deed::Reply(Reply::Map(vec![
+    Ok(Effect::Reply(Reply::Map(vec![
         (text("server"), text("redis")),
         (text("version"), text(REDIS_VERSION)),
         (text("proto"), Reply::Integer(if version == Version::Resp3 { 3 } else { 2 })),
@@ -48,7 +48,7 @@ pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Deed, String
 }
 
 /// CLIENT ID, GETNAME, SETNAME name, SETINFO attribute value, INFO, LIST.
-pub(super) fn client(words: &[&[u8]], client: &mut Client) -> Result<Deed, String> {
+pub(super) fn client(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     let reply = match (words[1].to_ascii_lowercase().as_slice(), &words[2..]) {
         (b"id", []) => Reply::Integer(client.id as i64),
         (b"getname", []) if client.name.is_empty() => Reply::Null,
@@ -68,7 +68,7 @@ pub(super) fn client(words: &[&[u8]], client: &mut Client) -> Result<Deed, Strin
         }
         (what, _) => return Err(format!("ERR unknown subcommand '{}'. Try CLIENT ID.", shown(what))),
     };
-    Ok(Deed::Reply(reply))
+    Ok(Effect::Reply(reply))
 }
 
 fn line(client: &Client) -> String {
@@ -92,9 +92,9 @@ fn named(name: &[u8]) -> Result<Vec<u8>, String> {
 }
 
 /// SELECT 0: there is one database.
-pub(super) fn select(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
+pub(super) fn select(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     match integer(words[1]) {
-        Ok(0) => Ok(Deed::Reply(Reply::OK)),
+        Ok(0) => Ok(Effect::Reply(Reply::OK)),
         Ok(_) => Err("ERR DB index is out of range".into()),
         Err(_) => Err("ERR invalid DB index".into()),
     }
@@ -110,25 +110,25 @@ fn name_of(order: Order) -> &'static str {
 
 /// SESSION GET: a token of what this connection has seen. SESSION SET token: go on from what another has seen. SESSION
 /// ORDER name: how the commands after this are ordered; without a name, how they are.
-pub(super) fn session(words: &[&[u8]], client: &mut Client) -> Result<Deed, String> {
+pub(super) fn session(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     match (words[1].to_ascii_lowercase().as_slice(), &words[2..]) {
-        (b"get", []) => Ok(Deed::Turn(|client| Reply::text(client.token.to_string()))),
+        (b"get", []) => Ok(Effect::Turn(|client| Reply::text(client.token.to_string()))),
         (b"set", [text]) => {
             let text = std::str::from_utf8(text).map_err(|_| "ERR session token: it is no text")?;
             let token: Token = text.parse().map_err(|error| format!("ERR {error}"))?;
             if !client.see(&token) {
                 return Err("ERR session token: it is of another store than what this connection has seen".into());
             }
-            Ok(Deed::Reply(Reply::OK))
+            Ok(Effect::Reply(Reply::OK))
         }
-        (b"order", []) => Ok(Deed::Reply(Reply::Simple(name_of(client.order)))),
+        (b"order", []) => Ok(Effect::Reply(Reply::Simple(name_of(client.order)))),
         (b"order", [name]) => {
             let found = ORDERS.iter().find(|(other, _)| name.eq_ignore_ascii_case(other.as_bytes()));
             let &(_, order) = found.ok_or_else(|| {
                 format!("ERR SESSION ORDER: '{}' is none; say causal, forced or immediate", shown(name))
             })?;
             client.order = order;
-            Ok(Deed::Reply(Reply::OK))
+            Ok(Effect::Reply(Reply::OK))
         }
         _ => Err("ERR syntax error: SESSION GET, SESSION SET token, or SESSION ORDER [causal|forced|immediate]".into()),
     }

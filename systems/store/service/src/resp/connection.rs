@@ -1,4 +1,4 @@
-//! One connection of a Redis client: commands in, replies out in their order.
+//! One Redis connection: reads commands, and writes replies in the same order.
 
 use std::io;
 use std::rc::{Rc, Weak};
@@ -13,10 +13,10 @@ use tokio::net::tcp::OwnedReadHalf;
 
 use super::client::Client;
 use super::command_line::{CommandLine, Found};
-use super::commands::{self, Deed};
+use super::commands::{self, Effect};
 use super::reply::Reply;
 use super::writer::Writer;
-use crate::desk::{Desk, Line, Waiter};
+use crate::pending::{Connection, PendingCalls, Waiter};
 
 /// Bytes read at once, at most.
 const READ_BYTES: usize = 64 << 10;
@@ -41,14 +41,14 @@ enum Taken {
 
 /// Serves a connection until the client leaves, says QUIT, or sends what is no command. A client that has only
 /// ended its own side gets all its answers.
-pub(super) async fn serve(stream: TcpStream, client: Client, desk: &Desk<Bundle>) -> io::Result<()> {
+pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCalls<Bundle>) -> io::Result<()> {
     let (mut stream, writer) = stream.into_split();
     let writer = Rc::new(Writer::new(client, writer));
     let (mut read, mut line) = (BytesMut::with_capacity(READ_BYTES), CommandLine::default());
     let (mut taken, mut ended) = (Taken::All, false);
     loop {
         if taken != Taken::Last {
-            taken = take(&mut line, &mut read, &writer, desk);
+            taken = take(&mut line, &mut read, &writer, pending);
         }
         match taken {
             Taken::Attack => {
@@ -94,10 +94,10 @@ async fn end(stream: OwnedReadHalf, writer: Rc<Writer>) -> io::Result<()> {
 }
 
 /// Takes all whole commands for which there is room.
-fn take(line: &mut CommandLine, read: &mut BytesMut, writer: &Rc<Writer>, desk: &Desk<Bundle>) -> Taken {
+fn take(line: &mut CommandLine, read: &mut BytesMut, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Taken {
     while writer.replies.has_room() {
         let (length, last) = match line.next(read) {
-            Ok(Some(Found { words, length })) => (length, heed(&words, length, writer, desk)),
+            Ok(Some(Found { words, length })) => (length, execute(&words, length, writer, pending)),
             Ok(None) => return Taken::All,
             Err(error) => {
                 writer.replies.ready(writer.client.borrow().version, Reply::Error(error.to_string()));
@@ -112,26 +112,26 @@ fn take(line: &mut CommandLine, read: &mut BytesMut, writer: &Rc<Writer>, desk: 
     Taken::Some
 }
 
-/// Does what a command of so many bytes says, or has the store do it. Returns how the taking ends, if it does by this one.
-fn heed(words: &[&[u8]], length: usize, writer: &Rc<Writer>, desk: &Desk<Bundle>) -> Option<Taken> {
+/// Executes a command of `length` bytes, or submits it to the store. Returns a value if the command ends the read loop.
+fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &PendingCalls<Bundle>) -> Option<Taken> {
     if is_http(words.first()?) {
         return Some(Taken::Attack);
     }
     let (replies, mut client) = (&writer.replies, writer.client.borrow_mut());
-    let deed = commands::deed(words, &mut client);
+    let effect = commands::effect(words, &mut client);
     let version = client.version;
-    match deed {
-        Deed::Reply(reply) => replies.ready(version, reply),
-        Deed::Turn(reply) => replies.turn(version, reply, &mut client),
-        Deed::Ask { op, wait } => {
+    match effect {
+        Effect::Reply(reply) => replies.ready(version, reply),
+        Effect::Turn(reply) => replies.turn(version, reply, &mut client),
+        Effect::Ask { op, wait } => {
             let number = replies.open(version, wait, length);
-            let waiter = Waiter::Line(Rc::downgrade(writer) as Weak<dyn Line<Bundle>>, number);
-            let manner = client.manner(matches!(op, Op::Update(_)), wait);
+            let waiter = Waiter::Connection(Rc::downgrade(writer) as Weak<dyn Connection<Bundle>>, number);
+            let options = client.options(matches!(op, Op::Update(_)), wait);
             // When too many wait, the answer comes at once.
             drop(client);
-            desk.ask(op, manner, waiter);
+            pending.ask(op, options, waiter);
         }
-        Deed::Quit => {
+        Effect::Quit => {
             replies.ready(version, Reply::OK);
             return Some(Taken::Last);
         }

@@ -1,4 +1,4 @@
-//! For fuzzing: a connection without a store.
+//! The fuzz target for a Redis connection, without a store.
 
 use std::rc::Rc;
 
@@ -9,7 +9,7 @@ use rumormill_store_protocol::{Failure, SessionId, Token};
 
 use super::client::Client;
 use super::command_line::{CommandLine, Found};
-use super::commands::{self, Deed};
+use super::commands::{self, Effect};
 use super::reply::Reply;
 use super::server::Server;
 
@@ -45,12 +45,12 @@ pub fn fuzz(bytes: &[u8]) {
     for words in at_once.iter().filter(|words| !words.is_empty()) {
         let words: &Vec<&[u8]> = &words.iter().map(Vec::as_slice).collect();
         let version = client.version;
-        let reply = match commands::deed(words, &mut client) {
-            Deed::Reply(reply) => reply,
-            Deed::Turn(reply) => reply(&mut client),
-            Deed::Quit => Reply::OK,
-            Deed::Ask { wait, .. } => {
-                let token = client.manner(true, wait).seen.map_or_else(Token::default, |seen| *seen);
+        let reply = match commands::effect(words, &mut client) {
+            Effect::Reply(reply) => reply,
+            Effect::Turn(reply) => reply(&mut client),
+            Effect::Quit => Reply::OK,
+            Effect::Ask { wait, .. } => {
+                let token = client.options(true, wait).seen.map_or_else(Token::default, |seen| *seen);
                 let value = Answer::Values(words.iter().map(|word| Some(commands::own(word))).collect());
                 let results = [Ok(Some(bundle::Answer::Kv(value))), Ok(None), Err(Failure::Unknown)];
                 let result = results.into_iter().nth(words.len() % 3).unwrap_or(Ok(None));

@@ -1,4 +1,4 @@
-//! The Redis protocol, for any Redis client: commands to the store's operations, answers to replies.
+//! The Redis protocol (RESP), for any Redis client: translates commands to store operations and results to replies.
 
 mod about;
 mod client;
@@ -21,7 +21,7 @@ use rumormill_store_protocol::apps::Bundle;
 use tokio::net::TcpListener;
 use tokio::task::spawn_local;
 
-use crate::desk::Desk;
+use crate::pending::PendingCalls;
 use crate::random;
 use client::Client;
 pub use fuzz::fuzz;
@@ -33,8 +33,8 @@ use server::Server;
 const MAX_CLIENTS: u64 = 10_000;
 
 /// Serves clients for as long as the listener lives.
-pub(crate) async fn listen(listener: TcpListener, desk: Rc<Desk<Bundle>>) -> io::Result<()> {
-    let waiting = Rc::clone(&desk);
+pub(crate) async fn listen(listener: TcpListener, pending: Rc<PendingCalls<Bundle>>) -> io::Result<()> {
+    let waiting = Rc::clone(&pending);
     let server = Rc::new(Server::new(listener.local_addr()?, move || waiting.waiting()));
     loop {
         let stream = tcp::accept(&listener).await;
@@ -51,12 +51,12 @@ pub(crate) async fn listen(listener: TcpListener, desk: Rc<Desk<Bundle>>) -> io:
                 continue;
             }
         };
-        let (client, desk) = (Client::new(Rc::clone(&server), session), Rc::clone(&desk));
+        let (client, pending) = (Client::new(Rc::clone(&server), session), Rc::clone(&pending));
         spawn_local(async move {
-            if let Err(error) = connection::serve(stream, client, &desk).await {
+            if let Err(error) = connection::serve(stream, client, &pending).await {
                 tracing::debug!(%error, "a client is gone");
             }
-            desk.close(session);
+            pending.close(session);
         });
     }
 }

@@ -1,8 +1,8 @@
-//! What a connection's commands wait for: replies in the order of the commands, and how many of them may wait.
+//! A connection's reply queue: keeps replies in command order, and applies backpressure.
 //!
-//! A client may send commands for as long as it likes without reading a reply. So each that waits is counted, and
-//! weighed by what it keeps in memory; of an answer that has not come, that is guessed. When there are too many, no
-//! more commands are taken, TCP tells the client to wait, and what was taken is answered.
+//! A client may pipeline any number of commands without reading a reply. Each pending reply is therefore counted and
+//! weighed by its memory use, which is estimated while its result is outstanding. At the limit the connection stops
+//! reading commands, TCP flow control blocks the client, and the accepted commands are answered.
 
 use std::cell::{Cell, RefCell};
 use std::collections::VecDeque;
@@ -15,7 +15,7 @@ use super::client::Client;
 use super::commands;
 use super::reply::{Reply, Version};
 use super::weight;
-use crate::desk::Answer;
+use crate::pending::Answer;
 
 /// Commands that wait for their replies, at most: two chains, of which the front end has one under way.
 const MAX_WAITING: usize = 512;

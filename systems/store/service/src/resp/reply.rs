@@ -1,4 +1,4 @@
-//! Replies, in either version of the protocol: the library writes them.
+//! Replies in RESP2 and RESP3, encoded by a library.
 
 use bytes::{Bytes, BytesMut};
 use redis_protocol::resp2::encode::extend_encode as extend_encode_2;

@@ -3,13 +3,13 @@
 use rumormill_store_protocol::apps::kv::{Kind, Query};
 
 use super::client::Client;
-use super::commands::{Deed, integer, own, query};
+use super::commands::{Effect, integer, own, query};
 
 /// What Redis takes when nothing else is said.
 const USUAL_COUNT: u32 = 10;
 
 /// SCAN.
-pub(super) fn scan(words: &[&[u8]], _: &mut Client) -> Result<Deed, String> {
+pub(super) fn scan(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
     let cursor = std::str::from_utf8(words[1]).ok().and_then(|digits| digits.parse().ok());
     let cursor = cursor.ok_or("ERR invalid cursor")?;
     let (mut pattern, mut count, mut kind) = (None, USUAL_COUNT, None);

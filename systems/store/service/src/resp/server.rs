@@ -1,4 +1,4 @@
-//! What INFO tells, and what it is counted by.
+//! The server statistics that INFO reports.
 
 use std::cell::Cell;
 use std::fmt::Write as _;

@@ -1,4 +1,4 @@
-//! How much memory answers and replies take, about.
+//! Estimates the memory use of results and replies.
 
 use rumormill_store_protocol::Failure;
 use rumormill_store_protocol::apps::Bytes;

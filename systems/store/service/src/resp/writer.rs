@@ -1,5 +1,5 @@
-//! Writes a client's replies. Whoever brings an answer writes it: to wake the connection's own task for each would
-//! take as long as the writing does.
+//! Writes a client's replies. The task that delivers a result also writes it, because waking the connection's own task
+//! would take as long as the write.
 
 use std::cell::{Cell, RefCell};
 use std::future::poll_fn;
@@ -13,7 +13,7 @@ use tokio::net::tcp::OwnedWriteHalf;
 
 use super::client::Client;
 use super::replies::Replies;
-use crate::desk::Line;
+use crate::pending::Connection;
 
 /// Bytes of written replies that wait for the client to read them, at most, but for the last of them: further
 /// replies stay with [`Replies`], where they are counted, and no commands are read meanwhile.
@@ -87,7 +87,7 @@ impl Writer {
     }
 }
 
-impl Line<Bundle> for Writer {
+impl Connection<Bundle> for Writer {
     fn answered(&self, number: u64, answer: &mut Answered<Bundle>) -> bool {
         self.replies.answered(number, answer, &mut self.client.borrow_mut())
     }

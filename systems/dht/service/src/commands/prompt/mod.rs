@@ -1,9 +1,9 @@
-//! `rumormill ring`: a prompt with nodes of its own, on which all that BitDrizzle's command line has can be typed.
+//! `rumormill ring` without a subcommand: a prompt that runs its own nodes and accepts all of BitDrizzle's commands.
 
+mod block_store;
+mod command;
 mod nodes;
 mod session;
-mod shelf;
-mod wish;
 
 use std::io::IsTerminal as _;
 use std::time::Instant;
@@ -17,10 +17,10 @@ use rustyline::history::MemHistory;
 use rustyline::validate::Validator;
 use rustyline::{CompletionType, Config, Editor, Helper};
 
+use command::{Command, WORDS};
 use rumormill_cli::interrupt::Interrupt;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 use session::Session;
-use wish::{WORDS, Wish};
 
 /// Does what is typed, or what comes from standard input, until there is no more.
 pub(super) fn prompt() -> CommandResult {
@@ -65,9 +65,9 @@ fn converse(session: &mut Session) -> anyhow::Result<bool> {
         }
         let _ = editor.add_history_entry(&line);
         let began = Instant::now();
-        let granted = match Wish::of(&line) {
-            Ok(Wish::Exit) => return Ok(failed),
-            Ok(wish) => session.grant(&wish),
+        let granted = match Command::of(&line) {
+            Ok(Command::Exit) => return Ok(failed),
+            Ok(command) => session.execute(&command),
             Err(error) => Err(error),
         };
         let took = output::seconds(began.elapsed().as_secs_f64());

@@ -1,4 +1,4 @@
-//! The nodes of a prompt: processes of this program, which end with it.
+//! The prompt's nodes: child processes that exit with it.
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::process::CommandExt as _;

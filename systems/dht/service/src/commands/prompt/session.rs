@@ -1,4 +1,4 @@
-//! What the prompt does for each command.
+//! Executes the prompt's commands.
 
 use std::fs;
 use std::path::Path;
@@ -9,18 +9,18 @@ use crate::ring::{About, Contact, Member};
 use anyhow::{Context as _, bail};
 use rumormill_dht_protocol::content::Kind;
 
+use super::block_store::{self, BlockStore, Here};
+use super::command::{Command, Form, HELP, Where};
 use super::nodes::Nodes;
-use super::shelf::{self, Here, Shelf};
 use super::why;
-use super::wish::{Form, HELP, Where, Wish};
-use crate::commands::args::Joint;
+use crate::commands::args::JoinTarget;
 use crate::commands::client::{Client, Trouble, Under};
 use crate::commands::files::Mover;
 use crate::commands::{node, one, watch};
 use rumormill_cli::output;
 
-/// How long a process that was killed may seem to live.
-const MOURNING: Duration = Duration::from_millis(200);
+/// How long a killed process may still appear to be alive.
+const EXIT_GRACE: Duration = Duration::from_millis(200);
 
 /// The longest text that is printed.
 const PRINTED_MAX: usize = 64 << 10;
@@ -43,36 +43,36 @@ impl Session {
         Ok(Self { nodes: Nodes::new()?, entry: None, here: Here::default(), last: None })
     }
 
-    /// Does what a person wants; once more, when the node that was asked dies over it, for then another one is.
-    pub(super) fn grant(&mut self, wish: &Wish) -> CommandResult {
-        let done = self.act(wish.clone());
+    /// Executes a command. If the node dies while serving it, retries once on another node.
+    pub(super) fn execute(&mut self, command: &Command) -> CommandResult {
+        let done = self.act(command.clone());
         let is_silent = |error: &anyhow::Error| matches!(error.downcast_ref(), Some(Trouble::Silent { .. }));
-        let is_question = !matches!(wish, Wish::Many(_) | Wish::Find(_) | Wish::Join(_) | Wish::Leave);
+        let is_question = !matches!(command, Command::Many(_) | Command::Find(_) | Command::Join(_) | Command::Leave);
         if !is_question || !done.as_ref().is_err_and(is_silent) {
             return done;
         }
         // Until the system tells that a process has ended.
-        thread::sleep(MOURNING);
-        self.act(wish.clone())
+        thread::sleep(EXIT_GRACE);
+        self.act(command.clone())
     }
 
-    fn act(&mut self, wish: Wish) -> CommandResult {
-        match wish {
-            Wish::Help => output::line(HELP),
-            Wish::Many(count) => return self.many(count),
-            Wish::Find(address) => self.find(address.as_deref())?,
-            Wish::Join(joint) => self.join(joint)?,
-            Wish::Leave => {
+    fn act(&mut self, command: Command) -> CommandResult {
+        match command {
+            Command::Help => output::line(HELP),
+            Command::Many(count) => return self.many(count),
+            Command::Find(address) => self.find(address.as_deref())?,
+            Command::Join(join_target) => self.join(join_target)?,
+            Command::Leave => {
                 let contact = self.nodes.leave()?;
                 output::line(&format!("{} has left the ring", contact.address));
             }
-            Wish::Listening => self.listening(),
-            Wish::Size => output::line(&output::plural(self.client()?.peers()?.len() as u64, "node")),
-            Wish::Info(form) => info(&self.client()?.about()?, form),
-            Wish::Lookup(key) => self.lookup(key)?,
-            Wish::Write(place, file, piece) => return self.write(place, &file, piece),
-            Wish::Read(place, key, file) => return self.read(place, key, file.as_deref()),
-            Wish::Delete(place, key) => {
+            Command::Listening => self.listening(),
+            Command::Size => output::line(&output::plural(self.client()?.peers()?.len() as u64, "node")),
+            Command::Info(form) => info(&self.client()?.about()?, form),
+            Command::Lookup(key) => self.lookup(key)?,
+            Command::Write(place, file, piece) => return self.write(place, &file, piece),
+            Command::Read(place, key, file) => return self.read(place, key, file.as_deref()),
+            Command::Delete(place, key) => {
                 let key = self.key(key)?;
                 match place {
                     Where::Here => self.here.delete(&key)?,
@@ -80,16 +80,16 @@ impl Session {
                 }
                 output::line(&format!("deleted {key}"));
             }
-            Wish::Dump(Where::Here) => dump(self.here.list().iter().map(|(key, bytes)| (key.as_str(), bytes))),
-            Wish::Dump(Where::Ring) => self.held()?,
-            Wish::Put(key, text) => {
+            Command::Dump(Where::Here) => dump(self.here.list().iter().map(|(key, bytes)| (key.as_str(), bytes))),
+            Command::Dump(Where::Ring) => self.held()?,
+            Command::Put(key, text) => {
                 let moved = Mover::new(&self.client()?).put_bytes(text.as_bytes(), &key)?;
                 self.last = Some(key);
                 return Ok(Some(one::amount(&moved)));
             }
-            Wish::Peers => self.client()?.peers()?.iter().for_each(|member| output::line(&one::place(member))),
-            Wish::Watch(span) => watch::watch(span, false, || self.client())?,
-            Wish::Exit => {}
+            Command::Peers => self.client()?.peers()?.iter().for_each(|member| output::line(&one::place(member))),
+            Command::Watch(span) => watch::watch(span, false, || self.client())?,
+            Command::Exit => {}
         }
         Ok(None)
     }
@@ -131,9 +131,9 @@ impl Session {
         Ok(())
     }
 
-    fn join(&mut self, joint: Option<Joint>) -> anyhow::Result<()> {
-        let entry = match &joint {
-            Some(joint) if self.nodes.count() == 0 => Some(node::contact(joint).map_err(why)?),
+    fn join(&mut self, join_target: Option<JoinTarget>) -> anyhow::Result<()> {
+        let entry = match &join_target {
+            Some(join_target) if self.nodes.count() == 0 => Some(node::contact(join_target).map_err(why)?),
             Some(_) => bail!("the nodes of this prompt are on a ring already; LN takes them off it"),
             None => self.entry_contact()?,
         };
@@ -163,7 +163,7 @@ impl Session {
         Ok(())
     }
 
-    fn shelf<'a>(&'a self, ring: &'a Option<Client>) -> &'a dyn Shelf {
+    fn block_store<'a>(&'a self, ring: &'a Option<Client>) -> &'a dyn BlockStore {
         match ring {
             Some(client) => client,
             None => &self.here,
@@ -180,9 +180,9 @@ impl Session {
             return Ok(Some(summary));
         }
         let bytes = fs::read(file).with_context(|| format!("cannot read {}", file.display()))?;
-        let place = self.shelf(&ring);
+        let place = self.block_store(&ring);
         let (root, pieces) = match piece {
-            Some(size) => shelf::cut(place, &bytes, size)?,
+            Some(size) => block_store::cut(place, &bytes, size)?,
             None => (place.keep(Kind::File, &bytes)?, 1),
         };
         output::line(&root.to_string());
@@ -195,11 +195,11 @@ impl Session {
         let key = self.key(key)?;
         let ring = if place == Where::Ring { Some(self.client()?) } else { None };
         if let (Some(client), Some(file)) = (&ring, file)
-            && !shelf::is_cut(client, &key)?
+            && !block_store::is_cut(client, &key)?
         {
             return Ok(Some(one::amount(&Mover::new(client).get(&key, file)?)));
         }
-        let bytes = shelf::whole(self.shelf(&ring), &key)?;
+        let bytes = block_store::whole(self.block_store(&ring), &key)?;
         let summary = output::plural(bytes.len() as u64, "byte");
         match (file, std::str::from_utf8(&bytes)) {
             (Some(file), _) => fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?,

@@ -1,5 +1,5 @@
-//! What attackers can do to a hash table, and what helps: Sit and Morris, "Security Considerations for Peer-to-Peer
-//! Distributed Hash Tables" (IPTPS 2002) name the attacks; how much each defence is worth is measured here.
+//! Attacks on a DHT and defences against them. Sit and Morris, "Security Considerations for Peer-to-Peer Distributed
+//! Hash Tables" (IPTPS 2002), name the attacks; this reproduction measures the effect of each defence.
 
 mod setting;
 mod tally;

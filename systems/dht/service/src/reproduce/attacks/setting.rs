@@ -1,4 +1,4 @@
-//! What a run among attackers is, and how it is ordered.
+//! The parameters of one run with attackers, and their conversion to a run request.
 
 use rumormill_run::Order;
 use serde_json::Value;

@@ -1,4 +1,4 @@
-//! What honest nodes are answered, and what they keep.
+//! Collects the responses that honest nodes receive, and the data that they store.
 
 use std::collections::BTreeMap;
 

@@ -1,4 +1,4 @@
-//! How evenly keys are spread over nodes, with one place on the circle each and with several.
+//! Load balance: the distribution of keys over nodes, with and without virtual nodes.
 
 use super::{Run, Setting, percentile};
 use rumormill_cli::reproduce::{Cell, Table, Unit};

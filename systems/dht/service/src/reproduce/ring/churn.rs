@@ -1,4 +1,4 @@
-//! Lookups while nodes fail and others join, all the time.
+//! Lookups under churn: nodes fail and join continuously.
 
 use super::{Lookup, Run, Setting, lookups, mean, wrong};
 use rumormill_cli::reproduce::{Cell, Table, Unit};

@@ -1,4 +1,4 @@
-//! Lookups after many nodes have failed at once.
+//! Lookups after many simultaneous node failures.
 
 use super::{Run, Setting, lookups, mean, percentile, spread, wrong};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};

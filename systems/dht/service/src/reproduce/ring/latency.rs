@@ -1,4 +1,4 @@
-//! What handing lookups on is worth, and fingers that answer soon.
+//! The effect of recursive lookups and proximity neighbor selection on latency.
 
 use super::{Run, Setting, lookups, mean, spread};
 use rumormill_cli::reproduce::{Cell, Table, Unit};

@@ -1,4 +1,4 @@
-//! Lookups among nodes that lie, or are dead, over one path and over several that have no node in common.
+//! Lookups with malicious or failed nodes, over one path and over several disjoint paths.
 
 use super::{Run, Setting, lookups, mean, wrong};
 use rumormill_cli::reproduce::{Cell, Table, Unit};
@@ -9,23 +9,23 @@ const PATHS: [u64; 4] = [1, 2, 4, 8];
 /// Which part of all nodes it is.
 const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
 
-/// The runs; `trouble` is the parameter that says how many nodes are of no use.
-pub(super) fn runs(overlay: &'static str, trouble: &'static str, quick: bool) -> Vec<Setting> {
+/// The runs; `fault` is the parameter that says how many nodes are of no use.
+pub(super) fn runs(overlay: &'static str, fault: &'static str, quick: bool) -> Vec<Setting> {
     let (peers, lookups) = if quick { (256, 1) } else { (1_024, 1) };
     let of = |share: f64, paths| {
         Setting::new(peers, 0)
             .with("overlay", overlay)
             .with("paths", paths)
-            .with(trouble, share)
+            .with(fault, share)
             .with("load_after", "3s")
             .with("lookups", lookups)
     };
     SHARES.iter().flat_map(|&share| PATHS.map(|paths| of(share, paths))).collect()
 }
 
-/// The table. With eight paths and 20 % in trouble, at least so large a part of the lookups is to find the right one.
-pub(super) fn table(trouble: &str, least: f64, measured: &[Run]) -> Table {
-    let (title, named) = match trouble {
+/// The table. With eight paths and 20 % faulty nodes, at least so large a part of the lookups is to find the right one.
+pub(super) fn table(fault: &str, least: f64, measured: &[Run]) -> Table {
+    let (title, named) = match fault {
         "liars" => ("Lookups among liars that name only each other, by disjoint paths: right ones", "liars"),
         _ => ("Lookups after simultaneous failures, by disjoint paths: right ones", "failed"),
     };
@@ -49,7 +49,7 @@ pub(super) fn table(trouble: &str, least: f64, measured: &[Run]) -> Table {
     }
     let timeouts = mean(&lookups(measured), |lookup| lookup.timeouts as f64);
     let share = least * 100.0;
-    if trouble == "liars" {
+    if fault == "liars" {
         table.claim(
             &format!("with 20 % of liars, eight paths find the right one in {share} % of lookups"),
             eight >= least,

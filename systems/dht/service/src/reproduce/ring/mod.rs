@@ -1,5 +1,5 @@
-//! Lookups in rings: Chord (Stoica et al., SIGCOMM 2001 and ToN 2003) and Kademlia (Maymounkov and Mazières, IPTPS 2002;
-//! Baumgart and Mies, ICPADS 2007), measured on the same load.
+//! Lookups in Chord (Stoica et al., SIGCOMM 2001 and ToN 2003) and Kademlia (Maymounkov and Mazières, IPTPS 2002;
+//! Baumgart and Mies, ICPADS 2007), measured under the same workload.
 
 mod balance;
 mod chord;

@@ -1,4 +1,4 @@
-//! How long paths are, against the number of nodes.
+//! Path length as a function of the number of nodes.
 
 use super::{Run, Setting, lookups, mean, percentile, spread};
 use rumormill_cli::reproduce::{Cell, Table, Unit, deviation};

@@ -1,4 +1,4 @@
-//! What a run of a ring is, and how it is ordered.
+//! The parameters of one ring run, and their conversion to a run request.
 
 use std::time::Duration;
 

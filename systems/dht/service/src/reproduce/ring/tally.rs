@@ -1,4 +1,4 @@
-//! What lookups find, and what they cost.
+//! Collects the results and costs of lookups.
 
 use std::collections::BTreeMap;
 

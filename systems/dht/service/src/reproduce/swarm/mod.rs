@@ -1,6 +1,6 @@
-//! How soon everybody has a file that one peer had, against the least time that the lines allow: Cohen, "Incentives
-//! Build Robustness in BitTorrent", 2003; the bound is that of Kumar and Ross, "Peer-Assisted File Distribution: The
-//! Minimum Distribution Time", HotWeb 2006.
+//! The time to distribute a file from one seed to all peers, compared with the minimum that the bandwidth allows:
+//! Cohen, "Incentives Build Robustness in BitTorrent", 2003. The bound is from Kumar and Ross, "Peer-Assisted File
+//! Distribution: The Minimum Distribution Time", HotWeb 2006.
 
 mod setting;
 mod tally;

@@ -1,4 +1,4 @@
-//! What a run of a swarm is, and how long it must take at least.
+//! The parameters of one swarm run, and its minimum distribution time.
 
 use rumormill_run::Order;
 

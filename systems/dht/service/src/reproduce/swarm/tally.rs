@@ -1,4 +1,4 @@
-//! When peers had the file, and what they sent for it.
+//! Collects each peer's completion time and upload volume.
 
 use std::collections::BTreeMap;
 

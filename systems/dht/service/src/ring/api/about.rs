@@ -1,4 +1,4 @@
-//! The ring: this node, all nodes, and who has a key.
+//! HTTP handlers for the node's status, the ring's members, and key lookups.
 
 use std::net::SocketAddr;
 
@@ -10,9 +10,9 @@ use rumormill_dht_protocol::ring::{Id, IdError};
 use serde::{Deserialize, Serialize};
 use utoipa::{IntoParams, ToSchema};
 
-use super::Served;
+use super::ApiState;
+use super::errors::{BadHash, Unavailable};
 use super::keys::KEY_PARAMETER;
-use super::trouble::{BadHash, Unavailable};
 use crate::ring::{Contact, Place, key_of};
 use rumormill_service::problem::Problem;
 
@@ -140,7 +140,7 @@ impl From<Place> for Member {
     get, path = "/v1/ring", tag = "ring",
     responses((status = 200, description = "The node.", body = About), Unavailable),
 )]
-pub(super) async fn ring(State(Served { node, http }): State<Served>) -> Reply<About> {
+pub(super) async fn ring(State(ApiState { node, http }): State<ApiState>) -> Reply<About> {
     let status = node.status().await?;
     let mut next = node.places(&status.successors).await?.into_iter().map(Member::from);
     let mut before = node.places(status.predecessor.as_slice()).await?.into_iter().map(Member::from);
@@ -165,7 +165,7 @@ pub(super) async fn ring(State(Served { node, http }): State<Served>) -> Reply<A
     get, path = "/v1/peers", tag = "ring",
     responses((status = 200, description = "The nodes.", body = Peers), Unavailable),
 )]
-pub(super) async fn peers(State(Served { node, .. }): State<Served>) -> Reply<Peers> {
+pub(super) async fn peers(State(ApiState { node, .. }): State<ApiState>) -> Reply<Peers> {
     let peers = node.peers().await?.into_iter().map(Member::from).collect();
     Ok(Json(Peers { peers }))
 }
@@ -175,7 +175,7 @@ pub(super) async fn peers(State(Served { node, .. }): State<Served>) -> Reply<Pe
     get, path = "/v1/lookup/{key}", tag = "ring", params(("key" = String, Path, description = KEY_PARAMETER)),
     responses((status = 200, description = "The preference list.", body = Owners), Unavailable),
 )]
-pub(super) async fn lookup(State(Served { node, .. }): State<Served>, Path(key): Path<String>) -> Reply<Owners> {
+pub(super) async fn lookup(State(ApiState { node, .. }): State<ApiState>, Path(key): Path<String>) -> Reply<Owners> {
     let key = key_of(&key);
     let owners = node.lookup(key).await?.into_iter().take(node.copies()).map(Member::from).collect();
     Ok(Json(Owners { key, owners }))
@@ -187,7 +187,7 @@ pub(super) async fn lookup(State(Served { node, .. }): State<Served>, Path(key):
     responses((status = 200, description = "A page of keys.", body = Held), BadHash, Unavailable),
 )]
 pub(super) async fn held(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     after: Result<Address<After>, QueryRejection>,
 ) -> Reply<Held> {
     let Address(After { after }) = after.map_err(|error| Problem::address(&error))?;

@@ -1,4 +1,4 @@
-//! Invitations and their end; and what another machine must show on a closed ring.
+//! HTTP handlers for invitations and revocations, and the auth middleware for other machines on a closed ring.
 
 use std::time::Duration;
 
@@ -14,15 +14,15 @@ use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 use utoipa::openapi::ObjectBuilder;
 
-use super::Served;
-use super::trouble::{NotInvited, NotRevoked, Unavailable};
+use super::ApiState;
+use super::errors::{NotInvited, NotRevoked, Unavailable};
 use crate::ring::{Invitation, Node};
 use rumormill_service::problem::Problem;
 
 /// A request for an invitation: `POST /v1/invitations`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Wanted {
+pub struct InvitationRequest {
     /// The permission to grant.
     #[schema(schema_with = right_schema)]
     pub right: Right,
@@ -43,7 +43,7 @@ pub struct Invited {
 /// A revocation: `POST /v1/revocations`.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Unwanted {
+pub struct Revocation {
     /// The key of a node, or of an invitation and so of every node that joined with it.
     #[schema(pattern = "^[0-9a-f]{64}$")]
     pub key: String,
@@ -56,38 +56,38 @@ fn right_schema() -> ObjectBuilder {
 
 /// Create an invitation.
 #[utoipa::path(
-    post, path = "/v1/invitations", tag = "access", request_body = Wanted,
+    post, path = "/v1/invitations", tag = "access", request_body = InvitationRequest,
     responses((status = 200, description = "The invitation.", body = Invited), NotInvited),
 )]
 pub(super) async fn invite(
-    State(Served { node, .. }): State<Served>,
-    wanted: Result<Json<Wanted>, JsonRejection>,
+    State(ApiState { node, .. }): State<ApiState>,
+    wanted: Result<Json<InvitationRequest>, JsonRejection>,
 ) -> Result<Json<Invited>, Problem> {
-    let Json(Wanted { right, seconds }) = wanted.map_err(|error| Problem::bad("body", error.body_text()))?;
+    let Json(InvitationRequest { right, seconds }) = wanted.map_err(|error| Problem::bad("body", error.body_text()))?;
     let invitation = node.invite(right, Duration::from_secs(seconds))?;
     Ok(Json(Invited { invitation: invitation.to_string(), key: invitation.right.key().to_string() }))
 }
 
 /// Revoke an invitation or a node.
 #[utoipa::path(
-    post, path = "/v1/revocations", tag = "access", request_body = Unwanted,
+    post, path = "/v1/revocations", tag = "access", request_body = Revocation,
     responses(
         (status = 204, description = "Other nodes learn of it within about ten seconds."),
         NotRevoked, Unavailable,
     ),
 )]
 pub(super) async fn revoke(
-    State(Served { node, .. }): State<Served>,
-    unwanted: Result<Json<Unwanted>, JsonRejection>,
+    State(ApiState { node, .. }): State<ApiState>,
+    revocation: Result<Json<Revocation>, JsonRejection>,
 ) -> Result<StatusCode, Problem> {
-    let Json(Unwanted { key }) = unwanted.map_err(|error| Problem::bad("body", error.body_text()))?;
+    let Json(Revocation { key }) = revocation.map_err(|error| Problem::bad("body", error.body_text()))?;
     let key: PeerKey = key.parse().map_err(|error: rumormill_net::KeyError| Problem::bad("key", error.to_string()))?;
     node.revoke(key).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Whoever comes from another machine to a closed ring shows an invitation, as a bearer token (RFC 6750).
-pub(super) async fn ask(State(Served { node, .. }): State<Served>, request: Request, next: Next) -> Response {
+/// Auth middleware: on a closed ring, a client on another machine must send an invitation as a bearer token (RFC 6750).
+pub(super) async fn authorize(State(ApiState { node, .. }): State<ApiState>, request: Request, next: Next) -> Response {
     let needs = match *request.method() {
         Method::GET | Method::HEAD => Right::Read,
         _ if matches!(request.uri().path(), "/v1/invitations" | "/v1/revocations") => Right::Admin,
@@ -106,7 +106,7 @@ pub(super) async fn ask(State(Served { node, .. }): State<Served>, request: Requ
 }
 
 fn check(node: &Node, invitation: &Invitation, needs: Right) -> Result<(), String> {
-    let Some(gate) = node.gate() else { return Ok(()) };
+    let Some(admission) = node.admission() else { return Ok(()) };
     let (pass, key) = (invitation.right.pass(), invitation.right.key());
-    gate.check(pass, &key, needs).map(drop).map_err(|error| error.to_string())
+    admission.check(pass, &key, needs).map(drop).map_err(|error| error.to_string())
 }

@@ -1,4 +1,4 @@
-//! Values under keys: bytes in, bytes out, as they come. The node cuts long ones into blocks and puts them together.
+//! HTTP handlers that stream values as raw bytes. The node splits long values into blocks and reassembles them.
 
 use std::io;
 
@@ -17,9 +17,9 @@ use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
 use utoipa::{IntoParams, ToSchema};
 
-use super::Served;
+use super::ApiState;
 use super::about::digits;
-use super::trouble::{Absent, BadRead, BadUpload, Unavailable};
+use super::errors::{Absent, BadRead, BadUpload, Unavailable};
 use crate::ring::{Node, Reading, Stored, key_of};
 use rumormill_service::BODY_WITHIN;
 use rumormill_service::problem::Problem;
@@ -89,7 +89,7 @@ pub(super) struct Part {
 /// The type of a value: `file` by default. A directory is a list of names and hashes.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-enum Sort {
+enum ValueKind {
     #[default]
     File,
     Directory,
@@ -99,15 +99,15 @@ enum Sort {
 #[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default)]
 #[into_params(parameter_in = Query)]
-pub(super) struct Nature {
+pub(super) struct UploadOptions {
     #[param(inline)]
-    kind: Sort,
+    kind: ValueKind,
 }
 
-impl Nature {
+impl UploadOptions {
     /// What the bytes are.
     pub(super) fn kind(&self) -> Kind {
-        if self.kind == Sort::Directory { Kind::Directory } else { Kind::File }
+        if self.kind == ValueKind::Directory { Kind::Directory } else { Kind::File }
     }
 }
 
@@ -127,7 +127,7 @@ impl Nature {
     ),
 )]
 pub(super) async fn read(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
     part: Result<Address<Part>, QueryRejection>,
 ) -> Result<Response, Problem> {
@@ -187,7 +187,8 @@ fn blocks(reading: Reading) -> impl Stream<Item = io::Result<Bytes>> + Send {
 
 /// Write a value, replacing any earlier one.
 #[utoipa::path(
-    put, path = "/v1/keys/{key}", tag = "keys", params(("key" = String, Path, description = KEY_PARAMETER), Nature),
+    put, path = "/v1/keys/{key}", tag = "keys",
+    params(("key" = String, Path, description = KEY_PARAMETER), UploadOptions),
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses(
         (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
@@ -195,17 +196,18 @@ fn blocks(reading: Reading) -> impl Stream<Item = io::Result<Bytes>> + Send {
     ),
 )]
 pub(super) async fn write(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
-    nature: Result<Address<Nature>, QueryRejection>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Key(key_of(&name)), nature, body).await
+    keep(&node, Under::Key(key_of(&name)), options, body).await
 }
 
 /// Write a signed value, under a key that only this node can write.
 #[utoipa::path(
-    put, path = "/v1/own/{name}", tag = "keys", params(("name" = String, Path, description = NAME_PARAMETER), Nature),
+    put, path = "/v1/own/{name}", tag = "keys",
+    params(("name" = String, Path, description = NAME_PARAMETER), UploadOptions),
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses(
         (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
@@ -213,12 +215,12 @@ pub(super) async fn write(
     ),
 )]
 pub(super) async fn sign(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
-    nature: Result<Address<Nature>, QueryRejection>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Name(Id::of(name.as_bytes())), nature, body).await
+    keep(&node, Under::Name(Id::of(name.as_bytes())), options, body).await
 }
 
 /// Delete a signed value.
@@ -227,7 +229,7 @@ pub(super) async fn sign(
     responses((status = 204, description = "Deleted."), Unavailable),
 )]
 pub(super) async fn unsign(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
     node.sign(Id::of(name.as_bytes()), None).await?;
@@ -236,7 +238,8 @@ pub(super) async fn unsign(
 
 /// Write a value under its own hash.
 #[utoipa::path(
-    post, path = "/v1/keys", tag = "keys", params(Nature),
+    post, path = "/v1/keys", tag = "keys",
+    params(UploadOptions),
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses(
         (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
@@ -244,11 +247,11 @@ pub(super) async fn unsign(
     ),
 )]
 pub(super) async fn add(
-    State(Served { node, .. }): State<Served>,
-    nature: Result<Address<Nature>, QueryRejection>,
+    State(ApiState { node, .. }): State<ApiState>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Hash, nature, body).await
+    keep(&node, Under::Hash, options, body).await
 }
 
 /// Delete a value.
@@ -259,7 +262,7 @@ pub(super) async fn add(
     responses((status = 204, description = "Deleted."), Absent, Unavailable),
 )]
 pub(super) async fn delete(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
     match node.get(key_of(&name)).await? {
@@ -283,10 +286,10 @@ enum Under {
 async fn keep(
     node: &Node,
     under: Under,
-    nature: Result<Address<Nature>, QueryRejection>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    let Address(nature) = nature.map_err(|error| Problem::address(&error))?;
+    let Address(options) = options.map_err(|error| Problem::address(&error))?;
     let mut body = body.into_data_stream();
     let mut first = Vec::new();
     while first.len() <= VALUE_MAX
@@ -294,11 +297,11 @@ async fn keep(
     {
         first.extend_from_slice(&bytes);
     }
-    let (value, stored) = if first.len() <= VALUE_MAX && nature.kind() == Kind::File {
+    let (value, stored) = if first.len() <= VALUE_MAX && options.kind() == Kind::File {
         let stored = Stored { root: root_of(&first), length: first.len() as u64, blocks: 1, found: 0 };
         (Value::Bytes(first.into()), stored)
     } else {
-        let mut writing = node.writing(nature.kind());
+        let mut writing = node.writing(options.kind());
         writing.push(&first).await?;
         while let Some(bytes) = next(&mut body).await? {
             writing.push(&bytes).await?;

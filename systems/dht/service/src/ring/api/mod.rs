@@ -1,10 +1,10 @@
-//! A node over HTTP: values as they are, and JSON about the ring.
+//! A node's HTTP API: values as raw bytes, and everything else as JSON. `GET /openapi.json` describes it.
 
 mod about;
 mod access;
+mod errors;
 mod keys;
 mod shared;
-mod trouble;
 
 use std::net::SocketAddr;
 
@@ -19,16 +19,16 @@ use super::Node;
 use rumormill_service::{http, openapi};
 
 pub use about::{About, Held, HeldKey, Member, Owners, Peers};
-pub use access::{Invited, Unwanted, Wanted};
+pub use access::{InvitationRequest, Invited, Revocation};
 pub use keys::{HASH, KIND, Written};
 pub use shared::{AllShared, Sharing};
 
 /// A node that other programs can use over HTTP, for as long as this lives.
 pub struct Api(http::Server);
 
-/// What the handlers know.
+/// The state of the handlers.
 #[derive(Clone)]
-struct Served {
+struct ApiState {
     node: Node,
     http: SocketAddr,
 }
@@ -40,10 +40,10 @@ impl Api {
     /// When the listener has no address.
     pub fn open(node: Node, listener: TcpListener) -> std::io::Result<Self> {
         http::Server::spawn(listener, |address| {
-            let needs_invitation = node.gate().is_some() && !address.ip().is_loopback();
-            let state = Served { node, http: address };
+            let needs_invitation = node.admission().is_some() && !address.ip().is_loopback();
+            let state = ApiState { node, http: address };
             let router = http::router(routes(), state.clone(), None);
-            if needs_invitation { router.layer(from_fn_with_state(state, access::ask)) } else { router }
+            if needs_invitation { router.layer(from_fn_with_state(state, access::authorize)) } else { router }
         })
         .map(Self)
     }
@@ -55,10 +55,11 @@ impl Api {
     }
 }
 
-fn routes() -> OpenApiRouter<Served> {
-    let description = "A node of a distributed hash table. Any node accepts and returns any value, whichever nodes store \
-        it. Values are raw bytes of any length. Any client that reaches this address can read and write everything, \
-        unless the ring is closed: then clients on other machines must send an invitation that grants the request.";
+fn routes() -> OpenApiRouter<ApiState> {
+    let description = "A node of a distributed hash table. Any node accepts and returns any value, whichever nodes \
+        store it. Values are raw bytes of any length. Any client that reaches this address can read and write \
+        everything, unless the ring is closed: then clients on other machines must send an invitation that grants the \
+        request.";
     let tags = [
         ("ring", "The nodes, and which keys each stores."),
         ("keys", "Values."),

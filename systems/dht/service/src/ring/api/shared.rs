@@ -1,4 +1,4 @@
-//! Contents that the node shares with others who want them.
+//! HTTP handlers for the content that a node shares with other nodes.
 
 use axum::Json;
 use axum::body::Body;
@@ -9,10 +9,10 @@ use rumormill_dht_protocol::ring::{Id, IdError};
 use serde::{Deserialize, Serialize};
 use utoipa::ToSchema;
 
-use super::Served;
+use super::ApiState;
 use super::about::digits;
-use super::keys::{Binary, Nature, Written, next};
-use super::trouble::{BadHash, BadUpload, NotShared};
+use super::errors::{BadHash, BadUpload, NotShared};
+use super::keys::{Binary, UploadOptions, Written, next};
 use crate::ring::Shared;
 use rumormill_service::problem::Problem;
 
@@ -63,7 +63,7 @@ fn hash(text: &str) -> Result<Id, Problem> {
     get, path = "/v1/shared", tag = "sharing", operation_id = "shared",
     responses((status = 200, description = "The content.", body = AllShared)),
 )]
-pub(super) async fn all(State(Served { node, .. }): State<Served>) -> Json<AllShared> {
+pub(super) async fn all(State(ApiState { node, .. }): State<ApiState>) -> Json<AllShared> {
     Json(AllShared { shared: node.shared().into_iter().map(Sharing::from).collect() })
 }
 
@@ -71,17 +71,17 @@ pub(super) async fn all(State(Served { node, .. }): State<Served>) -> Json<AllSh
 ///
 /// It is offered to other nodes once its hash, or that of a folder containing it, is shared.
 #[utoipa::path(
-    post, path = "/v1/shared", tag = "sharing", params(Nature),
+    post, path = "/v1/shared", tag = "sharing", params(UploadOptions),
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses((status = 200, description = "The content is on this node's disk.", body = Written), BadUpload),
 )]
 pub(super) async fn keep(
-    State(Served { node, .. }): State<Served>,
-    nature: Result<Address<Nature>, QueryRejection>,
+    State(ApiState { node, .. }): State<ApiState>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    let Address(nature) = nature.map_err(|error| Problem::address(&error))?;
-    let (mut writing, mut body) = (node.keeping(nature.kind()), body.into_data_stream());
+    let Address(options) = options.map_err(|error| Problem::address(&error))?;
+    let (mut writing, mut body) = (node.keeping(options.kind()), body.into_data_stream());
     while let Some(bytes) = next(&mut body).await? {
         writing.push(&bytes).await?;
     }
@@ -98,7 +98,7 @@ pub(super) async fn keep(
     responses((status = 200, description = "The download has begun.", body = Sharing), BadHash),
 )]
 pub(super) async fn share(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(text): Path<String>,
 ) -> Result<Json<Sharing>, Problem> {
     Ok(Json(node.share(hash(&text)?).await?.into()))
@@ -111,7 +111,7 @@ pub(super) async fn share(
     responses((status = 204, description = "It is no longer shared."), BadHash, NotShared),
 )]
 pub(super) async fn unshare(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(text): Path<String>,
 ) -> Result<StatusCode, Problem> {
     let root = hash(&text)?;

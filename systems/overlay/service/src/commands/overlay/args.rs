@@ -1,4 +1,4 @@
-//! What can be typed after `rumormill overlay`.
+//! The arguments of `rumormill overlay`.
 
 use std::net::{IpAddr, Ipv4Addr, SocketAddr};
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! A node of the overlay, spoken to over HTTP.
+//! An HTTP client for an overlay node.
 
 use std::net::SocketAddr;
 use std::time::Duration;

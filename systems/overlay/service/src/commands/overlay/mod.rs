@@ -1,17 +1,17 @@
-//! `rumormill overlay`: nodes that carry connections for each other, each over the links that it has chosen.
+//! `rumormill overlay`: nodes that relay TCP connections for each other, over links that each node selects.
 
 mod args;
 mod client;
 mod node;
-mod way;
+mod route;
 
-use crate::overlay::{Forward, Other, Reasons};
+use crate::overlay::{Forward, NodeInfo, Reasons};
 use serde_json::json;
 
 pub(crate) use args::OverlayCommand;
 use args::{AskArgs, ExplainArgs, ForwardArgs, UnforwardArgs};
 use client::Client;
-use way::Way;
+use route::Route;
 
 use rumormill_cli::{CommandResult, Exit, output};
 
@@ -36,7 +36,7 @@ fn nodes(args: &AskArgs) -> CommandResult {
     }
     let own = about.contact;
     let mut table = output::table(&["node", "address", "ms", "links"], &[2]);
-    for Other { name, contact, delay_ms, links } in &about.nodes {
+    for NodeInfo { name, contact, delay_ms, links } in &about.nodes {
         let is_own = contact.is_some_and(|contact| contact.key == own.key);
         let delay = match delay_ms {
             _ if is_own => "this one".into(),
@@ -89,11 +89,11 @@ fn forward(args: &ForwardArgs) -> CommandResult {
     let (node, port) = args.target.clone();
     let client = Client::find(args.ask.server.as_deref())?;
     let made = client.forward(&Forward { listen: args.listen, node, port })?;
-    let way = Way::of(&client.about()?, &made.node);
+    let route = Route::of(&client.about()?, &made.node);
     if args.ask.json.json {
-        output::json(&json!({ "listen": made.listen, "node": made.node, "port": made.port, "way": way }));
+        output::json(&json!({ "listen": made.listen, "node": made.node, "port": made.port, "way": route }));
     } else {
-        output::line(&led(&made, &way));
+        output::line(&led(&made, &route));
     }
     Ok(Exit::Success)
 }
@@ -107,7 +107,7 @@ fn forwards(args: &AskArgs) -> CommandResult {
     } else if forwards.is_empty() {
         output::note(&output::quiet("no port leads to another node; see `rumormill overlay forward --help`"));
     } else {
-        forwards.iter().for_each(|forward| output::line(&led(forward, &Way::of(&about, &forward.node))));
+        forwards.iter().for_each(|forward| output::line(&led(forward, &Route::of(&about, &forward.node))));
     }
     Ok(Exit::Success)
 }
@@ -121,12 +121,12 @@ fn unforward(args: &UnforwardArgs) -> CommandResult {
     Ok(Exit::Success)
 }
 
-fn led(forward: &Forward, way: &Way) -> String {
+fn led(forward: &Forward, route: &Route) -> String {
     let Forward { listen, node, port } = forward;
     let ms = |ms: Option<f64>| ms.map_or_else(|| "not reached".into(), |ms| format!("{ms:.1} ms"));
-    let by: Vec<&str> = way.by.iter().map(|name| short(name)).collect();
+    let by: Vec<&str> = route.by.iter().map(|name| short(name)).collect();
     let by = if by.is_empty() { String::new() } else { format!(" by {}", by.join(", ")) };
-    let (overlay, straight) = (ms(way.overlay_ms), ms(way.straight_ms));
+    let (overlay, straight) = (ms(route.overlay_ms), ms(route.straight_ms));
     let ways = output::quiet(&format!("over the overlay: {overlay}{by}; straight: {straight}"));
     format!("{} leads to port {port} of {node}\n{ways}", output::strong(&listen.to_string()))
 }

@@ -1,4 +1,4 @@
-//! `rumormill overlay node`: one node of the overlay, and its door for programs.
+//! `rumormill overlay node`: runs one overlay node and its HTTP API.
 
 use std::net::SocketAddr;
 
@@ -63,17 +63,17 @@ async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), F
     let places = listen_addresses(args.listen, args.advertise, PORTS.step_by(2))?;
     let mut last = None;
     for listen in places {
-        let door = match TcpListener::bind(loopback(listen.port())).await {
-            Ok(door) => door,
+        let listener = match TcpListener::bind(loopback(listen.port())).await {
+            Ok(listener) => listener,
             Err(error) => {
                 last = Some(format!("port {}: {error}", listen.port()));
                 continue;
             }
         };
-        settings.listen = SocketAddr::new(listen.ip(), door.local_addr().map_err(Failure::run)?.port());
+        settings.listen = SocketAddr::new(listen.ip(), listener.local_addr().map_err(Failure::run)?.port());
         match Node::start(settings.clone()).await {
             Ok(node) => {
-                let api = Api::open(node.clone(), door).map_err(Failure::run)?;
+                let api = Api::open(node.clone(), listener).map_err(Failure::run)?;
                 return Ok((node, api));
             }
             Err(OverlayError::Node(error @ (NodeError::Socket(_) | NodeError::Thread(_)))) => {

@@ -1,15 +1,15 @@
-//! What a user of the ratings may want, and what comes of it.
+//! The actions of `rumormill movies`, and their outcomes.
 
 use rumormill_store_protocol::Service;
 use rumormill_store_protocol::apps::ratings::{Answer, Average, Movie, MovieId, Query, Score, Update, UserId};
 use serde_json::{Value, json};
 
-use crate::movies::{Servers, Trouble};
+use crate::movies::{Servers, ServersError};
 use rumormill_cli::output;
 
-/// What a user may want of a movie.
+/// A user's action on a movie.
 #[derive(Clone, Copy, Debug, PartialEq)]
-pub(super) enum Wish {
+pub(super) enum Action {
     Find,
     View,
     Average,
@@ -17,18 +17,18 @@ pub(super) enum Wish {
     Delete,
 }
 
-/// What came of it.
+/// The outcome of an action.
 #[derive(Clone, Debug, PartialEq)]
-pub(super) struct Said {
+pub(super) struct Outcome {
     /// For a person.
     pub text: String,
     /// For a program.
     pub json: Value,
 }
 
-/// Why nothing came of it.
+/// Why an action failed.
 #[derive(Debug, thiserror::Error)]
-pub(super) enum Unmet {
+pub(super) enum ActionError {
     /// There is no such movie.
     #[error("{} is not in the database", quoted(.0))]
     Unknown(String),
@@ -37,7 +37,7 @@ pub(super) enum Unmet {
     Several { title: String, found: Vec<(Movie, Average)>, total: u32 },
     /// The servers.
     #[error(transparent)]
-    Trouble(#[from] Trouble),
+    Servers(#[from] ServersError),
 }
 
 /// The most characters of a title that are said again.
@@ -67,8 +67,8 @@ fn which(title: &str, found: &[(Movie, Average)], total: u32) -> String {
 }
 
 /// The one movie that `text` means: `#` and an id, or a title with or without its year.
-pub(super) fn movie(servers: &mut dyn Servers, text: &str) -> Result<(Movie, Average), Unmet> {
-    let unknown = || Unmet::Unknown(text.to_string());
+pub(super) fn movie(servers: &mut dyn Servers, text: &str) -> Result<(Movie, Average), ActionError> {
+    let unknown = || ActionError::Unknown(text.to_string());
     let query = match text.strip_prefix('#') {
         Some(id) => Query::Movie(MovieId(id.parse().map_err(|_| unknown())?)),
         None => Query::Find(text.to_string()),
@@ -77,20 +77,20 @@ pub(super) fn movie(servers: &mut dyn Servers, text: &str) -> Result<(Movie, Ave
         Answer::Movies { mut found, total } => match (found.len(), total) {
             (0, _) => Err(unknown()),
             (1, 1) => Ok(found.remove(0)),
-            _ => Err(Unmet::Several { title: text.to_string(), found, total }),
+            _ => Err(ActionError::Several { title: text.to_string(), found, total }),
         },
         _ => Err(unknown()),
     }
 }
 
-impl Wish {
-    /// Does it matter who wishes?
+impl Action {
+    /// Whether the action needs a user id.
     pub fn needs_user(self) -> bool {
         !matches!(self, Self::Find | Self::Average)
     }
 
-    /// Does it; `user` is who wishes.
-    pub fn grant(self, servers: &mut dyn Servers, movie: &Movie, user: UserId) -> Result<Said, Unmet> {
+    /// Executes the action as `user`.
+    pub fn execute(self, servers: &mut dyn Servers, movie: &Movie, user: UserId) -> Result<Outcome, ActionError> {
         let id = movie.id;
         let answer = match self {
             Self::Find => servers.query(Query::Movie(id))?,
@@ -99,16 +99,16 @@ impl Wish {
             Self::Rate(score) => servers.update(Update::Rate { user, movie: id, score })?,
             Self::Delete => servers.update(Update::Delete { user, movie: id })?,
         };
-        let (text, more) = said(self, movie, user, answer)?;
+        let (text, more) = outcome(self, movie, user, answer)?;
         let mut json = json!({ "movie": id.0, "title": movie.title, "year": movie.year });
         if let (Some(all), Value::Object(more)) = (json.as_object_mut(), more) {
             all.extend(more);
         }
-        Ok(Said { text, json })
+        Ok(Outcome { text, json })
     }
 }
 
-fn said(wish: Wish, movie: &Movie, user: UserId, answer: Answer) -> Result<(String, Value), Unmet> {
+fn outcome(action: Action, movie: &Movie, user: UserId, answer: Answer) -> Result<(String, Value), ActionError> {
     let user = user.0;
     Ok(match answer {
         Answer::Movies { found, .. } if !found.is_empty() => {
@@ -130,7 +130,7 @@ fn said(wish: Wish, movie: &Movie, user: UserId, answer: Answer) -> Result<(Stri
             (text, json!({ "average": rounded, "ratings": average.count }))
         }
         Answer::Rated { before } => {
-            let score = if let Wish::Rate(score) = wish { score } else { Score::MAX };
+            let score = if let Action::Rate(score) = action { score } else { Score::MAX };
             let instead = before.map_or_else(String::new, |before| format!(", in place of {before}"));
             let json = json!({ "user": user, "stars": score.stars(), "before": before.map(Score::stars) });
             (format!("rating sent: {movie} {score}{instead}"), json)
@@ -142,7 +142,7 @@ fn said(wish: Wish, movie: &Movie, user: UserId, answer: Answer) -> Result<(Stri
             };
             (text, json!({ "user": user, "before": before.map(Score::stars) }))
         }
-        _ => return Err(Unmet::Unknown(movie.to_string())),
+        _ => return Err(ActionError::Unknown(movie.to_string())),
     })
 }
 
@@ -163,7 +163,11 @@ pub(super) fn service(text: &str) -> Option<Service> {
 }
 
 /// Shows the servers, or switches one.
-pub(super) fn change(servers: &mut dyn Servers, server: Option<u32>, wanted: Option<Service>) -> Result<Said, Trouble> {
+pub(super) fn change(
+    servers: &mut dyn Servers,
+    server: Option<u32>,
+    wanted: Option<Service>,
+) -> Result<Outcome, ServersError> {
     let now = servers.services()?;
     let listed = |all: &[Service]| {
         let row = |(service, number): (&Service, u32)| json!({ "server": number, "state": state(*service) });
@@ -171,13 +175,13 @@ pub(super) fn change(servers: &mut dyn Servers, server: Option<u32>, wanted: Opt
     };
     let Some(server) = server else {
         let lines = now.iter().zip(1..).map(|(service, number)| format!("server {number}: {}", state(*service)));
-        return Ok(Said { text: lines.collect::<Vec<_>>().join("\n"), json: json!({ "servers": listed(&now) }) });
+        return Ok(Outcome { text: lines.collect::<Vec<_>>().join("\n"), json: json!({ "servers": listed(&now) }) });
     };
-    let unknown = Trouble::NoSuchServer { number: server, servers: now.len() as u32 };
+    let unknown = ServersError::NoSuchServer { number: server, servers: now.len() as u32 };
     let before = *(server as usize).checked_sub(1).and_then(|place| now.get(place)).ok_or(unknown)?;
     let otherwise = if before == Service::Online { Service::Offline } else { Service::Online };
     let after = wanted.unwrap_or(otherwise);
     servers.switch(server, after)?;
     let text = format!("server {server}: status changed from {} to {}", state(before), state(after));
-    Ok(Said { text, json: json!({ "server": server, "before": state(before), "state": state(after) }) })
+    Ok(Outcome { text, json: json!({ "server": server, "before": state(before), "state": state(after) }) })
 }

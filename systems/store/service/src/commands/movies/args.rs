@@ -1,4 +1,4 @@
-//! What can be typed after `rumormill movies`.
+//! The arguments of `rumormill movies`.
 
 use std::path::PathBuf;
 

@@ -1,4 +1,4 @@
-//! `rumormill movies`: the ratings of movies, on a store's servers or on three of its own.
+//! `rumormill movies`: a client for movie ratings, against a running store or three embedded replicas.
 
 mod action;
 mod args;
@@ -11,8 +11,8 @@ use rumormill_store_protocol::apps::ratings::{Answer, Counts, Query, Update, Use
 use serde_json::json;
 
 use crate::movies::data::{Data, DataError};
-use crate::movies::{Embedded, Remote, Servers, Trouble};
-use action::{Said, Unmet, Wish};
+use crate::movies::{Embedded, Remote, Servers, ServersError};
+use action::{Action, ActionError, Outcome};
 use args::ActionArgs;
 pub(crate) use args::MoviesArgs;
 use rumormill_cli::bar::Bar;
@@ -51,7 +51,7 @@ pub(crate) fn read(folder: Option<&Path>, bar: &Bar) -> Result<Data, DataError> 
 
 /// Has the servers take in data, unless they have as much already: then they took it in before, and users may
 /// have rated since.
-pub(crate) fn fill(servers: &mut dyn Servers, data: Data, bar: &Bar) -> Result<(), Trouble> {
+pub(crate) fn fill(servers: &mut dyn Servers, data: Data, bar: &Bar) -> Result<(), ServersError> {
     let has_all =
         |counts: Counts| counts.movies >= data.movies.len() as u64 && counts.ratings >= data.ratings.len() as u64;
     if let Answer::Counts(counts) = until_taken(|| servers.query(Query::Counts))?
@@ -72,46 +72,46 @@ pub(crate) fn fill(servers: &mut dyn Servers, data: Data, bar: &Bar) -> Result<(
 }
 
 /// Makes a call until servers are not busy: nobody waits for an answer here but the bar.
-fn until_taken(mut call: impl FnMut() -> Result<Answer, Trouble>) -> Result<Answer, Trouble> {
+fn until_taken(mut call: impl FnMut() -> Result<Answer, ServersError>) -> Result<Answer, ServersError> {
     loop {
         match call() {
-            Err(Trouble::Busy) => {}
+            Err(ServersError::Busy) => {}
             other => return other,
         }
     }
 }
 
 fn one(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> CommandResult {
-    let (text, wish) = match action {
-        ActionArgs::Find { movie } => (movie, Wish::Find),
-        ActionArgs::View { movie } => (movie, Wish::View),
-        ActionArgs::Average { movie } => (movie, Wish::Average),
+    let (text, action) = match action {
+        ActionArgs::Find { movie } => (movie, Action::Find),
+        ActionArgs::View { movie } => (movie, Action::View),
+        ActionArgs::Average { movie } => (movie, Action::Average),
         ActionArgs::Rate { movie, stars } => (
             movie,
-            Wish::Rate(stars.parse().map_err(|error| {
+            Action::Rate(stars.parse().map_err(|error| {
                 Failure::input(anyhow::Error::new::<rumormill_store_protocol::apps::ratings::ScoreError>(error))
             })?),
         ),
-        ActionArgs::Delete { movie } => (movie, Wish::Delete),
+        ActionArgs::Delete { movie } => (movie, Action::Delete),
         ActionArgs::Change { number, state } => return change(args, servers, *number, state.as_deref()),
     };
     if text.trim().is_empty() {
         return Err(Failure::Input(anyhow::anyhow!("a movie has a title; write it, or # and its id")));
     }
-    if wish.needs_user() && args.user.is_none() {
+    if action.needs_user() && args.user.is_none() {
         return Err(Failure::Input(anyhow::anyhow!("whose rating? Say who you are with --user ID, a whole number")));
     }
     let user = UserId(args.user.unwrap_or_default());
     if let Some(times) = args.repeat {
-        return again(args, servers, text, (wish, user), times);
+        return again(args, servers, text, (action, user), times);
     }
     let movie = match action::movie(servers, text.trim()) {
         Ok((movie, _)) => movie,
-        Err(unmet) => return Err(failure(unmet)),
+        Err(error) => return Err(failure(error)),
     };
-    let said = wish.grant(servers, &movie, user).map_err(failure)?;
-    tell(args, &said);
-    if args.server.is_none() && matches!(wish, Wish::Rate(_) | Wish::Delete) {
+    let outcome = action.execute(servers, &movie, user).map_err(failure)?;
+    tell(args, &outcome);
+    if args.server.is_none() && matches!(action, Action::Rate(_) | Action::Delete) {
         output::note(&output::quiet("the servers of this command end with it; --server URL talks to some that stay"));
     }
     Ok(Exit::Success)
@@ -122,31 +122,32 @@ fn again(
     args: &MoviesArgs,
     servers: &mut dyn Servers,
     text: &str,
-    (wish, user): (Wish, UserId),
+    (action, user): (Action, UserId),
     times: u64,
 ) -> CommandResult {
     let movie = loop {
         match action::movie(servers, text.trim()) {
-            Err(Unmet::Trouble(Trouble::Busy)) => {}
+            Err(ActionError::Servers(ServersError::Busy)) => {}
             found => break found.map_err(failure)?.0,
         }
     };
     let bar = Bar::new();
     let (mut busy, mut last) = (0_u64, None);
     for nth in 1..=times {
-        match wish.grant(servers, &movie, user) {
-            Ok(said) => last = Some(said),
-            Err(Unmet::Trouble(Trouble::Busy)) => busy += 1,
+        match action.execute(servers, &movie, user) {
+            Ok(outcome) => last = Some(outcome),
+            Err(ActionError::Servers(ServersError::Busy)) => busy += 1,
             Err(other) => return Err(failure(other)),
         }
         bar.set(nth, times, || format!("{busy} busy"));
     }
     bar.clear();
     let share = busy as f64 / times as f64;
-    let said = last.as_ref().map_or_else(|| "all servers were busy every time".to_string(), |said| said.text.clone());
-    let text = format!("{said}\n{busy} of {times} calls found all servers busy: {:.2} %", share * 100.0);
-    let answer = last.map(|said| said.json);
-    tell(args, &Said { text, json: json!({ "calls": times, "busy": busy, "share": share, "answer": answer }) });
+    let outcome =
+        last.as_ref().map_or_else(|| "all servers were busy every time".to_string(), |outcome| outcome.text.clone());
+    let text = format!("{outcome}\n{busy} of {times} calls found all servers busy: {:.2} %", share * 100.0);
+    let answer = last.map(|outcome| outcome.json);
+    tell(args, &Outcome { text, json: json!({ "calls": times, "busy": busy, "share": share, "answer": answer }) });
     Ok(Exit::Success)
 }
 
@@ -157,19 +158,19 @@ fn change(args: &MoviesArgs, servers: &mut dyn Servers, server: Option<u32>, sta
             Failure::Input(anyhow::anyhow!("a server is online, offline or overloaded, not {text:?}"))
         })?),
     };
-    let said = action::change(servers, server, service).map_err(|trouble| failure(trouble.into()))?;
-    tell(args, &said);
+    let outcome = action::change(servers, server, service).map_err(|error| failure(error.into()))?;
+    tell(args, &outcome);
     Ok(Exit::Success)
 }
 
-fn tell(args: &MoviesArgs, said: &Said) {
-    if args.json { output::json(&said.json) } else { output::line(&said.text) }
+fn tell(args: &MoviesArgs, outcome: &Outcome) {
+    if args.json { output::json(&outcome.json) } else { output::line(&outcome.text) }
 }
 
-fn failure(unmet: Unmet) -> Failure {
-    match unmet {
-        several @ Unmet::Several { .. } => Failure::input(several),
-        Unmet::Trouble(trouble @ Trouble::NoSuchServer { .. }) => Failure::input(trouble),
+fn failure(error: ActionError) -> Failure {
+    match error {
+        several @ ActionError::Several { .. } => Failure::input(several),
+        ActionError::Servers(error @ ServersError::NoSuchServer { .. }) => Failure::input(error),
         other => Failure::run(other),
     }
 }

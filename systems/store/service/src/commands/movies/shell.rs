@@ -1,4 +1,4 @@
-//! The ratings, asked for one after the other: who you are, what you want, of which movie.
+//! The interactive shell of `rumormill movies`: prompts for a user, an action and a movie.
 
 use std::cell::RefCell;
 use std::mem;
@@ -13,7 +13,7 @@ use rustyline::history::MemHistory;
 use rustyline::validate::Validator;
 use rustyline::{CompletionType, Config, Context, Editor, Helper};
 
-use super::action::{self, Unmet, Wish};
+use super::action::{self, Action, ActionError};
 use crate::movies::Servers;
 use rumormill_cli::output;
 
@@ -83,11 +83,11 @@ impl Shell {
 
     fn obey(&mut self, word: &str, user: UserId) -> Result<(), Unanswered> {
         match word.to_ascii_lowercase().as_str() {
-            "find" => self.wish(Wish::Find, user),
-            "view" => self.wish(Wish::View, user),
-            "average" => self.wish(Wish::Average, user),
+            "find" => self.perform(Action::Find, user),
+            "view" => self.perform(Action::View, user),
+            "average" => self.perform(Action::Average, user),
             "rate" => self.rate(user),
-            "delete" => self.wish(Wish::Delete, user),
+            "delete" => self.perform(Action::Delete, user),
             "change" => self.change(),
             "quit" | "exit" => Err(Unanswered::Over),
             _ => {
@@ -153,7 +153,7 @@ impl Shell {
             let found = action::movie(&mut **self.servers.borrow_mut(), &text);
             match found {
                 Ok((movie, _)) => return Ok(Some(movie)),
-                Err(several @ Unmet::Several { .. }) => {
+                Err(several @ ActionError::Several { .. }) => {
                     output::line(&several.to_string());
                     let number = self.ask("number: ", Asked::Number)?;
                     text = format!("#{}", number.trim_start_matches('#'));
@@ -166,10 +166,10 @@ impl Shell {
         }
     }
 
-    fn wish(&mut self, wish: Wish, user: UserId) -> Result<(), Unanswered> {
+    fn perform(&mut self, action: Action, user: UserId) -> Result<(), Unanswered> {
         let Some(movie) = self.movie()? else { return Ok(()) };
-        let said = wish.grant(&mut **self.servers.borrow_mut(), &movie, user);
-        output::line(&said.map_or_else(|error| error.to_string(), |said| said.text));
+        let outcome = action.execute(&mut **self.servers.borrow_mut(), &movie, user);
+        output::line(&outcome.map_or_else(|error| error.to_string(), |outcome| outcome.text));
         Ok(())
     }
 
@@ -181,22 +181,22 @@ impl Shell {
                 Err(error) => output::line(&format!("INVALID: {error}")),
             }
         };
-        let said = Wish::Rate(score).grant(&mut **self.servers.borrow_mut(), &movie, user);
-        output::line(&said.map_or_else(|error| error.to_string(), |said| said.text));
+        let outcome = Action::Rate(score).execute(&mut **self.servers.borrow_mut(), &movie, user);
+        output::line(&outcome.map_or_else(|error| error.to_string(), |outcome| outcome.text));
         Ok(())
     }
 
     fn change(&mut self) -> Result<(), Unanswered> {
         let shown = action::change(&mut **self.servers.borrow_mut(), None, None);
-        output::line(&shown.map_or_else(|error| error.to_string(), |said| said.text));
+        output::line(&shown.map_or_else(|error| error.to_string(), |outcome| outcome.text));
         let server = loop {
             match self.ask("server: ", Asked::Number)?.parse() {
                 Ok(number) => break number,
                 Err(_) => output::line("INVALID: a server's number, for example 1"),
             }
         };
-        let said = action::change(&mut **self.servers.borrow_mut(), Some(server), None);
-        output::line(&said.map_or_else(|error| error.to_string(), |said| said.text));
+        let outcome = action::change(&mut **self.servers.borrow_mut(), Some(server), None);
+        output::line(&outcome.map_or_else(|error| error.to_string(), |outcome| outcome.text));
         Ok(())
     }
 }

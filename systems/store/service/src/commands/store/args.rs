@@ -1,4 +1,4 @@
-//! What can be typed after `rumormill store`.
+//! The arguments of `rumormill store`.
 
 use std::net::SocketAddr;
 use std::path::PathBuf;

@@ -1,4 +1,4 @@
-//! A store's folder: its cluster file, and a folder with a key for each replica and front end.
+//! Creates a store's folder: the cluster file, and a subfolder with a key for each replica and front end.
 
 use std::io::ErrorKind;
 use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};

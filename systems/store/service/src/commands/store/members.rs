@@ -1,4 +1,4 @@
-//! `rumormill store add`, `remove`, `evict` and `status`: who is a member of a running store, and how far each is.
+//! `rumormill store add`, `remove`, `evict` and `status`: a running store's membership, and each replica's progress.
 
 use std::sync::mpsc::{self, RecvTimeoutError};
 use std::thread;

@@ -1,12 +1,12 @@
-//! `rumormill store`: the gossip store as real servers.
+//! `rumormill store`: runs and administers the replicated store as real servers.
 
 mod args;
+mod convergence;
 mod create;
 mod members;
 mod one;
 mod ports;
 mod server;
-mod settle;
 mod up;
 
 pub(crate) use args::StoreCommand;

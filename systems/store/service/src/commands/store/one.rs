@@ -1,4 +1,4 @@
-//! `rumormill store replica` and `rumormill store frontend`: one process of a store.
+//! `rumormill store replica` and `rumormill store frontend`: run one process of a store.
 
 use std::path::{Path, PathBuf};
 

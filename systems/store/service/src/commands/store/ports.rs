@@ -1,6 +1,6 @@
-//! Ports for a store's processes, which stay theirs while they start, and while they are dead.
+//! Reserves ports for a store's processes, including while they start or are down.
 //!
-//! A port that the system picks would not do: as soon as it is let go, the system may pick it again, for this store or for
+//! An ephemeral port would not do: once it is released, the operating system may assign it again, to this store or to
 //! any program's connection.
 
 use std::hash::{BuildHasher as _, RandomState};

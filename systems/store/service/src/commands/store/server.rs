@@ -1,4 +1,4 @@
-//! Which running store a command is about, and how its front end is asked.
+//! Finds the running store that a command refers to, and sends requests to its front end.
 
 use std::path::Path;
 use std::time::Duration;

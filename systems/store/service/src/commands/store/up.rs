@@ -1,9 +1,9 @@
-//! `rumormill store up`: a whole store on this machine.
+//! `rumormill store up`: runs a whole store on this machine.
 
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::{CLUSTER_FILE, Cluster, Keeper, Ready, Recipe};
+use crate::{CLUSTER_FILE, Cluster, LaunchSpec, Ready, Supervisor};
 use anyhow::Context as _;
 use rumormill_lab_server::server::{RunningService, ServiceAddress, ServiceKind};
 use serde::Serialize;
@@ -12,7 +12,7 @@ use tokio::task::LocalSet;
 
 use super::args::UpArgs;
 use super::ports::Ports;
-use super::{create, settle};
+use super::{convergence, create};
 use crate::commands::movies;
 use crate::movies::Remote;
 use crate::movies::data::Data;
@@ -63,10 +63,10 @@ fn filling(args: &UpArgs) -> Result<Option<Filling>, Failure> {
 async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Option<Filling>) -> CommandResult {
     let (file, replicas) = (folder.join(CLUSTER_FILE), cluster.replicas.len() as u32);
     let program = std::env::current_exe().map_err(Failure::run)?;
-    let recipe = Recipe { program, cluster_file: file.clone(), founding: !cluster.founded, apart: args.apart };
+    let spec = LaunchSpec { program, cluster_file: file.clone(), founding: !cluster.founded, apart: args.apart };
     let shutdown = shutdown_signal();
-    let keeper = tokio::select! {
-        keeper = Keeper::start(recipe, &cluster, Arc::new(output::note)) => keeper.map_err(Failure::run)?,
+    let supervisor = tokio::select! {
+        supervisor = Supervisor::start(spec, &cluster, Arc::new(output::note)) => supervisor.map_err(Failure::run)?,
         () = shutdown.notified() => return Ok(Exit::Interrupted),
     };
     if !cluster.founded {
@@ -74,24 +74,24 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
         cluster.write(&file).map_err(Failure::run)?;
     }
     // From now on it can be watched, also how it takes in data.
-    let announcement = announce(&keeper.ready(), replicas, folder);
+    let announcement = announce(&supervisor.ready(), replicas, folder);
     if let Some(filling) = filling {
-        let ready = keeper.ready();
+        let ready = supervisor.ready();
         tokio::select! {
             filled = fill(&ready, filling) => if let Err(error) = filled {
-                keeper.stop().await;
+                supervisor.stop().await;
                 return Err(Failure::Run(error));
             },
             () = shutdown.notified() => {
-                keeper.stop().await;
+                supervisor.stop().await;
                 return Ok(Exit::Interrupted);
             }
         }
     }
-    say_ready(args, &keeper.ready(), (folder, replicas), announcement.is_some());
+    say_ready(args, &supervisor.ready(), (folder, replicas), announcement.is_some());
     shutdown.notified().await;
     output::note("ending the store");
-    keeper.stop().await;
+    supervisor.stop().await;
     Ok(Exit::Interrupted)
 }
 
@@ -102,7 +102,8 @@ async fn fill(ready: &[Ready], Filling { data, bar }: Filling) -> anyhow::Result
     let (tell, told) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
     std::thread::Builder::new().name("fill".into()).spawn(move || {
         let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, data, &bar));
-        let settled = filled.map_err(anyhow::Error::new).and_then(|()| settle::settle(http, &Bar::new()));
+        let settled =
+            filled.map_err(anyhow::Error::new).and_then(|()| convergence::await_convergence(http, &Bar::new()));
         // Who was asked to end meanwhile does not listen.
         let _ = tell.send(settled);
     })?;

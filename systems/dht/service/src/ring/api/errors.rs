@@ -1,4 +1,4 @@
-//! What goes wrong on the ring, as a client reads it.
+//! Maps the ring's errors to HTTP errors, and describes those for OpenAPI.
 
 use axum::http::StatusCode;
 use rumormill_dht_protocol::dht::Failure;
@@ -14,9 +14,16 @@ rumormill_service::error_responses! {
     pub(super) BadUpload { 400: "The body is truncated.", 408: "The body stalled for more than 30 s." }
     pub(super) BadHash { 400: "The parameter is not 64 hexadecimal digits." }
     pub(super) Absent { 404: "The key has no value.", 410: "The value was deleted." }
-    pub(super) BadRead { 400: "The key has fewer values than `nth` needs.", 422: "The stored blocks are not valid content." }
+    pub(super) BadRead {
+        400: "The key has fewer values than `nth` needs.",
+        422: "The stored blocks are not valid content.",
+    }
     pub(super) NotShared { 404: "The node does not share this content." }
-    pub(super) NotInvited { 400: "The body is invalid.", 403: "This node may not invite others.", 409: "The ring is open." }
+    pub(super) NotInvited {
+        400: "The body is invalid.",
+        403: "This node may not invite others.",
+        409: "The ring is open.",
+    }
     pub(super) NotRevoked { 400: "The body is invalid.", 403: "Too many keys are revoked.", 409: "The ring is open." }
 }
 

@@ -1,4 +1,4 @@
-//! Where clients' calls wait for their answers: hands them to the front end in batches, and answers out.
+//! The pending-request table: submits clients' calls to the front end in batches, and dispatches the responses.
 
 use std::cell::{Cell, RefCell};
 use std::collections::BTreeMap;
@@ -20,26 +20,26 @@ pub(crate) const MAX_WAITING: usize = 1 << 16;
 /// Calls in one request to the front end, at most.
 const MAX_BATCH: usize = 4_096;
 
-/// Where replicas are asked over links, calls wait for an answer to those handed in before, but no longer than this: so
-/// those of many clients go together, and one that takes long is in nobody's way.
-const GATHERING: Duration = Duration::from_millis(1);
+/// With remote replicas, a new batch waits for a response to the previous one, but at most this long. This batches the
+/// calls of many clients without letting a slow call delay the others.
+const BATCH_DELAY: Duration = Duration::from_millis(1);
 
-/// Errands to replicas that are under way, at most; the oldest is given up for a further one.
-const MAX_ERRANDS: usize = 1_024;
+/// The limit on administrative requests in flight; a further one abandons the oldest.
+const MAX_ADMIN_REQUESTS: usize = 1_024;
 
-/// How long a replica may take for an errand.
-const ERRAND_PATIENCE: Duration = Duration::from_secs(2);
+/// The timeout of an administrative request to a replica.
+const ADMIN_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How a call is made, apart from what it asks for.
+/// A call's session, order and timeout.
 #[derive(Clone, Debug)]
-pub(crate) struct Manner {
+pub(crate) struct CallOptions {
     pub session: SessionId,
     /// What the client has seen elsewhere, if anything.
     pub seen: Option<Box<Token>>,
     pub order: Order,
     /// Must the answer of an update say what it returned?
     pub wait: bool,
-    pub patience: Duration,
+    pub timeout: Duration,
 }
 
 /// An answer: what a session has seen now, and what the operation returned.
@@ -56,8 +56,8 @@ impl<A: Application> Answer<A> {
     }
 }
 
-/// What a replica said to an errand.
-pub(crate) struct Told {
+/// A replica's reply to an administrative request.
+pub(crate) struct AdminReply {
     /// Was it done, or begun? Otherwise why not.
     pub result: Result<(), Refusal>,
     /// How far it is.
@@ -67,13 +67,13 @@ pub(crate) struct Told {
 /// Whoever waits for an answer.
 pub(crate) enum Waiter<A: Application> {
     /// A connection on which answers go out in the order of the calls, if it is still there: which of its calls it is.
-    Line(Weak<dyn Line<A>>, u64),
+    Connection(Weak<dyn Connection<A>>, u64),
     /// Somebody who waits for this one.
     Once(oneshot::Sender<Answer<A>>),
 }
 
-/// A connection with calls under way.
-pub(crate) trait Line<A: Application> {
+/// A client connection with calls in flight.
+pub(crate) trait Connection<A: Application> {
     /// Takes the answer to its call of this number. True when it, at least, can go out: then [`write`](Self::write) is to
     /// follow.
     fn answered(&self, number: u64, answer: &mut Answered<A>) -> bool;
@@ -82,8 +82,8 @@ pub(crate) trait Line<A: Application> {
     fn write(&self);
 }
 
-/// Where clients' calls wait for their answers.
-pub(crate) struct Desk<A: Application> {
+/// The pending-request table of a front end: clients' calls that wait for responses.
+pub(crate) struct PendingCalls<A: Application> {
     node: NodeHandle<Store<A>>,
     waiting: RefCell<Vec<Option<Waiter<A>>>>,
     free: RefCell<Vec<usize>>,
@@ -91,7 +91,7 @@ pub(crate) struct Desk<A: Application> {
     /// Sessions that are over with what was asked.
     closed: RefCell<Vec<SessionId>>,
     /// Errands to replicas that are under way, by their tickets.
-    errands: RefCell<BTreeMap<u64, oneshot::Sender<Told>>>,
+    admin_requests: RefCell<BTreeMap<u64, oneshot::Sender<AdminReply>>>,
     errand: Cell<u64>,
     /// Told when something was asked.
     news: Notify,
@@ -103,7 +103,7 @@ pub(crate) struct Desk<A: Application> {
     answered: Notify,
 }
 
-impl<A: Application> Desk<A> {
+impl<A: Application> PendingCalls<A> {
     /// Hands calls to this front end. `gathers`: it asks replicas over links, where a message for each call would be dear.
     pub fn new(node: NodeHandle<Store<A>>, gathers: bool) -> Self {
         Self {
@@ -112,7 +112,7 @@ impl<A: Application> Desk<A> {
             free: RefCell::default(),
             asked: RefCell::default(),
             closed: RefCell::default(),
-            errands: RefCell::default(),
+            admin_requests: RefCell::default(),
             errand: Cell::new(0),
             news: Notify::new(),
             gathers,
@@ -122,11 +122,11 @@ impl<A: Application> Desk<A> {
     }
 
     /// Makes a call; `waiter` hears of its end, whatever that is.
-    pub fn ask(&self, op: Op<A::Update, A::Query>, manner: Manner, waiter: Waiter<A>) {
-        let Manner { session, seen, order, wait, patience } = manner;
-        let Some(place) = self.seat(waiter) else { return };
+    pub fn ask(&self, op: Op<A::Update, A::Query>, options: CallOptions, waiter: Waiter<A>) {
+        let CallOptions { session, seen, order, wait, timeout } = options;
+        let Some(place) = self.register(waiter) else { return };
         let mut asked = self.asked.borrow_mut();
-        asked.push(Ask { ticket: place as u64, session, seen, order, wait, op, patience });
+        asked.push(Ask { ticket: place as u64, session, seen, order, wait, op, patience: timeout });
         if asked.len() == 1 {
             self.news.notify_one();
         }
@@ -148,19 +148,19 @@ impl<A: Application> Desk<A> {
     }
 
     /// Sends a replica on an errand, by its number; `None` when it does not answer, or there is none.
-    pub async fn manage(&self, replica: u32, errand: Errand) -> Option<Told> {
+    pub async fn manage(&self, replica: u32, errand: Errand) -> Option<AdminReply> {
         let replica = self.node.id_of(replica)?;
         let ticket = self.errand.replace(self.errand.get() + 1);
         let (answer, answered) = oneshot::channel();
         // Tickets grow: the first is the oldest, and whoever waits for that has waited longest.
-        if self.errands.borrow().len() >= MAX_ERRANDS {
-            self.errands.borrow_mut().pop_first();
+        if self.admin_requests.borrow().len() >= MAX_ADMIN_REQUESTS {
+            self.admin_requests.borrow_mut().pop_first();
         }
-        self.errands.borrow_mut().insert(ticket, answer);
+        self.admin_requests.borrow_mut().insert(ticket, answer);
         self.node.request(Request::Manage { ticket, replica, errand }).await.ok()?;
-        let told = timeout(ERRAND_PATIENCE, answered).await;
-        self.errands.borrow_mut().remove(&ticket);
-        told.ok()?.ok()
+        let reply = timeout(ADMIN_TIMEOUT, answered).await;
+        self.admin_requests.borrow_mut().remove(&ticket);
+        reply.ok()?.ok()
     }
 
     /// The peer of a number.
@@ -173,8 +173,8 @@ impl<A: Application> Desk<A> {
         self.node.number_of(peer)
     }
 
-    /// A place for a waiter; none when there are too many, which it is told.
-    fn seat(&self, waiter: Waiter<A>) -> Option<usize> {
+    /// Allocates a slot for a waiter. If the table is full, fails the call and returns `None`.
+    fn register(&self, waiter: Waiter<A>) -> Option<usize> {
         let mut waiting = self.waiting.borrow_mut();
         if let Some(place) = self.free.borrow_mut().pop() {
             waiting[place] = Some(waiter);
@@ -186,17 +186,17 @@ impl<A: Application> Desk<A> {
         }
         drop(waiting);
         let (session, token) = (SessionId(0), Token::default());
-        waiter.tell(&mut Answered { ticket: 0, session, token, result: Err(Failure::Full) });
+        waiter.complete(&mut Answered { ticket: 0, session, token, result: Err(Failure::Full) });
         None
     }
 
-    /// Hands calls to the front end, until that has stopped.
-    pub async fn hand_in(&self) {
+    /// Submits calls to the front end in batches, until the front end stops.
+    pub async fn submit_batches(&self) {
         loop {
             self.news.notified().await;
             while !self.asked.borrow().is_empty() || !self.closed.borrow().is_empty() {
                 if self.gathers && self.is_waiting.get() {
-                    let _ = timeout(GATHERING, self.an_answer()).await;
+                    let _ = timeout(BATCH_DELAY, self.an_answer()).await;
                 }
                 let (batch, closed) = self.next();
                 self.is_waiting.set(!batch.is_empty());
@@ -229,13 +229,13 @@ impl<A: Application> Desk<A> {
         (batch, if asked.is_empty() { self.closed.take() } else { Vec::new() })
     }
 
-    /// Hands out what the front end answered; anything else that it reports comes back.
-    pub fn hand_out(&self, indication: Indication<A>) -> Option<Indication<A>> {
+    /// Delivers the front end's responses to their waiters, and returns any other indication.
+    pub fn dispatch(&self, indication: Indication<A>) -> Option<Indication<A>> {
         let mut answers = match indication {
             Indication::Answers(answers) => answers,
             Indication::Told { ticket, result, status } => {
-                if let Some(answer) = self.errands.borrow_mut().remove(&ticket) {
-                    let _ = answer.send(Told { result, status: *status });
+                if let Some(answer) = self.admin_requests.borrow_mut().remove(&ticket) {
+                    let _ = answer.send(AdminReply { result, status: *status });
                 }
                 return None;
             }
@@ -253,7 +253,7 @@ impl<A: Application> Desk<A> {
                 if let Err(failure) = &mut answered.result {
                     *failure = self.by_number(*failure);
                 }
-                lines.extend(waiter.tell(answered));
+                lines.extend(waiter.complete(answered));
             }
         }
         lines.iter().for_each(|line| line.write());
@@ -276,10 +276,10 @@ impl<A: Application> Desk<A> {
 }
 
 impl<A: Application> Waiter<A> {
-    /// Returns the connection on which something can now go out.
-    fn tell(self, answered: &mut Answered<A>) -> Option<Rc<dyn Line<A>>> {
+    /// Delivers a response. Returns the connection if it now has replies to write.
+    fn complete(self, answered: &mut Answered<A>) -> Option<Rc<dyn Connection<A>>> {
         match self {
-            Self::Line(line, number) => line.upgrade().filter(|line| line.answered(number, answered)),
+            Self::Connection(line, number) => line.upgrade().filter(|line| line.answered(number, answered)),
             Self::Once(sender) => {
                 // Who no longer waits does not mind.
                 let _ = sender.send(Answer::take(answered));
@@ -327,25 +327,25 @@ mod tests {
         let scenario = async {
             let settings = settings(&cluster, folder.path(), &cluster.front_ends[0]);
             let (node, mut indications) = Node::<Store<Bundle>>::start(settings, cluster.config(false)).await.unwrap();
-            let desk = Rc::new(Desk::new(node.clone(), true));
-            let hands_in = Rc::clone(&desk);
-            let hands_in = spawn_local(async move { hands_in.hand_in().await });
+            let pending = Rc::new(PendingCalls::new(node.clone(), true));
+            let hands_in = Rc::clone(&pending);
+            let hands_in = spawn_local(async move { hands_in.submit_batches().await });
             let op = Op::Query(bundle::Query::Kv(kv::Query::Size));
-            let patience = Duration::from_millis(20);
+            let timeout = Duration::from_millis(20);
             let (session, seen, order) = (SessionId(7), None, Order::Causal);
             let (answer, mut answered) = oneshot::channel();
-            desk.ask(op, Manner { session, seen, order, wait: true, patience }, Waiter::Once(answer));
-            desk.close(session);
+            pending.ask(op, CallOptions { session, seen, order, wait: true, timeout }, Waiter::Once(answer));
+            pending.close(session);
             while answered.try_recv().is_err() {
-                desk.hand_out(indications.recv().await.unwrap());
+                pending.dispatch(indications.recv().await.unwrap());
             }
             node.request(Request::Status).await.unwrap();
             let status = loop {
-                if let Some(Indication::Status(status)) = desk.hand_out(indications.recv().await.unwrap()) {
+                if let Some(Indication::Status(status)) = pending.dispatch(indications.recv().await.unwrap()) {
                     break status;
                 }
             };
-            assert_eq!((status.calls, status.waiting, desk.waiting()), (0, 0, 0));
+            assert_eq!((status.calls, status.waiting, pending.waiting()), (0, 0, 0));
             node.stop().await.unwrap();
             hands_in.abort();
         };

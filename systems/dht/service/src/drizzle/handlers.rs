@@ -1,4 +1,4 @@
-//! What a node answers on its two ports.
+//! Request handlers of a node's peer port and local port.
 
 use std::fmt::Write as _;
 use std::rc::Rc;

@@ -1,11 +1,11 @@
-//! What a person types at the prompt, and what it means.
+//! Parses the prompt's commands.
 
 use std::path::PathBuf;
 use std::time::Duration;
 
 use anyhow::{Context as _, anyhow, bail};
 
-use crate::commands::args::{Joint, joint};
+use crate::commands::args::{JoinTarget, join_target};
 
 /// What can be typed.
 pub(super) const HELP: &str = "\
@@ -67,13 +67,13 @@ pub(super) enum Form {
     Csv,
 }
 
-/// What a person wants.
+/// A command typed at the prompt.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Wish {
+pub(super) enum Command {
     Help,
     Many(usize),
     Find(Option<String>),
-    Join(Option<Joint>),
+    Join(Option<JoinTarget>),
     Leave,
     Listening,
     Size,
@@ -89,18 +89,20 @@ pub(super) enum Wish {
     Exit,
 }
 
-impl Wish {
+impl Command {
     /// What a line means, in upper or lower case.
     pub(super) fn of(line: &str) -> anyhow::Result<Self> {
         let words = words(line)?;
         let mut words = words.into_iter();
         let verb = words.next().unwrap_or_default().to_ascii_uppercase();
         let place = if verb.len() == 2 && verb.ends_with('L') { Where::Here } else { Where::Ring };
-        let wish = match verb.as_str() {
+        let command = match verb.as_str() {
             "H" | "HELP" | "?" => Self::Help,
             "MM" => Self::Many(number(words.next(), 24, 1..=NODES_MAX as u64, "nodes")? as usize),
             "FN" | "FIND" => Self::Find(words.next()),
-            "JN" => Self::Join(words.next().map(|text| joint(&text).map_err(|why| anyhow!("{why}"))).transpose()?),
+            "JN" => {
+                Self::Join(words.next().map(|text| join_target(&text).map_err(|why| anyhow!("{why}"))).transpose()?)
+            }
             "LN" => Self::Leave,
             "LL" => Self::Listening,
             "SZ" => Self::Size,
@@ -130,7 +132,7 @@ impl Wish {
             _ => bail!("there is no command {verb:?}; H lists what there is"),
         };
         match words.next() {
-            None => Ok(wish),
+            None => Ok(command),
             Some(more) => bail!("{verb} does not take {more:?}; H lists what each command takes"),
         }
     }
@@ -172,22 +174,22 @@ mod tests {
     #[test]
     fn letters_and_words_mean_the_same_in_either_case() {
         let cases = [
-            ("mm", Wish::Many(24)),
-            ("MM 200", Wish::Many(200)),
-            ("lh", Wish::Lookup(None)),
-            ("LOOKUP Key", Wish::Lookup(Some("Key".into()))),
-            ("ri csv", Wish::Info(Form::Csv)),
-            ("W", Wish::Write(Where::Ring, "test_file.txt".into(), None)),
-            ("wl 'my file.txt' 512", Wish::Write(Where::Here, "my file.txt".into(), Some(512))),
-            ("RN key out", Wish::Read(Where::Ring, Some("key".into()), Some("out".into()))),
-            ("rl", Wish::Read(Where::Here, None, None)),
-            ("d", Wish::Delete(Where::Ring, None)),
-            ("put colour light  blue", Wish::Put("colour".into(), "light blue".into())),
-            ("put empty \"\"", Wish::Put("empty".into(), String::new())),
-            ("x", Wish::Exit),
+            ("mm", Command::Many(24)),
+            ("MM 200", Command::Many(200)),
+            ("lh", Command::Lookup(None)),
+            ("LOOKUP Key", Command::Lookup(Some("Key".into()))),
+            ("ri csv", Command::Info(Form::Csv)),
+            ("W", Command::Write(Where::Ring, "test_file.txt".into(), None)),
+            ("wl 'my file.txt' 512", Command::Write(Where::Here, "my file.txt".into(), Some(512))),
+            ("RN key out", Command::Read(Where::Ring, Some("key".into()), Some("out".into()))),
+            ("rl", Command::Read(Where::Here, None, None)),
+            ("d", Command::Delete(Where::Ring, None)),
+            ("put colour light  blue", Command::Put("colour".into(), "light blue".into())),
+            ("put empty \"\"", Command::Put("empty".into(), String::new())),
+            ("x", Command::Exit),
         ];
-        for (line, wish) in cases {
-            assert_eq!(Wish::of(line).unwrap(), wish, "{line}");
+        for (line, command) in cases {
+            assert_eq!(Command::of(line).unwrap(), command, "{line}");
         }
     }
 
@@ -205,7 +207,7 @@ mod tests {
             ("W \"open", "not closed"),
         ];
         for (line, why) in cases {
-            let error = Wish::of(line).unwrap_err().to_string();
+            let error = Command::of(line).unwrap_err().to_string();
             assert!(error.contains(why), "{line}: {error}");
         }
     }

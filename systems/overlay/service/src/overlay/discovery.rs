@@ -1,8 +1,8 @@
-//! Finding others by a [tracker](crate::tracker): a node registers there, asks those that it is told of who they are, and
-//! announces its links, so that the tracker knows that it lives and can show the overlay.
+//! Peer discovery through a [tracker](crate::tracker). A node registers, asks the addresses that the tracker returns
+//! for their keys, and announces its links, so that the tracker knows that it is alive and can show the overlay.
 //!
-//! The tracker knows addresses and no keys. So a node believes that who answers on the port above an address is who
-//! listens at it: whoever controls the way there can pass for another. Contacts with keys leave no such doubt.
+//! The tracker knows addresses but no keys. A node therefore trusts the key that is reported on the port above an
+//! address, and an on-path attacker can impersonate that node. Contacts that include keys do not have this weakness.
 
 use std::collections::BTreeSet;
 use std::io;
@@ -17,7 +17,7 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::Contact;
-use super::node::{Node, Weakly};
+use super::node::{Node, WeakNode};
 use rumormill_service::connections::USUAL;
 use rumormill_service::tcp;
 
@@ -36,8 +36,8 @@ const OTHERS_MAX: usize = 1_024;
 /// Asks a node which key it has. Every other line it sends back.
 const QUESTION: &str = "WHO";
 
-/// A node that goes by a tracker.
-struct Meeting {
+/// The state of peer discovery through a tracker.
+struct Discovery {
     tracker: String,
     me: Name,
     /// Those that it has met, and itself.
@@ -47,22 +47,23 @@ struct Meeting {
 }
 
 /// Looks for others, and is found by them, for as long as the node lives.
-pub(super) async fn others(weakly: Weakly, tracker: String, number: u32) {
-    let Some(node) = weakly.get() else { return };
+pub(super) async fn others(weak: WeakNode, tracker: String, number: u32) {
+    let Some(node) = weak.get() else { return };
     let (Contact { key, address }, epoch) = (node.contact(), node.settings().epoch);
     drop(node);
     // It ends with this.
     let mut echoing = JoinSet::new();
     echoing.spawn(echo(SocketAddr::new(address.ip(), address.port().saturating_add(1)), key));
     let Some(me) = Name::parse(&address.to_string()) else { return };
-    let mut meeting = Meeting { tracker, known: BTreeSet::from([me.clone()]), me, number };
+    let mut discovery = Discovery { tracker, known: BTreeSet::from([me.clone()]), me, number };
     let (mut turn, mut was_away) = (0, false);
-    while let Some(node) = weakly.get() {
-        let done = meeting.turn(&node, turn % ASK_EVERY == 0).await;
+    while let Some(node) = weak.get() {
+        let done = discovery.turn(&node, turn % ASK_EVERY == 0).await;
         if let Err(error) = &done
             && !was_away
         {
-            tracing::warn!(%error, tracker = meeting.tracker, "the tracker does not answer; it is asked again and again");
+            let tracker = &discovery.tracker;
+            tracing::warn!(%error, tracker, "the tracker does not answer; it is asked again and again");
         }
         was_away = done.is_err();
         // Otherwise it does not know the node, or not any more.
@@ -72,19 +73,19 @@ pub(super) async fn others(weakly: Weakly, tracker: String, number: u32) {
     }
 }
 
-impl Meeting {
+impl Discovery {
     /// Meets those whom it does not know yet, when it is to ask for them, and says its own links. False when the tracker wants
     /// it to register again.
     async fn turn(&mut self, node: &Node, asks: bool) -> io::Result<bool> {
         if asks {
             for other in register(&self.tracker, &self.me).await? {
-                self.meet(node, other).await;
+                self.discovery(node, other).await;
             }
         }
         announce(&self.tracker, &self.me, node).await
     }
 
-    async fn meet(&mut self, node: &Node, other: Name) {
+    async fn discovery(&mut self, node: &Node, other: Name) {
         if self.known.len() < OTHERS_MAX
             && !self.known.contains(&other)
             && let Some(contact) = who(&other).await

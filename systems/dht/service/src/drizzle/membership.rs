@@ -1,4 +1,4 @@
-//! Nodes come and go: joining, taking in a newcomer, leaving.
+//! Joining a ring, inserting a new node, and leaving.
 
 use std::rc::Rc;
 use std::sync::Arc;

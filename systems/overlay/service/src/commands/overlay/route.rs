@@ -1,12 +1,12 @@
-//! What a way over the overlay is worth: how long it takes, and how long the straight one does.
+//! The latency of a route through the overlay, compared with the direct path.
 
 use crate::overlay::About;
 use rumormill_overlay_protocol::overlay::wiring::{Graph, Metric};
 use serde::Serialize;
 
-/// The way from a node to another one, in milliseconds one way.
+/// The route from one node to another, with one-way delays in milliseconds.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
-pub(super) struct Way {
+pub(super) struct Route {
     /// Over the best path; none when there is none.
     pub overlay_ms: Option<f64>,
     /// Whom that leads by.
@@ -15,7 +15,7 @@ pub(super) struct Way {
     pub straight_ms: Option<f64>,
 }
 
-impl Way {
+impl Route {
     /// The way from the node that told this to the one of this name.
     pub fn of(about: &About, to: &str) -> Self {
         let place = |name: &str| about.nodes.iter().position(|node| node.name == name);
@@ -41,7 +41,7 @@ impl Way {
 
 #[cfg(test)]
 mod tests {
-    use crate::overlay::{Contact, Links, Other};
+    use crate::overlay::{Contact, Link, NodeInfo};
     use rumormill_net::Identity;
 
     use super::*;
@@ -52,11 +52,11 @@ mod tests {
             key: Identity::from_seed(&[seed; 32]).key(),
             address: ([127, 0, 0, 1], 7_400 + u16::from(seed)).into(),
         };
-        let node = |seed, name: &str, delay_ms, links: &[(&str, f64)]| Other {
+        let node = |seed, name: &str, delay_ms, links: &[(&str, f64)]| NodeInfo {
             name: name.into(),
             contact: Some(contact(seed)),
             delay_ms,
-            links: links.iter().map(|&(to, cost_ms)| Links { to: to.into(), cost_ms }).collect(),
+            links: links.iter().map(|&(to, cost_ms)| Link { to: to.into(), cost_ms }).collect(),
         };
         let nodes = vec![
             node(1, "here", None, &[("near", 77.0)]),
@@ -65,9 +65,9 @@ mod tests {
             node(4, "alone", None, &[("here", 1.0)]),
         ];
         let about = About { pid: 1, contact: contact(1), streams: 0, exposed: Vec::new(), forwards: Vec::new(), nodes };
-        let far = Way { overlay_ms: Some(30.5), by: vec!["near".into()], straight_ms: Some(90.0) };
-        assert_eq!(Way::of(&about, "far"), far);
-        assert_eq!(Way::of(&about, "alone"), Way::default());
-        assert_eq!(Way::of(&about, "unknown"), Way::default());
+        let far = Route { overlay_ms: Some(30.5), by: vec!["near".into()], straight_ms: Some(90.0) };
+        assert_eq!(Route::of(&about, "far"), far);
+        assert_eq!(Route::of(&about, "alone"), Route::default());
+        assert_eq!(Route::of(&about, "unknown"), Route::default());
     }
 }

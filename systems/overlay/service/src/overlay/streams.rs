@@ -1,4 +1,4 @@
-//! Connections of programs at this end of a stream: what they send goes over the overlay, and what comes goes to them.
+//! The local endpoints of overlay streams: copies bytes in both directions between a TCP connection and its stream.
 
 use std::collections::BTreeMap;
 use std::io;
@@ -12,9 +12,9 @@ use tokio::net::TcpStream;
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::sync::{mpsc, watch};
 
-/// What comes for a program.
+/// An event for a stream's local endpoint.
 #[derive(Debug)]
-pub(super) enum News {
+pub(super) enum StreamEvent {
     /// The other end is there.
     Opened,
     /// The next bytes.
@@ -30,7 +30,7 @@ pub(super) enum News {
 pub(super) struct Ends(Mutex<BTreeMap<StreamId, Sender>>);
 
 struct Sender {
-    news: mpsc::UnboundedSender<News>,
+    news: mpsc::UnboundedSender<StreamEvent>,
     room: watch::Sender<u64>,
 }
 
@@ -39,7 +39,7 @@ pub(super) struct End<'a> {
     id: StreamId,
     net: &'a NodeHandle<Router>,
     /// No more than the stream's window waits here.
-    news: mpsc::UnboundedReceiver<News>,
+    news: mpsc::UnboundedReceiver<StreamEvent>,
     /// So many bytes may be written in all.
     room: watch::Receiver<u64>,
     ends: &'a Ends,
@@ -71,11 +71,11 @@ impl Ends {
                 }
                 return None;
             }
-            Indication::Opened { stream } => (stream, News::Opened),
-            Indication::Data { stream, bytes } => (stream, News::Data(bytes)),
-            Indication::Ended { stream } => (stream, News::Ended),
-            Indication::Refused { stream, why } => (stream, News::Broken(why)),
-            Indication::Broken { stream } => (stream, News::Broken("the other node does not answer".into())),
+            Indication::Opened { stream } => (stream, StreamEvent::Opened),
+            Indication::Data { stream, bytes } => (stream, StreamEvent::Data(bytes)),
+            Indication::Ended { stream } => (stream, StreamEvent::Ended),
+            Indication::Refused { stream, why } => (stream, StreamEvent::Broken(why)),
+            Indication::Broken { stream } => (stream, StreamEvent::Broken("the other node does not answer".into())),
             other => return Some(other),
         };
         if let Some(end) = self.all().get(&stream) {
@@ -101,8 +101,8 @@ impl End<'_> {
     /// Why it is not.
     pub async fn opened(&mut self) -> Result<(), String> {
         match self.news.recv().await {
-            Some(News::Opened) => Ok(()),
-            Some(News::Broken(why)) => Err(why),
+            Some(StreamEvent::Opened) => Ok(()),
+            Some(StreamEvent::Broken(why)) => Err(why),
             _ => Err("the node has stopped".into()),
         }
     }
@@ -141,18 +141,18 @@ async fn receive(
     net: &NodeHandle<Router>,
     id: StreamId,
     mut to: OwnedWriteHalf,
-    news: &mut mpsc::UnboundedReceiver<News>,
+    news: &mut mpsc::UnboundedReceiver<StreamEvent>,
 ) -> io::Result<()> {
     loop {
         match news.recv().await {
-            Some(News::Data(bytes)) => {
+            Some(StreamEvent::Data(bytes)) => {
                 to.write_all(&bytes).await?;
                 let read = Request::Read(id, bytes.len() as u64);
                 net.request(read).await.map_err(|Stopped| stopped())?;
             }
-            Some(News::Ended) => return to.shutdown().await,
-            Some(News::Opened) => {}
-            Some(News::Broken(why)) => return Err(io::Error::new(io::ErrorKind::ConnectionReset, why)),
+            Some(StreamEvent::Ended) => return to.shutdown().await,
+            Some(StreamEvent::Opened) => {}
+            Some(StreamEvent::Broken(why)) => return Err(io::Error::new(io::ErrorKind::ConnectionReset, why)),
             None => return Err(stopped()),
         }
     }

@@ -1,4 +1,4 @@
-//! Values that are in one piece or in many: on the ring, or in this prompt.
+//! Stores values, whole or split into blocks, on the ring or in the prompt's memory.
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicUsize, Ordering};
@@ -25,8 +25,8 @@ const BYTES_MAX: u64 = 256 << 20;
 /// What the names of pieces begin with, in the list that holds them together.
 const PIECE: &str = "piece-";
 
-/// Where values are under their hashes.
-pub(super) trait Shelf: Sync {
+/// Content-addressed storage for values.
+pub(super) trait BlockStore: Sync {
     /// Keeps a value.
     fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id>;
 
@@ -34,7 +34,7 @@ pub(super) trait Shelf: Sync {
     fn fetch(&self, key: &str) -> anyhow::Result<(Kind, Vec<u8>)>;
 }
 
-impl Shelf for Client {
+impl BlockStore for Client {
     fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
         let written = self.write(Under::Hash, kind, &mut &*bytes)?;
         if written.hash != hash(kind, bytes) {
@@ -78,7 +78,7 @@ impl Here {
     }
 }
 
-impl Shelf for Here {
+impl BlockStore for Here {
     fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
         let (mut all, hash) = (self.all(), hash(kind, bytes));
         let held: usize = all.values().map(|(_, bytes)| bytes.len()).sum();
@@ -106,13 +106,13 @@ fn hash(kind: Kind, bytes: &[u8]) -> Id {
 
 /// Writes a value in pieces of so many bytes, each of which can be read by itself, and a list of them. Says under which
 /// hash they are together, and how many they are.
-pub(super) fn cut(shelf: &dyn Shelf, bytes: &[u8], size: usize) -> anyhow::Result<(Id, usize)> {
+pub(super) fn cut(block_store: &dyn BlockStore, bytes: &[u8], size: usize) -> anyhow::Result<(Id, usize)> {
     let pieces: Vec<&[u8]> = bytes.chunks(size).collect();
     if pieces.len() > PIECES_MAX {
         let least = bytes.len().div_ceil(PIECES_MAX);
         bail!("that makes {} pieces; write at least {least} bytes a piece", output::count(pieces.len() as u64));
     }
-    let roots = each(&pieces, |piece| shelf.keep(Kind::File, piece))?;
+    let roots = each(&pieces, |piece| block_store.keep(Kind::File, piece))?;
     let entry = |(nth, (piece, root)): (usize, (&&[u8], Id))| Entry {
         name: format!("{PIECE}{nth:04}").into_bytes(),
         kind: EntryKind::File,
@@ -121,12 +121,12 @@ pub(super) fn cut(shelf: &dyn Shelf, bytes: &[u8], size: usize) -> anyhow::Resul
     };
     let entries = pieces.iter().zip(roots).enumerate().map(entry).collect();
     let entries = list(entries).map_err(|error| anyhow!("{error}"))?;
-    Ok((shelf.keep(Kind::Directory, &entries)?, pieces.len()))
+    Ok((block_store.keep(Kind::Directory, &entries)?, pieces.len()))
 }
 
 /// Reads a value, and puts it together when it was written in pieces.
-pub(super) fn whole(shelf: &dyn Shelf, key: &str) -> anyhow::Result<Vec<u8>> {
-    let (kind, bytes) = shelf.fetch(key)?;
+pub(super) fn whole(block_store: &dyn BlockStore, key: &str) -> anyhow::Result<Vec<u8>> {
+    let (kind, bytes) = block_store.fetch(key)?;
     if kind == Kind::File {
         return Ok(bytes);
     }
@@ -134,7 +134,7 @@ pub(super) fn whole(shelf: &dyn Shelf, key: &str) -> anyhow::Result<Vec<u8>> {
     if !entries.iter().all(|entry| entry.name.starts_with(PIECE.as_bytes())) {
         bail!("{key} is a folder with {}; say where it shall go: R {key} FOLDER", entries.len());
     }
-    let pieces = each(&entries, |piece| Ok(shelf.fetch(&piece.root.to_string())?.1))?;
+    let pieces = each(&entries, |piece| Ok(block_store.fetch(&piece.root.to_string())?.1))?;
     Ok(pieces.concat())
 }
 

@@ -1,7 +1,7 @@
-//! Looking after the ring: going around it, and closing it where a node is gone.
+//! Stabilization: traverses the ring, and repairs it where a node has failed.
 //!
-//! BitDrizzle's nodes never notice that one of them died. But each tells who comes after it, and takes anybody's word
-//! for who its neighbors are: so one node of ours is enough to mend a ring of theirs.
+//! BitDrizzle's nodes never detect failures. But each reports its successor and accepts any node's update of its
+//! neighbors, so one Rumormill node is enough to repair a ring of BitDrizzle nodes.
 
 use std::collections::VecDeque;
 use std::rc::Rc;
@@ -28,8 +28,8 @@ const BRING_WITHIN: Duration = Duration::from_secs(5);
 const TRIES: usize = 3;
 
 impl Peer {
-    /// Goes around the ring again and again, for as long as it is polled.
-    pub async fn tend(self: Rc<Self>) {
+    /// Traverses and repairs the ring repeatedly, for as long as it is polled.
+    pub async fn stabilize(self: Rc<Self>) {
         let mut lost = VecDeque::new();
         loop {
             let pauses = self.ring().members().div_ceil(NODES_A_PAUSE).max(1);

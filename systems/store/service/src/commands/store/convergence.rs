@@ -1,4 +1,4 @@
-//! Waiting until every replica has executed what a store has taken in.
+//! Waits until every replica has executed all updates that the store has accepted.
 
 use std::collections::BTreeMap;
 use std::net::SocketAddr;
@@ -11,8 +11,8 @@ use rumormill_cli::bar::Bar;
 /// How often the front end is asked.
 const ASK_EVERY: Duration = Duration::from_millis(50);
 
-/// How long nothing may change before nobody waits any longer: a replica is down, or slow beyond reason.
-const PATIENCE: Duration = Duration::from_secs(15);
+/// How long to wait without progress before assuming that a replica is down or too slow.
+const STALL_TIMEOUT: Duration = Duration::from_secs(15);
 
 /// The longest that an answer may take; a front end waits two seconds for a replica that does not answer.
 const TIMEOUT: Duration = Duration::from_secs(10);
@@ -20,9 +20,9 @@ const TIMEOUT: Duration = Duration::from_secs(10);
 /// The most bytes of an answer.
 const ANSWER_BYTES_MAX: u64 = 1 << 20;
 
-/// The replicas, as a front end tells of them.
+/// The response of `GET /v1/replicas`.
 #[derive(Deserialize)]
-struct Told {
+struct ReplicaList {
     replicas: Vec<Replica>,
 }
 
@@ -34,11 +34,11 @@ struct Replica {
     #[serde(default)]
     member: Option<bool>,
     #[serde(default)]
-    lines: Vec<Line>,
+    lines: Vec<ClockEntry>,
 }
 
 #[derive(Deserialize)]
-struct Line {
+struct ClockEntry {
     replica: Option<u32>,
     incarnation: u32,
     held: u64,
@@ -67,7 +67,9 @@ impl Goal {
 
     /// How much of it a replica has executed.
     fn executed(&self, replica: &Replica) -> u64 {
-        let of = |line: &Line| self.0.get(&(line.replica, line.incarnation)).map_or(0, |most| line.executed.min(*most));
+        let of = |line: &ClockEntry| {
+            self.0.get(&(line.replica, line.incarnation)).map_or(0, |most| line.executed.min(*most))
+        };
         replica.lines.iter().map(of).sum()
     }
 
@@ -78,23 +80,23 @@ impl Goal {
     }
 }
 
-/// Waits until all replicas have executed all that any of them holds now. Returns the numbers of those that have
-/// not when nothing has changed for a while: they get the rest by gossip later.
+/// Waits until every replica has executed all updates that any replica holds now. If progress stalls, returns the
+/// numbers of the replicas that are behind; they catch up by gossip later.
 ///
 /// # Errors
 /// When the front end does not answer for as long, or not as one.
-pub(super) fn settle(http: SocketAddr, bar: &Bar) -> anyhow::Result<Vec<u32>> {
-    settle_within(http, bar, PATIENCE)
+pub(super) fn await_convergence(http: SocketAddr, bar: &Bar) -> anyhow::Result<Vec<u32>> {
+    await_convergence_within(http, bar, STALL_TIMEOUT)
 }
 
-fn settle_within(http: SocketAddr, bar: &Bar, patience: Duration) -> anyhow::Result<Vec<u32>> {
+fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration) -> anyhow::Result<Vec<u32>> {
     let config = ureq::Agent::config_builder().timeout_global(Some(TIMEOUT)).proxy(None).max_idle_connections(0);
     let agent = ureq::Agent::from(config.build());
     let (mut goal, mut most, mut changed) = (None, 0, Instant::now());
     loop {
         match replicas(&agent, http) {
             // It may be on its way back.
-            Err(error) if changed.elapsed() >= patience => return Err(error),
+            Err(error) if changed.elapsed() >= stall_timeout => return Err(error),
             Err(_) => {}
             Ok(told) => {
                 let goal = goal.get_or_insert_with(|| Goal::of(&told));
@@ -103,7 +105,7 @@ fn settle_within(http: SocketAddr, bar: &Bar, patience: Duration) -> anyhow::Res
                     (most, changed) = (done, Instant::now());
                 }
                 let lacking = goal.lacking(&told);
-                if lacking.is_empty() || changed.elapsed() >= patience {
+                if lacking.is_empty() || changed.elapsed() >= stall_timeout {
                     bar.clear();
                     return Ok(lacking);
                 }
@@ -117,7 +119,7 @@ fn settle_within(http: SocketAddr, bar: &Bar, patience: Duration) -> anyhow::Res
 fn replicas(agent: &ureq::Agent, http: SocketAddr) -> anyhow::Result<Vec<Replica>> {
     let mut answer = agent.get(format!("http://{http}/v1/replicas")).call()?;
     let body = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_vec()?;
-    let Told { mut replicas } = serde_json::from_slice(&body)?;
+    let ReplicaList { mut replicas } = serde_json::from_slice(&body)?;
     // Spares get nothing until they are added.
     replicas.retain(|replica| replica.member != Some(false));
     Ok(replicas)
@@ -163,8 +165,8 @@ mod tests {
         Some(json!({ "replicas": executed.iter().zip(1..).map(replica).collect::<Vec<_>>() }))
     }
 
-    fn settled(answers: Vec<Option<Value>>, patience: Duration) -> Vec<u32> {
-        settle_within(front(answers), &Bar::new(), patience).unwrap()
+    fn settled(answers: Vec<Option<Value>>, stall_timeout: Duration) -> Vec<u32> {
+        await_convergence_within(front(answers), &Bar::new(), stall_timeout).unwrap()
     }
 
     #[test]
@@ -196,7 +198,7 @@ mod tests {
     fn a_front_end_may_come_back() {
         let steps = vec![told(&[Some(9), Some(0)]), None, None, told(&[Some(9), Some(9)])];
         assert!(settled(steps, Duration::from_secs(60)).is_empty());
-        let gone = settle_within(front(vec![None]), &Bar::new(), Duration::from_millis(200));
+        let gone = await_convergence_within(front(vec![None]), &Bar::new(), Duration::from_millis(200));
         assert!(gone.is_err());
     }
 }

@@ -1,4 +1,4 @@
-//! From the handlers' tasks, which may run anywhere, to the desk, which stays on its thread.
+//! The request channel from HTTP handlers, which may run on any thread, to the single-threaded pending-request table.
 
 use std::rc::Rc;
 use std::sync::Arc;
@@ -13,26 +13,26 @@ use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
 use utoipa::ToSchema;
 
-use crate::desk::{self, Answer, Desk, Manner, Waiter};
+use crate::pending::{self, Answer, CallOptions, PendingCalls, Waiter};
 
-/// Calls that wait to be taken to the desk, at most; handlers wait when there are as many.
+/// The capacity of the channel; handlers wait when it is full.
 const MAX_QUEUED: usize = 4_096;
 
-/// Something on its way to the desk.
+/// A request in the channel.
 enum Job {
     /// A call.
-    Call { op: Box<Op<BundleUpdate, BundleQuery>>, manner: Box<Manner>, answer: oneshot::Sender<Answer<Bundle>> },
+    Call { op: Box<Op<BundleUpdate, BundleQuery>>, options: Box<CallOptions>, answer: oneshot::Sender<Answer<Bundle>> },
     /// An errand to a replica, by its number.
-    Errand { replica: u32, errand: Errand, answer: oneshot::Sender<Option<Told>> },
+    Errand { replica: u32, errand: Errand, answer: oneshot::Sender<Option<ReplicaReport>> },
 }
 
-/// What a replica said to an errand: how far it is, and the numbers of those that it names.
-pub(super) struct Told {
+/// A replica's reply to an administrative request, with peer ids resolved to replica numbers.
+pub(super) struct ReplicaReport {
     /// Was it done, or begun? Otherwise why not.
     pub result: Result<(), Refusal>,
     pub status: Status,
     /// Its lines in timestamps, by the replica's number: how many it holds, how many it has executed.
-    pub lines: Vec<Line>,
+    pub lines: Vec<ClockEntry>,
     pub primary: Option<u32>,
     /// The members of the store, as it knows them.
     pub members: Vec<u32>,
@@ -40,7 +40,7 @@ pub(super) struct Told {
 
 /// A vector-clock entry: how many updates of one stream a replica holds and has executed.
 #[derive(Clone, Serialize, ToSchema)]
-pub(super) struct Line {
+pub(super) struct ClockEntry {
     /// The replica that originated the updates; null for forced updates, or for a peer that is not a replica.
     pub replica: Option<u32>,
     /// Whether this is the stream of forced and immediate updates.
@@ -50,41 +50,41 @@ pub(super) struct Line {
     pub executed: u64,
 }
 
-/// The way to the desk.
+/// Sends requests from any thread to the pending-request table.
 #[derive(Clone)]
-pub(super) struct Gate {
+pub(super) struct RequestChannel {
     jobs: mpsc::Sender<Job>,
     /// All replicas and spares: their numbers, in order, and who they are.
     pub replicas: Arc<[(u32, PeerId)]>,
     /// How long a change of the members may take.
-    pub patience: Duration,
+    pub timeout: Duration,
 }
 
-impl Gate {
-    /// `replicas`: the numbers of all replicas and spares. `patience`: how long a change of the members may take.
-    pub fn open(desk: Rc<Desk<Bundle>>, replicas: &[u32], patience: Duration) -> Self {
-        let replicas = replicas.iter().filter_map(|&number| Some((number, desk.peer_of(number)?))).collect();
+impl RequestChannel {
+    /// `replicas` are the numbers of all replicas and spares; `timeout` is that of a membership change.
+    pub fn open(pending: Rc<PendingCalls<Bundle>>, replicas: &[u32], timeout: Duration) -> Self {
+        let replicas = replicas.iter().filter_map(|&number| Some((number, pending.peer_of(number)?))).collect();
         let (jobs, mut taken) = mpsc::channel::<Job>(MAX_QUEUED);
         spawn_local(async move {
             while let Some(job) = taken.recv().await {
                 match job {
-                    Job::Call { op, manner, answer } => {
-                        let session = manner.session;
-                        desk.ask(*op, *manner, Waiter::Once(answer));
+                    Job::Call { op, options, answer } => {
+                        let session = options.session;
+                        pending.ask(*op, *options, Waiter::Once(answer));
                         // Each request is a session of its own: what it has seen travels in its token.
-                        desk.close(session);
+                        pending.close(session);
                     }
                     Job::Errand { replica, errand, answer } => {
-                        let desk = Rc::clone(&desk);
+                        let pending = Rc::clone(&pending);
                         spawn_local(async move {
-                            let said = desk.manage(replica, errand).await;
-                            let _ = answer.send(said.map(|said| told(&desk, said)));
+                            let said = pending.manage(replica, errand).await;
+                            let _ = answer.send(said.map(|said| report(&pending, said)));
                         });
                     }
                 }
             }
         });
-        Self { jobs, replicas, patience }
+        Self { jobs, replicas, timeout }
     }
 
     /// Who the replica or spare of this number is.
@@ -98,32 +98,35 @@ impl Gate {
     }
 
     /// Sends a replica on an errand; `None` when it does not answer.
-    pub async fn manage(&self, replica: u32, errand: Errand) -> Option<Told> {
+    pub async fn manage(&self, replica: u32, errand: Errand) -> Option<ReplicaReport> {
         let (answer, answered) = oneshot::channel();
         self.jobs.send(Job::Errand { replica, errand, answer }).await.ok()?;
         answered.await.ok()?
     }
 
     /// Makes a call; `None` when the front end has stopped.
-    pub async fn ask(&self, op: Op<BundleUpdate, BundleQuery>, manner: Manner) -> Option<Answer<Bundle>> {
+    pub async fn ask(&self, op: Op<BundleUpdate, BundleQuery>, options: CallOptions) -> Option<Answer<Bundle>> {
         let (answer, answered) = oneshot::channel();
-        let (op, manner) = (Box::new(op), Box::new(manner));
-        self.jobs.send(Job::Call { op, manner, answer }).await.ok()?;
+        let (op, options) = (Box::new(op), Box::new(options));
+        self.jobs.send(Job::Call { op, options, answer }).await.ok()?;
         answered.await.ok()
     }
 }
 
-fn told(desk: &Desk<Bundle>, desk::Told { result, status }: desk::Told) -> Told {
+fn report(
+    pending: &PendingCalls<Bundle>,
+    pending::AdminReply { result, status }: pending::AdminReply,
+) -> ReplicaReport {
     let (held, executed) = (&status.replica_timestamp, &status.value_timestamp);
-    let lines = held.parts().map(|(slot, count)| Line {
-        replica: desk.number_of(slot.replica),
+    let lines = held.parts().map(|(slot, count)| ClockEntry {
+        replica: pending.number_of(slot.replica),
         forced: slot == Slot::FORCED,
         incarnation: slot.incarnation,
         held: count,
         executed: executed.get(slot),
     });
     let lines = lines.collect();
-    let primary = status.primary.and_then(|peer| desk.number_of(peer));
-    let members = status.members.iter().filter_map(|&peer| desk.number_of(peer)).collect();
-    Told { result, lines, primary, members, status }
+    let primary = status.primary.and_then(|peer| pending.number_of(peer));
+    let members = status.members.iter().filter_map(|&peer| pending.number_of(peer)).collect();
+    ReplicaReport { result, lines, primary, members, status }
 }

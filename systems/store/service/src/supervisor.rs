@@ -1,4 +1,4 @@
-//! A whole store on this machine: its processes, each started again when it dies.
+//! The supervisor of a store on this machine: starts its processes, and restarts each one that exits.
 
 use std::io;
 use std::path::PathBuf;
@@ -48,9 +48,9 @@ pub struct Ready {
     pub redis: Option<std::net::SocketAddr>,
 }
 
-/// How processes are started.
+/// How to launch a store's processes.
 #[derive(Clone, Debug)]
-pub struct Recipe {
+pub struct LaunchSpec {
     /// The program: this one.
     pub program: PathBuf,
     /// The cluster file.
@@ -61,10 +61,10 @@ pub struct Recipe {
     pub apart: bool,
 }
 
-/// Why a store does not start.
+/// Why a store's processes did not start.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
-pub enum KeepError {
+pub enum SupervisorError {
     /// A process cannot be started.
     #[error("cannot start {who}: {source}")]
     Start {
@@ -83,50 +83,50 @@ pub enum KeepError {
     },
 }
 
-/// What happens to processes, for who watches.
-pub type Tell = Arc<dyn Fn(&str)>;
+/// Receives a line of text whenever a process exits or is restarted.
+pub type LogCallback = Arc<dyn Fn(&str)>;
 
-/// A store's processes, kept alive.
-pub struct Keeper {
+/// Runs a store's processes, and restarts each one that exits.
+pub struct Supervisor {
     ready: Arc<Mutex<Vec<Ready>>>,
     stop: watch::Sender<bool>,
-    guards: Vec<JoinHandle<()>>,
+    monitors: Vec<JoinHandle<()>>,
 }
 
-impl Keeper {
+impl Supervisor {
     /// Starts all processes and returns when all are ready. Must run within a
     /// [`LocalSet`](tokio::task::LocalSet) on the program's first thread: the system kills the processes when the
     /// thread that started them ends.
     ///
     /// # Errors
     /// When one of them does not start; the others are ended.
-    pub async fn start(recipe: Recipe, cluster: &Cluster, tell: Tell) -> Result<Self, KeepError> {
+    pub async fn start(spec: LaunchSpec, cluster: &Cluster, log: LogCallback) -> Result<Self, SupervisorError> {
         let (stop, stopped) = watch::channel(false);
-        let recipe = Arc::new(recipe);
+        let spec = Arc::new(spec);
         let mut started = Vec::new();
-        for places in cluster.processes(recipe.apart) {
+        for places in cluster.processes(spec.apart) {
             // All of them at once; they wait for each other by themselves.
-            let child = spawn(&recipe, cluster, &places)?;
+            let child = spawn(&spec, cluster, &places)?;
             started.push((places, child));
         }
-        let mut keeper = Self { ready: Arc::default(), stop, guards: Vec::new() };
+        let mut supervisor = Self { ready: Arc::default(), stop, monitors: Vec::new() };
         let mut children = Vec::new();
         for (places, mut child) in started {
-            keeper.note(are_ready(cluster, &places, &mut child).await?);
+            supervisor.note(are_ready(cluster, &places, &mut child).await?);
             children.push((places, child));
         }
         for (places, child) in children {
-            let guard = Guard {
-                recipe: Arc::clone(&recipe),
+            let monitor = Monitor {
+                spec: Arc::clone(&spec),
                 cluster: cluster.clone(),
                 places,
-                ready: Arc::clone(&keeper.ready),
+                ready: Arc::clone(&supervisor.ready),
                 stopped: stopped.clone(),
-                tell: Arc::clone(&tell),
+                log: Arc::clone(&log),
             };
-            keeper.guards.push(spawn_local(guard.keep(child)));
+            supervisor.monitors.push(spawn_local(monitor.supervise(child)));
         }
-        Ok(keeper)
+        Ok(supervisor)
     }
 
     /// What the processes said when they were ready, in the order of their numbers.
@@ -138,8 +138,8 @@ impl Keeper {
     /// Ends all processes in good order.
     pub async fn stop(self) {
         let _ = self.stop.send(true);
-        for guard in self.guards {
-            let _ = guard.await;
+        for monitor in self.monitors {
+            let _ = monitor.await;
         }
     }
 
@@ -148,26 +148,26 @@ impl Keeper {
     }
 }
 
-/// Keeps one process alive.
-struct Guard {
-    recipe: Arc<Recipe>,
+/// Restarts one process whenever it exits.
+struct Monitor {
+    spec: Arc<LaunchSpec>,
     cluster: Cluster,
     /// Who lives in it.
     places: Vec<Place>,
     ready: Arc<Mutex<Vec<Ready>>>,
     stopped: watch::Receiver<bool>,
-    tell: Tell,
+    log: LogCallback,
 }
 
-impl Guard {
-    async fn keep(mut self, mut child: Child) {
+impl Monitor {
+    async fn supervise(mut self, mut child: Child) {
         let who = who(&self.cluster, &self.places);
         let mut pause = PAUSE_MIN;
         loop {
             tokio::select! {
                 exit = child.wait() => {
                     let how = exit.map_or_else(|error| error.to_string(), |status| status.to_string());
-                    (self.tell)(&format!("{who} ended ({how}); starting it again"));
+                    (self.log)(&format!("{who} ended ({how}); starting it again"));
                 }
                 _ = self.stopped.wait_for(|stopped| *stopped) => return end(child).await,
             }
@@ -189,20 +189,20 @@ impl Guard {
                     }
                     Err(error) => {
                         pause = (pause * 2).min(PAUSE_MAX);
-                        (self.tell)(&format!("{error}; trying again in {} ms", pause.as_millis()));
+                        (self.log)(&format!("{error}; trying again in {} ms", pause.as_millis()));
                     }
                 }
             };
         }
     }
 
-    async fn again(&self) -> Result<Child, KeepError> {
+    async fn again(&self) -> Result<Child, SupervisorError> {
         // Whoever founds a store does so once: a process that comes again has run before.
-        let recipe = Recipe { founding: false, ..(*self.recipe).clone() };
-        let mut child = spawn(&recipe, &self.cluster, &self.places)?;
+        let spec = LaunchSpec { founding: false, ..(*self.spec).clone() };
+        let mut child = spawn(&spec, &self.cluster, &self.places)?;
         let ready = are_ready(&self.cluster, &self.places, &mut child).await?;
         let pid = child.id().unwrap_or_default();
-        (self.tell)(&format!("{} is back as process {pid}", who(&self.cluster, &self.places)));
+        (self.log)(&format!("{} is back as process {pid}", who(&self.cluster, &self.places)));
         note(&self.ready, ready);
         Ok(child)
     }
@@ -232,24 +232,24 @@ fn who(cluster: &Cluster, places: &[Place]) -> String {
 }
 
 /// Starts a process for the first of these places and the front ends after it.
-fn spawn(recipe: &Recipe, cluster: &Cluster, places: &[Place]) -> Result<Child, KeepError> {
-    let mut command = Command::new(&recipe.program);
+fn spawn(spec: &LaunchSpec, cluster: &Cluster, places: &[Place]) -> Result<Child, SupervisorError> {
+    let mut command = Command::new(&spec.program);
     command.args(["store", if is_replica(cluster, &places[0]) { "replica" } else { "frontend" }, "--cluster"]);
-    command.arg(&recipe.cluster_file).args(["--parent", &std::process::id().to_string()]);
+    command.arg(&spec.cluster_file).args(["--parent", &std::process::id().to_string()]);
     for (place, option) in places.iter().zip(["--number"].into_iter().chain(std::iter::repeat("--front-end"))) {
         command.args([option, &place.number.to_string()]);
     }
-    if recipe.founding && cluster.replicas.contains(&places[0]) {
+    if spec.founding && cluster.replicas.contains(&places[0]) {
         command.arg("--found");
     }
-    // A group of its own: Ctrl-C in a terminal is for the keeper alone, which ends them in good order.
+    // A group of its own: Ctrl-C in a terminal is for the supervisor alone, which ends them in good order.
     command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);
-    command.spawn().map_err(|source| KeepError::Start { who: who(cluster, places), source })
+    command.spawn().map_err(|source| SupervisorError::Start { who: who(cluster, places), source })
 }
 
 /// Waits for the lines that say that all in a process are ready.
-async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Result<Vec<Ready>, KeepError> {
-    let not = |how: String| KeepError::NotReady { who: who(cluster, places), how };
+async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Result<Vec<Ready>, SupervisorError> {
+    let not = |how: String| SupervisorError::NotReady { who: who(cluster, places), how };
     let stdout = child.stdout.take().ok_or_else(|| not("it has no output".into()))?;
     let most = MAX_LINE_BYTES * places.len() as u64;
     let mut lines = BufReader::new(tokio::io::AsyncReadExt::take(stdout, most)).lines();
@@ -328,14 +328,14 @@ mod tests {
             disk_format: DISK_FORMAT,
         };
         let (program, cluster_file) = (program(folder.path()), folder.path().into());
-        let recipe = Recipe { program, cluster_file, founding: false, apart: false };
+        let spec = LaunchSpec { program, cluster_file, founding: false, apart: false };
         let died = Arc::new(Notify::new());
         let told = Arc::clone(&died);
         let scenario = async {
-            let keeper = Keeper::start(recipe, &cluster, Arc::new(move |_| told.notify_one())).await.unwrap();
+            let supervisor = Supervisor::start(spec, &cluster, Arc::new(move |_| told.notify_one())).await.unwrap();
             died.notified().await;
             tokio::time::sleep(3 * PAUSE_MIN).await;
-            timeout(LEAVE_WITHIN, keeper.stop()).await.expect("it ends long before the process would be given up");
+            timeout(LEAVE_WITHIN, supervisor.stop()).await.expect("it ends long before the process would be given up");
         };
         LocalSet::new().run_until(scenario).await;
     }
