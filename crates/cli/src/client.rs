@@ -25,9 +25,8 @@ const SILENCE_MAX: Duration = Duration::from_secs(40);
 const JSON_BYTES_MAX: u64 = 16 << 20;
 
 /// The error of a request to a server.
-#[doc(alias = "ClientError")]
 #[derive(Debug, thiserror::Error)]
-pub enum Trouble {
+pub enum ClientError {
     /// The server is unreachable, or the response does not come from a Rumormill node.
     #[error("{url}: {why}; is a node there?")]
     Silent {
@@ -50,10 +49,10 @@ pub enum Trouble {
     Here(#[from] anyhow::Error),
 }
 
-impl From<Trouble> for Failure {
-    fn from(trouble: Trouble) -> Self {
-        match trouble {
-            Trouble::Here(error) => Self::Input(error),
+impl From<ClientError> for Failure {
+    fn from(error: ClientError) -> Self {
+        match error {
+            ClientError::Here(error) => Self::Input(error),
             other => Self::run(other),
         }
     }
@@ -112,30 +111,30 @@ impl Server {
     }
 
     /// Sends `what` to `path` as a JSON request body.
-    pub fn tell(&self, path: &str, what: &impl Serialize) -> Result<Response<Body>, Trouble> {
+    pub fn tell(&self, path: &str, what: &impl Serialize) -> Result<Response<Body>, ClientError> {
         let body = serde_json::to_string(what).map_err(anyhow::Error::new)?;
         self.answered(self.agent.post(format!("{}{path}", self.url)).content_type("application/json").send(body))
     }
 
     /// Gets `path` and parses the JSON response.
-    pub fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, Trouble> {
+    pub fn json<T: DeserializeOwned>(&self, path: &str) -> Result<T, ClientError> {
         self.parsed(self.answered(self.agent.get(format!("{}{path}", self.url)).call())?)
     }
 
     /// Deletes the resource at `path`.
-    pub fn delete(&self, path: &str) -> Result<(), Trouble> {
+    pub fn delete(&self, path: &str) -> Result<(), ClientError> {
         self.answered(self.agent.delete(format!("{}{path}", self.url)).call()).map(drop)
     }
 
     /// Parses the JSON body of a response.
-    pub fn parsed<T: DeserializeOwned>(&self, mut answer: Response<Body>) -> Result<T, Trouble> {
+    pub fn parsed<T: DeserializeOwned>(&self, mut answer: Response<Body>) -> Result<T, ClientError> {
         let text = answer.body_mut().with_config().limit(JSON_BYTES_MAX).read_to_string();
         let text = text.map_err(|error| self.silent(error))?;
         serde_json::from_str(&text).map_err(|error| self.silent(format!("it answers something else: {error}")))
     }
 
-    /// Returns a successful response, and converts any other result to a [`Trouble`].
-    pub fn answered(&self, answer: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, Trouble> {
+    /// Returns a successful response, and converts any other result to a [`ClientError`].
+    pub fn answered(&self, answer: Result<Response<Body>, ureq::Error>) -> Result<Response<Body>, ClientError> {
         let mut answer = answer.map_err(|error| self.silent(error))?;
         let status = answer.status();
         if status.is_success() {
@@ -145,16 +144,16 @@ impl Server {
         let body: serde_json::Value = serde_json::from_str(&body).unwrap_or_default();
         match body["error"]["message"].as_str() {
             Some(why) if matches!(status, StatusCode::NOT_FOUND | StatusCode::GONE) => {
-                Err(Trouble::Missing(why.into()))
+                Err(ClientError::Missing(why.into()))
             }
-            Some(why) => Err(Trouble::Refused(why.into())),
+            Some(why) => Err(ClientError::Refused(why.into())),
             None => Err(self.silent(format!("it answers {status}"))),
         }
     }
 
-    /// Builds a [`Trouble::Silent`] error for this server with the cause `why`.
-    pub fn silent(&self, why: impl ToString) -> Trouble {
-        Trouble::Silent { url: self.url.clone(), why: why.to_string() }
+    /// Builds a [`ClientError::Silent`] error for this server with the cause `why`.
+    pub fn silent(&self, why: impl ToString) -> ClientError {
+        ClientError::Silent { url: self.url.clone(), why: why.to_string() }
     }
 }
 

@@ -11,7 +11,7 @@ use rumormill_core::{Instant, Outcome};
 use rumormill_trace::{RecordError, Recorder, RunFile, State};
 
 use super::handle::{Control, RunController};
-use super::verdict::TraceChecker;
+use super::verdict::OnlineChecker;
 use super::{Mode, Observer, Progress, Resolved, RunHandle};
 use rumormill_experiment::Problem;
 
@@ -161,7 +161,7 @@ pub(super) struct Out {
     pub(super) recorder: Option<Recorder>,
     pub(super) observer: Box<dyn Observer>,
     /// Where properties are checked, of real peers.
-    pub(super) trace_checker: Option<TraceChecker>,
+    pub(super) trace_checker: Option<OnlineChecker>,
 }
 
 impl EventSinks {

@@ -45,7 +45,7 @@ impl Running {
         let checker = self.protocol.trace_checker(&self.file.checks);
         self.file.checks = checker.names().map(String::from).collect();
         if !self.file.checks.is_empty() {
-            self.sinks.lock().trace_checker = Some(TraceChecker { checker, count: 0 });
+            self.sinks.lock().trace_checker = Some(OnlineChecker { checker, count: 0 });
         }
     }
 
@@ -74,7 +74,7 @@ impl EventSinks {
 }
 
 /// Checks the trace of real peers as it arrives.
-pub(super) struct TraceChecker {
+pub(super) struct OnlineChecker {
     checker: TraceChecker,
     /// Violations told.
     count: u64,
@@ -84,7 +84,7 @@ pub(super) struct TraceChecker {
 /// never come so far.
 const FIRST_VIOLATION: u64 = 1 << (EventId::COUNT_BITS - 1);
 
-impl TraceChecker {
+impl OnlineChecker {
     /// Reads an event; those to tell after it, when it violates something.
     pub(super) fn read(&mut self, event: &Event) -> Vec<Event> {
         let new = self.checker.read(event).to_vec();
@@ -134,9 +134,9 @@ mod tests {
         }
     }
 
-    fn trace_checker() -> TraceChecker {
+    fn trace_checker() -> OnlineChecker {
         let property = |name| Property::<Flood>::on_trace(name, "", Rules::default);
-        TraceChecker { checker: TraceChecker::new(&[property("one"), property("two")]), count: 0 }
+        OnlineChecker { checker: TraceChecker::new(&[property("one"), property("two")]), count: 0 }
     }
 
     fn event(kind: Kind) -> Event {

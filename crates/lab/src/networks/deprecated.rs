@@ -15,8 +15,8 @@ pub type Ear = NetworkSink;
 pub type Hearing = ListenFuture;
 
 /// The former name of [`SnoopMode`].
-#[deprecated(note = "renamed to `SnoopMode`")]
-pub type Hears = SnoopMode;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use SnoopMode as Hears;
 
 /// The former name of [`JoinRequest`].
 #[deprecated(note = "renamed to `JoinRequest`")]

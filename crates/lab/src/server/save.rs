@@ -1,6 +1,6 @@
 //! Saves a run, including its manual faults, as a new experiment.
 
-use std::io::{self, Write};
+use std::io;
 use std::path::{Path as FilePath, PathBuf};
 use std::sync::Arc;
 use std::time::Duration;

@@ -5,32 +5,32 @@ use crate::{
 };
 
 /// The former name of [`Transport`].
-#[deprecated(note = "renamed to `Transport`")]
-pub type Carrier = Transport;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use Transport as Carrier;
 
 /// The former name of [`TraceAdapter`].
 #[deprecated(note = "renamed to `TraceAdapter`")]
 pub type Chronicle = TraceAdapter;
 
 /// The former name of [`ListenerEvent`].
-#[deprecated(note = "renamed to `ListenerEvent`")]
-pub type Heard = ListenerEvent;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use ListenerEvent as Heard;
 
 /// The former name of [`ChartDescriptor`].
 #[deprecated(note = "renamed to `ChartDescriptor`")]
 pub type Portrait = ChartDescriptor;
 
 /// The former name of [`Message`].
-#[deprecated(note = "renamed to `Message`")]
-pub type Said = Message;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use Message as Said;
 
 /// The former name of [`Publisher`].
 #[deprecated(note = "renamed to `Publisher`")]
 pub type Speaker = Publisher;
 
 /// The former name of [`SnoopEvent`].
-#[deprecated(note = "renamed to `SnoopEvent`")]
-pub type Told = SnoopEvent;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use SnoopEvent as Told;
 
 /// The former name of [`fuzz_batch`].
 #[deprecated(note = "renamed to `fuzz_batch`")]

@@ -60,8 +60,8 @@ pub(crate) mod dht {
     pub type Copies = crate::dht::ReplicaBatch;
 
     /// Former name of [`InjectedBug`](crate::dht::InjectedBug).
-    #[deprecated(note = "renamed to `InjectedBug`")]
-    pub type Flaw = crate::dht::InjectedBug;
+    #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+    pub use crate::dht::InjectedBug as Flaw;
 
     /// Former name of [`REPLICATION_FACTOR_MAX`](crate::dht::REPLICATION_FACTOR_MAX).
     #[deprecated(note = "renamed to `REPLICATION_FACTOR_MAX`")]
@@ -74,8 +74,8 @@ pub(crate) mod swarm {
     pub type Bits = crate::content::swarm::Bitfield;
 
     /// Former name of [`InjectedBug`](crate::content::swarm::InjectedBug).
-    #[deprecated(note = "renamed to `InjectedBug`")]
-    pub type Flaw = crate::content::swarm::InjectedBug;
+    #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+    pub use crate::content::swarm::InjectedBug as Flaw;
 }
 
 pub(crate) mod root {

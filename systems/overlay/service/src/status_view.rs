@@ -5,7 +5,7 @@ use std::sync::Arc;
 
 use axum::Json;
 use axum::extract::{Path, State};
-use rumormill_overlay_protocol::tracker::{Event, Standing};
+use rumormill_overlay_protocol::tracker::{Event, MemberState};
 use serde::{Deserialize, Serialize};
 use serde_json::Value;
 
@@ -29,26 +29,26 @@ const LINKS_MAX: usize = 10_000;
 const HAPPENED_MAX: usize = 400;
 const GONE_MAX: usize = 100;
 
-/// How many seconds ago something happened to a node, what, and who reported it, if that was another one.
-type Past = (f64, Event, Option<String>);
+/// An event's age in seconds, the event, and the node that reported it, if that was another node.
+type RecentEvent = (f64, Event, Option<String>);
 
 /// An overlay, as its tracker tells of it.
 #[derive(Debug, Deserialize)]
 struct Overlay {
     nodes: Vec<Member>,
     links: Vec<Link>,
-    gone: Vec<(String, f64, Vec<Past>)>,
+    gone: Vec<(String, f64, Vec<RecentEvent>)>,
     silence_s: f64,
 }
 
 #[derive(Debug, Deserialize)]
 struct Member {
     node: String,
-    standing: Standing,
+    standing: MemberState,
     silent_s: f64,
     incarnation: u64,
     reporters: Vec<String>,
-    events: Vec<Past>,
+    events: Vec<RecentEvent>,
 }
 
 #[derive(Debug, Deserialize)]
@@ -85,7 +85,7 @@ struct Totals {
 #[derive(Debug, Serialize)]
 struct Node {
     node: String,
-    standing: Standing,
+    standing: MemberState,
     /// Seconds since its last sign of life.
     silent_s: f64,
     /// How often it has registered.
@@ -116,7 +116,7 @@ async fn one(State(client): State<Arc<Client>>, Path(address): Path<String>) -> 
 
 impl Overlay {
     fn shown(mut self) -> Shown {
-        let is_suspect = |member: &Member| member.standing == Standing::Suspect;
+        let is_suspect = |member: &Member| member.standing == MemberState::Suspect;
         let suspects = self.nodes.iter().filter(|member| is_suspect(member)).count();
         let totals = Totals { nodes: self.nodes.len(), suspects, links: self.links.len() };
         let log = self.log();
@@ -176,7 +176,7 @@ impl From<Member> for Node {
 mod tests {
     use super::*;
 
-    fn member(number: usize, standing: Standing, events: Vec<Past>) -> Member {
+    fn member(number: usize, standing: MemberState, events: Vec<RecentEvent>) -> Member {
         let node = format!("10.0.0.1:{number}");
         Member { node, standing, silent_s: 1.0, incarnation: 1, reporters: Vec::new(), events }
     }
@@ -190,7 +190,7 @@ mod tests {
         let past = vec![(90.0, Event::Register, None), (2.0, Event::Update, None)];
         let reported = vec![(80.0, Event::Register, None), (5.0, Event::Remove, Some("10.0.0.1:1".into()))];
         let gone = vec![(100.0, Event::Register, None), (7.0, Event::ProbeFail, None), (7.0, Event::Gone, None)];
-        let nodes = vec![member(1, Standing::Alive, past), member(2, Standing::Suspect, reported)];
+        let nodes = vec![member(1, MemberState::Alive, past), member(2, MemberState::Suspect, reported)];
         let links = vec![link(1, 2), link(2, 1), link(1, 3)];
         let shown = Overlay { nodes, links, gone: vec![("10.0.0.1:3".into(), 7.0, gone)], silence_s: 180.0 }.shown();
         let log: Vec<_> = shown.log.iter().map(|one| (&one.node[9..], one.event)).collect();
@@ -206,7 +206,7 @@ mod tests {
     #[test]
     fn of_a_huge_overlay_the_page_gets_a_part_and_true_counts() {
         let nodes = (1..=5_000).map(|number| {
-            let standing = if number == 4_000 { Standing::Suspect } else { Standing::Alive };
+            let standing = if number == 4_000 { MemberState::Suspect } else { MemberState::Alive };
             member(number, standing, vec![(number as f64, Event::Register, None); 16])
         });
         let links = (1..=5_000).flat_map(|source| (1..=10).map(move |far| link(source, (source + far) % 5_000 + 1)));

@@ -7,8 +7,8 @@ use crate::{Command, InjectedBug, READ_INDEX_MAX, Raft, ReplicatedLog, SnapshotM
 pub const CONFIRMS_MAX: usize = READ_INDEX_MAX;
 
 /// Former name of [`InjectedBug`].
-#[deprecated(note = "renamed to `InjectedBug`")]
-pub type Flaw = InjectedBug;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use InjectedBug as Flaw;
 
 /// Former name of [`ReplicatedLog`].
 #[deprecated(note = "renamed to `ReplicatedLog`")]

@@ -16,20 +16,20 @@ pub use crate::Workload as Exercise;
 pub type Ask<A> = ClientCall<A>;
 
 /// Former name of [`LogCommand`].
-#[deprecated(note = "renamed to `LogCommand`")]
-pub type Decree<A> = LogCommand<A>;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use LogCommand as Decree;
 
 /// Former name of [`RetiredIncarnation`].
 #[deprecated(note = "renamed to `RetiredIncarnation`")]
 pub type Ended = RetiredIncarnation;
 
 /// Former name of [`AdminCommand`].
-#[deprecated(note = "renamed to `AdminCommand`")]
-pub type Errand = AdminCommand;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use AdminCommand as Errand;
 
 /// Former name of [`InjectedBug`].
-#[deprecated(note = "renamed to `InjectedBug`")]
-pub type Flaw = InjectedBug;
+#[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
+pub use InjectedBug as Flaw;
 
 /// Former name of [`BarrierResult`].
 #[deprecated(note = "renamed to `BarrierResult`")]

@@ -1,18 +1,19 @@
-//! A node of the hash table, spoken to over HTTP.
+//! An HTTP client for a DHT node.
 
 use std::io::Read;
 use std::time::Duration;
 
 use crate::ring::{
-    About, AllShared, HASH, Held, Id, Invited, KIND, Member, Owners, Peers, Sharing, Unwanted, Wanted, Written,
+    About, AllShared, HASH, Held, Id, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation, Sharing,
+    Written,
 };
 use rumormill_dht_protocol::content::Kind;
 use ureq::http::HeaderMap;
 use ureq::{Body, SendBody};
 
 use rumormill_cli::Failure;
+pub(super) use rumormill_cli::client::ClientError;
 use rumormill_cli::client::Server;
-pub(super) use rumormill_cli::client::Trouble;
 use rumormill_cli::client::escaped;
 
 /// Where nodes listen that are told nothing else: the first port that is free.
@@ -67,27 +68,27 @@ impl Client {
     }
 
     /// The node, and those next to it.
-    pub(super) fn about(&self) -> Result<About, Trouble> {
+    pub(super) fn about(&self) -> Result<About, ClientError> {
         self.0.json("/v1/ring")
     }
 
     /// All nodes of its ring.
-    pub(super) fn peers(&self) -> Result<Vec<Member>, Trouble> {
+    pub(super) fn peers(&self) -> Result<Vec<Member>, ClientError> {
         self.0.json::<Peers>("/v1/peers").map(|answer| answer.peers)
     }
 
     /// Who has a key.
-    pub(super) fn lookup(&self, key: &str) -> Result<Owners, Trouble> {
+    pub(super) fn lookup(&self, key: &str) -> Result<Owners, ClientError> {
         self.0.json(&format!("/v1/lookup/{}", escaped(key)))
     }
 
     /// What the node itself holds.
-    pub(super) fn held(&self, after: Option<&str>) -> Result<Held, Trouble> {
+    pub(super) fn held(&self, after: Option<&str>) -> Result<Held, ClientError> {
         self.0.json(&after.map_or_else(|| "/v1/held".to_string(), |after| format!("/v1/held?after={after}")))
     }
 
     /// Writes a value.
-    pub(super) fn write(&self, under: Under<'_>, kind: Kind, value: &mut dyn Read) -> Result<Written, Trouble> {
+    pub(super) fn write(&self, under: Under<'_>, kind: Kind, value: &mut dyn Read) -> Result<Written, ClientError> {
         let kind = if kind == Kind::Directory { "?kind=directory" } else { "" };
         let body = SendBody::from_reader(value);
         let answer = match under {
@@ -100,7 +101,7 @@ impl Client {
     }
 
     /// Begins to read a value, from this byte on.
-    pub(super) fn read(&self, key: &str, from: u64) -> Result<Incoming, Trouble> {
+    pub(super) fn read(&self, key: &str, from: u64) -> Result<Incoming, ClientError> {
         let url = format!("{}/v1/keys/{}?from={from}", self.0.url, escaped(key));
         let answer = self.0.answered(self.0.agent.get(url).call())?;
         let headers = answer.headers();
@@ -112,33 +113,33 @@ impl Client {
     }
 
     /// Deletes a value.
-    pub(super) fn delete(&self, key: &str) -> Result<(), Trouble> {
+    pub(super) fn delete(&self, key: &str) -> Result<(), ClientError> {
         self.0.delete(&format!("/v1/keys/{}", escaped(key)))
     }
 
     /// Has the node share a content, and get what is missing of it.
-    pub(super) fn share(&self, hash: Id) -> Result<Sharing, Trouble> {
+    pub(super) fn share(&self, hash: Id) -> Result<Sharing, ClientError> {
         self.0.parsed(self.0.answered(self.0.agent.put(format!("{}/v1/shared/{hash}", self.0.url)).send_empty())?)
     }
 
     /// What the node shares.
-    pub(super) fn shared(&self) -> Result<Vec<Sharing>, Trouble> {
+    pub(super) fn shared(&self) -> Result<Vec<Sharing>, ClientError> {
         self.0.json::<AllShared>("/v1/shared").map(|answer| answer.shared)
     }
 
     /// Has the node share a content no longer.
-    pub(super) fn unshare(&self, hash: Id) -> Result<(), Trouble> {
+    pub(super) fn unshare(&self, hash: Id) -> Result<(), ClientError> {
         self.0.delete(&format!("/v1/shared/{hash}"))
     }
 
     /// Has the node invite somebody.
-    pub(super) fn invite(&self, wanted: &Wanted) -> Result<Invited, Trouble> {
+    pub(super) fn invite(&self, wanted: &InvitationRequest) -> Result<Invited, ClientError> {
         self.0.parsed(self.0.tell("/v1/invitations", wanted)?)
     }
 
     /// Has the node let somebody in no more.
-    pub(super) fn revoke(&self, unwanted: &Unwanted) -> Result<(), Trouble> {
-        self.0.tell("/v1/revocations", unwanted).map(drop)
+    pub(super) fn revoke(&self, revocation: &Revocation) -> Result<(), ClientError> {
+        self.0.tell("/v1/revocations", revocation).map(drop)
     }
 }
 

@@ -1,4 +1,4 @@
-//! Files and folders to the ring and back. Whatever passes is hashed here too, so the node need not be trusted.
+//! Uploads and downloads files and folders. The client hashes all content itself, so it need not trust the node.
 
 use std::fs::{self, File, OpenOptions, Permissions};
 use std::io::{self, Read, Write};
@@ -12,7 +12,7 @@ use anyhow::{Context as _, anyhow};
 use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, Listing, Refused, list};
 use serde::Serialize;
 
-use super::client::{Client, Incoming, Trouble, Under};
+use super::client::{Client, ClientError, Incoming, Under};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::output;
 
@@ -79,7 +79,7 @@ impl<'a> Mover<'a> {
     }
 
     /// Puts a file, a folder or standard input (`-`).
-    pub(super) fn put(mut self, source: &Path, under: Under<'_>) -> Result<Moved, Trouble> {
+    pub(super) fn put(mut self, source: &Path, under: Under<'_>) -> Result<Moved, ClientError> {
         let written = if source == Path::new("-") {
             self.moved.files = 1;
             self.send(under, Kind::File, io::stdin().lock())?
@@ -92,32 +92,32 @@ impl<'a> Mover<'a> {
     }
 
     /// Puts bytes of this program under a key.
-    pub(super) fn put_bytes(mut self, bytes: &[u8], key: &str) -> Result<Moved, Trouble> {
+    pub(super) fn put_bytes(mut self, bytes: &[u8], key: &str) -> Result<Moved, ClientError> {
         let written = self.send(Under::Key(key), Kind::File, bytes)?;
         self.moved.key = key.into();
         Ok(self.end(written.hash))
     }
 
     /// Gets what is under a key to this place.
-    pub(super) fn get(mut self, key: &str, target: &Path) -> Result<Moved, Trouble> {
+    pub(super) fn get(mut self, key: &str, target: &Path) -> Result<Moved, ClientError> {
         self.moved.key = key.to_string();
         let hash = self.get_path(key, hash_in(key), target, 0)?;
         Ok(self.end(hash))
     }
 
     /// Gets the value under a key into a writer.
-    pub(super) fn get_into(mut self, key: &str, out: &mut dyn Write) -> Result<Moved, Trouble> {
+    pub(super) fn get_into(mut self, key: &str, out: &mut dyn Write) -> Result<Moved, ClientError> {
         self.moved.key = key.to_string();
         let incoming = self.client.read(key, 0)?;
         if incoming.kind == Kind::Directory {
-            return Err(Trouble::Here(anyhow!("{key} is a folder; say where it shall go, with --output FOLDER")));
+            return Err(ClientError::Here(anyhow!("{key} is a folder; say where it shall go, with --output FOLDER")));
         }
         (self.total, self.moved.files) = (incoming.length, 1);
         let (hash, length) = (incoming.hash, incoming.length);
         let mut builder = Builder::new(Kind::File);
         self.pour(incoming, out, &mut builder)?;
         if builder.length() < length {
-            return Err(Trouble::Wrong(format!("{key} broke off after {} of {length} bytes", builder.length())));
+            return Err(ClientError::Wrong(format!("{key} broke off after {} of {length} bytes", builder.length())));
         }
         let expected = hash_in(key).unwrap_or(hash);
         verify(key, expected, builder)?;
@@ -131,7 +131,7 @@ impl<'a> Mover<'a> {
         self.moved
     }
 
-    fn put_path(&mut self, source: &Path, under: Under<'_>) -> Result<Written, Trouble> {
+    fn put_path(&mut self, source: &Path, under: Under<'_>) -> Result<Written, ClientError> {
         if !source.is_dir() {
             self.moved.files += 1;
             let file = File::open(source).with_context(|| format!("cannot read {}", source.display()))?;
@@ -155,7 +155,7 @@ impl<'a> Mover<'a> {
     }
 
     /// Sends a value, and sees that the node has understood it.
-    fn send(&mut self, under: Under<'_>, kind: Kind, value: impl Read) -> Result<Written, Trouble> {
+    fn send(&mut self, under: Under<'_>, kind: Kind, value: impl Read) -> Result<Written, ClientError> {
         let Self { client, bar, total, moved, .. } = self;
         let mut count = |more| {
             moved.bytes += more;
@@ -169,14 +169,14 @@ impl<'a> Mover<'a> {
         Ok(written)
     }
 
-    fn get_path(&mut self, key: &str, hash: Option<Id>, target: &Path, depth: usize) -> Result<Id, Trouble> {
+    fn get_path(&mut self, key: &str, hash: Option<Id>, target: &Path, depth: usize) -> Result<Id, ClientError> {
         let part = part_of(target);
         let from = fs::metadata(&part).map_or(0, |about| about.len());
         let incoming = self.client.read(key, from)?;
         let hash = hash.unwrap_or(incoming.hash);
         match incoming.kind {
             Kind::Directory if depth >= DEPTH_MAX => {
-                return Err(Trouble::Wrong(format!("{key} has folders in folders, deeper than {DEPTH_MAX}")));
+                return Err(ClientError::Wrong(format!("{key} has folders in folders, deeper than {DEPTH_MAX}")));
             }
             Kind::Directory => self.get_folder(key, hash, target, depth)?,
             Kind::File => self.get_file(key, hash, incoming, (target, &part))?,
@@ -191,9 +191,9 @@ impl<'a> Mover<'a> {
         hash: Id,
         mut incoming: Incoming,
         (target, part): (&Path, &Path),
-    ) -> Result<(), Trouble> {
+    ) -> Result<(), ClientError> {
         let failed =
-            |error| Trouble::Here(anyhow::Error::new(error).context(format!("cannot write {}", part.display())));
+            |error| ClientError::Here(anyhow::Error::new(error).context(format!("cannot write {}", part.display())));
         let mut file = OpenOptions::new().read(true).append(true).create(true).open(part).map_err(failed)?;
         let mut builder = Builder::new(Kind::File);
         io::copy(&mut file, &mut Sink(&mut builder)).map_err(failed)?;
@@ -216,14 +216,14 @@ impl<'a> Mover<'a> {
                 (builder, began_with) = (Builder::new(Kind::File), 0);
             } else if nth >= TRIES {
                 let why = format!("{key} broke off after {} of {whole} bytes; get it again to go on", builder.length());
-                return Err(Trouble::Wrong(why));
+                return Err(ClientError::Wrong(why));
             }
             incoming = self.client.read(key, builder.length())?;
         }
         fs::rename(part, target).map_err(failed)
     }
 
-    fn get_folder(&mut self, key: &str, hash: Id, target: &Path, depth: usize) -> Result<(), Trouble> {
+    fn get_folder(&mut self, key: &str, hash: Id, target: &Path, depth: usize) -> Result<(), ClientError> {
         let entries = entries(self.client, key, hash)?;
         fs::create_dir_all(target).with_context(|| format!("cannot make the folder {}", target.display()))?;
         for Entry { name, kind, length, root } in entries {
@@ -242,7 +242,7 @@ impl<'a> Mover<'a> {
     }
 
     /// Writes what comes until it ends or breaks off.
-    fn pour(&mut self, incoming: Incoming, out: &mut dyn Write, builder: &mut Builder) -> Result<(), Trouble> {
+    fn pour(&mut self, incoming: Incoming, out: &mut dyn Write, builder: &mut Builder) -> Result<(), ClientError> {
         let (mut reader, mut buffer) = (incoming.reader(), vec![0; CHUNK]);
         while let Ok(read @ 1..) = reader.read(&mut buffer) {
             out.write_all(&buffer[..read]).context("cannot write")?;
@@ -255,8 +255,8 @@ impl<'a> Mover<'a> {
 }
 
 /// The entries of a folder on the ring, verified.
-pub(super) fn entries(client: &Client, key: &str, hash: Id) -> Result<Vec<Entry>, Trouble> {
-    let wrong = |error: Refused| Trouble::Wrong(format!("{key}: {error}"));
+pub(super) fn entries(client: &Client, key: &str, hash: Id) -> Result<Vec<Entry>, ClientError> {
+    let wrong = |error: Refused| ClientError::Wrong(format!("{key}: {error}"));
     let (mut listing, mut builder, mut entries) = (Listing::default(), Builder::new(Kind::Directory), Vec::new());
     let (mut reader, mut buffer) = (client.read(key, 0)?.reader(), vec![0; CHUNK]);
     while let Ok(read @ 1..) = reader.read(&mut buffer) {
@@ -269,12 +269,12 @@ pub(super) fn entries(client: &Client, key: &str, hash: Id) -> Result<Vec<Entry>
 }
 
 /// Is what was hashed what this hash stands for?
-fn verify(what: &str, expected: Id, builder: Builder) -> Result<(), Trouble> {
+fn verify(what: &str, expected: Id, builder: Builder) -> Result<(), ClientError> {
     let hash = builder.finish().0;
     if hash == expected {
         return Ok(());
     }
-    Err(Trouble::Wrong(format!("{what} is not what was asked for: its hash is {hash}, and should be {expected}")))
+    Err(ClientError::Wrong(format!("{what} is not what was asked for: its hash is {hash}, and should be {expected}")))
 }
 
 /// Hashes what is written.

@@ -1,4 +1,4 @@
-//! What a node shares with whoever wants it, and gets from others who do.
+//! Subcommands that share content and download it from other nodes.
 
 use std::thread;
 use std::time::{Duration, Instant};
@@ -7,7 +7,7 @@ use crate::ring::{Id, Sharing};
 use serde_json::json;
 
 use super::args::{AskArgs, ShareArgs, UnshareArgs};
-use super::client::{Client, Trouble, Under};
+use super::client::{Client, ClientError, Under};
 use super::files::Mover;
 use super::one::summary;
 use rumormill_cli::bar::Bar;
@@ -26,7 +26,7 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 pub(super) fn share(args: &ShareArgs) -> CommandResult {
     let client = Client::find(args.ask.server.as_deref())?;
     let moved = Mover::new(&client).put(&args.file, Under::Here)?;
-    client.share(moved.hash.parse().map_err(|_| Trouble::Wrong("the node answers no hash".into()))?)?;
+    client.share(moved.hash.parse().map_err(|_| ClientError::Wrong("the node answers no hash".into()))?)?;
     if args.ask.json.json {
         output::json(&moved);
     } else {
@@ -65,19 +65,19 @@ pub(super) fn is_coming(shared: &[Sharing], hash: Id) -> bool {
 }
 
 /// Has the node get a content from those who share it, and waits until all of it is there.
-pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), Trouble> {
+pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), ClientError> {
     let (bar, mut last) = (Bar::new(), (Instant::now(), 0));
     client.share(hash)?;
     loop {
         thread::sleep(LOOK_EVERY);
         let shared = client.shared()?.into_iter().find(|shared| shared.hash == hash);
-        let Some(now) = shared else { return Err(Trouble::Missing(format!("the node shares {hash} no longer"))) };
+        let Some(now) = shared else { return Err(ClientError::Missing(format!("the node shares {hash} no longer"))) };
         if now.is_complete {
             bar.clear();
             return Ok(());
         }
         if let Some(why) = now.trouble {
-            return Err(Trouble::Wrong(format!("{hash}: {why}")));
+            return Err(ClientError::Wrong(format!("{hash}: {why}")));
         }
         bar.set(now.here, now.bytes.max(now.here), || state(&now));
         if now.here > last.1 {
@@ -87,10 +87,10 @@ pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), Trouble> {
         if last.0.elapsed() > if is_known { NOTHING_WITHIN } else { NOBODY_WITHIN } {
             if is_known {
                 let why = format!("{hash}: nothing more comes from those who share it; get it again to go on");
-                return Err(Trouble::Wrong(why));
+                return Err(ClientError::Wrong(why));
             }
             client.unshare(hash)?;
-            return Err(Trouble::Missing(format!("nothing is under {hash}, and nobody who answers shares it")));
+            return Err(ClientError::Missing(format!("nothing is under {hash}, and nobody who answers shares it")));
         }
     }
 }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::roll::Rules;
+use rumormill_core::membership::Rules;
 
 /// Where nodes find the tracker: `BOOTSTRAP_PORT`.
 pub const PORT: u16 = 61_223;

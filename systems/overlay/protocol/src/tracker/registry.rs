@@ -23,7 +23,7 @@ pub struct Announced {
 }
 
 /// A node of the overlay.
-pub type Member = roll::Member<Announced>;
+pub type Member = membership::Member<Announced>;
 
 /// What becomes of a line: what is said to whoever sent it, and whether that is all.
 #[derive(Clone, Debug, PartialEq, Eq)]

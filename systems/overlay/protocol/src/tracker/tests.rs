@@ -118,11 +118,11 @@ fn a_crash_that_two_report_is_gone_within_150_seconds() {
 fn reports_remove_nobody_and_silence_does() {
     let mut tracker = registered(6);
     tracker.hear("RMV@10.0.0.2:7000@10.0.0.3:7000", "10.0.0.3", at(10));
-    assert_eq!(tracker.members()[&node(2)].standing, Standing::Suspect);
+    assert_eq!(tracker.members()[&node(2)].standing, MemberState::Suspect);
     sweep(&mut tracker, 50, |_| false);
     assert!(tracker.members().contains_key(&node(2)));
     announce(&mut tracker, 2, 60);
-    assert_eq!(tracker.members()[&node(2)].standing, Standing::Alive);
+    assert_eq!(tracker.members()[&node(2)].standing, MemberState::Alive);
     assert_eq!(
         told(&tracker.members()[&node(2)].events),
         [(0, Event::Register), (10, Event::Remove), (59, Event::ProbeFail), (60, Event::Update)]

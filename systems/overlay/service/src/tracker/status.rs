@@ -1,4 +1,4 @@
-//! What people and programs see of a tracker: a page, JSON, and numbers for Prometheus.
+//! The tracker's status over HTTP: a page, JSON, and Prometheus metrics.
 
 use std::sync::Arc;
 
@@ -11,13 +11,14 @@ use axum::{Json, Router, middleware};
 use prometheus::core::Collector as _;
 use prometheus::{IntGauge, TEXT_FORMAT, TextEncoder};
 use rumormill_core::Instant;
-use rumormill_overlay_protocol::tracker::{Event, EventRecord, Link, Node, Standing};
+use rumormill_overlay_protocol::tracker::{Event, EventRecord, Link, MemberState, Node};
 use serde::Serialize;
 use tokio::net::TcpListener;
 
 use super::Shared;
+use rumormill_service::connections;
+use rumormill_service::middleware::same_site;
 use rumormill_service::problem::Problem;
-use rumormill_service::{connections, middleware as guard};
 
 /// The page: it asks for [`Overlay`] again and again.
 const PAGE: &str = include_str!("page.html");
@@ -34,19 +35,19 @@ struct Overlay {
     /// Their links.
     links: Vec<Cost>,
     /// Who has gone of late, how many seconds ago, and what happened to it.
-    gone: Vec<(Node, f64, Vec<Told>)>,
+    gone: Vec<(Node, f64, Vec<RecentEvent>)>,
     /// Who is silent for longer, in seconds, is suspected to be gone.
     silence_s: f64,
 }
 
-/// How many seconds ago something happened to a node, what, and who reported it, if that was another one.
-type Told = (f64, Event, Option<String>);
+/// An event's age in seconds, the event, and the node that reported it, if that was another node.
+type RecentEvent = (f64, Event, Option<String>);
 
 /// A node of the overlay.
 #[derive(Debug, Serialize)]
 struct Member {
     node: Node,
-    standing: Standing,
+    standing: MemberState,
     /// Seconds since its last sign of life.
     silent_s: f64,
     /// How often it has registered.
@@ -54,7 +55,7 @@ struct Member {
     /// Who reports that it is gone.
     reporters: Vec<String>,
     /// What happened to it, the last things.
-    events: Vec<Told>,
+    events: Vec<RecentEvent>,
 }
 
 /// A link, and what it costs in milliseconds.
@@ -73,7 +74,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
         .route("/metrics", get(metrics))
         .fallback(async || Problem::not_found("there is nothing at this address; see /, /v1/overlay and /metrics"))
         .method_not_allowed_fallback(async || Problem::method())
-        .layer(middleware::from_fn(guard::same_site))
+        .layer(middleware::from_fn(same_site))
         .with_state(shared);
     connections::serve(listener, router, connections::USUAL).await;
 }
@@ -110,7 +111,7 @@ async fn overlay(State(shared): State<Arc<Shared>>) -> Json<Overlay> {
 async fn metrics(State(shared): State<Arc<Shared>>) -> Result<impl IntoResponse, Problem> {
     let both = shared.lock();
     let tracker = &both.0;
-    let suspects = tracker.members().values().filter(|member| member.standing == Standing::Suspect).count();
+    let suspects = tracker.members().values().filter(|member| member.standing == MemberState::Suspect).count();
     let numbers = [
         ("nodes", "Nodes of the overlay", tracker.members().len()),
         ("suspects", "Nodes that may be gone", suspects),

@@ -1,8 +1,8 @@
-//! A tracker and nodes that speak to it by hand.
+//! Tests of a tracker against scripted nodes.
 
 use std::time::Duration;
 
-use rumormill_overlay_protocol::tracker::Standing;
+use rumormill_overlay_protocol::tracker::MemberState;
 use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::net::TcpStream;
 use tokio::time::timeout;
@@ -104,7 +104,7 @@ async fn who_answers_a_probe_stays_and_who_is_silent_goes() {
         if known["gone"][0][0] == "127.0.0.1:1" {
             assert_eq!(known["nodes"][0]["node"], format!("127.0.0.1:{lives}"));
             assert_eq!(known["nodes"].as_array().unwrap().len(), 1);
-            assert!(serde_json::from_value::<Standing>(known["nodes"][0]["standing"].clone()).is_ok());
+            assert!(serde_json::from_value::<MemberState>(known["nodes"][0]["standing"].clone()).is_ok());
             return;
         }
     }

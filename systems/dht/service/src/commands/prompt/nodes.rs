@@ -1,4 +1,4 @@
-//! The nodes of a prompt: processes of this program, which end with it.
+//! The prompt's nodes: child processes that exit with it.
 
 use std::io::{BufRead as _, BufReader, Read as _};
 use std::os::unix::process::CommandExt as _;
@@ -14,7 +14,7 @@ use rustix::process::{Pid, Signal, kill_process};
 use serde::Deserialize;
 use tempfile::TempDir;
 
-use crate::commands::client::{Client, Trouble};
+use crate::commands::client::{Client, ClientError};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::temp_dir;
 
@@ -193,7 +193,7 @@ impl Nodes {
     }
 
     /// Ends all of them. When others are on their ring, these get what lies here.
-    pub(super) fn close(mut self) -> Result<(), Trouble> {
+    pub(super) fn close(mut self) -> Result<(), ClientError> {
         let Some(client) = self.first().cloned() else { return Ok(()) };
         let peers = client.peers()?;
         let is_ours = |contact: Contact| self.running.iter().any(|node| node.contact.key == contact.key);

@@ -1,4 +1,4 @@
-//! Invitations and their end; and what another machine must show on a closed ring.
+//! HTTP handlers for invitations and revocations, and the auth middleware for other machines on a closed ring.
 
 use std::time::Duration;
 
@@ -11,61 +11,83 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use rumormill_net::{PeerKey, Right};
 use serde::{Deserialize, Serialize};
+use utoipa::ToSchema;
+use utoipa::openapi::ObjectBuilder;
 
-use super::Served;
+use super::ApiState;
+use super::errors::{NotInvited, NotRevoked, Unavailable};
 use crate::ring::{Invitation, Node};
 use rumormill_service::problem::Problem;
 
-/// What an invitation is to allow: `POST /v1/invitations`.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A request for an invitation: `POST /v1/invitations`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Wanted {
-    /// What the guest may do.
+pub struct InvitationRequest {
+    /// The permission to grant.
+    #[schema(schema_with = right_schema)]
     pub right: Right,
-    /// For how many seconds from now on.
+    /// How many seconds the invitation is valid.
     pub seconds: u64,
 }
 
-/// An invitation.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// An invitation. Anyone who has it can use it.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Invited {
-    /// The text that lets whoever has it in.
+    /// The text for `rumormill ring node --join`, or for use as a bearer token.
     pub invitation: String,
-    /// Its own key, to take it back by.
+    /// The key by which to revoke the invitation.
+    #[schema(pattern = "^[0-9a-f]{64}$")]
     pub key: String,
 }
 
-/// Who is not wanted any more: `POST /v1/revocations`.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// A revocation: `POST /v1/revocations`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 #[serde(deny_unknown_fields)]
-pub struct Unwanted {
-    /// The key of a node, or of an invitation.
+pub struct Revocation {
+    /// The key of a node, or of an invitation and so of every node that joined with it.
+    #[schema(pattern = "^[0-9a-f]{64}$")]
     pub key: String,
 }
 
-/// `POST /v1/invitations`.
+fn right_schema() -> ObjectBuilder {
+    let description = "write includes read, and allows a node to store values; admin also allows inviting others.";
+    rumormill_service::openapi::one_of(&["read", "write", "admin"]).description(Some(description))
+}
+
+/// Create an invitation.
+#[utoipa::path(
+    post, path = "/v1/invitations", tag = "access", request_body = InvitationRequest,
+    responses((status = 200, description = "The invitation.", body = Invited), NotInvited),
+)]
 pub(super) async fn invite(
-    State(Served { node, .. }): State<Served>,
-    wanted: Result<Json<Wanted>, JsonRejection>,
+    State(ApiState { node, .. }): State<ApiState>,
+    wanted: Result<Json<InvitationRequest>, JsonRejection>,
 ) -> Result<Json<Invited>, Problem> {
-    let Json(Wanted { right, seconds }) = wanted.map_err(|error| Problem::bad("body", error.body_text()))?;
+    let Json(InvitationRequest { right, seconds }) = wanted.map_err(|error| Problem::bad("body", error.body_text()))?;
     let invitation = node.invite(right, Duration::from_secs(seconds))?;
     Ok(Json(Invited { invitation: invitation.to_string(), key: invitation.right.key().to_string() }))
 }
 
-/// `POST /v1/revocations`.
+/// Revoke an invitation or a node.
+#[utoipa::path(
+    post, path = "/v1/revocations", tag = "access", request_body = Revocation,
+    responses(
+        (status = 204, description = "Other nodes learn of it within about ten seconds."),
+        NotRevoked, Unavailable,
+    ),
+)]
 pub(super) async fn revoke(
-    State(Served { node, .. }): State<Served>,
-    unwanted: Result<Json<Unwanted>, JsonRejection>,
+    State(ApiState { node, .. }): State<ApiState>,
+    revocation: Result<Json<Revocation>, JsonRejection>,
 ) -> Result<StatusCode, Problem> {
-    let Json(Unwanted { key }) = unwanted.map_err(|error| Problem::bad("body", error.body_text()))?;
+    let Json(Revocation { key }) = revocation.map_err(|error| Problem::bad("body", error.body_text()))?;
     let key: PeerKey = key.parse().map_err(|error: rumormill_net::KeyError| Problem::bad("key", error.to_string()))?;
     node.revoke(key).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Whoever comes from another machine to a closed ring shows an invitation, as a bearer token (RFC 6750).
-pub(super) async fn ask(State(Served { node, .. }): State<Served>, request: Request, next: Next) -> Response {
+/// Auth middleware: on a closed ring, a client on another machine must send an invitation as a bearer token (RFC 6750).
+pub(super) async fn authorize(State(ApiState { node, .. }): State<ApiState>, request: Request, next: Next) -> Response {
     let needs = match *request.method() {
         Method::GET | Method::HEAD => Right::Read,
         _ if matches!(request.uri().path(), "/v1/invitations" | "/v1/revocations") => Right::Admin,
@@ -84,7 +106,7 @@ pub(super) async fn ask(State(Served { node, .. }): State<Served>, request: Requ
 }
 
 fn check(node: &Node, invitation: &Invitation, needs: Right) -> Result<(), String> {
-    let Some(gate) = node.gate() else { return Ok(()) };
+    let Some(admission) = node.admission() else { return Ok(()) };
     let (pass, key) = (invitation.right.chain(), invitation.right.key());
-    gate.check(pass, &key, needs).map(drop).map_err(|error| error.to_string())
+    admission.check(pass, &key, needs).map(drop).map_err(|error| error.to_string())
 }

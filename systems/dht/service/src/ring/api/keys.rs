@@ -1,4 +1,4 @@
-//! Values under keys: bytes in, bytes out, as they come. The node cuts long ones into blocks and puts them together.
+//! HTTP handlers that stream values as raw bytes. The node splits long values into blocks and reassembles them.
 
 use std::io;
 
@@ -15,9 +15,11 @@ use rumormill_dht_protocol::dht::{Content, VALUE_MAX, Value};
 use rumormill_dht_protocol::ring::Id;
 use serde::{Deserialize, Serialize};
 use tokio::time::timeout;
+use utoipa::{IntoParams, ToSchema};
 
-use super::Served;
+use super::ApiState;
 use super::about::digits;
+use super::errors::{Absent, BadRead, BadUpload, Unavailable};
 use crate::ring::{Node, Reading, Stored, key_of};
 use rumormill_service::BODY_WITHIN;
 use rumormill_service::problem::Problem;
@@ -31,20 +33,35 @@ pub const KIND: &str = "rumormill-kind";
 /// The header with the number of values that stand beside each other, written by some who did not know of each other's.
 const VALUES: &str = "rumormill-values";
 
-/// What was written.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+/// Describes the path parameter `key`.
+pub(super) const KEY_PARAMETER: &str =
+    "A name, or 64 hexadecimal digits: an identifier on the ring, or a value's hash.";
+
+/// Describes the path parameter `name`.
+const NAME_PARAMETER: &str =
+    "The key is derived from this name and the node's public key, so a reader knows who wrote the value.";
+
+/// Raw bytes.
+#[derive(ToSchema)]
+#[schema(value_type = String, format = Binary)]
+pub(super) struct Binary(());
+
+/// The result of a write.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
 pub struct Written {
-    /// The key's place on the circle.
+    /// The key's identifier on the ring.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub key: Id,
     /// The hash that verifies the value.
     #[serde(with = "digits")]
+    #[schema(value_type = String, pattern = "^[0-9a-f]{64}$")]
     pub hash: Id,
-    /// Its length.
+    /// The value's length.
     pub bytes: u64,
-    /// Pieces in which it is kept.
+    /// The number of blocks in which it is stored.
     pub pieces: u64,
-    /// How many of them were there already.
+    /// How many of those blocks were already stored.
     pub found: u64,
 }
 
@@ -56,40 +73,61 @@ impl Written {
     }
 }
 
-/// Which value is wanted, and from where on.
-#[derive(Debug, Default, Deserialize)]
+/// Selects a value, and the offset to read from.
+#[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default)]
+#[into_params(parameter_in = Query)]
 pub(super) struct Part {
+    /// Skip this many bytes.
+    #[param(default = 0)]
     from: u64,
+    /// Which of several concurrently written values to read, from 0.
+    #[param(default = 0)]
     nth: usize,
 }
 
-/// What a value is.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize)]
+/// The type of a value: `file` by default. A directory is a list of names and hashes.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Deserialize, ToSchema)]
 #[serde(rename_all = "lowercase")]
-enum Sort {
+enum ValueKind {
     #[default]
     File,
     Directory,
 }
 
-/// What is said of a value that comes.
-#[derive(Debug, Default, Deserialize)]
+/// The query parameters of an upload.
+#[derive(Debug, Default, Deserialize, IntoParams)]
 #[serde(default)]
-pub(super) struct Nature {
-    kind: Sort,
+#[into_params(parameter_in = Query)]
+pub(super) struct UploadOptions {
+    #[param(inline)]
+    kind: ValueKind,
 }
 
-impl Nature {
+impl UploadOptions {
     /// What the bytes are.
     pub(super) fn kind(&self) -> Kind {
-        if self.kind == Sort::Directory { Kind::Directory } else { Kind::File }
+        if self.kind == ValueKind::Directory { Kind::Directory } else { Kind::File }
     }
 }
 
-/// `GET /v1/keys/{key}`.
+/// Read a value.
+///
+/// A long value is streamed as it is assembled. If a block is unavailable, the body ends short of its Content-Length;
+/// resume with `from`.
+#[utoipa::path(
+    get, path = "/v1/keys/{key}", tag = "keys", params(("key" = String, Path, description = KEY_PARAMETER), Part),
+    responses(
+        (status = 200, description = "The value.", body = Binary, content_type = "application/octet-stream", headers(
+            ("rumormill-hash" = String, description = "The hash that verifies the whole value: 64 hexadecimal digits."),
+            ("rumormill-kind" = String, description = "`file` or `directory`."),
+            ("rumormill-values" = u64, description = "The number of values; more than 1 after concurrent writes."),
+        )),
+        Absent, BadRead, Unavailable,
+    ),
+)]
 pub(super) async fn read(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
     part: Result<Address<Part>, QueryRejection>,
 ) -> Result<Response, Problem> {
@@ -147,47 +185,84 @@ fn blocks(reading: Reading) -> impl Stream<Item = io::Result<Bytes>> + Send {
     })
 }
 
-/// `PUT /v1/keys/{key}`.
+/// Write a value, replacing any earlier one.
+#[utoipa::path(
+    put, path = "/v1/keys/{key}", tag = "keys",
+    params(("key" = String, Path, description = KEY_PARAMETER), UploadOptions),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses(
+        (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
+        BadUpload, Unavailable,
+    ),
+)]
 pub(super) async fn write(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
-    nature: Result<Address<Nature>, QueryRejection>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Key(key_of(&name)), nature, body).await
+    keep(&node, Under::Key(key_of(&name)), options, body).await
 }
 
-/// `PUT /v1/own/{name}`: as a write, where only this node can.
+/// Write a signed value, under a key that only this node can write.
+#[utoipa::path(
+    put, path = "/v1/own/{name}", tag = "keys",
+    params(("name" = String, Path, description = NAME_PARAMETER), UploadOptions),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses(
+        (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
+        BadUpload, Unavailable,
+    ),
+)]
 pub(super) async fn sign(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
-    nature: Result<Address<Nature>, QueryRejection>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Name(Id::of(name.as_bytes())), nature, body).await
+    keep(&node, Under::Name(Id::of(name.as_bytes())), options, body).await
 }
 
-/// `DELETE /v1/own/{name}`.
+/// Delete a signed value.
+#[utoipa::path(
+    delete, path = "/v1/own/{name}", tag = "keys", params(("name" = String, Path, description = NAME_PARAMETER)),
+    responses((status = 204, description = "Deleted."), Unavailable),
+)]
 pub(super) async fn unsign(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
     node.sign(Id::of(name.as_bytes()), None).await?;
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// `POST /v1/keys`: as a write, under the value's own hash.
+/// Write a value under its own hash.
+#[utoipa::path(
+    post, path = "/v1/keys", tag = "keys",
+    params(UploadOptions),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses(
+        (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
+        BadUpload, Unavailable,
+    ),
+)]
 pub(super) async fn add(
-    State(Served { node, .. }): State<Served>,
-    nature: Result<Address<Nature>, QueryRejection>,
+    State(ApiState { node, .. }): State<ApiState>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Hash, nature, body).await
+    keep(&node, Under::Hash, options, body).await
 }
 
-/// `DELETE /v1/keys/{key}`. Blocks of a long value stay: others may count on them.
+/// Delete a value.
+///
+/// The blocks of a long value remain, because other values may share them.
+#[utoipa::path(
+    delete, path = "/v1/keys/{key}", tag = "keys", params(("key" = String, Path, description = KEY_PARAMETER)),
+    responses((status = 204, description = "Deleted."), Absent, Unavailable),
+)]
 pub(super) async fn delete(
-    State(Served { node, .. }): State<Served>,
+    State(ApiState { node, .. }): State<ApiState>,
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
     match node.get(key_of(&name)).await? {
@@ -211,10 +286,10 @@ enum Under {
 async fn keep(
     node: &Node,
     under: Under,
-    nature: Result<Address<Nature>, QueryRejection>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    let Address(nature) = nature.map_err(|error| Problem::address(&error))?;
+    let Address(options) = options.map_err(|error| Problem::address(&error))?;
     let mut body = body.into_data_stream();
     let mut first = Vec::new();
     while first.len() <= VALUE_MAX
@@ -222,11 +297,11 @@ async fn keep(
     {
         first.extend_from_slice(&bytes);
     }
-    let (value, stored) = if first.len() <= VALUE_MAX && nature.kind() == Kind::File {
+    let (value, stored) = if first.len() <= VALUE_MAX && options.kind() == Kind::File {
         let stored = Stored { root: root_of(&first), length: first.len() as u64, blocks: 1, found: 0 };
         (Value::Bytes(first.into()), stored)
     } else {
-        let mut writing = node.writing(nature.kind());
+        let mut writing = node.writing(options.kind());
         writing.push(&first).await?;
         while let Some(bytes) = next(&mut body).await? {
             writing.push(&bytes).await?;

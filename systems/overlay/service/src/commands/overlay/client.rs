@@ -1,4 +1,4 @@
-//! A node of the overlay, spoken to over HTTP.
+//! An HTTP client for an overlay node.
 
 use std::net::SocketAddr;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use crate::overlay::{About, Forward, Reasons};
 
 use rumormill_cli::Failure;
 use rumormill_cli::client::escaped;
-use rumormill_cli::client::{Server, Trouble};
+use rumormill_cli::client::{ClientError, Server};
 
 /// Where nodes listen that are told nothing else: the first port that is free, and the one above it.
 pub(super) const PORTS: std::ops::Range<u16> = 7400..7464;
@@ -31,22 +31,22 @@ impl Client {
     }
 
     /// The node, and all that it knows.
-    pub(super) fn about(&self) -> Result<About, Trouble> {
+    pub(super) fn about(&self) -> Result<About, ClientError> {
         self.0.json("/v1/overlay")
     }
 
     /// Why a node has its links.
-    pub(super) fn explain(&self, node: &str) -> Result<Reasons, Trouble> {
+    pub(super) fn explain(&self, node: &str) -> Result<Reasons, ClientError> {
         self.0.json(&format!("/v1/explain/{}", escaped(node)))
     }
 
     /// Has a port lead to another node.
-    pub(super) fn forward(&self, wanted: &Forward) -> Result<Forward, Trouble> {
+    pub(super) fn forward(&self, wanted: &Forward) -> Result<Forward, ClientError> {
         self.0.parsed(self.0.tell("/v1/forwards", wanted)?)
     }
 
     /// Closes such a port.
-    pub(super) fn unforward(&self, listen: SocketAddr) -> Result<(), Trouble> {
+    pub(super) fn unforward(&self, listen: SocketAddr) -> Result<(), ClientError> {
         self.0.delete(&format!("/v1/forwards/{listen}"))
     }
 }

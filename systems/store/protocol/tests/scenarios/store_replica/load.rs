@@ -6,8 +6,8 @@ use std::time::Duration;
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 use rumormill_core::{Instant, PeerId, Seat};
 use rumormill_store_protocol::{
-    Ack, Application, Call, CallId, Calls, Changed, Config, HlcTimestamp, Message, Op, Order, PartError, Request,
-    SessionId, Store, Timestamp,
+    Ack, Application, Call, CallId, Calls, Changed, Config, HlcTimestamp, Message, Op, Order, PartError, SessionId,
+    Store, Timestamp,
 };
 use serde::Serialize;
 

@@ -1,0 +1,132 @@
+//! The request channel from HTTP handlers, which may run on any thread, to the single-threaded pending-request table.
+
+use std::rc::Rc;
+use std::sync::Arc;
+use std::time::Duration;
+
+use rumormill_core::PeerId;
+use rumormill_store_protocol::apps::Bundle;
+use rumormill_store_protocol::apps::bundle::{Query as BundleQuery, Update as BundleUpdate};
+use rumormill_store_protocol::{AdminCommand, Op, Refusal, Slot, Status};
+use serde::Serialize;
+use tokio::sync::{mpsc, oneshot};
+use tokio::task::spawn_local;
+use utoipa::ToSchema;
+
+use crate::pending::{self, Answer, CallOptions, PendingCalls, Waiter};
+
+/// The capacity of the channel; handlers wait when it is full.
+const MAX_QUEUED: usize = 4_096;
+
+/// A request in the channel.
+enum Job {
+    /// A call.
+    Call { op: Box<Op<BundleUpdate, BundleQuery>>, options: Box<CallOptions>, answer: oneshot::Sender<Answer<Bundle>> },
+    /// An errand to a replica, by its number.
+    Errand { replica: u32, errand: AdminCommand, answer: oneshot::Sender<Option<ReplicaReport>> },
+}
+
+/// A replica's reply to an administrative request, with peer ids resolved to replica numbers.
+pub(super) struct ReplicaReport {
+    /// Was it done, or begun? Otherwise why not.
+    pub result: Result<(), Refusal>,
+    pub status: Status,
+    /// Its lines in timestamps, by the replica's number: how many it holds, how many it has executed.
+    pub lines: Vec<ClockEntry>,
+    pub primary: Option<u32>,
+    /// The members of the store, as it knows them.
+    pub members: Vec<u32>,
+}
+
+/// A vector-clock entry: how many updates of one stream a replica holds and has executed.
+#[derive(Clone, Serialize, ToSchema)]
+pub(super) struct ClockEntry {
+    /// The replica that originated the updates; null for forced updates, or for a peer that is not a replica.
+    pub replica: Option<u32>,
+    /// Whether this is the stream of forced and immediate updates.
+    pub forced: bool,
+    pub incarnation: u32,
+    pub held: u64,
+    pub executed: u64,
+}
+
+/// Sends requests from any thread to the pending-request table.
+#[derive(Clone)]
+pub(super) struct RequestChannel {
+    jobs: mpsc::Sender<Job>,
+    /// All replicas and spares: their numbers, in order, and who they are.
+    pub replicas: Arc<[(u32, PeerId)]>,
+    /// How long a change of the members may take.
+    pub timeout: Duration,
+}
+
+impl RequestChannel {
+    /// `replicas` are the numbers of all replicas and spares; `timeout` is that of a membership change.
+    pub fn open(pending: Rc<PendingCalls<Bundle>>, replicas: &[u32], timeout: Duration) -> Self {
+        let replicas = replicas.iter().filter_map(|&number| Some((number, pending.peer_of(number)?))).collect();
+        let (jobs, mut taken) = mpsc::channel::<Job>(MAX_QUEUED);
+        spawn_local(async move {
+            while let Some(job) = taken.recv().await {
+                match job {
+                    Job::Call { op, options, answer } => {
+                        let session = options.session;
+                        pending.ask(*op, *options, Waiter::Once(answer));
+                        // Each request is a session of its own: what it has seen travels in its token.
+                        pending.close(session);
+                    }
+                    Job::Errand { replica, errand, answer } => {
+                        let pending = Rc::clone(&pending);
+                        spawn_local(async move {
+                            let said = pending.manage(replica, errand).await;
+                            let _ = answer.send(said.map(|said| report(&pending, said)));
+                        });
+                    }
+                }
+            }
+        });
+        Self { jobs, replicas, timeout }
+    }
+
+    /// Who the replica or spare of this number is.
+    pub fn peer_of(&self, number: u32) -> Option<PeerId> {
+        self.replicas.iter().find(|(other, _)| *other == number).map(|&(_, peer)| peer)
+    }
+
+    /// The number of a replica or spare.
+    pub fn number_of(&self, peer: PeerId) -> Option<u32> {
+        self.replicas.iter().find(|(_, other)| *other == peer).map(|&(number, _)| number)
+    }
+
+    /// Sends a replica on an errand; `None` when it does not answer.
+    pub async fn manage(&self, replica: u32, errand: AdminCommand) -> Option<ReplicaReport> {
+        let (answer, answered) = oneshot::channel();
+        self.jobs.send(Job::Errand { replica, errand, answer }).await.ok()?;
+        answered.await.ok()?
+    }
+
+    /// Makes a call; `None` when the front end has stopped.
+    pub async fn ask(&self, op: Op<BundleUpdate, BundleQuery>, options: CallOptions) -> Option<Answer<Bundle>> {
+        let (answer, answered) = oneshot::channel();
+        let (op, options) = (Box::new(op), Box::new(options));
+        self.jobs.send(Job::Call { op, options, answer }).await.ok()?;
+        answered.await.ok()
+    }
+}
+
+fn report(
+    pending: &PendingCalls<Bundle>,
+    pending::AdminReply { result, status }: pending::AdminReply,
+) -> ReplicaReport {
+    let (held, executed) = (&status.replica_timestamp, &status.value_timestamp);
+    let lines = held.parts().map(|(slot, count)| ClockEntry {
+        replica: pending.number_of(slot.replica),
+        forced: slot == Slot::FORCED,
+        incarnation: slot.incarnation,
+        held: count,
+        executed: executed.get(slot),
+    });
+    let lines = lines.collect();
+    let primary = status.primary.and_then(|peer| pending.number_of(peer));
+    let members = status.members.iter().filter_map(|&peer| pending.number_of(peer)).collect();
+    ReplicaReport { result, lines, primary, members, status }
+}
