@@ -1,99 +1,145 @@
-//! Running other programs: their output goes through to the terminal and is read on the way.
+//! Runs other programs, forwards their output and measures their CPU time.
 
-use std::io::{BufRead, BufReader, Read, Write};
+use std::io::{BufRead, BufReader, Write};
 use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
+use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
-/// The profile in which tests are built; Cargo.toml says what it is.
+/// The profile in which tests are built; see Cargo.toml.
 pub const PROFILE: &str = "suite";
 
-/// The folder of the checkout.
+/// Runs its arguments with both output streams on standard output, then writes their CPU time to standard error.
+/// Steps run concurrently, so this process's own counter for its children cannot tell them apart.
+const TIMED: &str = r#""$@" 2>&1; status=$?; times >&2; exit $status"#;
+
+/// The root of the checkout.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).parent().unwrap_or(Path::new("."))
 }
 
-/// Where cargo puts what it builds.
+/// Cargo's target directory.
 pub fn target() -> PathBuf {
-    std::env::var_os("CARGO_TARGET_DIR").map_or_else(|| root().join("target"), PathBuf::from)
+    root().join(std::env::var_os("CARGO_TARGET_DIR").unwrap_or_else(|| "target".into()))
 }
 
-/// The cargo that runs this program, without what it told this program about itself: ring builds itself, and
-/// all that stands on it, again whenever one of these differs.
+/// The cargo that runs this program.
 pub fn cargo() -> Command {
-    let mut cargo = Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()));
-    for (name, _) in std::env::vars_os() {
-        if name.to_string_lossy().starts_with("CARGO_PKG_") || name == "CARGO_MANIFEST_DIR" {
-            cargo.env_remove(name);
-        }
-    }
-    cargo
+    Command::new(std::env::var_os("CARGO").unwrap_or_else(|| "cargo".into()))
 }
 
-/// The npm of the page's folder.
+/// npm, in the page's directory.
 pub fn npm() -> Command {
     let mut npm = Command::new("npm");
     npm.current_dir(root().join("ui"));
     npm
 }
 
-/// Runs a program to its end; an error when it fails.
-pub fn run(command: &mut Command) -> Result<()> {
-    announce(command);
-    let status = command.stdin(Stdio::null()).status().with_context(|| format!("cannot start {}", words(command)))?;
-    ensure!(status.success(), "{} ended with {status}", words(command));
-    Ok(())
+/// Finds a program on `PATH`.
+pub fn find(program: &str) -> Option<PathBuf> {
+    let path = std::env::var_os("PATH")?;
+    std::env::split_paths(&path).map(|folder| folder.join(program)).find(|file| file.is_file())
 }
 
-/// Runs a program to its end, passes its output through, and calls `line` with each line of its standard
-/// output. True when it succeeds.
-pub fn read(command: &mut Command, mut line: impl FnMut(&str)) -> Result<bool> {
-    announce(command);
-    let mut child = command
-        .stdin(Stdio::null())
-        .stdout(Stdio::piped())
-        .spawn()
-        .with_context(|| format!("cannot start {}", words(command)))?;
-    if let Some(output) = child.stdout.take() {
-        echo(output, &mut line);
+/// Runs the programs of one step.
+#[derive(Default)]
+pub struct Runner {
+    /// The output of a background step, held back so that it does not interleave with the compiler's.
+    /// With `None`, output is printed at once.
+    pub buffer: Option<String>,
+    /// User and system time of the programs so far, including the descendants that they waited for.
+    pub cpu: Duration,
+}
+
+impl Runner {
+    /// Prints or buffers one line.
+    pub fn print(&mut self, line: &str) {
+        match &mut self.buffer {
+            Some(buffer) => buffer.extend([line, "\n"]),
+            // A closed pipe must not abort the step and leave its programs running.
+            None => _ = writeln!(std::io::stdout(), "{line}"),
+        }
     }
-    let status = child.wait()?;
-    if !status.success() {
-        eprintln!("{} ended with {status}", words(command));
+
+    /// Runs a program to completion; its failure is an error.
+    pub fn run(&mut self, command: &mut Command) -> Result<()> {
+        ensure!(self.read(command, |_| {})?, "`{}` failed", display(command));
+        Ok(())
     }
-    Ok(status.success())
-}
 
-/// Passes what a program prints through to our standard output.
-fn echo(output: impl Read, line: &mut dyn FnMut(&str)) {
-    let mut output = BufReader::new(output);
-    let mut bytes = Vec::new();
-    // A program may print what is no UTF-8; it is passed on as it is.
-    while output.read_until(b'\n', &mut bytes).is_ok_and(|read| read > 0) {
-        let mut out = std::io::stdout().lock();
-        // Nobody may be reading us any more; the program must go on nevertheless.
-        let _ = out.write_all(&bytes).and_then(|()| out.flush());
-        line(String::from_utf8_lossy(&bytes).trim_end());
-        bytes.clear();
+    /// Runs a program to completion and calls `on_line` with each line of its output. Returns whether it succeeded.
+    pub fn read(&mut self, command: &mut Command, mut on_line: impl FnMut(&str)) -> Result<bool> {
+        self.print(&format!("$ {}", display(command)));
+        let mut child = timed(command).spawn().with_context(|| format!("cannot start `{}`", display(command)))?;
+        let output = BufReader::new(child.stdout.take().context("the output is not piped")?);
+        for bytes in output.split(b'\n').map_while(Result::ok) {
+            let line = String::from_utf8_lossy(&bytes);
+            self.print(&line);
+            on_line(&line);
+        }
+        let ended = child.wait_with_output()?;
+        self.cpu += cpu_time(&String::from_utf8_lossy(&ended.stderr));
+        Ok(ended.status.success())
     }
 }
 
-/// Is there a program of this name?
-pub fn exists(program: &str) -> bool {
-    std::env::var_os("PATH")
-        .is_some_and(|path| std::env::split_paths(&path).any(|folder| folder.join(program).is_file()))
+/// Wraps a command in [`TIMED`].
+fn timed(command: &Command) -> Command {
+    let mut shell = Command::new("sh");
+    shell.args(["-c", TIMED, "sh"]).arg(command.get_program()).args(command.get_args());
+    shell.current_dir(command.get_current_dir().unwrap_or(root()));
+    // Cargo sets these for xtask itself. If they were inherited, ring and all its dependents would be rebuilt.
+    for (name, _) in std::env::vars_os() {
+        if name.to_string_lossy().starts_with("CARGO_PKG_") || name == "CARGO_MANIFEST_DIR" {
+            shell.env_remove(name);
+        }
+    }
+    for (name, value) in command.get_envs() {
+        match value {
+            Some(value) => shell.env(name, value),
+            None => shell.env_remove(name),
+        };
+    }
+    shell.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
+    shell
 }
 
-fn announce(command: &Command) {
-    eprintln!("$ {}", words(command));
+/// Adds up the output of the shell's `times`, which consists of words such as `1m2.5s`.
+fn cpu_time(times: &str) -> Duration {
+    let parse = |word: &str| {
+        let (minutes, seconds) = word.strip_suffix('s')?.split_once('m')?;
+        let seconds = 60.0 * minutes.parse::<f64>().ok()? + seconds.replace(',', ".").parse::<f64>().ok()?;
+        Duration::try_from_secs_f64(seconds).ok()
+    };
+    times.split_whitespace().filter_map(parse).sum()
 }
 
-fn words(command: &Command) -> String {
+fn display(command: &Command) -> String {
     let program = Path::new(command.get_program()).file_name().unwrap_or_default();
-    std::iter::once(program)
-        .chain(command.get_args())
-        .map(|word| word.to_string_lossy().into_owned())
-        .collect::<Vec<_>>()
-        .join(" ")
+    std::iter::once(program).chain(command.get_args()).map(|word| word.to_string_lossy()).collect::<Vec<_>>().join(" ")
+}
+
+#[cfg(test)]
+mod tests {
+    use std::process::Command;
+    use std::time::Duration;
+
+    use super::{Runner, cpu_time};
+
+    #[test]
+    fn user_and_system_times_are_added() {
+        assert_eq!(cpu_time("0m0.000000s 0m0.250000s\n2m1.500s 0m3,25s\n"), Duration::from_secs(125));
+    }
+
+    #[test]
+    fn both_streams_the_environment_and_the_status_pass_through() {
+        let mut runner = Runner { buffer: Some(String::new()), ..Runner::default() };
+        let mut command = Command::new("sh");
+        command.args(["-c", "echo \"$WORDS\"; echo error >&2; exit 3"]).env("WORDS", "two  words");
+        let mut lines = Vec::new();
+        assert_eq!(runner.read(&mut command, |line| lines.push(line.to_owned())).ok(), Some(false));
+        assert_eq!(lines, ["two  words", "error"]);
+        assert!(runner.buffer.is_some_and(|buffer| buffer.ends_with("two  words\nerror\n")));
+    }
 }

@@ -1,29 +1,35 @@
-//! The project's chores. `cargo xtask test` runs every test there is and first installs what testing needs.
+//! Development tasks. `cargo xtask test` installs missing test dependencies and runs every test.
 
-mod browser;
 mod command;
-mod needs;
+mod install;
 mod page;
+mod rust;
 mod steps;
 mod tally;
 
-use std::process::ExitCode;
+use std::process::{Command, ExitCode};
 
 use anyhow::{Result, bail};
 
+use command::Runner;
 use steps::Step;
 
 const HELP: &str = "\
-The project's chores
+Development tasks
 
 Usage: cargo xtask test [OPTIONS]
+       cargo xtask deny
 
-Runs every test there is, in one build profile, and closes with a line that counts them. What is missing
-(Node.js, Chromium, Redis's tools, RabbitMQ, Python's miros, npm packages) is installed first; each installation is announced.
+test   Runs every test, prints the time of each step, and ends with `N passed, N failed, N skipped`.
+       Missing dependencies (cargo-nextest, Node.js, Chromium, Redis tools, RabbitMQ, iproute2, miros,
+       npm packages) are installed while Rust compiles.
+deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
 
-Options:
-      --only STEP   run only this step and what it needs; may be given several times
-      --list        name the steps and what each does
+Options of test:
+      --full        add seeds, repeats, soak time, screenshots (sets RUMORMILL_FULL=1), and the
+                    digests and benches steps
+      --only STEP   run only this step and its prerequisites; may be repeated
+      --list        list the steps
   -h, --help        print this help
 
 Examples:
@@ -41,29 +47,34 @@ fn main() -> ExitCode {
     }
 }
 
-/// Does what the arguments say; false when a test failed.
+/// Runs the task that the arguments name. Returns whether its checks passed.
 fn run(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
     match arguments.next().as_deref() {
         Some("test") => test(arguments),
+        Some("deny") => match arguments.next() {
+            None => deny(),
+            Some(other) => bail!("deny takes no arguments, but got {other:?}; see cargo xtask --help"),
+        },
         Some("-h" | "--help" | "help") | None => {
             println!("{HELP}");
             Ok(true)
         }
-        Some(other) => bail!("no chore is called {other:?}; see cargo xtask --help"),
+        Some(other) => bail!("unknown task {other:?}; see cargo xtask --help"),
     }
 }
 
 fn test(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
-    let mut only = Vec::new();
+    let (mut only, mut full) = (Vec::new(), false);
     while let Some(argument) = arguments.next() {
         match argument.as_str() {
+            "--full" => full = true,
             "--only" => match arguments.next() {
                 Some(name) => only.push(Step::from_name(&name)?),
                 None => bail!("--only needs the name of a step: {}", Step::names()),
             },
             "--list" => {
                 for step in Step::ALL {
-                    println!("{:<8} {}", step.name(), step.about());
+                    println!("{:<9} {}", step.name(), step.about());
                 }
                 return Ok(true);
             }
@@ -74,6 +85,13 @@ fn test(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
             other => bail!("unknown option {other:?}; see cargo xtask test --help"),
         }
     }
-    std::env::set_current_dir(command::root())?;
-    steps::run(if only.is_empty() { &Step::ALL } else { &only })
+    Ok(steps::Plan::new(&only, full).run())
+}
+
+/// Advisories are left out: they need a database from the network, and they change without a commit.
+fn deny() -> Result<bool> {
+    let mut runner = Runner::default();
+    install::cargo_tool(&mut runner, "cargo-deny")?;
+    let mut deny = Command::new(install::tool_path("cargo-deny"));
+    runner.read(deny.args(["--workspace", "--locked", "check", "licenses", "bans", "sources"]), |_| {})
 }

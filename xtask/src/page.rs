@@ -1,4 +1,4 @@
-//! The page: its own tests, and that the committed build is what its source builds.
+//! The steps that test the page: its unit tests, its committed build and its browser tests.
 
 use std::collections::BTreeMap;
 use std::fs;
@@ -6,36 +6,49 @@ use std::path::Path;
 
 use anyhow::{Context, Result};
 
-use crate::command::{npm, read, root, run, target};
+use crate::command::{PROFILE, Runner, npm, root, target};
+use crate::steps::set_full;
 use crate::tally::Tally;
 
-/// Types, lints and unit tests of the page.
-pub fn check(tally: &mut Tally) -> Result<bool> {
-    read(npm().args(["run", "check"]), |line| tally.read(line))
+/// The committed build of the page, which the lab embeds.
+const DIST: &str = "crates/lab/dist";
+
+/// Runs the page's type check, lints and unit tests.
+pub fn check(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {
+    runner.read(npm().args(["run", "check"]), |line| tally.read(line))
 }
 
-/// Builds the page again, beside the committed build, and compares them byte for byte.
-pub fn rebuild(tally: &mut Tally) -> Result<bool> {
+/// Builds the page into the target directory and compares it byte for byte with the committed build.
+pub fn rebuild(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {
     let fresh = target().join("ui-dist");
-    let mut build = npm();
-    build.args(["run", "build", "--", "--emptyOutDir", "--outDir"]).arg(&fresh);
-    run(&mut build)?;
-    let committed = files(&root().join("ui/dist"))?;
-    let differing = differences(&committed, &files(&fresh)?);
-    if differing.is_empty() {
-        println!("ui/dist is what ui/src builds: {} files", committed.len());
+    runner.run(npm().args(["run", "build", "--", "--emptyOutDir", "--outDir"]).arg(&fresh))?;
+    let committed = files(&root().join(DIST))?;
+    let differences = differences(&committed, &files(&fresh)?);
+    if differences.is_empty() {
+        runner.print(&format!("{DIST} is up to date: {} files", committed.len()));
         tally.passed += 1;
-        return Ok(true);
+    } else {
+        runner.print(&format!("{DIST} is out of date; run `npm run build` in ui/ and commit the result:"));
+        differences.iter().for_each(|difference| runner.print(&format!("  {difference}")));
     }
-    println!("ui/dist is not what ui/src builds; run `npm run build` in ui/ and commit the result:");
-    differing.iter().for_each(|difference| println!("  {difference}"));
-    tally.failed += 1;
-    Ok(false)
+    Ok(differences.is_empty())
+}
+
+/// Runs the browser tests against the binary of the build step. Each test file starts its own lab.
+pub fn browser(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool> {
+    let mut e2e = npm();
+    e2e.args(["run", "e2e"]).env("RUMORMILL_BIN", target().join(PROFILE).join("rumormill"));
+    if full {
+        let screenshots = target().join("screenshots");
+        _ = fs::remove_dir_all(&screenshots); // It may not exist.
+        e2e.env("SCREENSHOTS", screenshots);
+    }
+    runner.read(set_full(&mut e2e, full), |line| tally.read(line))
 }
 
 type Files = BTreeMap<String, Vec<u8>>;
 
-/// The files below a folder, by their path from there.
+/// The files under a directory, keyed by relative path.
 fn files(folder: &Path) -> Result<Files> {
     let mut files = Files::new();
     let mut folders = vec![folder.to_path_buf()];

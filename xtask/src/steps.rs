@@ -1,139 +1,213 @@
-//! The steps of the test suite, and their summary.
+//! The steps of the test suite: their order, their concurrency and their summary.
 
+use std::process::Command;
 use std::time::{Duration, Instant};
 
-use anyhow::{Result, bail};
+use anyhow::{Context, Result};
 
-use crate::command::{PROFILE, cargo, read};
+use crate::command::Runner;
+use crate::install::{self, Needs};
 use crate::tally::Tally;
-use crate::{browser, needs, page};
+use crate::{page, rust};
 
-/// One part of the test suite.
+/// One part of the test suite; [`Step::about`] describes each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Step {
-    /// Compiles everything, so that the times of the others are their own.
     Build,
-    /// Every Rust test.
-    Rust,
-    /// The pinned digests in another build.
-    Digests,
-    /// The page's own tests.
+    Install,
     Page,
-    /// The committed page against its source.
     Dist,
-    /// The page against the real lab.
+    Rust,
+    Doctests,
+    Digests,
+    Benches,
     Browser,
 }
 
 impl Step {
-    /// Every step, in the order in which they run.
-    pub const ALL: [Self; 6] = [Self::Build, Self::Rust, Self::Digests, Self::Page, Self::Dist, Self::Browser];
+    /// Every step, in the order of the summary.
+    pub const ALL: [Self; 9] = [
+        Self::Build,
+        Self::Install,
+        Self::Page,
+        Self::Dist,
+        Self::Rust,
+        Self::Doctests,
+        Self::Digests,
+        Self::Benches,
+        Self::Browser,
+    ];
 
     /// The name on the command line.
-    pub const fn name(self) -> &'static str {
-        match self {
-            Self::Build => "build",
-            Self::Rust => "rust",
-            Self::Digests => "digests",
-            Self::Page => "page",
-            Self::Dist => "dist",
-            Self::Browser => "browser",
-        }
+    pub fn name(self) -> String {
+        format!("{self:?}").to_lowercase()
     }
 
-    /// What it does.
+    /// A one-line description.
     pub const fn about(self) -> &'static str {
         match self {
-            Self::Build => "compiles everything, once for all other steps",
-            Self::Rust => "every Rust test: units, scenarios, the command line, real processes, fuzz smoke, docs",
-            Self::Digests => "without optimization and assertions, simulations give the same pinned digests",
-            Self::Page => "the page's types, lints and unit tests",
-            Self::Dist => "builds the page and compares it with the committed ui/dist",
-            Self::Browser => "drives the real lab in Chromium; screenshots stay in target/screenshots",
+            Self::Build => "compiles the tests and the binary, once for all steps",
+            Self::Install => "installs missing test dependencies",
+            Self::Page => "checks the page's types, lints and unit tests",
+            Self::Dist => "builds the page and compares it with the committed crates/lab/dist",
+            Self::Rust => "runs the Rust unit and integration tests with nextest",
+            Self::Doctests => "runs the examples in Rust doc comments",
+            Self::Digests => "checks the pinned digests in an unoptimized build (part of --full)",
+            Self::Benches => "lints the benchmarks, which no other step compiles (part of --full)",
+            Self::Browser => "drives real labs in Chromium; --full leaves screenshots in target/screenshots",
         }
     }
 
-    /// The step of this name.
+    /// The step with this name.
     pub fn from_name(name: &str) -> Result<Self> {
-        match Self::ALL.into_iter().find(|step| step.name() == name) {
-            Some(step) => Ok(step),
-            None => bail!("no step is called {name:?}; there are {}", Self::names()),
-        }
+        let step = Self::ALL.into_iter().find(|step| step.name() == name);
+        step.with_context(|| format!("unknown step {name:?}; the steps are {}", Self::names()))
     }
 
-    /// The names of all steps, for a message.
+    /// The names of all steps, for error messages.
     pub fn names() -> String {
         Self::ALL.map(Self::name).join(", ")
     }
 
-    /// Runs it; false when a test failed.
-    fn run(self, tally: &mut Tally) -> Result<bool> {
+    fn prerequisites(self) -> &'static [Self] {
         match self {
-            Self::Build => read(workspace(&mut cargo()).arg("--no-run"), |_| {}),
-            Self::Rust => {
-                needs::redis_tools()?;
-                needs::rabbitmq()?;
-                let mut cargo = cargo();
-                let tests = workspace(&mut cargo).arg("--no-fail-fast").env("RUMORMILL_MIROS", needs::miros());
-                read(tests, |line| tally.read(line))
-            }
-            Self::Digests => {
-                let mut cargo = cargo();
-                cargo.args(["test", "--no-fail-fast", "--config=profile.dev.debug-assertions=false"]);
-                cargo.args(["--package=rumormill-protocols", "--test=digest", "--package=rumormill-sim", "--test=it"]);
-                // Cargo does not mind when no test has such a name.
-                Ok(read(cargo.arg("pinned"), |line| tally.read(line))? && tally.passed > 0)
-            }
-            Self::Page => {
-                needs::node_packages()?;
-                page::check(tally)
-            }
-            Self::Dist => {
-                needs::node_packages()?;
-                page::rebuild(tally)
-            }
-            Self::Browser => {
-                needs::node_packages()?;
-                needs::chromium()?;
-                let built = Self::Build.run(tally)?;
-                Ok(built && browser::run(tally)?)
-            }
+            Self::Build | Self::Install | Self::Digests | Self::Benches => &[],
+            Self::Page | Self::Dist => &[Self::Install],
+            Self::Doctests => &[Self::Build],
+            Self::Rust | Self::Browser => &[Self::Build, Self::Install],
         }
+    }
+
+    /// Whether the step runs concurrently with the build.
+    fn is_background(self) -> bool {
+        matches!(self, Self::Install | Self::Page | Self::Dist)
     }
 }
 
-/// The one build that all share: the same packages and features, so that nothing is compiled twice. The
-/// benches stay out: what they compare with asks for other features of tokio.
-fn workspace(cargo: &mut std::process::Command) -> &mut std::process::Command {
-    cargo.args(["test", "--profile", PROFILE, "--workspace", "--exclude", "rumormill-benches"])
+/// Tells a test command whether this is a full run, regardless of the inherited environment.
+pub fn set_full(command: &mut Command, full: bool) -> &mut Command {
+    if full { command.env("RUMORMILL_FULL", "1") } else { command.env_remove("RUMORMILL_FULL") }
 }
 
-/// Runs the steps, all of them also after one failed, and prints what came of each; false when any failed.
-pub fn run(steps: &[Step]) -> Result<bool> {
-    let mut results = Vec::new();
-    for &step in steps {
-        println!("\n== {}: {}", step.name(), step.about());
+/// The steps to run.
+pub struct Plan {
+    steps: Vec<Step>,
+    full: bool,
+}
+
+struct Outcome {
+    step: Step,
+    tally: Tally,
+    wall: Duration,
+    runner: Runner,
+}
+
+impl Plan {
+    /// Plans the given steps and their prerequisites, or the whole suite if none is given.
+    pub fn new(only: &[Step], full: bool) -> Self {
+        let is_selected = |step: &Step| match only {
+            [] => full || !matches!(step, Step::Digests | Step::Benches),
+            _ => only.iter().any(|chosen| chosen == step || chosen.prerequisites().contains(step)),
+        };
+        Self { steps: Step::ALL.into_iter().filter(is_selected).collect(), full }
+    }
+
+    /// Runs the steps, continuing after failures, and prints the summary. Returns whether all passed.
+    pub fn run(&self) -> bool {
         let start = Instant::now();
-        let mut tally = Tally::default();
-        let succeeded = step.run(&mut tally).unwrap_or_else(|error| {
-            println!("{error:#}");
-            false
+        let builds = self.steps.contains(&Step::Build);
+        let (background, tests): (Vec<Step>, Vec<Step>) =
+            self.steps.iter().filter(|step| **step != Step::Build).partition(|step| step.is_background());
+        let mut outcomes = Vec::new();
+        std::thread::scope(|scope| {
+            let others = scope.spawn(|| background.iter().map(|&step| self.run_step(step, builds)).collect::<Vec<_>>());
+            if builds {
+                outcomes.push(self.run_step(Step::Build, false));
+                println!("\nSteps that ran during the build print their output when they have all finished.");
+            }
+            outcomes.extend(others.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
         });
-        if !succeeded && tally.failed == 0 {
-            tally.failed = 1; // it failed outside a test: to compile, or to find what it needs
+        outcomes.iter().filter_map(|outcome| outcome.runner.buffer.as_ref()).for_each(|output| print!("{output}"));
+        let build_failed = builds && outcomes[0].tally.failed > 0;
+        for step in tests {
+            if build_failed && step.prerequisites().contains(&Step::Build) {
+                println!("\n== {}: not run, because the build failed", step.name());
+            } else {
+                outcomes.push(self.run_step(step, false));
+            }
         }
-        results.push((step, tally, start.elapsed()));
+        summarize(&outcomes, start.elapsed())
     }
-    Ok(summarize(&results))
+
+    fn run_step(&self, step: Step, buffered: bool) -> Outcome {
+        let start = Instant::now();
+        let mut runner = Runner { buffer: buffered.then(String::new), ..Runner::default() };
+        let mut tally = Tally::default();
+        runner.print(&format!("\n== {}: {}", step.name(), step.about()));
+        let result = match step {
+            Step::Build => rust::build(&mut runner),
+            Step::Install => Ok(install::all(&mut runner, self.needs())),
+            Step::Page => page::check(&mut runner, &mut tally),
+            Step::Dist => page::rebuild(&mut runner, &mut tally),
+            Step::Rust => rust::tests(&mut runner, &mut tally, self.full),
+            Step::Doctests => rust::doctests(&mut runner, &mut tally, self.full),
+            Step::Digests => rust::digests(&mut runner, &mut tally, self.full),
+            Step::Benches => rust::lint_benches(&mut runner),
+            Step::Browser => page::browser(&mut runner, &mut tally, self.full),
+        };
+        if let Err(error) = &result {
+            runner.print(&format!("error: {error:#}"));
+        }
+        // A failure outside any test, such as a compile error, counts as one failed test.
+        if !result.unwrap_or(false) {
+            tally.failed = tally.failed.max(1);
+        }
+        Outcome { step, tally, wall: start.elapsed(), runner }
+    }
+
+    /// The dependencies of the planned steps; all of them for `--only install`.
+    fn needs(&self) -> Needs {
+        let has = |step| self.steps.contains(&step) || self.steps == [Step::Install];
+        let browser = has(Step::Browser);
+        Needs { rust: has(Step::Rust), node: browser || has(Step::Page) || has(Step::Dist), browser }
+    }
 }
 
-fn summarize(results: &[(Step, Tally, Duration)]) -> bool {
-    let mut total = Tally::default();
-    println!("\n{:<8} {:>7} {:>7} {:>9}", "step", "passed", "failed", "seconds");
-    for (step, tally, time) in results {
-        println!("{:<8} {:>7} {:>7} {:>9.1}", step.name(), tally.passed, tally.failed, time.as_secs_f64());
-        total.add(*tally);
+/// Prints the skipped tests, the table of steps and the closing line. Returns whether nothing failed.
+fn summarize(outcomes: &[Outcome], wall: Duration) -> bool {
+    if outcomes.iter().any(|outcome| !outcome.tally.skips.is_empty()) {
+        println!("\nSkipped tests:");
+        outcomes.iter().flat_map(|outcome| &outcome.tally.skips).for_each(|skip| println!("  {skip}"));
     }
-    println!("\n{} passed, {} failed", total.passed, total.failed);
-    total.failed == 0
+    let row = |name: &str, [passed, failed, skipped]: [u64; 3], wall: Duration, cpu: Duration, note: &str| {
+        let (wall, cpu) = (wall.as_secs_f64(), cpu.as_secs_f64());
+        println!("{name:<9} {passed:>7} {failed:>7} {skipped:>7} {wall:>8.1} {cpu:>8.1}{note}");
+    };
+    println!("\n{:<9} {:>7} {:>7} {:>7} {:>8} {:>8}", "step", "passed", "failed", "skipped", "wall s", "CPU s");
+    for Outcome { step, tally, wall, runner } in outcomes {
+        let note = if runner.buffer.is_some() { "  (during the build)" } else { "" };
+        row(&step.name(), [tally.passed, tally.failed, tally.skipped], *wall, runner.cpu, note);
+    }
+    let sum = |count: fn(&Tally) -> u64| outcomes.iter().map(|outcome| count(&outcome.tally)).sum();
+    let [passed, failed, skipped] = [sum(|tally| tally.passed), sum(|tally| tally.failed), sum(|tally| tally.skipped)];
+    row("total", [passed, failed, skipped], wall, outcomes.iter().map(|outcome| outcome.runner.cpu).sum(), "");
+    println!("\n{passed} passed, {failed} failed, {skipped} skipped");
+    failed == 0
+}
+
+#[cfg(test)]
+mod tests {
+    use super::{Plan, Step};
+
+    #[test]
+    fn only_a_full_run_includes_the_digests() {
+        assert_eq!(Plan::new(&[], true).steps, Step::ALL);
+        assert!(!Plan::new(&[], false).steps.contains(&Step::Digests));
+    }
+
+    #[test]
+    fn a_chosen_step_brings_its_prerequisites() {
+        assert_eq!(Plan::new(&[Step::Browser], false).steps, [Step::Build, Step::Install, Step::Browser]);
+        assert_eq!(Plan::new(&[Step::Digests, Step::Page], false).steps, [Step::Install, Step::Page, Step::Digests]);
+    }
 }

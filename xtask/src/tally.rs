@@ -1,84 +1,145 @@
-//! Counting tests in what test runners print.
+//! Counts test results in the output of test runners.
 
-/// Tests that passed and failed.
-#[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
+/// The results of one step.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Tally {
-    /// Passed.
+    /// Tests that ran and passed.
     pub passed: u64,
-    /// Failed.
+    /// Tests that failed or timed out.
     pub failed: u64,
+    /// Tests that are ignored or could not run.
+    pub skipped: u64,
+    /// The name and reason of each skipped test that the runner named.
+    pub skips: Vec<String>,
 }
 
 impl Tally {
-    /// Adds what a line counts, when it is the closing line of a test runner: cargo test's
-    /// `test result: ok. 3 passed; 0 failed; …`, vitest's `Tests  1 failed | 33 passed (34)`, and the plain
-    /// `3 passed, 0 failed`.
+    /// Reads one line of libtest, nextest, vitest or the browser test runner.
     pub fn read(&mut self, line: &str) {
-        let line = plain(line);
-        let line = line.trim();
-        let counts = if let Some(counts) = line.strip_prefix("test result:") {
-            counts
-        } else if let Some(counts) = line.strip_prefix("Tests ") {
-            counts
-        } else if line.starts_with(|first: char| first.is_ascii_digit()) && line.contains(" passed, ") {
-            line
-        } else {
-            return;
-        };
+        let line = strip_colors(line);
+        if let Some(skip) = skip(&line) {
+            self.skips.push(skip);
+        }
+        let Some(counts) = summary(&line) else { return };
         let words: Vec<&str> = counts.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).collect();
         for pair in words.windows(2) {
             match (pair[0].parse::<u64>(), pair[1]) {
                 (Ok(count), "passed") => self.passed += count,
-                (Ok(count), "failed") => self.failed += count,
+                // nextest also reports "timed out" and "exec failed".
+                (Ok(count), "failed" | "timed" | "exec") => self.failed += count,
+                (Ok(count), "skipped" | "ignored" | "todo") => self.skipped += count,
                 _ => {}
             }
         }
     }
 
-    /// Adds another tally to this one.
-    pub fn add(&mut self, other: Self) {
-        self.passed += other.passed;
-        self.failed += other.failed;
+    /// Reclassifies the tests that returned early, which their runner counted as passed. `report` has lines of the
+    /// form `name<TAB>reason`; a test that reported several times counts once.
+    pub fn reclassify(&mut self, report: &str) {
+        let mut tests: Vec<(&str, &str)> = report.lines().filter_map(|line| line.split_once('\t')).collect();
+        tests.sort_unstable();
+        tests.dedup_by_key(|(name, _)| *name);
+        for (name, reason) in tests {
+            self.passed = self.passed.saturating_sub(1);
+            self.skipped += 1;
+            self.skips.push(format!("{name}: {reason}"));
+        }
     }
 }
 
-/// The line without the colors of a terminal (ECMA-48 escape sequences that end in `m`).
-fn plain(line: &str) -> String {
+/// The counts in a runner's closing line. An indented libtest summary is the output of a failed test under nextest,
+/// which counts that test itself.
+fn summary(line: &str) -> Option<&str> {
+    let nextest = || Some(line.trim().strip_prefix("Summary [")?.split_once(" run: ")?.1);
+    let browser = || (line.starts_with(|c: char| c.is_ascii_digit()) && line.contains(" passed, ")).then_some(line);
+    line.strip_prefix("test result:").or_else(|| line.trim().strip_prefix("Tests ")).or_else(nextest).or_else(browser)
+}
+
+/// The test that a line reports as skipped.
+fn skip(line: &str) -> Option<String> {
+    let nextest = || nextest_status(line).filter(|(status, ..)| *status == "SKIP").map(|(.., name)| name);
+    let libtest = || Some(line.strip_prefix("test ")?.split_once(" ... ignored")?.0);
+    let ignored = nextest().or_else(libtest).map(|name| format!("{name}: marked as ignored"));
+    ignored.or_else(|| line.strip_prefix("SKIPPED ").map(str::to_owned))
+}
+
+/// Splits a nextest line such as `PASS [ 0.5s] (3/9) binary test` into status, seconds and test name.
+pub fn nextest_status(line: &str) -> Option<(&str, Option<f64>, &str)> {
+    let (status, rest) = line.trim().split_once(" [")?;
+    let (time, rest) = rest.split_once("] ")?;
+    let name = rest.strip_prefix('(').and_then(|rest| rest.split_once(") ")).map_or(rest, |(_, name)| name);
+    let seconds = time.trim().strip_suffix('s').and_then(|seconds| seconds.parse().ok());
+    let is_status = status.starts_with(char::is_uppercase) && !status.contains(char::is_lowercase);
+    is_status.then_some((status, seconds, name.trim()))
+}
+
+/// Removes ECMA-48 colour sequences.
+fn strip_colors(line: &str) -> String {
     let mut plain = String::with_capacity(line.len());
     let mut rest = line;
-    while let Some(start) = rest.find("\x1b[") {
-        plain.push_str(&rest[..start]);
-        let after = &rest[start + 2..];
-        rest = after.find('m').map_or("", |end| &after[end + 1..]);
+    while let Some((before, after)) = rest.split_once("\x1b[") {
+        plain.push_str(before);
+        rest = after.split_once('m').map_or("", |(_, rest)| rest);
     }
     plain + rest
 }
 
 #[cfg(test)]
 mod tests {
-    use super::Tally;
+    use super::{Tally, nextest_status};
 
-    fn count(line: &str) -> (u64, u64) {
+    fn read(output: &str) -> Tally {
         let mut tally = Tally::default();
-        tally.read(line);
-        (tally.passed, tally.failed)
+        output.lines().for_each(|line| tally.read(line));
+        tally
+    }
+
+    fn count(output: &str) -> (u64, u64, u64) {
+        let tally = read(output);
+        (tally.passed, tally.failed, tally.skipped)
     }
 
     #[test]
     fn closing_lines_of_test_runners_are_counted() {
-        assert_eq!(count("test result: ok. 12 passed; 0 failed; 1 ignored; 0 measured; 0 filtered out"), (12, 0));
-        assert_eq!(count("test result: FAILED. 3 passed; 2 failed; 0 ignored"), (3, 2));
         assert_eq!(
-            count("\x1b[2m      Tests \x1b[22m \x1b[31m1 failed\x1b[39m | \x1b[32m33 passed\x1b[39m (34)"),
-            (33, 1)
+            count("test result: FAILED. 12 passed; 2 failed; 1 ignored; 0 measured; 7 filtered out"),
+            (12, 2, 1)
         );
-        assert_eq!(count("9 passed, 0 failed"), (9, 0));
+        assert_eq!(count("\x1b[2m Tests \x1b[22m \x1b[31m1 failed\x1b[39m | 33 passed | 2 skipped (36)"), (33, 1, 2));
+        assert_eq!(
+            count(" Summary [ 9.1s] 9 tests run: 6 passed (1 slow), 2 failed, 1 timed out, 4 skipped"),
+            (6, 3, 4)
+        );
+        assert_eq!(count("9 passed, 0 failed, 1 skipped"), (9, 0, 1));
     }
 
     #[test]
-    fn other_lines_are_not() {
-        for line in ["test codec::round_trip ... ok", " Test Files  5 passed (5)", "", "4 passed", "Tests", "\x1b["] {
-            assert_eq!(count(line), (0, 0), "{line:?}");
+    fn other_lines_are_not_counted() {
+        let echoed = "    test result: FAILED. 0 passed; 1 failed";
+        for line in [echoed, "test a ... ok", " Test Files  5 passed (5)", "", "4 passed", "Tests", "\x1b["] {
+            assert_eq!(read(line), Tally::default(), "{line:?}");
         }
+    }
+
+    #[test]
+    fn skipped_tests_are_named() {
+        let tally = read("  SKIP [   ] (───) net a::b\ntest src/lib.rs - c (line 3) ... ignored\nSKIPPED d: no e");
+        let expected = ["net a::b: marked as ignored", "src/lib.rs - c (line 3): marked as ignored", "d: no e"];
+        assert_eq!(tally.skips, expected);
+    }
+
+    #[test]
+    fn a_test_that_returned_early_is_skipped_once_and_not_passed() {
+        let mut tally = read("5 passed, 0 failed, 1 skipped");
+        tally.reclassify("b\tno broker\na\tno Python\nb\tno broker\n");
+        assert_eq!((tally.passed, tally.skipped), (3, 3));
+        assert_eq!(tally.skips, ["a: no Python", "b: no broker"]);
+    }
+
+    #[test]
+    fn only_finished_tests_have_a_duration() {
+        assert_eq!(nextest_status("  PASS [   1.500s] ( 3/90) sim a::b"), Some(("PASS", Some(1.5), "sim a::b")));
+        assert_eq!(nextest_status("  SLOW [> 60.000s] sim a::b"), Some(("SLOW", None, "sim a::b")));
+        assert_eq!(nextest_status("  Summary [   1.500s] 1 test run: 1 passed"), None);
     }
 }

@@ -1,0 +1,162 @@
+//! Installs the test dependencies that are missing.
+
+use std::fs;
+use std::path::{Path, PathBuf};
+use std::process::{Command, Stdio};
+
+use anyhow::{Context, Result, ensure};
+
+use crate::command::{Runner, cargo, find, npm, root, target};
+
+/// The Python modules that our statecharts are compared with, and the packages that provide them.
+/// miros-rabbitmq does not work with later versions of pika.
+const MIROS: [(&str, &[&str]); 2] =
+    [("miros", &["miros==4.2.1"]), ("miros_rabbitmq", &["miros-rabbitmq==0.2.0", "pika==0.13.1"])];
+
+/// Succeeds if Python has the headers for C extensions; a dependency of miros-rabbitmq is one.
+const HAS_HEADERS: &str = "import os, sysconfig; os.stat(sysconfig.get_path('include') + '/Python.h')";
+
+/// The kinds of tests that will run.
+#[derive(Clone, Copy)]
+pub struct Needs {
+    /// The Rust tests.
+    pub rust: bool,
+    /// Anything that uses the page's npm packages.
+    pub node: bool,
+    /// The browser tests.
+    pub browser: bool,
+}
+
+/// Installs what these tests need. One failed installation does not prevent the others; returns whether all succeeded.
+pub fn all(runner: &mut Runner, needs: Needs) -> bool {
+    let mut results = vec![debian(runner, &missing_packages(needs))];
+    if needs.rust {
+        results.push(cargo_tool(runner, "cargo-nextest"));
+        if let Err(error) = miros(runner) {
+            runner.print(&format!("warning: tests that need miros will be skipped: {error:#}"));
+        }
+    }
+    if needs.node {
+        results.push(node_packages(runner));
+    }
+    if needs.browser
+        && let Err(error) = runner.run(npm().args(["run", "--silent", "e2e:install"]))
+    {
+        runner.print(&format!("warning: tests that need Perfetto will be skipped: {error:#}"));
+    }
+    let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
+    errors.iter().for_each(|error| runner.print(&format!("error: {error:#}")));
+    errors.is_empty()
+}
+
+/// The path of a cargo tool: on `PATH`, or else where [`cargo_tool`] installs it.
+pub fn tool_path(name: &str) -> PathBuf {
+    find(name).unwrap_or_else(|| tool_prefix(name).join("bin").join(name))
+}
+
+fn tool_prefix(name: &str) -> PathBuf {
+    target().join("tools").join(name)
+}
+
+/// Installs a cargo tool if it is missing: prebuilt from conda-forge if micromamba exists, or else from source.
+pub fn cargo_tool(runner: &mut Runner, name: &str) -> Result<()> {
+    if tool_path(name).is_file() {
+        return Ok(());
+    }
+    let prefix = tool_prefix(name);
+    runner.print(&format!("Installing {name} into {}", prefix.display()));
+    if let Some(micromamba) = find("micromamba") {
+        let mut create = Command::new(micromamba);
+        create.args(["create", "--yes", "--quiet", "--override-channels", "--channel", "conda-forge", name]);
+        if runner.read(create.arg("--prefix").arg(&prefix), |_| {})? {
+            return Ok(());
+        }
+    }
+    // In the workspace's target directory, this build would wait for the lock that the tests' build holds.
+    runner.run(cargo().args(["install", "--locked", name, "--root"]).arg(&prefix).env_remove("CARGO_TARGET_DIR"))
+}
+
+/// The interpreter of the virtual environment that holds miros.
+pub fn miros_python() -> PathBuf {
+    target().join("miros/bin/python")
+}
+
+fn miros(runner: &mut Runner) -> Result<()> {
+    let python = miros_python();
+    if !python_runs(&python, "import pip") {
+        runner.run(Command::new("python3").args(["-m", "venv", "--clear"]).arg(target().join("miros")))?;
+    }
+    for (module, packages) in MIROS {
+        if !python_runs(&python, &format!("import {module}")) {
+            runner.run(Command::new(&python).args(["-m", "pip", "install", "--quiet"]).args(packages))?;
+        }
+    }
+    Ok(())
+}
+
+fn python_runs(python: impl AsRef<Path>, code: &str) -> bool {
+    let status = Command::new(python.as_ref()).args(["-c", code]).stderr(Stdio::null()).status();
+    status.is_ok_and(|status| status.success())
+}
+
+fn node_packages(runner: &mut Runner) -> Result<()> {
+    let lock = fs::read(root().join("ui/package-lock.json")).context("cannot read ui/package-lock.json")?;
+    // A copy of the lock file marks a complete installation of it.
+    let marker = root().join("ui/node_modules/.rumormill-lock");
+    if fs::read(&marker).is_ok_and(|installed| installed == lock) {
+        return Ok(());
+    }
+    runner.run(npm().args(["ci", "--no-audit", "--no-fund"]))?;
+    fs::write(&marker, lock).with_context(|| format!("cannot write {}", marker.display()))
+}
+
+/// The Debian packages that these tests need and that the system lacks.
+fn missing_packages(needs: Needs) -> Vec<&'static str> {
+    let lacks = |program| find(program).is_none();
+    [
+        ("nodejs", needs.node && lacks("node")),
+        ("npm", needs.node && lacks("npm")),
+        ("chromium", needs.browser && std::env::var_os("CHROMIUM").is_none() && lacks("chromium")),
+        ("redis-tools", needs.rust && (lacks("redis-cli") || lacks("redis-benchmark"))),
+        ("rabbitmq-server", needs.rust && !Path::new("/usr/lib/rabbitmq/bin/rabbitmq-server").exists()),
+        ("iproute2", needs.rust && cfg!(target_os = "linux") && lacks("ip")),
+        ("python3-venv", needs.rust && !python_runs("python3", "import ensurepip")),
+        ("python3-dev", needs.rust && !python_runs("python3", HAS_HEADERS)),
+    ]
+    .into_iter()
+    .filter_map(|(package, missing)| missing.then_some(package))
+    .collect()
+}
+
+fn debian(runner: &mut Runner, packages: &[&str]) -> Result<()> {
+    if packages.is_empty() {
+        return Ok(());
+    }
+    let advice = || format!("cannot install {}; install them yourself, then try again", packages.join(", "));
+    apt(runner, packages).with_context(advice)?;
+    // Tests start their own brokers on loopback. Debian's service would listen on all interfaces.
+    if packages.contains(&"rabbitmq-server") && find("systemctl").is_some() {
+        runner.read(as_root("systemctl")?.args(["disable", "--now", "rabbitmq-server"]), |_| {})?;
+    }
+    Ok(())
+}
+
+fn apt(runner: &mut Runner, packages: &[&str]) -> Result<()> {
+    ensure!(find("apt-get").is_some(), "this system has no apt-get");
+    runner.run(as_root("apt-get")?.args(["-qq", "update"]))?;
+    let options = ["-qq", "-o=Dpkg::Use-Pty=0", "install", "--yes", "--no-install-recommends"];
+    runner.run(as_root("apt-get")?.args(options).args(packages))
+}
+
+/// A command that runs as root: directly, or through sudo if that needs no password.
+fn as_root(program: &str) -> Result<Command> {
+    let is_root = Command::new("id").arg("-u").output().is_ok_and(|output| output.stdout.trim_ascii() == b"0");
+    let mut command = Command::new(if is_root { "env" } else { "sudo" });
+    if !is_root {
+        let allowed = Command::new("sudo").args(["-n", "true"]).output().is_ok_and(|output| output.status.success());
+        ensure!(allowed, "{program} needs root, and sudo is missing or asks for a password");
+        command.args(["-n", "env"]);
+    }
+    command.args(["DEBIAN_FRONTEND=noninteractive", program]);
+    Ok(command)
+}
