@@ -1,18 +1,23 @@
 // Breaking runs by hand in a real browser against a real lab: simulated and real peers, links, branches,
 // and the experiment that repeats it all. Compared with run.json and the recordings.
-//
-// RUMORMILL_URL, RUMORMILL_BIN, RUNS, SCREENSHOTS: see e2e.mjs
 
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import { openBrowser, openPage } from "./browser.mjs";
-import { dragTo, openRun, press, restingCursor, runInAddress, setDetails } from "./runs.mjs";
-import { boxOf, finish, holds, id, Lab } from "./steps.mjs";
+import {
+  openRun,
+  press,
+  release,
+  runInAddress,
+  seekTo,
+  setDetails,
+  startEndless,
+  startHeld,
+} from "./runs.mjs";
+import { bin, runs } from "./sandbox.mjs";
+import { boxOf, finish, holds, id } from "./steps.mjs";
 import { eventsOf } from "./truth.mjs";
-
-const url = process.env.RUMORMILL_URL;
-const { RUMORMILL_BIN: bin, RUNS: runs } = process.env;
+import { BAD_REQUEST, visit } from "./visit.mjs";
 
 const completed = (lab) => async () =>
   (await lab.attribute("run-outcome", "outcome")) === "completed";
@@ -22,21 +27,6 @@ const seconds = ({ secs, nanos }) => secs + nanos / 1e9;
 /** What the lab wrote of a run. */
 function runJson(run) {
   return JSON.parse(readFileSync(join(runs, basename(run.folder), "run.json"), "utf8"));
-}
-
-async function start(lab, { peers, messages, mode = "sim", speed = "0.01" }) {
-  const { page } = lab;
-  await lab.click("tab-experiments");
-  await lab.click("experiment-flood");
-  await lab.fill("param-peers", String(peers));
-  await lab.fill("param-messages", String(messages));
-  await lab.click(`mode-${mode}`);
-  if (mode === "sim") await page.selectOption(id("speed"), speed);
-  await lab.run();
-  await holds(
-    `${peers} peers run as ${mode}`,
-    async () => (await lab.number("graph-canvas", "peers")) === peers,
-  );
 }
 
 /** A loop around the left half of the picture, and a partition between it and the rest. */
@@ -70,7 +60,8 @@ async function lasso(lab) {
 /** Every fault that a button makes, on a simulation under way. */
 async function simulated(lab) {
   const { page } = lab;
-  await start(lab, { peers: 8, messages: 75, speed: "0.1" });
+  await startHeld(lab, 8);
+  await holds("8 peers are drawn", async () => (await lab.number("graph-canvas", "peers")) === 8);
   await setDetails(page, { peer: "3" });
   await holds("a peer under way can be broken", async () => {
     return (await lab.attribute("breaking", "can")) === "inject" && (await status(lab)) === "up";
@@ -124,6 +115,7 @@ async function simulated(lab) {
   await holds("a crash has its mark", async () => {
     return (await page.locator(id("mark-crash")).count()) > 0;
   });
+  await release(lab, 8);
   await holds("the run completes all the same", completed(lab));
   await lab.picture("break-plan");
 }
@@ -135,15 +127,15 @@ async function planned(lab) {
   const names = plan.faults.map(({ fault }) =>
     typeof fault === "string" ? fault : Object.keys(fault)[0],
   );
-  const first = ["crash", "restart", "pause", "resume", "slow", "slow", "clock"];
-  const wanted = [...first, "cut", "heal", "link", "link", "partition", "heal"];
+  const first = ["pause", "crash", "restart", "pause", "resume", "slow", "slow", "clock"];
+  const wanted = [...first, "cut", "heal", "link", "link", "partition", "heal", "resume"];
   await holds("run.json has every fault in order", async () => {
     return wanted.every((name, i) => names[i] === name) && names.length >= wanted.length;
   });
   const events = eventsOf(basename(run.folder));
   await holds("the crash happened when the plan says", async () => {
     const crash = events.find((e) => e.kind === "crashed" && e.peer === 3);
-    return Math.abs(crash.t - seconds(plan.faults[0].at)) < 1e-9;
+    return Math.abs(crash.t - seconds(plan.faults[1].at)) < 1e-9;
   });
   return run;
 }
@@ -182,12 +174,14 @@ async function saved(lab, run) {
 /** Branches of an ended run: the same when nothing changes, another when something does. */
 async function branches(lab) {
   const { page } = lab;
-  await start(lab, { peers: 6, messages: 10, speed: "max" });
+  await lab.click("experiment-flood");
+  await lab.fill("param-peers", "6");
+  await lab.fill("param-messages", "10");
+  await page.selectOption(id("speed"), "max");
+  await lab.run();
   await holds("a run to branch completes", completed(lab));
   const parent = await openRun(page);
-  const address = page.url();
-  await dragTo(page, 0.4);
-  const { t } = await restingCursor(page);
+  const { t } = await seekTo(page, 0.4);
   await lab.click("branch-here");
   await page.selectOption(id("branch-speed"), "max");
   await lab.click("branch-start");
@@ -195,7 +189,7 @@ async function branches(lab) {
     const at = runInAddress(page);
     return at !== "" && at !== parent.id && (await lab.attribute("parent", "run")) !== null;
   });
-  await holds("it completes", completed(lab));
+  await holds("it completes", async () => (await openRun(page)).outcome === "completed");
   const same = await openRun(page);
   await holds("unchanged, it has its parent's digest", async () => same.digest === parent.digest);
   await holds("it remembers where it came from", async () => {
@@ -203,9 +197,8 @@ async function branches(lab) {
     return of.run === basename(parent.folder) && Math.abs(of.at_s - t) < 1e-6;
   });
   await lab.picture("break-branch");
-  await page.goto(address);
-  await dragTo(page, 0.4);
-  await restingCursor(page);
+  await lab.load(`#/run/${parent.id}/graph`);
+  await seekTo(page, 0.4);
   await setDetails(page, { peer: "2" });
   await holds("in the past, buttons prepare a branch", async () => {
     return (await lab.attribute("breaking", "can")) === "branch";
@@ -219,7 +212,7 @@ async function branches(lab) {
     const at = runInAddress(page);
     return at !== "" && at !== parent.id && at !== same.id;
   });
-  await holds("it ends", async () => (await lab.attribute("run-state", "state")) === "ended");
+  await holds("it ends", async () => (await openRun(page)).state === "ended");
   const other = await openRun(page);
   await holds("changed, it has another digest", async () => {
     return other.digest !== null && other.digest !== parent.digest;
@@ -240,7 +233,7 @@ async function branches(lab) {
 /** A real process dies by a button. */
 async function processes(lab) {
   const { page } = lab;
-  await start(lab, { peers: 4, messages: 400, mode: "processes" });
+  await startEndless(lab, "processes");
   await holds("real peers come up", () => lab.is("peer-2", /messages: [1-9]/));
   const before = await openRun(page);
   await setDetails(page, { peer: "2" });
@@ -275,26 +268,11 @@ async function processes(lab) {
   });
 }
 
-async function main() {
-  if (!url) throw new Error("set RUMORMILL_URL to the address that the lab printed");
-  if (!bin || !runs) throw new Error("set RUMORMILL_BIN and RUNS: see e2e.mjs");
-  const browser = await openBrowser();
-  try {
-    const { page, complaints } = await openPage(browser, { colorScheme: "light" });
-    const lab = new Lab(page);
-    await page.goto(url);
-    await page.waitForSelector(`${id("run")}:not([disabled])`);
-    await simulated(lab);
-    await saved(lab, await planned(lab));
-    await branches(lab);
-    await processes(lab);
-    // What the lab refuses on purpose is no complaint.
-    const unasked = complaints.filter((text) => !/status of 400/.test(text));
-    await holds("the console has no error", async () => unasked.length === 0, 0);
-    for (const complaint of unasked) console.log(`        ${complaint}`);
-  } finally {
-    await browser.close();
-  }
+async function tests(lab) {
+  await simulated(lab);
+  await saved(lab, await planned(lab));
+  await branches(lab);
+  await processes(lab);
 }
 
-await finish(main);
+await finish(() => visit(tests, { expected: BAD_REQUEST }));

@@ -1,10 +1,12 @@
-// A real Chromium for tests, as Debian ships it; collects what the page complains about.
+// Launches the system's Chromium and collects the errors that its pages report.
 
 import { existsSync } from "node:fs";
+import { delimiter, join } from "node:path";
 import { chromium } from "playwright-core";
+import { full } from "./sandbox.mjs";
+import { WAIT_MS } from "./steps.mjs";
 
 const FLAGS = [
-  "--no-sandbox",
   "--disable-gpu",
   "--disable-quic",
   "--no-first-run",
@@ -13,24 +15,37 @@ const FLAGS = [
   "--disable-sync",
 ];
 
-/** Opens a browser: CHROMIUM names another than Debian's. */
+/** In order of preference; the headless shell needs about half as much CPU time. */
+const PROGRAMS = ["chromium-headless-shell", "chromium"];
+
+/** Launches the browser that CHROMIUM names, or else one from PATH. */
 export async function openBrowser() {
-  const path = process.env.CHROMIUM ?? "/usr/bin/chromium";
-  if (!existsSync(path))
-    throw new Error(`no Chromium at ${path}: apt-get install chromium, or set CHROMIUM`);
-  return chromium.launch({ executablePath: path, headless: true, args: FLAGS });
+  const folders = process.env.PATH.split(delimiter);
+  const onPath = PROGRAMS.flatMap((program) => folders.map((folder) => join(folder, program)));
+  const executablePath = process.env.CHROMIUM ?? onPath.find(existsSync);
+  if (!executablePath) throw new Error("chromium is not on PATH: install it, or set CHROMIUM");
+  return chromium.launch({ executablePath, headless: true, args: FLAGS });
 }
 
-/** Opens a page; `complaints` fills with console errors and uncaught exceptions. */
-export async function openPage(browser, { tour = false, ...options } = {}) {
-  const context = await browser.newContext({ viewport: { width: 1280, height: 720 }, ...options });
-  // Only the tour's own test takes the tour.
-  if (!tour) await context.addInitScript(() => localStorage.setItem("rumormill-tour", "seen"));
-  const page = await context.newPage();
-  const complaints = [];
-  page.on("console", (message) => {
-    if (message.type() === "error") complaints.push(message.text());
+/** Opens a page in a new context. Console errors and uncaught exceptions are added to `errors`. */
+export async function openPage(browser, errors, { tour = false, ...options } = {}) {
+  const context = await browser.newContext({
+    viewport: { width: 1280, height: 720 },
+    colorScheme: "light",
+    // Without a GPU, animations are expensive. flood.e2e.mjs always runs with them.
+    reducedMotion: full ? "no-preference" : "reduce",
+    ...options,
   });
-  page.on("pageerror", (error) => complaints.push(String(error)));
-  return { page, complaints, context };
+  context.setDefaultTimeout(WAIT_MS);
+  await context.addInitScript((tour) => {
+    // This exposes the graph's stage as `rumormillGraph`.
+    localStorage.setItem("rumormill-debug", "1");
+    if (!tour) localStorage.setItem("rumormill-tour", "seen");
+  }, tour);
+  const page = await context.newPage();
+  page.on("console", (message) => {
+    if (message.type() === "error") errors.push(message.text());
+  });
+  page.on("pageerror", (error) => errors.push(String(error)));
+  return page;
 }

@@ -1,26 +1,21 @@
 // A network of real statecharts in a real browser against a real lab: three programs keep two rooms warm, and the lab, which
 // joins them by what the first one says, shows each chart with its state, and who said what to whom.
-//
-// RUMORMILL_URL  the address that the lab printed, with its token
-// RUMORMILL_BIN  the command line; the example that is run lies beside it
-// SCREENSHOTS    a folder for pictures; none are taken without it
 
 import { spawn } from "node:child_process";
 import { readFile } from "node:fs/promises";
 import { dirname, join } from "node:path";
 import { createInterface } from "node:readline";
 import { ask, openRun } from "./runs.mjs";
-import { finish, holds, id } from "./steps.mjs";
-import { visit } from "./visit.mjs";
-
-const NOBODY = "amqp://guest:secret@127.0.0.1:1";
+import { bin, deadServer } from "./sandbox.mjs";
+import { finish, flush, holds, id } from "./steps.mjs";
+import { BAD_REQUEST, visit } from "./visit.mjs";
 
 /** The thermostat and its sensors: what it prints first says how to join them, then it prints its states. */
 class House {
   states = [];
 
   async up() {
-    const program = join(dirname(process.env.RUMORMILL_BIN), "examples", "thermostat");
+    const program = join(dirname(bin), "examples", "thermostat");
     this.process = spawn(program, { stdio: ["ignore", "pipe", "ignore"] });
     this.ended = new Promise((done) => this.process.on("close", done));
     const lines = createInterface({ input: this.process.stdout });
@@ -79,6 +74,7 @@ async function lights(lab, house) {
   await holds("two rooms are in the state around theirs", async () => {
     return (await lab.number("state-room", "count")) === 2;
   });
+  house.seenAt = await lab.number("cursor", "t");
   await lab.picture("charts-states");
 }
 
@@ -100,7 +96,7 @@ async function tells(lab, house) {
     return body.messages.some((row) => row[6] === "HEAT") && body.messages.some((row) => row[1]);
   });
   await lab.click("view-spacetime");
-  await page.waitForTimeout(1500);
+  await page.waitForSelector(`${id("spacetime")}[data-rows]:not([data-rows=""])`);
   await lab.picture("charts-spacetime");
   await lab.click("view-log");
   await lab.fill("log-filter", "e->HEAT()");
@@ -136,9 +132,9 @@ async function ends(lab, house) {
     return (await lab.attribute("run-outcome", "outcome")) === "stopped";
   });
   const { name } = await openRun(page);
-  await page.evaluate((name) => {
-    location.hash = `#/run/${name}/states?t=5`;
-  }, name);
+  await page.evaluate((hash) => {
+    location.hash = hash;
+  }, `#/run/${name}/states?t=${house.seenAt}`);
   await holds("its recording shows the charts at a moment", async () => {
     return (await lab.number("state-house", "count")) === 1;
   });
@@ -150,12 +146,16 @@ async function warns(lab, house) {
   await joins(lab, { place: house.place, key: other });
   await holds("a wrong key is said", () => lab.is("no-states", /another key/));
   const { id: run } = await openRun(lab.page);
-  await lab.page.waitForTimeout(1000);
+  // More messages with the wrong key arrive meanwhile.
+  await flush(lab.page, 1000);
   const { body } = await ask(lab.page, `runs/${run}/log?text=another`);
   await holds("once", async () => body.events.length === 1, 0);
   await lab.click("stop");
-  await joins(lab, { place: NOBODY, key: house.key });
-  await holds("a broker that is away is said", () => lab.is("no-states", /127\.0\.0\.1:1.*again/));
+  const { address } = await deadServer();
+  await joins(lab, { place: `amqp://guest:secret@${address}`, key: house.key });
+  await holds("a broker that is away is said", () =>
+    lab.is("no-states", new RegExp(`${address}.*again`)),
+  );
   const link = lab.page.locator(id("link-management"));
   await holds("its page is linked", async () => {
     return (await link.getAttribute("href")) === "http://127.0.0.1:15672";
@@ -183,6 +183,6 @@ await finish(() =>
         await house.stop();
       }
     },
-    { refused: true },
+    { expected: BAD_REQUEST },
   ),
 );

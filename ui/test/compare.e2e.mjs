@@ -1,15 +1,9 @@
 // Comparing runs in a real browser: the first event that differs, totals and one timeline, against the
 // runs' own events.
-//
-// RUMORMILL_URL, SCREENSHOTS as in flood.e2e.mjs; RUMORMILL_BIN and RUNS: see truth.mjs.
 
-import { recorded } from "./metrics.e2e.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { eventsOf } from "./truth.mjs";
+import { simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
-
-const url = process.env.RUMORMILL_URL;
-const origin = url && new URL(url).origin;
 
 /** The place of the first event that differs, comparing what a person would see of it. */
 function firstDifference(left, right) {
@@ -21,7 +15,7 @@ function firstDifference(left, right) {
 }
 
 const open = (lab, runs) =>
-  lab.page.goto(`${origin}/#/compare?runs=${runs.map((r) => r.id).join(",")}`);
+  lab.page.goto(`${lab.origin}/#/compare?runs=${runs.map((r) => r.id).join(",")}`);
 
 async function twins(lab, [one, twin]) {
   await open(lab, [one, twin]);
@@ -30,7 +24,7 @@ async function twins(lab, [one, twin]) {
 
 async function strangers(lab, [one, , other]) {
   await open(lab, [one, other]);
-  const [left, right] = [one, other].map((run) => eventsOf(run.name));
+  const [left, right] = [one, other].map((run) => run.trace);
   const at = firstDifference(left, right);
   await holds("the first difference comes after as many same events as in the traces", async () => {
     const same = await lab.number("difference", "same");
@@ -65,7 +59,7 @@ async function scrub(lab, [one]) {
     const times = await figures.evaluateAll((list) => list.map((one) => Number(one.dataset["t"])));
     return times.length === 2 && times.every((t) => Math.abs(t - half) < one.virtual_seconds / 100);
   });
-  const events = eventsOf(one.name);
+  const events = one.trace;
   await holds("and show who was done by then", async () => {
     const done = Number(
       await lab.page.locator(".compare-picture").first().getAttribute("data-done"),
@@ -81,23 +75,14 @@ async function others(lab, [one, , , real]) {
   await holds("a simulation and real processes are compared peer by peer", () =>
     lab.is("difference", /one peer at a time|the same from their first/),
   );
-  await lab.page.emulateMedia({ colorScheme: "dark" });
-  await lab.page.waitForTimeout(200);
-  await lab.picture("compare-processes-dark");
+  await lab.darkPicture("compare-processes");
 }
 
 async function tests(lab) {
-  const { page } = lab;
   const values = { peers: 8, messages: "5" };
-  const order = { experiment: "flood", values };
   const runs = [];
-  for (const more of [
-    { seed: 7 },
-    { seed: 7 },
-    { seed: 8 },
-    { seed: 7, as: "processes", speed: "1" },
-  ])
-    runs.push(await recorded(page, { ...order, ...more }));
+  for (const seed of [7, 7, 8]) runs.push(await simulate(lab, "flood", values, seed));
+  runs.push(await simulate(lab, "flood", values, 7, { as: "processes", speed: "1" }));
   for (const part of [twins, strangers, scrub, others]) await part(lab, runs);
 }
 

@@ -1,52 +1,86 @@
-// Runs every browser test against a real lab, one after the other, and adds up what they say.
+// Runs the browser tests, several files at once, and adds up their results.
 //
-// RUMORMILL_URL  the address that the lab printed, with its token
-// RUNS           the folder where this lab records
-// RUMORMILL_BIN  the command line, to read the recordings
-// SCREENSHOTS    a folder for pictures; none are taken without it
+// Usage: node test/e2e.mjs [NAME...]    for example: node test/e2e.mjs time break
 //
-// Names on the command line choose among the tests: node test/e2e.mjs time break
+// RUMORMILL_BIN   the binary under test (required); each file starts its own lab with it
+// RUMORMILL_FULL  1 adds repeats: more themes, viewports and samples, and very large runs
+// SCREENSHOTS     a directory for screenshots; without it, none are taken
+// CHROMIUM        the browser, if neither chromium-headless-shell nor chromium is on PATH
+// E2E_JOBS        how many files run at once; by default one more than there are cores
 
 import { spawn } from "node:child_process";
+import { once } from "node:events";
 import { readdir } from "node:fs/promises";
+import { availableParallelism } from "node:os";
+import { fileURLToPath } from "node:url";
 
-const HERE = new URL("./", import.meta.url).pathname;
-/** Has a stand-in for the lab of its own: npm run e2e:fake. */
-const ALONE = "page.e2e.mjs";
+const HERE = fileURLToPath(new URL("./", import.meta.url));
+const SUFFIX = ".e2e.mjs";
+/** These take longest, so they start first. */
+const SLOW = ["store", "time", "graph", "break", "tracker", "spacetime"];
+const TIMEOUT_MS = 15 * 60_000;
 
-/** Runs one file and passes on what it prints. */
-function run(file) {
-  return new Promise((done) => {
-    const child = spawn(process.execPath, [HERE + file], { stdio: ["ignore", "pipe", "inherit"] });
-    let text = "";
-    child.stdout.on("data", (data) => {
-      text += data;
-      process.stdout.write(data);
+const jobs = Number(process.env.E2E_JOBS ?? availableParallelism() + 1);
+if (!Number.isInteger(jobs) || jobs < 1) throw new Error("E2E_JOBS must be a positive integer");
+
+/** The files that are running. Each leads a process group with its lab and servers. */
+const running = new Set();
+function killGroup(child) {
+  try {
+    process.kill(-child.pid, "SIGKILL");
+  } catch {
+    // Every process of the group has exited.
+  }
+}
+process.on("exit", () => running.forEach(killGroup));
+for (const signal of ["SIGINT", "SIGTERM", "SIGHUP"]) process.on(signal, () => process.exit(130));
+
+/** Runs one file and prints its output in one piece. */
+async function run(name) {
+  const start = Date.now();
+  const stdio = ["ignore", "pipe", "pipe"];
+  const child = spawn(process.execPath, [HERE + name + SUFFIX], { stdio, detached: true });
+  running.add(child);
+  let output = "";
+  for (const stream of [child.stdout, child.stderr])
+    stream.setEncoding("utf8").on("data", (text) => {
+      output += text;
     });
-    child.on("close", (code) => {
-      const [, passed, failed] = /(\d+) passed, (\d+) failed\s*$/.exec(text) ?? [];
-      // A file that ends without its count has failed, whatever it printed before.
-      if (passed === undefined) done({ file, passed: 0, failed: 1 });
-      else done({ file, passed: Number(passed), failed: Math.max(Number(failed), code ? 1 : 0) });
-    });
-  });
+  const timer = setTimeout(() => killGroup(child), TIMEOUT_MS);
+  child.on("exit", () => killGroup(child));
+  const [code, signal] = await once(child, "close");
+  clearTimeout(timer);
+  running.delete(child);
+  // A file that crashes or times out prints no counts, and is one failure.
+  const [line = "", ...counts] = /^(\d+) passed, (\d+) failed, (\d+) skipped\n/m.exec(output) ?? [];
+  const [passed = 0, failed = 1, skipped = 0] = counts.map(Number);
+  console.log(`\n${name}${SUFFIX}\n${output.replace(line, "").trimEnd()}`);
+  if (!line) console.log(`FAILED  it ended without a result (${signal ?? `exit code ${code}`})`);
+  const seconds = (Date.now() - start) / 1000;
+  return { name, passed, failed: Math.max(failed, code === 0 ? 0 : 1), skipped, seconds };
 }
 
-const wanted = process.argv.slice(2);
-const files = (await readdir(HERE))
-  .filter((file) => file.endsWith(".e2e.mjs") && file !== ALONE)
-  .filter((file) => wanted.length === 0 || wanted.includes(file.replace(".e2e.mjs", "")))
-  .sort();
+const files = (await readdir(HERE)).filter((file) => file.endsWith(SUFFIX));
+const known = files.map((file) => file.slice(0, -SUFFIX.length)).sort();
+const wanted = process.argv.length > 2 ? process.argv.slice(2) : known;
+const unknown = wanted.find((name) => !known.includes(name));
+if (unknown) throw new Error(`unknown test "${unknown}"; the tests are ${known.join(", ")}`);
 
+const queue = [...new Set([...SLOW.filter((name) => wanted.includes(name)), ...wanted])];
 const results = [];
-for (const file of files) {
-  console.log(`\n${file}`);
-  results.push(await run(file));
-}
+const worker = async () => {
+  while (queue.length > 0) results.push(await run(queue.shift()));
+};
+await Promise.all(Array.from({ length: jobs }, worker));
 
+const format = (of) => `${of("passed")} passed, ${of("failed")} failed, ${of("skipped")} skipped`;
+const sum = (key) => results.reduce((total, result) => total + result[key], 0);
 console.log("");
-for (const { file, passed, failed } of results)
-  console.log(`${failed ? "FAILED" : "ok    "}  ${file}: ${passed} passed, ${failed} failed`);
-const sum = (of) => results.reduce((total, result) => total + of(result), 0);
-console.log(`in all: ${sum((r) => r.passed)} passed, ${sum((r) => r.failed)} failed`);
-process.exit(files.length > 0 && sum((r) => r.failed) === 0 ? 0 : 1);
+for (const result of results.sort((a, b) => b.seconds - a.seconds)) {
+  const head = `${result.failed ? "FAILED" : "ok    "}  ${result.name.padEnd(10)}`;
+  console.log(
+    `${head} ${result.seconds.toFixed(1).padStart(6)} s  ${format((key) => result[key])}`,
+  );
+}
+console.log(format(sum));
+process.exitCode = sum("failed") === 0 ? 0 : 1;

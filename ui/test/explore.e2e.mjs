@@ -1,21 +1,15 @@
 // Many seeds and sweeps in a real browser: the wall, the smallest case, and the points of a sweep, against
 // the command line.
-//
-// RUMORMILL_URL, SCREENSHOTS as in flood.e2e.mjs; RUMORMILL_BIN and RUNS: see truth.mjs.
 
 import { execFile } from "node:child_process";
+import { bin, full } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
-
-const url = process.env.RUMORMILL_URL;
-const origin = url && new URL(url).origin;
 
 /** What the command line prints as JSON, whatever its exit code. */
 const command = (args) =>
   new Promise((done) => {
-    execFile(process.env.RUMORMILL_BIN, args, { maxBuffer: 1 << 26 }, (_, text) =>
-      done(JSON.parse(text)),
-    );
+    execFile(bin, args, { maxBuffer: 1 << 26 }, (_, text) => done(JSON.parse(text)));
   });
 
 const post = (page, path, body) =>
@@ -32,7 +26,7 @@ async function wall(lab) {
   const order = { experiment: "flood", values, seeds: [1, 40] };
   const { job, error } = await post(lab.page, "/api/explore", order);
   if (!job) throw new Error(error?.message ?? "the exploration did not start");
-  await lab.page.goto(`${origin}/#/explore/${job}`);
+  await lab.page.goto(`${lab.origin}/#/explore/${job}`);
   await holds("all seeds run", async () => (await lab.attribute("explore", "state")) === "ended");
   const outcomes = await lab.attribute("wall", "outcomes");
   await holds("each has an outcome", async () => /^[ctvf]{40}$/.test(outcomes));
@@ -42,9 +36,7 @@ async function wall(lab) {
   });
   const set = Object.entries(values).flatMap(([name, value]) => ["--set", `${name}=${value}`]);
   const letters = { completed: "c", "time-limit": "t", violated: "v", failed: "f" };
-  const bin = process.env.RUMORMILL_BIN;
-  const seeds = [first, ...[2, 11, 23, 40].filter((seed) => seed !== first)];
-  for (const seed of bin ? seeds : []) {
+  for (const seed of new Set([first, ...(full ? [2, 11, 23, 40] : [40])])) {
     const args = ["run", "flood", ...set, "--seed", String(seed), "--no-record", "--json"];
     const { outcome } = await command(args);
     await holds(`seed ${seed} ends as on the command line: ${outcome}`, async () => {
@@ -52,7 +44,6 @@ async function wall(lab) {
     });
   }
   await lab.picture("explore");
-  return { first };
 }
 
 async function smallest(lab) {
@@ -68,7 +59,7 @@ async function smallest(lab) {
 }
 
 async function sweep(lab) {
-  const points = [5, 20, 80];
+  const points = full ? [5, 20, 80] : [5, 20];
   const order = {
     experiment: "flood",
     values: {},
@@ -79,7 +70,7 @@ async function sweep(lab) {
   };
   const { job, error } = await post(lab.page, "/api/sweeps", order);
   if (!job) throw new Error(error?.message ?? "the sweep did not start");
-  await lab.page.goto(`${origin}/#/sweep/${job}`);
+  await lab.page.goto(`${lab.origin}/#/sweep/${job}`);
   await holds("the sweep ends", async () => (await lab.attribute("sweep", "state")) === "ended");
   await lab.page.selectOption(id("sweep-measure"), "messages_sent");
   for (const peers of points) {
@@ -96,9 +87,7 @@ async function sweep(lab) {
     });
   }
   await lab.picture("sweep");
-  await lab.page.emulateMedia({ colorScheme: "dark" });
-  await lab.page.waitForTimeout(200);
-  await lab.picture("sweep-dark");
+  await lab.darkPicture("sweep");
 }
 
 async function tests(lab) {

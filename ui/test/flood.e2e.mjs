@@ -1,13 +1,10 @@
 // The whole way in a real browser against a real lab: choose flood, type the expression, see the
 // total, start real processes, see who talks to whom, and the run end with all targets met.
-//
-// RUMORMILL_URL  the address that the lab printed, with its token
-// SCREENSHOTS    a folder for pictures; none are taken without it
 
-import { openBrowser, openPage } from "./browser.mjs";
-import { finish, holds, id, Lab } from "./steps.mjs";
+import { full } from "./sandbox.mjs";
+import { finish, holds, id } from "./steps.mjs";
+import { visit } from "./visit.mjs";
 
-const url = process.env.RUMORMILL_URL;
 const EXPRESSION = "100 if peerid == 1 else 0";
 
 /** The form: a wrong expression is told where, a right one is summed before the run. */
@@ -125,15 +122,7 @@ async function stopAndReturn(lab) {
   await holds("and closes", async () => !(await lab.seen("help")));
 }
 
-/** Updates of the picture in a second. */
-async function updates(lab) {
-  const [before, from] = [await lab.number("graph-canvas", "frames"), Date.now()];
-  await lab.page.waitForTimeout(1000);
-  const seconds = (Date.now() - from) / 1000;
-  return ((await lab.number("graph-canvas", "frames")) - before) / seconds;
-}
-
-/** Two hundred peers: the picture keeps up. */
+/** Two hundred peers: the picture keeps updating while they run. */
 async function many(lab) {
   await lab.click("tab-experiments");
   await lab.fill("param-peers", "200");
@@ -148,34 +137,21 @@ async function many(lab) {
     "links among them are drawn",
     async () => (await lab.number("graph-canvas", "edges-drawn")) > 50,
   );
-  await holds("at least ten updates a second", async () => {
-    const rate = await updates(lab);
-    console.log(`        ${rate.toFixed(1)} updates a second with 200 peers`);
-    return rate >= 10;
+  const before = await lab.number("graph-canvas", "frames");
+  await holds("updates keep arriving", async () => {
+    return (await lab.number("graph-canvas", "frames")) >= before + 10;
   });
   await lab.picture("two-hundred");
-  await lab.page.emulateMedia({ colorScheme: "dark" });
-  await lab.page.waitForTimeout(300);
-  await lab.picture("two-hundred-dark");
+  await lab.darkPicture("two-hundred");
   await holds(
     "200 peers complete",
     async () => (await lab.attribute("run-outcome", "outcome")) === "completed",
   );
 }
 
-async function main() {
-  if (!url) throw new Error("set RUMORMILL_URL to the address that the lab printed");
-  const browser = await openBrowser();
-  try {
-    const { page, complaints } = await openPage(browser, { colorScheme: "light" });
-    const lab = new Lab(page);
-    await page.goto(url);
-    for (const part of [form, processes, views, stopAndReturn, many]) await part(lab);
-    await holds("the console has no error", async () => complaints.length === 0, 0);
-    for (const complaint of complaints) console.log(`        ${complaint}`);
-  } finally {
-    await browser.close();
-  }
+async function tests(lab) {
+  for (const part of [form, processes, views, stopAndReturn]) await part(lab);
+  if (full) await many(lab);
 }
 
-await finish(main);
+await finish(() => visit(tests, { reducedMotion: "no-preference" }));

@@ -1,26 +1,13 @@
 // The graph in a real browser, against what truly happened: where peers stand in each layout, which links
-// there are, finding, paths, lasso, groups, partitions; and how fast a hand is answered when the picture
-// is large.
-//
-// RUMORMILL_URL  the address that the lab printed, with its token
-// RUNS           the folder where this lab records
-// RUMORMILL_BIN  the command line, to make runs and to read them
-// SCREENSHOTS    a folder for pictures; none are taken without it
-// PAGE           where the page is served when not by the lab, on the same host: vite's address
-// ONLY           parts to run, between commas; all without it
+// there are, finding, paths, lasso, groups, partitions, and cells for runs with many peers.
 
-import { execFileSync } from "node:child_process";
-import { mkdtemp, readFile, writeFile } from "node:fs/promises";
-import { tmpdir } from "node:os";
-import { basename, join } from "node:path";
-import { openBrowser, openPage } from "./browser.mjs";
+import { readFile } from "node:fs/promises";
+import { join } from "node:path";
 import { large } from "./large.mjs";
-import { finish, holds, id, Lab } from "./steps.mjs";
-import { eventsOf } from "./truth.mjs";
-
-const url = process.env.RUMORMILL_URL;
-const runs = process.env.RUNS;
-const bin = process.env.RUMORMILL_BIN;
+import { full, runs } from "./sandbox.mjs";
+import { finish, flush, holds, id, Lab } from "./steps.mjs";
+import { eventsOf, make, record } from "./truth.mjs";
+import { visit } from "./visit.mjs";
 
 const REGIONS = ["europe", "america", "asia", "africa", "oceania"];
 const WORLD = `experiment(
@@ -44,16 +31,6 @@ const WORLD = `experiment(
 )
 `;
 
-/** Runs an experiment into the lab's folder; returns the run's id. */
-export function make(experiment, ...args) {
-  const options = ["run", experiment, "--record", runs, "--json", ...args];
-  const text = execFileSync(bin, options, {
-    encoding: "utf8",
-    stdio: ["ignore", "pipe", "ignore"],
-  });
-  return basename(JSON.parse(text).run);
-}
-
 /** Links from the trace: "from-to" for each that carried a message. */
 function linksOf(events) {
   const sent = events.filter((e) => e.kind === "sent" && e.other !== null && e.other !== e.peer);
@@ -63,11 +40,7 @@ function linksOf(events) {
 /** The graph's own view of things: where discs are. */
 class Graph extends Lab {
   open = async (run, query = "") => {
-    // Another search part makes it a page of its own, not a step on the same one.
-    this.opened = (this.opened ?? 0) + 1;
-    const address = `${this.address}?page=${this.opened}#/run/${run}/graph${query}`;
-    // The page before may just now write its cursor into the address, which cancels a way out of it.
-    await this.page.goto(address).catch(() => this.page.goto(address));
+    await this.load(`#/run/${run}/graph${query}`);
     await this.page.waitForSelector(id("graph-canvas"));
   };
   /** Where each unit stands: [unit, x, y] in the picture's own coordinates. */
@@ -146,10 +119,7 @@ async function places(graph, run) {
     return correlation(pairs) > 0.9;
   });
   await graph.picture("graph-places");
-  await graph.page.emulateMedia({ colorScheme: "dark" });
-  await graph.page.waitForTimeout(400);
-  await graph.picture("graph-places-dark");
-  await graph.page.emulateMedia({ colorScheme: "light" });
+  await graph.darkPicture("graph-places");
 }
 
 function correlation(pairs) {
@@ -213,7 +183,6 @@ async function force(graph, run, events) {
           );
     return mean(near) < 0.9 * mean(others);
   });
-  await graph.page.waitForTimeout(1500);
   await graph.picture("graph-force");
 }
 
@@ -297,7 +266,7 @@ function hops(events, from, to) {
 async function path(graph, events) {
   await graph.page.keyboard.press("Escape");
   await graph.page.keyboard.press("f");
-  await graph.page.waitForTimeout(300);
+  await flush(graph.page, 300);
   await graph.page.mouse.click(...(await graph.spot(1)));
   await holds("a click selects a peer", () => graph.is("inspector-title", /^Peer 1$/));
   await graph.page.keyboard.down("Control");
@@ -366,11 +335,14 @@ async function link(graph) {
     const u = 1 - t;
     return [0, 1].map((i) => u * u * a[i] + 2 * u * t * m[i] + t * t * b[i]);
   };
-  await graph.page.mouse.move(...at(0.4));
   const sent = eventsOf(run).filter((e) => e.kind === "sent" && e.peer === 1 && e.other === 2);
-  await holds(`the link under the pointer tells its ${sent.length} messages`, () =>
-    graph.is("graph-tip", new RegExp(`Peer 1 → Peer 2: ${sent.length} message`)),
-  );
+  await holds(`the link under the pointer tells its ${sent.length} messages`, async () => {
+    await graph.page.mouse.move(...at(0.39));
+    await graph.page.mouse.move(...at(0.4));
+    await flush(graph.page, 200);
+    const tip = new RegExp(`Peer 1 → Peer 2: ${sent.length} message`);
+    return (await graph.seen("graph-tip")) && graph.is("graph-tip", tip);
+  });
   await graph.page.mouse.click(...at(0.4));
   await holds("a click selects the link", async () => /link=1-2/.test(graph.page.url()));
   await graph.picture("graph-link");
@@ -410,10 +382,8 @@ async function cells(graph) {
   const run = make("flood", "--peers", "30000", "--messages", "1 if peerid == 1 else 0");
   const truth = JSON.parse(await readFile(join(runs, run, "run.json"), "utf8"));
   const sent = truth.messages.sent.toLocaleString("en-US");
-  const started = Date.now();
   await graph.open(run);
   await graph.settled("grid", 1000);
-  console.log(`        30,000 peers in cells after ${Date.now() - started} ms`);
   await holds("peers, done ones and messages in true counts", async () => {
     const words = await graph.text("graph-counts");
     return (
@@ -426,48 +396,27 @@ async function cells(graph) {
   const box = await graph.page.locator(".picture").first().boundingBox();
   await graph.page.mouse.move(box.x + box.width / 2, box.y + box.height / 2);
   for (let i = 0; i < 14; i++) await graph.page.mouse.wheel(0, -100);
-  await holds(
-    "cells dissolve into their peers when they are close",
-    async () => {
-      const units = (await graph.places()).map(([unit]) => unit).filter((unit) => unit > 0);
-      return units.length >= 30;
-    },
-    10_000,
-  );
+  await holds("cells dissolve into their peers when they are close", async () => {
+    const units = (await graph.places()).map(([unit]) => unit).filter((unit) => unit > 0);
+    return units.length >= 30;
+  });
   await holds("and the camera stays where it was", async () => {
     return (await graph.page.evaluate(() => globalThis.rumormillGraph.cell)) > 100;
   });
   await graph.picture("graph-cells-dissolved");
+  await graph.click("view-targets");
+  await holds("the list of targets renders only the visible rows", async () => {
+    const rows = await graph.page.locator(`${id("group-rows")} li`).count();
+    return rows > 5 && rows < 100;
+  });
 }
 
-async function main() {
-  if (!url || !runs || !bin) throw new Error("set RUMORMILL_URL, RUNS and RUMORMILL_BIN");
-  const folder = await mkdtemp(join(tmpdir(), "rumormill-"));
-  await writeFile(join(folder, "world.star"), WORLD);
-  const world = make(join(folder, "world.star"));
-  const events = eventsOf(world);
-  const browser = await openBrowser();
-  try {
-    const { page, complaints, context } = await openPage(browser, { colorScheme: "light" });
-    await context.addInitScript(() => {
-      localStorage.setItem("rumormill-debug", "1");
-      localStorage.setItem("rumormill-tour", "done");
-    });
-    page.on("response", (answer) => {
-      if (answer.status() >= 400) console.log(`        ${answer.status()} ${answer.url()}`);
-    });
-    await page.goto(url);
-    const graph = new Graph(page);
-    graph.address = process.env.PAGE ?? url.replace(/\?.*$/, "");
-    const only = process.env.ONLY?.split(",");
-    const parts = { ring, places, tree, force, groups, hands, link, sides, cells, large };
-    for (const [name, part] of Object.entries(parts))
-      if (!only || only.includes(name)) await part(graph, world, events, make);
-    await holds("the console has no error", async () => complaints.length === 0, 0);
-    for (const complaint of complaints) console.log(`        ${complaint}`);
-  } finally {
-    await browser.close();
-  }
+async function tests({ page, url }) {
+  const { id: world, trace } = record(WORLD, 1);
+  const graph = new Graph(page, url);
+  for (const part of [ring, places, tree, force, groups, hands, link, sides, cells])
+    await part(graph, world, trace);
+  if (full) await large(graph);
 }
 
-await finish(main);
+await finish(() => visit(tests));

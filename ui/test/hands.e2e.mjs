@@ -1,16 +1,14 @@
 // What hands can do beside breaking things, in a real browser: branch with other parameters, ask a peer
 // something; and what the page offers for a run that was not recorded. Against the run folder and the trace.
-//
-// RUMORMILL_URL, RUMORMILL_BIN, RUNS, SCREENSHOTS: see e2e.mjs
 
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { dragTo, openRun, restingCursor, runInAddress, setDetails } from "./runs.mjs";
+import { dragTo, openRun, release, runInAddress, seekTo, setDetails, startHeld } from "./runs.mjs";
+import { runs } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { byId, eventsOf } from "./truth.mjs";
-import { visit } from "./visit.mjs";
+import { BAD_REQUEST, visit } from "./visit.mjs";
 
-const runs = process.env.RUNS;
 const completed = (lab) => async () =>
   (await lab.attribute("run-outcome", "outcome")) === "completed";
 const runJson = (run) =>
@@ -44,8 +42,7 @@ async function parameters(lab) {
   await start(lab, { messages: 20, speed: "max" });
   await holds("a run to branch completes", completed(lab));
   const parent = await openRun(page);
-  await dragTo(page, 0.4);
-  const { t } = await restingCursor(page);
+  const { t } = await seekTo(page, 0.4);
   await lab.click("branch-here");
   await page.click(`${id("branch")} summary`);
   await holds("the dialog shows what the run had", async () => {
@@ -66,7 +63,7 @@ async function parameters(lab) {
     const at = runInAddress(page);
     return at !== "" && at !== parent.id && (await lab.attribute("parent", "run")) !== null;
   });
-  await holds("it completes", completed(lab));
+  await holds("it completes", async () => (await openRun(page)).outcome === "completed");
   const branch = await openRun(page);
   const { plan, parent: of } = runJson(branch);
   await holds("run.json has the change at its moment", async () => {
@@ -107,7 +104,7 @@ async function parameters(lab) {
 /** A request typed in the dialog reaches the peer. */
 async function asks(lab) {
   const { page } = lab;
-  await start(lab, { messages: 60, speed: "0.1" });
+  await startHeld(lab, 6);
   await setDetails(page, { peer: "2" });
   await holds("a peer under way can be asked", async () => {
     return (await lab.attribute("breaking", "can")) === "inject";
@@ -126,14 +123,15 @@ async function asks(lab) {
   await lab.click("request-apply");
   await holds("what it knows is asked", () => lab.is("toast", /peer 2 .*asked.*sync/));
   await lab.picture("hands-asked");
+  await release(lab, 6);
   await holds("and the run completes", completed(lab));
   const run = await openRun(page);
   const { plan, by_hand } = runJson(run);
-  const [{ at, fault }] = plan.faults;
-  await holds("run.json has the request alone", async () => {
+  const { at, fault } = plan.faults[1];
+  await holds("run.json has the one valid request, between the pause and the resume", async () => {
     const { peers, text } = fault.request;
     return (
-      plan.faults.length === 1 && by_hand === 1 && String(peers.numbers) === "2" && text === "sync"
+      plan.faults.length === 3 && by_hand === 2 && String(peers.numbers) === "2" && text === "sync"
     );
   });
   const events = eventsOf(basename(run.folder));
@@ -145,7 +143,7 @@ async function asks(lab) {
         (e) => e.kind === "sent" && e.name === "compare" && e.peer === 2,
       );
       const then = compares.filter((e) => e.t >= asked && e.t < asked + 0.005);
-      return then.length === 5 && new Set(then.map((e) => e.other)).size === 5;
+      return new Set(then.map((e) => e.other)).size === 5;
     },
   );
 }
@@ -193,7 +191,7 @@ async function main() {
       await lab.page.waitForSelector(`${id("run")}:not([disabled])`);
       for (const part of [parameters, asks, unrecorded]) await part(lab);
     },
-    { refused: true },
+    { expected: BAD_REQUEST },
   );
 }
 

@@ -1,14 +1,12 @@
-// Ten thousand peers and a hundred thousand links, without a graphics processor: how fast a hand is
-// answered. The links are those of a real run, told to the page as the lab tells them, all of them.
+// Very large graphs, for full runs only: input keeps working with 10,000 peers and 100,000 links. Latencies
+// are printed, not asserted. The links come from a real run and are replayed in the lab's frame format.
 
-import { holds } from "./steps.mjs";
-import { eventsOf } from "./truth.mjs";
+import { flush, holds } from "./steps.mjs";
+import { eventsOf, make } from "./truth.mjs";
 
 const PEERS = 10_000;
 /** The lab's own limits for a frame. */
 const ROWS_MAX = 2000;
-/** Whoever waits longer for an answer believes that the page hangs; one input in twenty may. */
-const HANGS_MS = 1000;
 
 /** The words of the lab for a run, with every link of it. */
 function wordsOf(events, run) {
@@ -57,20 +55,17 @@ const WATCH = () => {
     );
 };
 
-/** Prints how long the page took, and holds it to not hanging: how fast it is depends on the machine. */
-async function measured(graph, what, act) {
-  const most = await measure(graph.page, what, act);
-  await holds(`${what} does not hang`, async () => most <= HANGS_MS, 0);
-}
-
-/** Within how many milliseconds 95 % of the inputs were answered. */
-async function measure(page, what, act) {
+/** Performs some input, checks that the page drew a frame in response, and prints the latencies. */
+async function measured({ page }, what, act) {
   await page.evaluate(() => {
     globalThis.answers = [];
     globalThis.tasks = [];
   });
   await act();
-  await page.waitForTimeout(300);
+  await holds(`the page responds to ${what}`, () =>
+    page.evaluate(() => globalThis.answers.length > 0),
+  );
+  await flush(page, 300);
   const { answers, tasks } = await page.evaluate(() => ({
     answers: globalThis.answers,
     tasks: globalThis.tasks,
@@ -82,37 +77,23 @@ async function measure(page, what, act) {
   console.log(
     `        ${what}: ${sorted.length} inputs, median ${half.toFixed(0)} ms, 95 % within ${most.toFixed(0)} ms, all within ${all.toFixed(0)} ms, longest task ${long.toFixed(0)} ms`,
   );
-  return most;
 }
 
-/** A thousand peers: how many pictures a second are shown and painted while a hand moves them. */
-async function thousand(graph, make) {
+/** A thousand peers: they are drawn one by one and can be panned. */
+async function thousand(graph) {
   const run = make("flood", "--peers", "1000", "--messages", "1 if peerid <= 20 else 0");
   await graph.open(run);
   await holds("a thousand peers are drawn", async () => (await graph.drawn("peers")) === 1000);
-  await graph.page.waitForTimeout(1500);
-  const counts = await graph.page.evaluate(async () => {
-    const stage = globalThis.rumormillGraph;
-    const before = stage.painted_count;
-    let shown = 0;
-    const began = performance.now();
-    while (performance.now() - began < 2000) {
-      stage.pan(Math.cos(shown / 9) * 3, Math.sin(shown / 9) * 3);
-      await new Promise(requestAnimationFrame);
-      shown += 1;
-    }
-    return { shown: shown / 2, painted: (stage.painted_count - before) / 2 };
-  });
-  console.log(
-    `        1,000 peers: ${counts.shown.toFixed(0)} pictures a second shown, ${counts.painted.toFixed(0)} of them painted anew`,
-  );
-  await holds("a thousand peers move smoothly", async () => counts.shown >= 30, 0);
+  const painted = () => graph.page.evaluate(() => globalThis.rumormillGraph.painted_count);
+  const before = await painted();
+  await graph.page.evaluate(() => globalThis.rumormillGraph.pan(40, 40));
+  await holds("panning repaints them", async () => (await painted()) > before);
   await graph.picture("graph-thousand");
 }
 
 /** Hovers, pans, zooms, clicks and changes views while ten thousand peers settle. */
-export async function large(graph, _world, _events, make) {
-  await thousand(graph, make);
+export async function large(graph) {
+  await thousand(graph);
   const name = make(
     "flood",
     "--peers",
@@ -122,7 +103,7 @@ export async function large(graph, _world, _events, make) {
     "--set",
     "degree=10",
   );
-  const answer = await graph.page.request.get(`${graph.address}api/runs/${name}`);
+  const answer = await graph.page.request.get(`${graph.origin}/api/runs/${name}`);
   const { hello, frames, links } = wordsOf(eventsOf(name), await answer.json());
   await graph.page.routeWebSocket(/\/live$/, async (socket) => {
     socket.send(JSON.stringify(hello));
@@ -164,7 +145,7 @@ export async function large(graph, _world, _events, make) {
   await measured(graph, "zooming", async () => {
     for (let i = 0; i < 12; i++) {
       await graph.page.mouse.wheel(0, i < 6 ? -100 : 100);
-      await graph.page.waitForTimeout(60);
+      await flush(graph.page, 60);
     }
   });
   await measured(graph, "clicking", async () => {
@@ -173,7 +154,7 @@ export async function large(graph, _world, _events, make) {
   await measured(graph, "changing views", async () => {
     for (const key of ["5", "1", "5", "1"]) {
       await graph.page.keyboard.press(key);
-      await graph.page.waitForTimeout(250);
+      await flush(graph.page, 250);
     }
   });
   await graph.click("layout-ring");

@@ -1,37 +1,9 @@
 // Metrics in a real browser: what the plots, tables and files say against what the run's events say.
-//
-// RUMORMILL_URL, SCREENSHOTS as in flood.e2e.mjs; RUMORMILL_BIN and RUNS: see truth.mjs.
 
 import { readFile } from "node:fs/promises";
 import { finish, holds, id } from "./steps.mjs";
-import { eventsOf, messages } from "./truth.mjs";
+import { messages, simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
-
-const url = process.env.RUMORMILL_URL;
-
-/** Asks the lab from within its page, so with the page's cookie. */
-const ask = (page, path, body) =>
-  page.evaluate(
-    async ([at, order]) => {
-      const post = { method: "POST", headers: { "Content-Type": "application/json" } };
-      const answer = await fetch(at, order ? { ...post, body: JSON.stringify(order) } : {});
-      return answer.json();
-    },
-    [path, body],
-  );
-
-/** A recorded run that has ended. */
-export async function recorded(page, order) {
-  const speed = { as: "sim", speed: "max", record: true, ...order };
-  const { run, error } = await ask(page, "/api/runs", speed);
-  if (!run) throw new Error(error?.message ?? "the run did not start");
-  for (let i = 0; i < 400; i++) {
-    const now = await ask(page, `/api/runs/${run}`);
-    if (now.state === "ended" && now.folder) return { ...now, name: now.folder.split("/").at(-1) };
-    await new Promise((done) => setTimeout(done, 50));
-  }
-  throw new Error(`run ${run} did not end`);
-}
 
 /** The numbers of a plot's CSV file, column by column. */
 async function file(lab, button) {
@@ -58,8 +30,7 @@ function totals({ names, rows }) {
 const near = (a, b, share = 0.002) => Math.abs(a - b) <= Math.max(1.5, Math.abs(b) * share);
 
 async function rates(lab, events) {
-  const plots = await lab.page.locator(".figure-plot").count();
-  await holds("there are plots", async () => plots >= 3);
+  await holds("there are plots", async () => (await lab.page.locator(".figure-plot").count()) >= 3);
   const sent = events.filter((e) => e.kind === "sent");
   const answer = table(await file(lab, "csv-messages"));
   const sums = totals(answer);
@@ -113,29 +84,23 @@ async function files(lab) {
 }
 
 async function cursor(lab, run) {
-  await lab.page.goto(
-    `${new URL(url).origin}/#/run/${run.id}/metrics?t=${run.virtual_seconds / 2}`,
-  );
-  await lab.page.reload();
+  await lab.load(`#/run/${run.id}/metrics?t=${run.virtual_seconds / 2}`);
   await holds("the cursor of the address is drawn in every plot over time", async () => {
     const lines = await lab.page.locator(".plot-cursor").count();
     return lines > 0;
   });
   await lab.picture("metrics");
-  await lab.page.emulateMedia({ colorScheme: "dark" });
-  await lab.page.waitForTimeout(200);
-  await lab.picture("metrics-dark");
+  await lab.darkPicture("metrics");
 }
 
 async function tests(lab) {
   const { page } = lab;
-  const values = { peers: 20, messages: "100 if peerid == 1 else 3" };
-  const run = await recorded(page, { experiment: "flood", values, seed: 7 });
-  const events = eventsOf(run.name);
-  await page.goto(`${new URL(url).origin}/#/run/${run.id}/metrics`);
+  const values = { peers: 20, messages: "20 if peerid == 1 else 1" };
+  const run = await simulate(lab, "flood", values, 7);
+  await page.goto(`${lab.origin}/#/run/${run.id}/metrics`);
   await holds("the metrics open", () => lab.seen("metrics"));
-  for (const part of [rates, latencies, files]) await part(lab, events);
+  for (const part of [rates, latencies, files]) await part(lab, run.trace);
   await cursor(lab, run);
 }
 
-if (process.argv[1]?.endsWith("metrics.e2e.mjs")) await finish(() => visit(tests));
+await finish(() => visit(tests));

@@ -1,9 +1,7 @@
 // What the page says of the network, against what truly happened on it: how fresh links are after a jump, who
 // is on which side of a partition that the seed drew, which links are cut or worse, how long messages took.
-//
-// RUMORMILL_URL, RUMORMILL_BIN, RUNS, SCREENSHOTS: see e2e.mjs
 
-import { restingCursor } from "./runs.mjs";
+import { cursorOf, cursorWhen } from "./runs.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { messages, record } from "./truth.mjs";
 import { visit } from "./visit.mjs";
@@ -48,15 +46,11 @@ const QUIET = `experiment(
 
 const CUT = "the network is cut here";
 
-let opened = 0;
-
-/** Opens a run at a moment; another search part makes it a page of its own. */
+/** Loads a view of a run and waits until the cursor is at the time that the query names, if any. */
 async function open(lab, run, view, query) {
-  opened += 1;
-  const [base] = lab.page.url().split("?");
-  await lab.page.goto(`${base}?tour=off&page=${opened}#/run/${run.id}/${view}?${query}`);
-  await lab.page.waitForSelector(id("cursor"));
-  await restingCursor(lab.page);
+  await lab.load(`#/run/${run.id}/${view}?${query}`);
+  const wanted = new URLSearchParams(query).get("t");
+  await cursorWhen(lab.page, ({ t }) => wanted === null || Math.abs(t - Number(wanted)) < 1e-6);
 }
 
 /** What is seen at these places of the page: [red, green, blue] each. */
@@ -131,7 +125,7 @@ async function fades(lab, run) {
     })
     .find(({ fresh, old }) => fresh[1] > 0 && fresh[1] < 0.3 && old[1] > 2.5);
   await open(lab, run, "graph", `t=${found.t}`);
-  const now = (await restingCursor(lab.page)).t;
+  const now = (await cursorOf(lab.page)).t;
   await holds(`${found.fresh[0]} is drawn stronger than ${found.old[0]}`, async () => {
     const strong = await strength(lab.page, ...found.fresh[0].split("-").map(Number));
     const weak = await strength(lab.page, ...found.old[0].split("-").map(Number));
@@ -157,27 +151,32 @@ async function tints(lab, run) {
     const counts = [...sides.matchAll(/(\d+) peers?/g)].map((match) => Number(match[1]));
     return counts.length === 3 && counts[0] === 4 && counts.reduce((a, b) => a + b) === 12;
   });
-  const tint = async (peer) => {
-    const [x, y, radius] = await spot(page, peer);
-    const around = Array.from({ length: 48 }, (_, i) => (i / 48) * 2 * Math.PI);
-    const ring = around.map((turn) => [
-      x + 1.7 * radius * Math.cos(turn),
-      y + 1.7 * radius * Math.sin(turn),
-    ]);
-    // Links cross the ground here and there: most of it is bare.
-    const counts = new Map();
-    for (const color of await colorsAt(page, ring))
-      counts.set(String(color), (counts.get(String(color)) ?? 0) + 1);
-    return [...counts].sort((a, b) => b[1] - a[1])[0][0];
-  };
   const tints = new Map();
-  for (let peer = 1; peer <= 12; peer++) tints.set(peer, await tint(peer));
+  const sample = async () => {
+    const SAMPLES = 48;
+    const rings = [];
+    for (let peer = 1; peer <= 12; peer++) {
+      const [x, y, radius] = await spot(page, peer);
+      for (let i = 0; i < SAMPLES; i++) {
+        const turn = (i / SAMPLES) * 2 * Math.PI;
+        rings.push([x + 1.7 * radius * Math.cos(turn), y + 1.7 * radius * Math.sin(turn)]);
+      }
+    }
+    const colors = (await colorsAt(page, rings)).map(String);
+    for (let peer = 1; peer <= 12; peer++) {
+      // Links cover some samples, so the most frequent colour is the tint.
+      const ring = colors.splice(0, SAMPLES);
+      const count = (color) => ring.filter((other) => other === color).length;
+      tints.set(peer, ring.toSorted((a, b) => count(b) - count(a))[0]);
+    }
+    return new Set(tints.values()).size;
+  };
   const within = messages(run.trace).filter(([sent]) => sent.t > 1 && sent.t < 3);
   const [passed, lost] = [
     within.filter(([, end]) => end?.kind === "delivered"),
     within.filter(([, end]) => end?.text === CUT),
   ];
-  await holds("there are three tints", async () => new Set(tints.values()).size === 3);
+  await holds("there are three tints", async () => (await sample()) === 3);
   await holds(`the ${passed.length} messages that passed stayed within a tint`, async () => {
     const stays = ([sent]) => tints.get(sent.peer) === tints.get(sent.other);
     return passed.length > 50 && passed.every(stays);
@@ -245,7 +244,7 @@ async function panel(lab, run) {
       there.own === "true" && /30 % loss, 40 ms slower/.test(there.text) && back.own === "false"
     );
   });
-  const { t } = await restingCursor(page);
+  const { t } = await cursorOf(page);
   const took = (from, to) =>
     messages(run.trace)
       .filter(([sent, end]) => sent.peer === from && sent.other === to && end)
@@ -301,7 +300,6 @@ async function main() {
   const weather = record(WEATHER, 3);
   const quiet = record(QUIET, 5);
   await visit(async (lab) => {
-    await lab.page.evaluate(() => localStorage.setItem("rumormill-debug", "1"));
     await fades(lab, quiet);
     for (const part of [tints, signs, panel, effects]) await part(lab, weather);
   });

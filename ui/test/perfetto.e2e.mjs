@@ -1,10 +1,9 @@
 // What Perfetto's own trace processor makes of an export, against the run's recording.
-//
-// RUMORMILL_BIN, RUNS: see e2e.mjs. The processor is fetched the first time: see perfetto.mjs
 
 import { execFileSync } from "node:child_process";
-import { ask, openTrace } from "./perfetto.mjs";
-import { finish, holds } from "./steps.mjs";
+import { ask, install, openTrace } from "./perfetto.mjs";
+import { bin, runs } from "./sandbox.mjs";
+import { finish, holds, skip } from "./steps.mjs";
 import { record } from "./truth.mjs";
 
 /** Everything that an export can hold: lost and doubled messages, crashes, timers, notes of the network. */
@@ -26,9 +25,11 @@ const STORY = `experiment(
 const says = (what, of) => holds(what, of, 0);
 
 await finish(async () => {
+  if (!install())
+    return skip("Perfetto reads an export", "its trace processor cannot be downloaded");
   const { id, trace } = record(STORY, 11);
-  const args = ["export", id, "--runs", process.env.RUNS, "--format", "perfetto"];
-  const bytes = execFileSync(process.env.RUMORMILL_BIN, args, { maxBuffer: 1 << 30 });
+  const args = ["export", id, "--runs", runs, "--format", "perfetto"];
+  const bytes = execFileSync(bin, args, { maxBuffer: 1 << 30 });
   const engine = await openTrace(new Uint8Array(bytes));
   const rows = (question) => ask(engine, question);
 

@@ -1,14 +1,27 @@
 // The replicas of a store in a real browser against a real lab: bars are compared with what the run's
 // recording tells, at its end and at moments of its past; and a rating is followed by hand.
-//
-// RUMORMILL_URL  the address that the lab printed, with its token
-// RUNS           the folder where this lab records
-// RUMORMILL_BIN  the command line, to read the recordings
-// SCREENSHOTS    a folder for pictures; none are taken without it
 
+import { addExperiment, full } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
-import { simulate } from "./truth.mjs";
+import { simulate, startRun } from "./truth.mjs";
 import { visit } from "./visit.mjs";
+
+/** A store without clients whose replicas gossip only on request, so that no check races against gossip. */
+const MANUAL = `experiment(
+    title = "Manual gossip",
+    about = "Three replicas and two front ends.",
+    protocol = "store",
+    parameters = [
+        count("peers", 5, help = "Number of peers"),
+        count("replicas", 3, help = "Number of replicas"),
+        span("gossip_every", "10m", help = "Mean time between gossip messages"),
+        count("clients", 0, help = "Synthetic clients at each front end"),
+    ],
+    network = latency(uniform = ("5ms", "50ms")),
+    topology = full(),
+    stop = time_limit("10m"),
+)
+`;
 
 const HELD = "replica timestamp ";
 const EXECUTED = "value timestamp ";
@@ -83,7 +96,7 @@ async function draws(lab, run) {
   );
   await lab.picture("replicas-end");
   const moments = run.trace.filter((e) => e.kind === "measured" && e.name.startsWith(HELD));
-  for (const share of [0.15, 0.4, 0.65, 0.9]) {
+  for (const share of full ? [0.15, 0.4, 0.65, 0.9] : [0.4]) {
     const { t } = moments[Math.floor(moments.length * share)];
     await open(lab, run, `?t=${t}`);
     await holds(`so it is at ${t.toFixed(6)} s`, () => agrees(lab, run.trace, t));
@@ -167,21 +180,8 @@ async function breaks(lab, run) {
 
 /** A rating goes from server to server, by hand, in a run that goes on. */
 async function asks(lab) {
-  const run = await lab.page.evaluate(
-    async (order) => {
-      const init = { method: "POST", headers: { "Content-Type": "application/json" } };
-      return (await (await fetch("/api/runs", { ...init, body: JSON.stringify(order) })).json())
-        .run;
-    },
-    {
-      experiment: "store-ratings",
-      values: { gossip_every: "5s" },
-      as: "sim",
-      seed: 5,
-      speed: "1",
-      record: true,
-    },
-  );
+  addExperiment("manual", MANUAL);
+  const run = await startRun(lab, { experiment: "manual", values: {}, seed: 5, speed: "1" });
   await open(lab, { id: run });
   await holds("a live run shows its replicas", async () => (await shown(lab)).length === 3);
   const ask = async (peer, text) => {
@@ -200,7 +200,8 @@ async function asks(lab) {
     lab.is("answers", /peer 5 says nothing/),
   );
   await lab.picture("replicas-asked");
-  await holds("then it is everywhere", async () => {
+  await ask(1, "gossip");
+  await holds("after gossip it is everywhere", async () => {
     const rows = await shown(lab);
     return rows.length === 3 && rows.every((row) => first(row) >= 1);
   });
@@ -238,6 +239,7 @@ async function main() {
     await breaks(lab, faults);
     await asks(lab);
     await says(lab, flood);
+    if (!full) return;
     await lab.page.emulateMedia({ colorScheme: "dark" });
     await lab.page.setViewportSize({ width: 1920, height: 1080 });
     await open(lab, faults, "?t=5.5&peer=2");

@@ -1,10 +1,5 @@
 // Whom peers know and what they answer for, in a real browser against a real lab: every line and place is
 // held against the recording, at the end and in the past; and the hops of a lookup.
-//
-// RUMORMILL_URL  the address that the lab printed, with its token
-// RUNS           the folder where this lab records
-// RUMORMILL_BIN  the command line, to read the recordings
-// SCREENSHOTS    a folder for pictures; none are taken without it
 
 import { finish, holds, id } from "./steps.mjs";
 import { byId, simulate } from "./truth.mjs";
@@ -33,9 +28,7 @@ function placesOf(trace) {
 
 /** Opens the graph of a run as a page of its own. */
 async function open(lab, run, query = "") {
-  open.count = (open.count ?? 0) + 1;
-  const at = `${lab.page.url().split(/[?#]/)[0]}?page=${open.count}#/run/${run.id}/graph${query}`;
-  await lab.page.goto(at).catch(() => lab.page.goto(at));
+  await lab.load(`#/run/${run.id}/graph${query}`);
   await lab.page.waitForSelector(id("graph-canvas"));
 }
 
@@ -95,7 +88,6 @@ async function lights(lab, run) {
   await holds(`the ${hops} messages of a lookup are drawn`, async () => {
     return hops > 2 && (await lab.number("graph-hops", "hops")) === hops;
   });
-  await lab.page.waitForTimeout(200 + hops * 150);
   await lab.picture("ring-lookup");
 }
 
@@ -140,9 +132,8 @@ async function reasons(lab) {
   await lab.picture("overlay-link");
 }
 
-finish(() =>
+await finish(() =>
   visit(async (lab) => {
-    await lab.page.evaluate(() => localStorage.setItem("rumormill-debug", "1"));
     const run = await simulate(lab, "ring", { peers: PEERS, lookups: 5, crashes: 2 }, 5);
     await open(lab, run);
     await stands(lab, run);

@@ -1,9 +1,52 @@
-// Runs of a lab as browser tests see them: what the lab says of one, and where the page's cursor is.
+// Helpers for the run that the page has open: starting it, querying it and moving its cursor.
 
 import { readFile } from "node:fs/promises";
 import { basename, join } from "node:path";
-import { boxOf } from "./steps.mjs";
+import { addExperiment, runs } from "./sandbox.mjs";
+import { boxOf, flush, id, until } from "./steps.mjs";
 import { eventsOf } from "./truth.mjs";
+
+const flood = (title, messages, every, faults) => `experiment(
+    title = "${title}",
+    about = "A flood that lasts as long as a test needs it.",
+    protocol = "flood",
+    parameters = [
+        count("peers", 4, min = 2, help = "Number of peers"),
+        expression("messages", "${messages}", variables = ["peerid"], help = "Messages"),
+        span("create_every", "${every}", help = "Time between two messages of one peer"),
+    ],
+    network = latency(uniform = ("5ms", "50ms")),
+    faults = lambda p: [${faults}],
+    stop = targets_met(within = "1h"),
+)
+`;
+
+async function start(lab, name, source, { peers, mode = "sim" }) {
+  addExperiment(name, source);
+  await lab.load(`#/experiment/${name}`);
+  await lab.fill("param-peers", String(peers));
+  await lab.click(`mode-${mode}`);
+  if (mode === "sim") await lab.page.selectOption(id("speed"), "1");
+  await lab.run();
+}
+
+/** Starts a flood of four peers that runs until it is stopped. */
+export const startEndless = (lab, mode) =>
+  start(lab, "endless", flood("Endless", 10_000, "200ms", ""), { peers: 4, mode });
+
+/**
+ * Starts a flood whose last peer is paused by the first fault of its plan. It cannot complete before
+ * `release`, so a test can act on a live run without racing against its end.
+ */
+export const startHeld = (lab, peers) =>
+  start(lab, "held", flood("Held", 3, "20ms", 'at("1ms", pause(peers(p.peers)))'), { peers });
+
+/** Resumes the paused peer of `startHeld`. */
+export async function release(lab, peer) {
+  await setDetails(lab.page, { peer: String(peer), link: null });
+  await until(async () => (await lab.attribute("inspector", "status")) === "paused");
+  await press(lab.page, "p");
+}
 
 /** What the lab says of a run, asked by the page itself: it has the token. */
 export function ask(page, path) {
@@ -28,11 +71,8 @@ export async function openRun(page) {
 export async function recordingOf(page) {
   const run = await openRun(page);
   const name = basename(run.folder);
-  for (let tries = 0; tries < 100; tries++) {
-    const file = JSON.parse(await readFile(join(process.env.RUNS, name, "run.json"), "utf8"));
-    if (file.state !== "running") break;
-    await page.waitForTimeout(50);
-  }
+  const file = join(runs, name, "run.json");
+  await until(async () => JSON.parse(await readFile(file, "utf8")).state !== "running");
   return eventsOf(name);
 }
 
@@ -40,27 +80,23 @@ export async function recordingOf(page) {
 export async function cursorOf(page) {
   const data = await page
     .locator('[data-testid="cursor"]')
-    .evaluate((at) => ({ ...at.dataset }), null, { timeout: 2000 });
+    .evaluate((at) => ({ ...at.dataset }), null, { timeout: 10_000 });
   return {
     ...{ t: Number(data.t), n: Number(data.n), of: Number(data.of), speed: Number(data.speed) },
     live: data.live === "true",
   };
 }
 
-/** Waits until the cursor has stood still for a moment, and gives it. */
-export async function restingCursor(page, still_ms = 300) {
-  let last = "";
-  let since = Date.now();
-  const until = Date.now() + 15_000;
-  while (Date.now() < until) {
-    const now = JSON.stringify(await cursorOf(page));
-    if (now !== last) since = Date.now();
-    last = now;
-    if (Date.now() - since >= still_ms) break;
-    await page.waitForTimeout(40);
-  }
-  return JSON.parse(last);
+/** Waits until the cursor satisfies `condition`, and returns it. */
+export function cursorWhen(page, condition) {
+  return until(async () => {
+    const cursor = await cursorOf(page);
+    return condition(cursor) && cursor;
+  });
 }
+
+/** The page writes a resting cursor to the address after 250 ms; this waits until it has. */
+export const addressSettled = (page) => flush(page, 260);
 
 /** Events up to a moment: the lab's clock has nanoseconds. */
 export const upTo = (events, t) => events.filter((e) => e.ns <= Math.round(t * 1e9)).length;
@@ -75,6 +111,19 @@ export async function dragTo(page, share, from = 1) {
   await page.mouse.move(x((from + share) / 2), y, { steps: 3 });
   await page.mouse.move(x(share), y, { steps: 5 });
   await page.mouse.up();
+}
+
+/** Drags the cursor of an ended run, waits until it has arrived, and returns it. */
+export async function seekTo(page, share) {
+  await cursorWhen(page, ({ of }) => of > 0);
+  await dragTo(page, share);
+  await until(async () => {
+    const end = Number(await page.getAttribute(id("timeline"), "data-end"));
+    const { t } = await cursorOf(page);
+    const inAddress = Number(/[?&]t=([^&]+)/.exec(page.url())?.[1]);
+    return Math.abs(t / end - share) < 0.01 && Math.abs(inAddress - t) < 1e-8;
+  });
+  return cursorOf(page);
 }
 
 /** Presses a key where no control has the focus. */

@@ -1,13 +1,9 @@
 // What to run, in a real browser against a real lab: the gallery's pictures, many seeds, a sweep, runs
 // chosen to be compared, and addresses to share.
-//
-// RUMORMILL_URL, SCREENSHOTS: see e2e.mjs
 
-import { openBrowser, openPage } from "./browser.mjs";
 import { ask, openRun } from "./runs.mjs";
-import { finish, holds, id, Lab } from "./steps.mjs";
-
-const url = process.env.RUMORMILL_URL;
+import { finish, holds, id } from "./steps.mjs";
+import { visit } from "./visit.mjs";
 
 /** Every sound experiment has its picture and its first sentence. */
 async function gallery(lab) {
@@ -116,21 +112,8 @@ async function copy(lab) {
   await holds("and the page says so", () => lab.is("toast", /copied/));
 }
 
-async function main() {
-  if (!url) throw new Error("set RUMORMILL_URL to the address that the lab printed");
-  const browser = await openBrowser();
-  try {
-    const permissions = ["clipboard-read", "clipboard-write"];
-    const { page, complaints } = await openPage(browser, { colorScheme: "light", permissions });
-    const lab = new Lab(page);
-    await page.goto(url);
-    await page.waitForSelector(`${id("run")}:not([disabled])`);
-    for (const part of [gallery, compare, jobs, copy]) await part(lab);
-    await holds("the console has no error", async () => complaints.length === 0, 0);
-    for (const complaint of complaints) console.log(`        ${complaint}`);
-  } finally {
-    await browser.close();
-  }
+async function tests(lab) {
+  for (const part of [gallery, compare, jobs, copy]) await part(lab);
 }
 
-await finish(main);
+await finish(() => visit(tests, { permissions: ["clipboard-read", "clipboard-write"] }));

@@ -1,22 +1,17 @@
 // Statecharts in a real browser against a real lab: states, counts and transitions are compared with what
 // the run's recording tells.
-//
-// RUMORMILL_URL  the address that the lab printed, with its token
-// RUNS           the folder where this lab records
-// RUMORMILL_BIN  the command line, to read the recordings
-// SCREENSHOTS    a folder for pictures; none are taken without it
 
-import { openBrowser, openPage } from "./browser.mjs";
-import { finish, holds, id, Lab } from "./steps.mjs";
+import { addressSettled, cursorOf, cursorWhen } from "./runs.mjs";
+import { full } from "./sandbox.mjs";
+import { finish, holds, id } from "./steps.mjs";
 import { simulate, statesAt } from "./truth.mjs";
-
-const url = process.env.RUMORMILL_URL;
+import { visit } from "./visit.mjs";
 
 async function open(lab, run, query = "") {
   await lab.page.evaluate((hash) => {
     location.hash = hash;
   }, `#/run/${run.id}/states${query}`);
-  await lab.page.waitForTimeout(400);
+  await addressSettled(lab.page);
 }
 
 /** How many peers are in each state at a moment. */
@@ -71,7 +66,7 @@ async function draws(lab, run) {
 /** At a moment of the past, the chart shows that moment. */
 async function travels(lab, run) {
   const changes = run.trace.filter((e) => e.kind === "entered" && e.t > 0);
-  for (const share of [0.2, 0.5, 0.8]) {
+  for (const share of full ? [0.2, 0.5, 0.8] : [0.2]) {
     const { t } = changes[Math.floor(changes.length * share)];
     const now = counts(run.trace, t);
     await open(lab, run, `?t=${t}`);
@@ -106,13 +101,21 @@ async function flashes(lab, run) {
     "the cursor stands before the transition",
     async () => (await lab.number("cursor", "t")) < entered.t,
   );
-  const seen = lab.page.waitForSelector(".chart-arrow.lit", { timeout: 5000 }).then(() => true);
-  for (let i = 0; i < 12; i++) {
+  // The arrow is lit only briefly, so an observer records it.
+  await lab.page.evaluate(() => {
+    new MutationObserver(() => {
+      globalThis.wasLit ||= document.querySelector(".chart-arrow.lit") !== null;
+    }).observe(document.body, { subtree: true, childList: true, attributes: true });
+  });
+  await addressSettled(lab.page);
+  const after = run.trace.indexOf(entered) + 1;
+  for (let { n } = await cursorOf(lab.page); n < after; n++) {
     await lab.click("step-forward");
-    await lab.page.waitForTimeout(60);
-    if ((await lab.number("cursor", "t")) >= entered.t) break;
+    await cursorWhen(lab.page, (cursor) => cursor.n > n);
   }
-  await holds("a transition that happens lights its arrow", () => seen, 0);
+  await holds("a transition that happens lights its arrow", () =>
+    lab.page.evaluate(() => globalThis.wasLit),
+  );
 }
 
 /** Where no peer tells of states, a sentence says so and names an experiment that does. */
@@ -122,26 +125,11 @@ async function says(lab, run) {
   await lab.picture("states-none");
 }
 
-async function main() {
-  if (!url) throw new Error("set RUMORMILL_URL to the address that the lab printed");
-  const browser = await openBrowser();
-  try {
-    const { page, complaints } = await openPage(browser, { colorScheme: "light" });
-    const lab = new Lab(page);
-    await page.goto(url);
-    const election = await simulate(lab, "election", {}, 3);
-    const flood = await simulate(lab, "flood", { peers: 5 }, 3);
-    for (const part of [draws, travels, lights, flashes]) await part(lab, election);
-    await says(lab, flood);
-    await page.emulateMedia({ colorScheme: "dark" });
-    await page.setViewportSize({ width: 1920, height: 1080 });
-    await open(lab, election, "?peer=1");
-    await lab.picture("states-1920-dark");
-    await holds("the console has no error", async () => complaints.length === 0, 0);
-    for (const complaint of complaints) console.log(`        ${complaint}`);
-  } finally {
-    await browser.close();
-  }
+async function tests(lab) {
+  const election = await simulate(lab, "election", {}, 3);
+  for (const part of [draws, travels, lights, flashes]) await part(lab, election);
+  await lab.darkPicture("states");
+  await says(lab, await simulate(lab, "flood", { peers: 5 }, 3));
 }
 
-await finish(main);
+await finish(() => visit(tests));

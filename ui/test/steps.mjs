@@ -1,46 +1,75 @@
-// What browser tests have in common: waiting for something to hold, counting, and the page's parts.
+// Checks that wait for a condition, their counts, and access to the page's elements.
 
 import { mkdir } from "node:fs/promises";
 import { join } from "node:path";
+import { setTimeout as sleep } from "node:timers/promises";
 
-const pictures = process.env.SCREENSHOTS;
-const WAIT_MS = 60_000;
-/** Once something has failed, what follows from it is not waited for as long. */
+const screenshots = process.env.SCREENSHOTS;
+/** Generous, because only a failing check waits this long. */
+export const WAIT_MS = 60_000;
+/** After one failure, later checks probably fail too, so they give up sooner. */
 const WAIT_AFTER_FAILURE_MS = 5000;
 
-let passed = 0;
-let failed = 0;
+const counts = { passed: 0, failed: 0, skipped: 0 };
 
-/** Waits until `of` gives something true, and counts whether it did. */
-export async function holds(what, of, wait_ms = WAIT_MS) {
-  const until = Date.now() + (failed > 0 ? Math.min(wait_ms, WAIT_AFTER_FAILURE_MS) : wait_ms);
-  let last;
-  do {
-    last = await of().catch((error) => error);
-    if (last && !(last instanceof Error)) {
-      passed += 1;
-      console.log(`ok      ${what}`);
-      return true;
-    }
-    await new Promise((done) => setTimeout(done, 50));
-  } while (Date.now() < until);
-  failed += 1;
-  console.log(`FAILED  ${what}${last instanceof Error ? `: ${last.message.split("\n")[0]}` : ""}`);
-  return false;
+/** Polls until `condition` returns a truthy value, and returns that value; throws on timeout. */
+export async function until(condition, wait_ms = WAIT_MS) {
+  const deadline = Date.now() + wait_ms;
+  for (let pause_ms = 20; ; pause_ms = Math.min(1.5 * pause_ms, 150)) {
+    const result = await condition().catch((error) => error);
+    if (result && !(result instanceof Error)) return result;
+    if (Date.now() >= deadline) throw result || new Error(`not true after ${wait_ms} ms`);
+    await sleep(pause_ms);
+  }
 }
 
-/** The selector of what tests look for by name. */
+/** One check: passes as soon as `condition` is truthy. With `wait_ms` 0 it is evaluated once. */
+export async function holds(what, condition, wait_ms = WAIT_MS) {
+  try {
+    await until(condition, counts.failed ? Math.min(wait_ms, WAIT_AFTER_FAILURE_MS) : wait_ms);
+    counts.passed += 1;
+    console.log(`ok      ${what}`);
+  } catch (error) {
+    counts.failed += 1;
+    console.log(`FAILED  ${what}: ${error.message.split("\n")[0]}`);
+  }
+}
+
+/** Counts a check that cannot run here. `cargo xtask test` lists these lines. */
+export function skip(what, reason) {
+  counts.skipped += 1;
+  console.log(`SKIPPED ${what}: ${reason}`);
+}
+
+/** The selector for a test id. */
 export const id = (name) => `[data-testid="${name}"]`;
 
-/** A page of the lab, by the names of its parts. */
+/**
+ * Waits until the page has run its pending effects, has fired its timers of up to `ms`, and has
+ * drawn the result. It waits in the page's own event loop, so the order holds under any load.
+ */
+export function flush(page, ms = 0) {
+  return page.evaluate(async (ms) => {
+    const frame = () => new Promise((done) => requestAnimationFrame(() => setTimeout(done)));
+    await frame().then(frame);
+    await new Promise((done) => setTimeout(done, ms));
+    await frame();
+  }, ms);
+}
+
+/** A page of the lab, whose elements are addressed by test id. */
 export class Lab {
-  constructor(page) {
+  #loads = 0;
+
+  constructor(page, url) {
     this.page = page;
+    this.url = url;
+    this.origin = new URL(url).origin;
   }
 
-  text = (name) => this.page.locator(id(name)).first().textContent({ timeout: 2000 });
+  text = (name) => this.page.locator(id(name)).first().textContent({ timeout: 10_000 });
   attribute = (name, key) =>
-    this.page.locator(id(name)).first().getAttribute(`data-${key}`, { timeout: 2000 });
+    this.page.locator(id(name)).first().getAttribute(`data-${key}`, { timeout: 10_000 });
   number = async (name, key) => Number(await this.attribute(name, key));
   fill = (name, value) => this.page.fill(id(name), value);
   click = (name) => this.page.click(id(name));
@@ -48,38 +77,58 @@ export class Lab {
   is = async (name, pattern) => pattern.test((await this.text(name)) ?? "");
   ready = () => this.page.locator(id("run")).isEnabled();
 
-  async picture(name) {
-    if (!pictures) return;
-    await mkdir(pictures, { recursive: true });
-    await this.page.screenshot({ path: join(pictures, `${name}.png`) });
+  /** Loads the page anew at a route such as `#/run/r1/graph`. */
+  async load(route) {
+    // A new query string forces a load; a new fragment alone would not.
+    this.#loads += 1;
+    const address = `${this.origin}/?page=${this.#loads}${route}`;
+    // The previous page may be writing its cursor to the address, which cancels the navigation.
+    await this.page.goto(address).catch(() => this.page.goto(address));
   }
 
-  /** Starts a run and waits for its picture. */
+  /** Saves a screenshot if SCREENSHOTS names a directory. */
+  async picture(name) {
+    if (!screenshots) return;
+    await mkdir(screenshots, { recursive: true });
+    await flush(this.page, 200);
+    await this.page.screenshot({ path: join(screenshots, `${name}.png`) });
+  }
+
+  /** Saves a screenshot in the dark theme if SCREENSHOTS names a directory. */
+  async darkPicture(name) {
+    if (!screenshots) return;
+    await this.page.emulateMedia({ colorScheme: "dark" });
+    await this.picture(`${name}-dark`);
+    await this.page.emulateMedia({ colorScheme: "light" });
+  }
+
+  /** Starts the run in the form and waits until the page has opened it. */
   async run() {
+    const run = () => /#\/run\/([^/?]+)/.exec(this.page.url())?.[1];
+    const previous = run();
     await this.page.waitForSelector(`${id("run")}:not([disabled])[data-checking="false"]`);
     await this.click("run");
+    await until(async () => run() && run() !== previous);
     await this.page.waitForSelector(id("graph-canvas"));
   }
 }
 
-/** Where something is, once it is there: what has just been drawn may be drawn anew. */
-export async function boxOf(place) {
-  for (let i = 0; i < 200; i++) {
-    const box = await place.boundingBox();
-    if (box && box.width > 0 && box.height > 0) return box;
-    await new Promise((done) => setTimeout(done, 25));
-  }
-  throw new Error(`${place} is not to be seen`);
+/** The bounding box of an element, once it is visible; a redraw may replace it briefly. */
+export function boxOf(locator) {
+  return until(async () => {
+    const box = await locator.boundingBox();
+    return box?.width > 0 && box.height > 0 && box;
+  });
 }
 
-/** Runs the whole test, tells the count and ends the process. */
+/** Runs the tests of a file, prints their counts and exits. */
 export async function finish(main) {
   try {
     await main();
   } catch (error) {
-    failed += 1;
-    console.log(`FAILED  ${error.message}`);
+    counts.failed += 1;
+    console.log(`FAILED  ${error.stack}`);
   }
-  console.log(`${passed} passed, ${failed} failed`);
-  process.exit(failed === 0 ? 0 : 1);
+  console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);
+  process.exit(counts.failed === 0 ? 0 : 1);
 }

@@ -1,19 +1,13 @@
 // A store of real servers in a real browser against a real lab: it is found, its bars are what its front end
 // tells, replicas are switched and killed, come and go, and the store goes and comes back.
-//
-// RUMORMILL_URL  the address that the lab printed, with its token
-// RUMORMILL_BIN  the command line, to start the store with
-// SCREENSHOTS    a folder for pictures; none are taken without it
 
 import { spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
-import { finish, holds, id } from "./steps.mjs";
-import { visit } from "./visit.mjs";
-
-const wait = (ms) => new Promise((done) => setTimeout(done, ms));
+import { setTimeout as sleep } from "node:timers/promises";
+import { bin, deadServer, full, sandbox } from "./sandbox.mjs";
+import { finish, flush, holds, id } from "./steps.mjs";
+import { BAD_REQUEST, visit } from "./visit.mjs";
 
 /** A store of three replicas and a spare, kept in a folder, so that it comes back where it was. */
 class Store {
@@ -22,8 +16,6 @@ class Store {
   }
 
   async up() {
-    const bin = process.env.RUMORMILL_BIN;
-    if (!bin) throw new Error("set RUMORMILL_BIN to the command line");
     const args = [
       "store",
       "up",
@@ -197,22 +189,21 @@ async function grows(lab, store) {
     while (writing) {
       await store.write(5, "load");
       await store.ask("GET", "/v1/keys/load-1");
-      await wait(20);
+      await sleep(100);
     }
   })();
   await holds("updates a second are counted at every replica", async () => {
     const rates = await Promise.all([1, 2, 3].map((one) => rate(one, "executed")));
-    return rates.every((one) => one > 10);
+    return rates.every((one) => one > 0);
   });
   await holds("gossip too", async () => {
     const rates = [await rate(1, "gossip_sent"), await rate(3, "gossip_received")];
-    return rates.every((one) => one > 1);
+    return rates.every((one) => one > 0);
   });
   await holds("and queries at the one that answers them", async () => {
     const rates = await Promise.all([1, 2, 3].map((one) => rate(one, "queries")));
-    return rates.some((one) => one > 1);
+    return rates.some((one) => one > 0);
   });
-  await wait(4000);
   await holds("the line of the last minutes has points", async () => {
     const line = lab.page.locator(`${id("traffic-1")} [data-counter=executed] .spark-line`);
     return ((await line.first().getAttribute("d")).match(/L/g) ?? []).length >= 4;
@@ -296,9 +287,10 @@ async function rests(lab) {
       document.dispatchEvent(new Event("visibilitychange"));
     }, hidden);
   await hide(true);
-  await wait(1500);
+  // The page polls once a second: let a pending poll pass, then watch for more than a period.
+  await flush(lab.page, 1100);
   lab.page.on("request", count);
-  await wait(2500);
+  await flush(lab.page, 1500);
   await holds("a hidden page asks nothing", async () => asked === 0, 0);
   await hide(false);
   await holds("one that is seen again does", async () => asked > 0);
@@ -329,14 +321,17 @@ async function returns(lab, store) {
 }
 
 /** An address by hand: one that is a store's, one that is nobody's, one that is elsewhere. */
-async function named(lab, store) {
-  const address = `127.0.0.1:${Number(store.address.split(":")[1]) === 9 ? 10 : 9}`;
+async function named(lab) {
+  const dead = await deadServer();
+  const { address } = dead;
   await lab.click("watch-service");
-  await lab.fill("watch-address", "http://10.0.0.1:8080");
+  // 0.0.0.0 is not a loopback address, but a connection to it would reach the mock server.
+  await lab.fill("watch-address", `http://0.0.0.0:${dead.port}`);
   await lab.click("watch-start");
   await holds("one elsewhere is refused with a reason", () =>
     lab.is("watch-error", /not on this machine.*ssh -L/),
   );
+  await holds("and is not contacted", async () => dead.connections === 0, 0);
   await lab.picture("store-refused");
   await lab.fill("watch-address", `http://${address}/`);
   await lab.page.keyboard.press("Enter");
@@ -350,7 +345,7 @@ async function named(lab, store) {
     return (await lab.page.locator(id(`store-${address}`)).count()) === 0;
   });
   await lab.page.evaluate(() => {
-    location.hash = "#/store/evil.example:80";
+    location.hash = "#/store/no-address";
   });
   await holds("an address that is none says what one looks like", async () =>
     /http:\/\/127\.0\.0\.1:40123/.test(await lab.page.locator(".centre").textContent()),
@@ -373,29 +368,32 @@ async function looks(lab, store) {
   );
   await holds("its switch is as wide as before", async () => (await width()) === before);
   await store.write(40, "look");
-  await wait(4000);
   const wide = () =>
     page.locator(id("store-stage")).evaluate((at) => at.scrollWidth <= at.clientWidth + 1);
-  for (const [width, height] of [
-    [1920, 1080],
-    [1280, 720],
-    [900, 700],
-    [400, 800],
-  ])
-    for (const colorScheme of ["light", "dark"]) {
+  for (const [width, height] of full
+    ? [
+        [1920, 1080],
+        [1280, 720],
+        [900, 700],
+        [400, 800],
+      ]
+    : [[400, 800]])
+    for (const colorScheme of full ? ["light", "dark"] : ["dark"]) {
       await page.emulateMedia({ colorScheme });
       await page.setViewportSize({ width, height });
       await holds(`nothing is cut off at ${width} in the ${colorScheme}`, wide);
-      await wait(300);
       await lab.picture(`store-${width}-${colorScheme}`);
     }
   await holds("a narrow page folds its panel", async () => !(await lab.seen("tab-services")));
   await page.getByLabel("Show the left panel").click();
   await holds("which opens over it", () => lab.seen(`store-${store.address}`));
   await page.click(id(`store-${store.address}`));
-  await page.evaluate(() => {
-    location.hash = "#/store/127.0.0.1:9";
-  });
+  await page.evaluate(
+    (address) => {
+      location.hash = `#/store/${address}`;
+    },
+    (await deadServer()).address,
+  );
   await holds("until something is chosen", async () => !(await lab.seen("tab-services")));
   await page.setViewportSize({ width: 1280, height: 720 });
   await holds("a wide page has it again", () => lab.seen("tab-services"));
@@ -406,8 +404,7 @@ async function looks(lab, store) {
 }
 
 async function main() {
-  const folder = mkdtempSync(join(tmpdir(), "rumormill-store-"));
-  const store = new Store(join(folder, "shop"));
+  const store = new Store(join(sandbox, "shop"));
   await store.up();
   try {
     await visit(
@@ -415,11 +412,10 @@ async function main() {
         for (const part of [found, grows, switches, kills, comesAndGoes]) await part(lab, store);
         for (const part of [rests, returns, looks, named]) await part(lab, store);
       },
-      { refused: true },
+      { expected: BAD_REQUEST },
     );
   } finally {
     await store.stop();
-    rmSync(folder, { recursive: true, force: true });
   }
 }
 

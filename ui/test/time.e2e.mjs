@@ -1,24 +1,25 @@
 // Time in a real browser against a real lab: the cursor's position, what the page shows there, and the
 // inspected state, each compared with the run's recording.
-//
-// RUMORMILL_URL, RUMORMILL_BIN, RUNS, SCREENSHOTS: see e2e.mjs
 
-import { openBrowser, openPage } from "./browser.mjs";
 import {
+  addressSettled,
   ask,
   cursorOf,
+  cursorWhen,
   dragTo,
   openRun,
   press,
   recordingOf,
-  restingCursor,
   runInAddress,
+  seekTo,
   setDetails,
+  startEndless,
   upTo,
 } from "./runs.mjs";
-import { finish, holds, id, Lab } from "./steps.mjs";
+import { full } from "./sandbox.mjs";
+import { finish, flush, holds, id } from "./steps.mjs";
+import { visit } from "./visit.mjs";
 
-const url = process.env.RUMORMILL_URL;
 const completed = (lab) => async () =>
   (await lab.attribute("run-outcome", "outcome")) === "completed";
 
@@ -39,7 +40,7 @@ async function recorded(lab) {
 
 /** What the page shows at its cursor, against the events up to there. */
 async function agrees(lab, events, what) {
-  const { t, n } = await restingCursor(lab.page);
+  const { t, n } = await cursorOf(lab.page);
   const seen = events.slice(0, n);
   await holds(`${what}: as many messages as were sent by event ${n}`, async () => {
     const sent = seen.filter((e) => e.kind === "sent").length;
@@ -65,7 +66,7 @@ async function agrees(lab, events, what) {
 /** Dragging, marks, single steps. */
 async function scrub(lab, events) {
   const { page } = lab;
-  await dragTo(page, 0.4);
+  await seekTo(page, 0.4);
   await holds("dragging the cursor goes back", async () => {
     const { t, n, live } = await cursorOf(page);
     return !live && n > 0 && n < events.length && n === upTo(events, t);
@@ -115,7 +116,7 @@ async function marks(lab, events) {
   });
   await holds("the crashed peer is crashed there", () => lab.is(`peer-${first.peer}`, /crashed/));
   await lab.picture("time-crash");
-  const { t } = await restingCursor(page);
+  const { t } = await cursorOf(page);
   await press(page, "]");
   await holds("] goes to the next mark", async () => (await cursorOf(page)).t > t);
   await press(page, "[");
@@ -149,7 +150,7 @@ async function keys(lab, events) {
 async function addresses(lab, events) {
   const { page } = lab;
   const last = events.at(-1).t;
-  for (const share of [0.03, 0.21, 0.5, 0.77, 0.93]) {
+  for (const share of full ? [0.03, 0.21, 0.5, 0.77, 0.93] : [0.21, 0.77]) {
     const t = Number((share * last).toFixed(6));
     await setDetails(page, { t: String(t) });
     await holds(`the address opens ${t} s`, async () => {
@@ -157,7 +158,8 @@ async function addresses(lab, events) {
       return Math.abs(now.t - t) < 1e-9 && now.n === upTo(events, t);
     });
   }
-  const before = await restingCursor(page);
+  await addressSettled(page);
+  const before = await cursorOf(page);
   await page.reload();
   await holds("also in a fresh page", async () => {
     const now = await cursorOf(page);
@@ -170,13 +172,13 @@ async function addresses(lab, events) {
 async function play(lab, events) {
   const { page } = lab;
   await press(page, "Home");
-  await restingCursor(page);
-  await page.selectOption(id("play-speed"), "0.3");
+  await cursorWhen(page, ({ t }) => t === 0);
+  await page.selectOption(id("play-speed"), "0.1");
   await lab.click("play");
-  await holds("playing moves on", async () => (await cursorOf(page)).t > 0.1);
+  await holds("playing moves on", async () => (await cursorOf(page)).t > 0.05);
   await lab.picture("time-playing");
   await press(page, " ");
-  const still = await restingCursor(page);
+  const still = await cursorWhen(page, ({ speed }) => speed === 0);
   await holds("Space stops it", async () => still.speed === 0 && still.n < events.length);
   await holds("where it stands is where it is", async () => still.n === upTo(events, still.t));
   await page.selectOption(id("play-speed"), "30");
@@ -198,7 +200,7 @@ async function state(lab, events) {
     const t = Number(await lab.attribute("peer-state", "t"));
     return Math.abs(t - event.t) < 1e-6;
   });
-  const { t } = await restingCursor(page);
+  const { t } = await cursorOf(page);
   const second = await ask(page, `runs/${encodeURIComponent(run)}/state?peer=3&t=${t}`);
   await holds("every field shown is the lab's", async () => {
     const rows = await page
@@ -286,11 +288,7 @@ async function stranger(lab) {
 /** A run under way: its past can be looked at while it goes on. */
 async function underWay(lab) {
   const { page } = lab;
-  await lab.click("tab-experiments");
-  await lab.click("experiment-flood");
-  await lab.fill("param-messages", "20");
-  await page.selectOption(id("speed"), "0.01");
-  await lab.run();
+  await startEndless(lab);
   await holds("a run under way is followed", async () => {
     const { live, of } = await cursorOf(page);
     return live && of > 100;
@@ -301,7 +299,8 @@ async function underWay(lab) {
     const { live, n, of } = await cursorOf(page);
     return !live && n < of;
   });
-  const then = await restingCursor(page);
+  await addressSettled(page);
+  const then = await cursorOf(page);
   await lab.picture("time-live-past");
   await holds("while it goes on", async () => (await openRun(page)).events > then.of);
   await lab.click("live");
@@ -312,11 +311,10 @@ async function underWay(lab) {
   await lab.click("stop");
 }
 
-/** A recording opens as a run did, from the list. */
-async function tour(browser) {
-  const { page, complaints } = await openPage(browser, { tour: true });
-  const lab = new Lab(page);
-  await page.goto(url);
+/** The tour of a first visit, each time in a page with empty storage. */
+async function tour(open) {
+  const lab = await open({ tour: true });
+  const { page } = lab;
   await holds(
     "a first visit begins the tour",
     async () => (await lab.number("tour", "step")) === 1,
@@ -344,23 +342,20 @@ async function tour(browser) {
   await holds("going back its fourth", async () => (await lab.number("tour", "step")) === 5);
   await lab.picture("tour-5");
   await lab.click("tour-end");
-  await page.goto(url);
+  await page.goto(lab.url);
   await page.waitForSelector(id("run"));
-  await page.waitForTimeout(500);
+  await flush(page, 300);
   await holds("it does not come again", async () => !(await lab.seen("tour")));
   await page.keyboard.press("?");
   await lab.click("tour-start");
   await holds("unless asked for in help", async () => (await lab.number("tour", "step")) === 1);
   await page.context().close();
-  const other = await openPage(browser, { tour: true });
-  await other.page.goto(`${url}&tour=off`);
+  const other = await open({ tour: true }, "&tour=off");
   await other.page.waitForSelector(id("run"));
-  await other.page.waitForTimeout(500);
-  await holds("nor with ?tour=off", async () => !(await new Lab(other.page).seen("tour")));
+  await flush(other.page, 300);
+  await holds("nor with ?tour=off", async () => !(await other.seen("tour")));
   await other.page.context().close();
-  const own = await openPage(browser, { tour: true });
-  const theirs = new Lab(own.page);
-  await own.page.goto(url);
+  const theirs = await open({ tour: true });
   await holds("it begins for others", async () => (await theirs.number("tour", "step")) === 1);
   await theirs.click("experiment-ring");
   await theirs.run();
@@ -369,32 +364,16 @@ async function tour(browser) {
     async () => (await theirs.number("tour", "step")) === 3,
   );
   await theirs.picture("tour-own");
-  await own.page.context().close();
-  await holds("the tour leaves no error", async () => complaints.length === 0, 0);
 }
 
-async function main() {
-  if (!url) throw new Error("set RUMORMILL_URL to the address that the lab printed");
-  const browser = await openBrowser();
-  try {
-    const { page, complaints } = await openPage(browser, { colorScheme: "light" });
-    const lab = new Lab(page);
-    await page.goto(url);
-    await page.waitForSelector(`${id("run")}:not([disabled])`);
-    const events = await recorded(lab);
-    for (const part of [scrub, marks, keys, addresses, play, state, event]) await part(lab, events);
-    await page.emulateMedia({ colorScheme: "dark" });
-    await dragTo(page, 0.6);
-    await page.waitForTimeout(400);
-    await lab.picture("time-dark");
-    await stranger(lab);
-    await underWay(lab);
-    await holds("the console has no error", async () => complaints.length === 0, 0);
-    for (const complaint of complaints) console.log(`        ${complaint}`);
-    await tour(browser);
-  } finally {
-    await browser.close();
-  }
+async function tests(lab, { open }) {
+  const events = await recorded(lab);
+  for (const part of [scrub, marks, keys, addresses, play, state, event]) await part(lab, events);
+  await lab.darkPicture("time");
+  await stranger(lab);
+  await underWay(lab);
+  await lab.page.context().close();
+  await tour(open);
 }
 
-await finish(main);
+await finish(() => visit(tests));

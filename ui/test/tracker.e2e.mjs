@@ -1,20 +1,14 @@
 // A tracker in a real browser against a real lab: it is found, nodes register, announce links, are reported, fall
 // silent and are gone, and the tracker goes and comes back.
-//
-// RUMORMILL_URL  the address that the lab printed, with its token
-// RUMORMILL_BIN  the command line, to start the tracker with
-// SCREENSHOTS    a folder for pictures; none are taken without it
 
 import { spawn } from "node:child_process";
-import { mkdtempSync, rmSync } from "node:fs";
 import { connect } from "node:net";
-import { tmpdir } from "node:os";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
+import { setTimeout as sleep } from "node:timers/promises";
+import { bin, deadServer, full, sandbox } from "./sandbox.mjs";
 import { boxOf, finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
-
-const wait = (ms) => new Promise((done) => setTimeout(done, ms));
 
 /** A node is suspected when it has been silent for three times as long. */
 const EPOCH_MS = 2000;
@@ -27,8 +21,6 @@ class Tracker {
   }
 
   async up() {
-    const bin = process.env.RUMORMILL_BIN;
-    if (!bin) throw new Error("set RUMORMILL_BIN to the command line");
     const places = ["--listen", "127.0.0.1:0", "--http", this.http, "--dir", this.folder];
     const args = ["tracker", "--json", "--epoch", `${EPOCH_MS}ms`, ...places];
     this.process = spawn(bin, args, { stdio: ["ignore", "pipe", "ignore"] });
@@ -43,6 +35,8 @@ class Tracker {
   }
 
   async stop() {
+    // Another program may take the port once it is free.
+    this.port = null;
     this.process.kill("SIGINT");
     await this.ended;
   }
@@ -50,6 +44,7 @@ class Tracker {
   /** Says a line, and waits until it was heard. */
   say(line) {
     return new Promise((done, failed) => {
+      if (this.port === null) return failed(new Error("the tracker is down"));
       const socket = connect(this.port, "127.0.0.1", () => socket.end(`${line}\r\n`));
       socket.on("error", failed);
       socket.on("close", done);
@@ -58,7 +53,9 @@ class Tracker {
   }
 }
 
-const name = (i) => `127.0.0.1:${7000 + 2 * i}`;
+/** The tracker probes a suspect on the port above the one in its name; these never answer. */
+const echoes = await Promise.all(Array.from({ length: 12 }, deadServer));
+const name = (i) => `127.0.0.1:${echoes[i].port - 1}`;
 
 /** Nodes that announce their links until they are told to be silent. */
 class Nodes {
@@ -89,7 +86,7 @@ class Nodes {
       while (!this.isOver) {
         // While the tracker is away, nobody hears them.
         for (const i of this.living) await this.announce(i).catch(() => undefined);
-        await wait(EPOCH_MS / 4);
+        await sleep(EPOCH_MS / 4);
       }
     })();
   }
@@ -212,28 +209,31 @@ async function returns(lab, tracker, nodes) {
 
 /** One that is not found by itself is named by its address. */
 async function named(lab, tracker) {
+  const { address } = await deadServer();
   await lab.click("watch-service");
   await lab.click("watch-tracker");
-  await lab.fill("watch-address", "http://127.0.0.1:9/");
+  await lab.fill("watch-address", `http://${address}/`);
   await lab.page.keyboard.press("Enter");
   await holds("one where nobody listens is waited for", () =>
-    lab.is("tracker-away", /No tracker answers at 127\.0\.0\.1:9.*rumormill tracker/),
+    lab.is("tracker-away", new RegExp(`No tracker answers at ${address}.*rumormill tracker`)),
   );
-  await lab.click("forget-127.0.0.1:9");
+  await lab.click(`forget-${address}`);
   await holds("until it is let go of", async () => {
-    return (await lab.page.locator(id("tracker-127.0.0.1:9")).count()) === 0;
+    return (await lab.page.locator(id(`tracker-${address}`)).count()) === 0;
   });
   await lab.page.click(id(`tracker-${tracker.http}`));
 }
 
 /** It is fit to be seen in the dark, on a wide and on a narrow screen. */
 async function looks(lab, nodes) {
-  for (const [width, height] of [
-    [1920, 1080],
-    [1280, 720],
-    [400, 800],
-  ])
-    for (const colorScheme of ["light", "dark"]) {
+  for (const [width, height] of full
+    ? [
+        [1920, 1080],
+        [1280, 720],
+        [400, 800],
+      ]
+    : [[400, 800]])
+    for (const colorScheme of full ? ["light", "dark"] : ["dark"]) {
       await lab.page.emulateMedia({ colorScheme });
       await lab.page.setViewportSize({ width, height });
       await holds(`all is there at ${width} in the ${colorScheme}`, async () => {
@@ -242,16 +242,14 @@ async function looks(lab, nodes) {
           .evaluate((at) => at.scrollWidth <= at.clientWidth + 1);
         return fits && (await lab.number("tracker-canvas", "nodes")) === nodes.count;
       });
-      await wait(500);
       await lab.picture(`tracker-${width}-${colorScheme}`);
     }
 }
 
 async function main() {
-  const folder = mkdtempSync(join(tmpdir(), "rumormill-tracker-"));
-  const tracker = new Tracker(join(folder, "overlay"));
+  const tracker = new Tracker(join(sandbox, "overlay"));
   await tracker.up();
-  const nodes = new Nodes(tracker, 12);
+  const nodes = new Nodes(tracker, echoes.length);
   try {
     await visit(async (lab) => {
       await found(lab, tracker);
@@ -264,7 +262,6 @@ async function main() {
   } finally {
     await nodes.end();
     await tracker.stop();
-    rmSync(folder, { recursive: true, force: true });
   }
 }
 

@@ -1,10 +1,11 @@
-// What truly happened in a recorded run, from its export as CSV: tests compare what the page shows with
-// this. It is written without a look at the lab's own index, and slower, so that both cannot be wrong alike.
+// The expected values of the browser tests, computed from a run's CSV export. The code is naive and
+// independent of the lab's own index, so that the two are unlikely to share a bug.
 
 import { execFileSync } from "node:child_process";
-import { mkdtempSync, rmSync, writeFileSync } from "node:fs";
-import { tmpdir } from "node:os";
+import { writeFileSync } from "node:fs";
 import { basename, join } from "node:path";
+import { bin, runs, sandbox } from "./sandbox.mjs";
+import { until } from "./steps.mjs";
 
 const COUNT_BITS = 40n;
 const COUNT_MASK = (1n << COUNT_BITS) - 1n;
@@ -28,7 +29,7 @@ function fields(line) {
 }
 
 /** The events of an export, as the lab's JSON has them, in the order of the file. */
-export function parseCsv(text) {
+function parseCsv(text) {
   const [head, ...lines] = text.split(/\r?\n/).filter(Boolean);
   const names = head.split(",");
   return lines.map((line) => {
@@ -42,48 +43,47 @@ export function parseCsv(text) {
   });
 }
 
-/** The events of a recorded run, read by the command line of RUMORMILL_BIN from the folder RUNS. */
+/** The events of a recorded run, as the command line exports them. */
 export function eventsOf(run) {
-  const [bin, runs] = [process.env.RUMORMILL_BIN, process.env.RUNS];
-  if (!bin || !runs)
-    throw new Error("set RUMORMILL_BIN to the command and RUNS to the runs' folder");
   const args = ["export", run, "--runs", runs, "--format", "csv"];
   return parseCsv(execFileSync(bin, args, { maxBuffer: 1 << 30, encoding: "utf8" }));
 }
 
-/** Runs an experiment that is written here, simulated, into the folder RUNS; reads its recording. */
-export function record(source, seed) {
-  const [bin, runs] = [process.env.RUMORMILL_BIN, process.env.RUNS];
-  if (!bin || !runs)
-    throw new Error("set RUMORMILL_BIN to the command and RUNS to the runs' folder");
-  const folder = mkdtempSync(join(tmpdir(), "rumormill-"));
-  try {
-    writeFileSync(join(folder, "test.star"), source);
-    const args = ["run", "test", "--experiments", folder, "--record", runs, "--seed", String(seed)];
-    const said = execFileSync(bin, [...args, "--json"], { encoding: "utf8", stdio: "pipe" });
-    const id = basename(JSON.parse(said).run);
-    return { id, trace: eventsOf(id) };
-  } finally {
-    rmSync(folder, { recursive: true });
-  }
+/** Simulates an experiment on the command line, into the lab's directory; returns the run's id. */
+export function make(experiment, ...args) {
+  const options = ["run", experiment, "--record", runs, "--json", ...args];
+  return basename(JSON.parse(execFileSync(bin, options, { encoding: "utf8", stdio: "pipe" })).run);
 }
 
-/** Runs an experiment to its end, and reads its recording. */
-export async function simulate(lab, experiment, values, seed) {
-  const run = await lab.page.evaluate(
+/** Simulates an experiment given as source; returns the run's id and its events. */
+export function record(source, seed) {
+  const file = join(sandbox, "test.star");
+  writeFileSync(file, source);
+  const id = make(file, "--seed", String(seed));
+  return { id, trace: eventsOf(id) };
+}
+
+/** Starts a recorded run through the lab's API; returns its id. */
+export async function startRun(lab, order) {
+  const { run, error } = await lab.page.evaluate(
     async (order) => {
       const init = { method: "POST", headers: { "Content-Type": "application/json" } };
-      const begun = await fetch("/api/runs", { ...init, body: JSON.stringify(order) });
-      const { run } = await begun.json();
-      for (;;) {
-        const now = await (await fetch(`/api/runs/${run}`)).json();
-        if (now.state === "ended" && now.folder) return now;
-        await new Promise((done) => setTimeout(done, 50));
-      }
+      return (await fetch("/api/runs", { ...init, body: JSON.stringify(order) })).json();
     },
-    { experiment, values, as: "sim", seed, speed: "max", record: true },
+    { as: "sim", speed: "max", record: true, ...order },
   );
-  return { ...run, trace: eventsOf(run.name) };
+  if (!run) throw new Error(error?.message ?? "the run did not start");
+  return run;
+}
+
+/** Runs an experiment in the lab to its end; returns the run with its events as `trace`. */
+export async function simulate(lab, experiment, values, seed, options = {}) {
+  const id = await startRun(lab, { experiment, values, seed, ...options });
+  const run = await until(async () => {
+    const now = await lab.page.evaluate(async (id) => (await fetch(`/api/runs/${id}`)).json(), id);
+    return now.state === "ended" && now.folder && now;
+  });
+  return { ...run, trace: eventsOf(basename(run.folder)) };
 }
 
 export const peerOf = (id) => Number(BigInt(id) >> COUNT_BITS);

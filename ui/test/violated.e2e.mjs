@@ -1,11 +1,10 @@
 // A run in which a property does not hold, in a real browser: what the page lists and marks, against run.json
 // and the trace.
-//
-// RUMORMILL_URL, RUMORMILL_BIN, RUNS, SCREENSHOTS: see e2e.mjs
 
 import { readFileSync } from "node:fs";
 import { join } from "node:path";
-import { cursorOf, dragTo, restingCursor, setDetails } from "./runs.mjs";
+import { addressSettled, cursorOf, seekTo, setDetails } from "./runs.mjs";
+import { runs } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { simulate } from "./truth.mjs";
 import { visit } from "./visit.mjs";
@@ -36,8 +35,8 @@ async function listed(lab, run, violations) {
     );
   });
   await lab.picture("violated-list");
-  await dragTo(page, 0.3);
-  await holds("the cursor goes elsewhere", async () => (await restingCursor(page)).t < 30);
+  await seekTo(page, 0.3);
+  await holds("the cursor goes elsewhere", async () => (await cursorOf(page)).t < 30);
   await page
     .locator(`${id("violations")} button`)
     .first()
@@ -66,14 +65,13 @@ async function marked(lab, run, violations, events) {
       name.includes(`${violations[0].property} does not hold`) && name.includes(violations[0].text)
     );
   });
-  await dragTo(page, 0.5);
-  await restingCursor(page);
+  await seekTo(page, 0.5);
   await marks.first().click();
   await holds("a click goes to the event that shows it", async () => {
     return (await lab.attribute("cursor-event", "event")) === events[0].id;
   });
   await holds("which is the last one of the run", async () => {
-    const { n, of } = await restingCursor(page);
+    const { n, of } = await cursorOf(page);
     return n === run.trace.length && of === n;
   });
   await lab.picture("violated-mark");
@@ -83,6 +81,7 @@ async function marked(lab, run, violations, events) {
 async function flagged(lab, run, events) {
   const { page } = lab;
   const faults = run.trace.filter((e) => e.kind === "fault");
+  await addressSettled(page);
   await open(lab, run, "spacetime");
   await setDetails(page, { event: null, t: null });
   await page.waitForSelector(
@@ -113,7 +112,7 @@ async function flagged(lab, run, events) {
 async function main() {
   await visit(async (lab) => {
     const run = await simulate(lab, "flood-faults", { anti_entropy: false }, 2);
-    const file = JSON.parse(readFileSync(join(process.env.RUNS, run.name, "run.json"), "utf8"));
+    const file = JSON.parse(readFileSync(join(runs, run.name, "run.json"), "utf8"));
     const events = run.trace.filter((e) => e.kind === "violated");
     await holds("the run folder tells of it, and so does the trace", async () => {
       const told = file.violations.map((of) => `${of.property} ${of.at_s} ${of.text}`);

@@ -1,24 +1,36 @@
-// A visit to the real lab in a real browser: what every such test begins and ends with.
+// The setup and teardown of a browser test: a real lab, and its page in a real browser.
 
 import { openBrowser, openPage } from "./browser.mjs";
+import { startLab } from "./sandbox.mjs";
 import { holds, Lab } from "./steps.mjs";
 
 /**
- * Opens the lab's page without its tour, does the tests, and holds the page to a console without errors.
- * With `refused`, what the lab refuses on purpose is none.
+ * Starts a lab, opens its page, runs `tests`, and checks that the console shows no errors.
+ *
+ * `tests` receives the page and `{ server, open }`; `open` creates another page with empty storage.
+ * `expected` matches the console errors that the tests provoke, `args` are passed to the lab, and
+ * the remaining options go to `openPage`.
  */
-export async function visit(tests, { refused = false } = {}) {
-  const url = process.env.RUMORMILL_URL;
-  if (!url) throw new Error("set RUMORMILL_URL to the address that the lab printed");
-  const browser = await openBrowser();
+export async function visit(tests, { expected, args, ...options } = {}) {
+  const server = await startLab({ args });
+  let browser;
   try {
-    const { page, complaints } = await openPage(browser, { colorScheme: "light" });
-    await page.goto(`${url}&tour=off`);
-    await tests(new Lab(page));
-    const unasked = complaints.filter((text) => !refused || !/status of 400/.test(text));
-    await holds("the console has no error", async () => unasked.length === 0, 0);
-    for (const complaint of unasked) console.log(`        ${complaint}`);
+    browser = await openBrowser();
+    const errors = [];
+    const open = async (options, query = "") => {
+      const page = await openPage(browser, errors, options);
+      await page.goto(server.url + query);
+      return new Lab(page, server.url);
+    };
+    await tests(await open(options), { server, open });
+    const unexpected = errors.filter((text) => !expected?.test(text));
+    await holds("the console has no error", async () => unexpected.length === 0, 0);
+    for (const error of unexpected) console.log(`        ${error}`);
   } finally {
-    await browser.close();
+    await browser?.close();
+    await server.stop();
   }
 }
+
+/** The console error for a request that the lab rejects as invalid. */
+export const BAD_REQUEST = /status of 400/;

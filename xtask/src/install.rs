@@ -113,10 +113,11 @@ fn node_packages(runner: &mut Runner) -> Result<()> {
 /// The Debian packages that these tests need and that the system lacks.
 fn missing_packages(needs: Needs) -> Vec<&'static str> {
     let lacks = |program| find(program).is_none();
+    let lacks_browser = std::env::var_os("CHROMIUM").is_none() && lacks("chromium-headless-shell") && lacks("chromium");
     [
         ("nodejs", needs.node && lacks("node")),
         ("npm", needs.node && lacks("npm")),
-        ("chromium", needs.browser && std::env::var_os("CHROMIUM").is_none() && lacks("chromium")),
+        ("chromium-headless-shell", needs.browser && lacks_browser),
         ("redis-tools", needs.rust && (lacks("redis-cli") || lacks("redis-benchmark"))),
         ("rabbitmq-server", needs.rust && !Path::new("/usr/lib/rabbitmq/bin/rabbitmq-server").exists()),
         ("iproute2", needs.rust && cfg!(target_os = "linux") && lacks("ip")),

@@ -68,7 +68,8 @@ export class Socket {
   /** Tells the page something, and lets it draw. */
   async say(word: unknown): Promise<void> {
     this.onmessage?.({ data: JSON.stringify(word) });
-    await new Promise((done) => setTimeout(done, 20));
+    // Several turns of the event loop rather than one long timer, which load could let overtake a redraw.
+    for (let turn = 0; turn < 10; turn++) await new Promise((done) => setTimeout(done, 2));
   }
 
   close(): void {}
