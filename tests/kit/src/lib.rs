@@ -10,8 +10,8 @@ pub use openapi::assert_openapi;
 
 /// The flood system's experiments, for tests of the workbench, which has none of its own.
 pub const FLOOD_EXPERIMENTS: &[(&str, &str)] = &[
-    ("flood", include_str!("../../../systems/flood/service/experiments/flood.star")),
-    ("flood-faults", include_str!("../../../systems/flood/service/experiments/flood-faults.star")),
+    ("flood", include_str!("../experiments/flood.star")),
+    ("flood-faults", include_str!("../experiments/flood-faults.star")),
 ];
 
 /// Reports that the calling test cannot run on this machine; the test then returns. `cargo xtask test` counts and lists it

@@ -1,6 +1,6 @@
 //! Former names of public items, kept as deprecated aliases.
 
-use super::{JoinRequest, ListenFuture, NetworkInfo, NetworkSink, SnoopMode};
+use super::{JoinRequest, ListenFuture, NetworkInfo, NetworkSink};
 
 /// The former name of [`NetworkInfo`].
 #[deprecated(note = "renamed to `NetworkInfo`")]
@@ -14,9 +14,9 @@ pub type Ear = NetworkSink;
 #[deprecated(note = "renamed to `ListenFuture`")]
 pub type Hearing = ListenFuture;
 
-/// The former name of [`SnoopMode`].
+/// The former name of [`super::SnoopMode`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use SnoopMode as Hears;
+pub use super::SnoopMode as Hears;
 
 /// The former name of [`JoinRequest`].
 #[deprecated(note = "renamed to `JoinRequest`")]

@@ -1,20 +1,18 @@
 //! Former names of public items, kept as deprecated aliases.
 
-use crate::{
-    ChartDescriptor, ListenerEvent, Message, Publisher, SnoopEvent, Stamp, TraceAdapter, Transport, fuzz_batch,
-};
+use crate::{ChartDescriptor, Message, Publisher, Stamp, TraceAdapter, fuzz_batch};
 
-/// The former name of [`Transport`].
+/// The former name of [`crate::Transport`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use Transport as Carrier;
+pub use crate::Transport as Carrier;
 
 /// The former name of [`TraceAdapter`].
 #[deprecated(note = "renamed to `TraceAdapter`")]
 pub type Chronicle = TraceAdapter;
 
-/// The former name of [`ListenerEvent`].
+/// The former name of [`crate::ListenerEvent`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use ListenerEvent as Heard;
+pub use crate::ListenerEvent as Heard;
 
 /// The former name of [`ChartDescriptor`].
 #[deprecated(note = "renamed to `ChartDescriptor`")]
@@ -22,15 +20,15 @@ pub type Portrait = ChartDescriptor;
 
 /// The former name of [`Message`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use Message as Said;
+pub use crate::Message as Said;
 
 /// The former name of [`Publisher`].
 #[deprecated(note = "renamed to `Publisher`")]
 pub type Speaker = Publisher;
 
-/// The former name of [`SnoopEvent`].
+/// The former name of [`crate::SnoopEvent`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use SnoopEvent as Told;
+pub use crate::SnoopEvent as Told;
 
 /// The former name of [`fuzz_batch`].
 #[deprecated(note = "renamed to `fuzz_batch`")]

@@ -1,14 +1,14 @@
 //! Former names of public items, kept for compatibility.
 
-use crate::{Command, InjectedBug, READ_INDEX_MAX, Raft, ReplicatedLog, SnapshotMetadata, replicated_log};
+use crate::{Command, READ_INDEX_MAX, Raft, ReplicatedLog, SnapshotMetadata, replicated_log};
 
 /// Former name of [`READ_INDEX_MAX`].
 #[deprecated(note = "renamed to `READ_INDEX_MAX`")]
 pub const CONFIRMS_MAX: usize = READ_INDEX_MAX;
 
-/// Former name of [`InjectedBug`].
+/// Former name of [`crate::InjectedBug`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use InjectedBug as Flaw;
+pub use crate::InjectedBug as Flaw;
 
 /// Former name of [`ReplicatedLog`].
 #[deprecated(note = "renamed to `ReplicatedLog`")]

@@ -3,9 +3,8 @@
 use std::time::Duration;
 
 use crate::{
-    AdminCommand, Application, BarrierId, BarrierResult, ClientCall, ClientMigration, Entry, ExecutionHistory,
-    FrontEnd, HlcTimestamp, InjectedBug, LogCommand, RetiredIncarnation, Slot, SnapshotChunk, SnapshotMetadata,
-    consensus_config,
+    Application, BarrierId, BarrierResult, ClientCall, ClientMigration, Entry, ExecutionHistory, FrontEnd,
+    HlcTimestamp, RetiredIncarnation, Slot, SnapshotChunk, SnapshotMetadata, consensus_config,
 };
 
 #[doc(hidden)]
@@ -15,21 +14,21 @@ pub use crate::Workload as Exercise;
 #[deprecated(note = "renamed to `ClientCall`")]
 pub type Ask<A> = ClientCall<A>;
 
-/// Former name of [`LogCommand`].
+/// Former name of [`crate::LogCommand`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use LogCommand as Decree;
+pub use crate::LogCommand as Decree;
 
 /// Former name of [`RetiredIncarnation`].
 #[deprecated(note = "renamed to `RetiredIncarnation`")]
 pub type Ended = RetiredIncarnation;
 
-/// Former name of [`AdminCommand`].
+/// Former name of [`crate::AdminCommand`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use AdminCommand as Errand;
+pub use crate::AdminCommand as Errand;
 
-/// Former name of [`InjectedBug`].
+/// Former name of [`crate::InjectedBug`].
 #[doc(hidden)] // A re-export, because variants cannot be imported through a type alias.
-pub use InjectedBug as Flaw;
+pub use crate::InjectedBug as Flaw;
 
 /// Former name of [`BarrierResult`].
 #[deprecated(note = "renamed to `BarrierResult`")]

@@ -1,0 +1,1 @@
+../../../systems/flood/service/experiments/flood.star
