@@ -139,7 +139,7 @@ async function restart(lab, server) {
   const second = await startLab({ port: new URL(lab.url).port });
   try {
     await holds("after a restart, the page asks for the lab's new address", async () =>
-      /token.*address that the lab printed/is.test(await textOf(page, ".notice")),
+      /does not know this page.*address that it printed/.test(await textOf(page, ".notice")),
     );
   } finally {
     await page.close();

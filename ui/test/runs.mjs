@@ -46,6 +46,7 @@ export async function release(lab, peer) {
   await setDetails(lab.page, { peer: String(peer), link: null });
   await until(async () => (await lab.attribute("inspector", "status")) === "paused");
   await press(lab.page, "p");
+  await setDetails(lab.page, { peer: null });
 }
 
 /** What the lab says of a run, asked by the page itself: it has the token. */

@@ -1,9 +1,9 @@
 // Statecharts in a real browser against a real lab: states, counts and transitions are compared with what
 // the run's recording tells.
 
-import { addressSettled, cursorOf, cursorWhen } from "./runs.mjs";
+import { addressSettled } from "./runs.mjs";
 import { full } from "./sandbox.mjs";
-import { finish, holds, id } from "./steps.mjs";
+import { finish, holds, id, until } from "./steps.mjs";
 import { simulate, statesAt } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
@@ -93,7 +93,7 @@ async function lights(lab, run) {
   await lab.picture("states-peer");
 }
 
-/** A step over a transition lights its arrow for a moment. */
+/** Playing through a transition lights its arrow for a moment. */
 async function flashes(lab, run) {
   const entered = run.trace.findLast((e) => e.kind === "entered" && e.t > 0);
   await open(lab, run, `?t=${entered.t - 1e-6}`);
@@ -101,18 +101,15 @@ async function flashes(lab, run) {
     "the cursor stands before the transition",
     async () => (await lab.number("cursor", "t")) < entered.t,
   );
+  await addressSettled(lab.page);
+  await until(async () => (await lab.page.locator(".chart-arrow.lit").count()) === 0);
   // The arrow is lit only briefly, so an observer records it.
   await lab.page.evaluate(() => {
     new MutationObserver(() => {
       globalThis.wasLit ||= document.querySelector(".chart-arrow.lit") !== null;
     }).observe(document.body, { subtree: true, childList: true, attributes: true });
   });
-  await addressSettled(lab.page);
-  const after = run.trace.indexOf(entered) + 1;
-  for (let { n } = await cursorOf(lab.page); n < after; n++) {
-    await lab.click("step-forward");
-    await cursorWhen(lab.page, (cursor) => cursor.n > n);
-  }
+  await lab.click("play");
   await holds("a transition that happens lights its arrow", () =>
     lab.page.evaluate(() => globalThis.wasLit),
   );

@@ -185,7 +185,12 @@ fn summarize(outcomes: &[Outcome], wall: Duration) -> bool {
     };
     println!("\n{:<9} {:>7} {:>7} {:>7} {:>8} {:>8}", "step", "passed", "failed", "skipped", "wall s", "CPU s");
     for Outcome { step, tally, wall, runner } in outcomes {
-        let note = if runner.buffer.is_some() { "  (during the build)" } else { "" };
+        let note = match step {
+            _ if runner.buffer.is_some() => "  (during the build)",
+            // Chromium does not wait for all its subprocesses, so their time is not attributed to it.
+            Step::Browser => "  (CPU time omits most of Chromium's)",
+            _ => "",
+        };
         row(&step.name(), [tally.passed, tally.failed, tally.skipped], *wall, runner.cpu, note);
     }
     let sum = |count: fn(&Tally) -> u64| outcomes.iter().map(|outcome| count(&outcome.tally)).sum();
