@@ -1,7 +1,7 @@
 import { loadEnv } from "vite";
 import { defineConfig } from "vitest/config";
 
-// The lab that the development server forwards to, "rumormill lab" or "npm run fake", and its token.
+// The lab that the development server forwards to, "rumormill lab", and its token.
 const env = loadEnv("", ".", "RUMORMILL_");
 const lab = env["RUMORMILL_LAB"] ?? "http://127.0.0.1:7117";
 const token = env["RUMORMILL_TOKEN"];

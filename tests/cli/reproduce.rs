@@ -106,17 +106,17 @@ fn swim_notices_failures_as_soon_as_the_papers_say() {
 
 #[test]
 fn chord_finds_owners_in_half_the_logarithm_of_hops() {
-    let found = reproduced("chord");
+    let found = reproduced("chord", "paths");
     let paths = column(&found, "Path length", "ours");
     assert!(paths.len() >= 5 && paths.windows(2).all(|pair| (0.3..0.7).contains(&(pair[1] - pair[0]))), "{paths:?}");
-    let tops = column(&found, "Keys of a node", "99 % have less than");
+    let tops = column(&reproduced("chord", "balance"), "Keys of a node", "99 % have less than");
     assert!(tops[0] > 3.5 && tops[4] < 2.0, "{tops:?}");
 }
 
 #[test]
 fn kademlia_finds_its_way_among_liars() {
-    let found = reproduced("kademlia");
-    let hops = column(&found, "Hops against", "hops");
+    let found = reproduced("kademlia", "liars");
+    let hops = column(&reproduced("kademlia", "hops"), "Hops against", "hops");
     assert!(hops.iter().all(|hops| (0.1..6.0).contains(hops)), "{hops:?}");
     let right = column(&found, "Lookups among liars", "8 paths");
     assert!(right[1] >= 0.99, "{right:?}");
@@ -124,7 +124,7 @@ fn kademlia_finds_its_way_among_liars() {
 
 #[test]
 fn selfish_neighbors_are_better_off() {
-    let found = reproduced("egoist");
+    let found = reproduced("egoist", "cost");
     let costs = column(&found, "Delay, as pings measure it", "ours");
     let paper = column(&found, "Delay, as pings measure it", "paper");
     assert!(costs.len() == 8 && paper[0] == 2.92, "{found:#}");
@@ -135,10 +135,11 @@ fn selfish_neighbors_are_better_off() {
     assert_eq!(part["tables"].as_array().unwrap().len(), 1);
 }
 
-/// The findings of a quick reproduction, all of whose claims hold.
-fn reproduced(name: &str) -> Value {
+/// The findings of one part of a quick reproduction, or of all parts in a full run. All their claims hold.
+fn reproduced(name: &str, part: &str) -> Value {
     let folder = folder();
-    let arguments = ["reproduce", name, "--quick", "--json"];
+    let part = if is_full() { &[][..] } else { &[part] };
+    let arguments = &[&["reproduce", name], part, &["--quick", "--json"]].concat();
     let said = run(folder.path(), arguments);
     assert_eq!((said.json()["holds"].as_bool(), said.err.as_str()), (Some(true), ""), "{}", said.out);
     if is_full() {
@@ -149,8 +150,8 @@ fn reproduced(name: &str) -> Value {
 
 #[test]
 fn a_person_reads_tables_claims_and_notes() {
-    let said = run(folder().path(), ["reproduce", "lazy-replication", "--quick"]).expect(0);
-    for words in ["Messages for each operation", "causal update", "✓ ", "within", "Argus", " hold"] {
+    let said = run(folder().path(), ["reproduce", "chord", "balance", "--quick"]).expect(0);
+    for words in ["Keys of a node", "99 % have less than", "✓ ", "Stoica", " hold"] {
         assert!(said.out.contains(words), "no {words:?} in {}", said.out);
     }
     assert!(!said.out.contains('✗'), "{}", said.out);

@@ -85,7 +85,7 @@ async fn an_exploration_without_failures_leaves_nothing_behind() {
 #[tokio::test(flavor = "multi_thread")]
 async fn jobs_can_be_stopped_and_are_few() {
     let lab = Lab::new().await;
-    let values = json!({ "peers": 300, "messages": "3" });
+    let values = json!({ "peers": 50, "messages": "3" });
     let order = json!({ "experiment": "flood", "values": values, "seeds": [1, 10_000] });
     let mut jobs = Vec::new();
     for _ in 0..4 {

@@ -153,7 +153,7 @@ async fn playing_goes_on_to_the_end_and_stays_there() {
 #[tokio::test(flavor = "multi_thread")]
 async fn the_past_of_a_run_that_goes_on_leads_back_to_its_present() {
     let lab = Lab::new().await;
-    let run = lab.start(json!({ "speed": "0.05", "values": { "peers": PEERS, "messages": "3" } })).await;
+    let run = lab.start(json!({ "experiment": "flood-faults", "speed": "0.05", "values": { "peers": PEERS } })).await;
     let mut page = Page::open(&lab, &run).await;
     page.until("some messages", |told| told.model.delivered > 50).await;
     page.say(json!({ "type": "seek", "t": 0 })).await;

@@ -114,7 +114,7 @@ fn the_walk_at_the_prompt() {
 #[test]
 fn what_the_store_has_is_not_taken_in_twice() {
     let folder = folder();
-    let sample = root().join("crates/rumormill/src/movies/sample");
+    let sample = root().join("systems/store/service/src/movies/sample");
     let up = || Store::up(folder.path(), &["--dir", "shop", "--data", sample.to_str().unwrap()]);
     let counts = |store: &Store| crate::support::http::request(&store.http(0), "", "GET", "/v1/movies", None).json();
     let mut first = up();

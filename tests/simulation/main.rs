@@ -7,3 +7,6 @@ mod chaos;
 mod invariants;
 mod liveness;
 mod scenarios;
+
+// Links the built-in systems.
+use rumormill as _;

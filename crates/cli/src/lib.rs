@@ -56,14 +56,27 @@ use rumormill_experiment::{Problem, Problems};
 use args::{Builtin, Cli};
 pub use args::{Folders, JsonArgs};
 pub use command::{Command, Context, Run};
-/// Registers a part of a system when the program starts.
-pub use inventory::submit as register;
+#[doc(hidden)]
+pub use inventory;
 pub use lab::{Lab, lab};
 pub use recorded::write_text;
 pub use rumormill_experiment::Experiments;
 pub use rumormill_lab_server::server::status::StatusView;
 pub use rumormill_run::Protocols;
 pub use serve::NetworkSource;
+
+/// Registers a part of a system when the program starts.
+///
+/// In the calling crate's own unit tests it registers nothing, so that they do not compile the whole system again.
+#[macro_export]
+macro_rules! register {
+    ($part:expr) => {
+        #[cfg(not(test))]
+        $crate::inventory::submit!($part);
+        #[cfg(test)]
+        const _: fn() = || _ = &$part;
+    };
+}
 
 /// How a command ended.
 pub enum Exit {

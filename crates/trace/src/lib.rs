@@ -4,7 +4,7 @@
 //! runs/2026-11-20T03-31-07Z-flood-42/
 //!   run.json                 a RunFile
 //!   events-00000.parquet     the events, in segments that are complete files
-//!   report.html              one self-contained page to send to somebody
+//!   report.html              one self-contained page to share
 //! ```
 //!
 //! To write a run, pass its events to a [`Recorder`]. To read one, start with [`Run::open`]; its methods iterate over

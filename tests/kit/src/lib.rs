@@ -36,3 +36,9 @@ pub fn is_full() -> bool {
 pub fn scaled<T>(usual: T, full: T) -> T {
     if is_full() { full } else { usual }
 }
+
+/// The first eighth of these seeds, or all of them under `cargo xtask test --full`.
+pub fn seeds(all: impl Iterator<Item = u64> + Clone) -> impl Iterator<Item = u64> + Clone {
+    let count = all.clone().count();
+    all.take(scaled(count.div_ceil(8), count))
+}

@@ -40,6 +40,12 @@ impl<'a> Session<'a> {
         Self { workbench, seed, quick, part, interrupt: Interrupt::listen(), bar: Bar::new() }
     }
 
+    /// Is this part to be reproduced? All are, unless the user named one.
+    #[must_use]
+    pub fn wants(&self, part: &str) -> bool {
+        self.part.as_deref().is_none_or(|wanted| wanted == part)
+    }
+
     /// Simulates `experiment` once per run request, in parallel. A request with seed `n` uses the session's seed plus
     /// `n - 1`. Each run sends its events to its own sink; the sinks are returned in the order of `runs`.
     pub fn measure<S: Sink + Send + 'static>(

@@ -428,7 +428,7 @@ fn what_is_not_recorded_makes_no_violation() {
 /// The promise of the largest history: ten thousand operations in well under five seconds.
 #[test]
 fn a_large_history_is_judged() {
-    let history = Store::history(Mistake::None, ALL, 1, 10_000, 50);
+    let history = Store::history(Mistake::None, ALL, 1, rumormill_test_kit::scaled(2_000, 10_000), 50);
     for promise in promised().chain([Promise::CausalMemory]) {
         let verdict = promise.check(&history);
         let may_break = promise == Promise::CausalMemory;

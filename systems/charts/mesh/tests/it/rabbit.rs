@@ -61,6 +61,8 @@ impl Rabbit {
             ("RABBITMQ_CONF_ENV_FILE", "/dev/null".into()),
             ("ERL_EPMD_ADDRESS", "127.0.0.1".into()),
             ("ERL_EPMD_PORT", names),
+            // Erlang's schedulers would otherwise spin while they wait.
+            ("ERL_FLAGS", "+sbwt none +sbwtdcpu none +sbwtdio none".into()),
         ]);
         command
     }

@@ -7,6 +7,7 @@ use rumormill_core::{Instant, Outcome, Rng, Value};
 use rumormill_dht_protocol::Dht;
 use rumormill_dht_protocol::dht::{KeyStore, Request};
 use rumormill_sim::StopRule;
+use rumormill_test_kit::seeds;
 
 use rumormill_test_kit::world::{World, one};
 
@@ -27,7 +28,7 @@ fn in_a_quiet_ring_every_call_succeeds() {
 /// One node after the other crashes and comes back, with its disk or without: never so many at once that a key is at none.
 #[test]
 fn nothing_is_lost_when_nodes_crash_one_after_the_other() {
-    for seed in 1..=24 {
+    for seed in seeds(1..=24) {
         let mut rng = Rng::new(seed ^ 0xd47);
         let mut world = World::new(seed, 16).with("operations", 80);
         world.plan.network.conditions.loss = if seed.is_multiple_of(2) { 0.02 } else { 0.0 };
@@ -44,7 +45,7 @@ fn nothing_is_lost_when_nodes_crash_one_after_the_other() {
 
 #[test]
 fn keys_move_to_newcomers_and_away_from_who_leaves() {
-    for seed in 1..=12 {
+    for seed in seeds(1..=12) {
         let mut rng = Rng::new(seed ^ 0x1ea7e);
         let world = World::new(seed, 18).with("founders", 9).with("operations", 60);
         let world = world.set("join_every", Value::Span(Duration::from_secs(1)));
@@ -62,7 +63,7 @@ fn keys_move_to_newcomers_and_away_from_who_leaves() {
 /// Who has just joined a node that was alone writes nothing to one of the two only.
 #[test]
 fn what_a_newcomer_writes_at_once_is_at_both() {
-    for seed in 1..=20 {
+    for seed in seeds(1..=20) {
         let world = World::new(seed, 2).with("founders", 1).with("operations", 40).with("keys", 40);
         let world = world.set("pause", Value::Span(Duration::from_millis(1)));
         let world = world.set("sync_every", Value::Span(Duration::from_secs(100)));

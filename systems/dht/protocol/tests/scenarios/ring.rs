@@ -6,6 +6,7 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Peers};
 use rumormill_core::{Outcome, PeerId, Rng, Value};
 use rumormill_dht_protocol::ring::{Id, Node, Phase, Request, Ring};
 use rumormill_sim::StopRule;
+use rumormill_test_kit::seeds;
 
 use rumormill_test_kit::world::{World, one};
 
@@ -33,7 +34,7 @@ fn every_lookup_finds_the_owner() {
         lookups(recursive(World::new(seed, peers).with("successors", 2)), 40);
         lookups(kademlia(World::new(seed, peers)), 20);
     }
-    for seed in 6..=8 {
+    for seed in seeds(6..=8) {
         let places = Value::PerPeer((0..30).map(|peer| 1 + peer % 7).collect());
         lookups(recursive(World::new(seed, 30).set("places", places.clone())).with("proximity", 4), 40);
         lookups(World::new(seed, 30).set("places", places), 40);
@@ -43,7 +44,7 @@ fn every_lookup_finds_the_owner() {
 
 #[test]
 fn newcomers_find_their_places_also_all_at_once() {
-    for seed in 1..=40 {
+    for seed in seeds(1..=40) {
         let mut world = World::new(seed, 30).with("founders", if seed.is_multiple_of(2) { 1 } else { 9 });
         if seed.is_multiple_of(3) {
             world = world.set("join_every", Value::Span(Duration::from_millis(1)));
@@ -59,7 +60,7 @@ fn newcomers_find_their_places_also_all_at_once() {
 
 #[test]
 fn the_ring_closes_after_crashes_loss_and_partitions() {
-    for seed in 1..=60 {
+    for seed in seeds(1..=60) {
         let mut rng = Rng::new(seed ^ 0x71a6);
         let mut world = World::new(seed, 24).with("founders", 12).with("lookups", 20).with("tries", 3);
         world = match seed % 5 {
@@ -86,7 +87,7 @@ fn the_ring_closes_after_crashes_loss_and_partitions() {
 
 #[test]
 fn a_split_ring_closes_again() {
-    for seed in 1..=10 {
+    for seed in seeds(1..=10) {
         let half = |from| Peers::Numbers((from..=24).step_by(2).collect());
         let world = World::new(seed, 24).with("successors", 4);
         let world = if seed % 3 == 0 { kademlia(world) } else { world };
@@ -116,7 +117,7 @@ fn who_leaves_is_missed_by_nobody() {
 #[test]
 fn lookups_find_their_owners_right_after_half_of_all_nodes_failed() {
     const PEERS: u32 = 400;
-    for seed in 1..=4 {
+    for seed in seeds(1..=4) {
         let world = World::new(seed, PEERS).with("successors", 20).with("lookups", 5).with("tries", 1);
         let world = world.set("load_after", Value::Span(Duration::from_secs(2)));
         let world = world.set("stabilize_every", Value::Span(Duration::from_secs(36_000)));

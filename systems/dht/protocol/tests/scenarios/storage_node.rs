@@ -10,6 +10,7 @@ use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, list};
 use rumormill_dht_protocol::ring::Id;
 use rumormill_dht_protocol::storage_node::Request;
 use rumormill_sim::{Simulation, StopRule};
+use rumormill_test_kit::seeds;
 
 use rumormill_test_kit::world::{World, one};
 
@@ -46,7 +47,7 @@ fn wait(simulation: &mut Simulation<StorageNode>, nodes: &[u32], root: Id) -> u6
 
 #[test]
 fn a_hash_is_enough_to_get_it_also_when_the_first_one_is_gone() {
-    for seed in 1..=8 {
+    for seed in seeds(1..=8) {
         let mut world = World::new(seed, NODES);
         world.plan.network.conditions.loss = if seed.is_multiple_of(2) { 0.03 } else { 0.0 };
         let mut simulation = world.simulation::<StorageNode>(1_000, StopRule::TimeLimit);

@@ -6,6 +6,7 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Peers};
 use rumormill_core::{Outcome, Rng};
 use rumormill_dht_protocol::content::Swarm;
 use rumormill_sim::{Report, Simulation, StopRule};
+use rumormill_test_kit::seeds;
 
 use rumormill_test_kit::world::World;
 
@@ -51,7 +52,7 @@ fn eight_get_a_file_almost_as_fast_as_lines_allow() {
 
 #[test]
 fn crashes_losses_latecomers_and_liars_spoil_no_byte() {
-    for seed in 1..=24 {
+    for seed in seeds(1..=24) {
         let mut rng = Rng::new(seed ^ 0x5a17);
         let peers = 4 + rng.below(9) as u32;
         let (liars, selfish) = (rng.below(3), rng.below(2));

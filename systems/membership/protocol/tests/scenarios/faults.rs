@@ -5,6 +5,7 @@ use std::time::Duration;
 use rumormill_core::plan::{Churn, DiskFate, Fault, Peers};
 use rumormill_core::{Rng, Value};
 use rumormill_membership_protocol::Config;
+use rumormill_test_kit::seeds;
 
 use super::world::Group;
 
@@ -21,7 +22,7 @@ fn kinds(peers: u32, seconds: u64) -> [Group; 3] {
 
 #[test]
 fn every_crash_is_noticed_by_all_in_time_and_nothing_else() {
-    for seed in 0..30 {
+    for seed in seeds(0..30) {
         let mut rng = Rng::new(seed);
         let peers = 4 + rng.below(20) as u32;
         let mut who: Vec<u32> = (1..=peers).collect();
@@ -49,7 +50,7 @@ fn every_crash_is_noticed_by_all_in_time_and_nothing_else() {
 
 #[test]
 fn lost_messages_make_nobody_fail() {
-    for seed in 0..20 {
+    for seed in seeds(0..20) {
         for (kind, group) in kinds(20, 150).into_iter().enumerate() {
             let seen = group.loss(0.05).checked().run(seed);
             assert_eq!(seen.false_failures(&[]), 0, "seed {seed}");
@@ -77,7 +78,7 @@ fn suspicions_are_refuted() {
 
 #[test]
 fn halves_of_a_split_group_find_together() {
-    for seed in 0..12 {
+    for seed in seeds(0..12) {
         for (kind, group) in kinds(20, 360).into_iter().enumerate() {
             let halves = vec![Peers::Share { from: 0.0, to: 0.5 }, Peers::Share { from: 0.5, to: 1.0 }];
             let group = group.at(15.0, Fault::Partition { groups: halves }).at(220.0, Fault::Heal);
@@ -106,7 +107,7 @@ fn without_anybody_who_looks_for_lost_members_they_do_not() {
 
 #[test]
 fn whoever_comes_and_goes_all_agree_in_the_end() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         for mut group in kinds(24, 400) {
             let disk = if seed % 2 == 0 { DiskFate::Kept } else { DiskFate::Lost };
             let secs = Duration::from_secs;
@@ -123,7 +124,7 @@ fn whoever_comes_and_goes_all_agree_in_the_end() {
 
 #[test]
 fn a_leave_is_told_and_is_no_failure() {
-    for seed in 0..10 {
+    for seed in seeds(0..10) {
         for group in kinds(16, 120) {
             let ask = |text: &str| Fault::Request { peers: numbers(&[3, 9]), text: text.into() };
             // They stop at once, without waiting for anybody to hear of it.

@@ -2,6 +2,7 @@
 //! reports almost none.
 
 use rumormill_core::plan::{Fault, Peers};
+use rumormill_test_kit::seeds;
 
 use super::world::Group;
 
@@ -33,7 +34,7 @@ fn lifeguard_has_several_times_fewer_false_failures() {
 #[test]
 fn frozen_members_hold_nobody_to_have_failed() {
     for lifeguard in [true, false] {
-        for seed in 0..6 {
+        for seed in seeds(0..6) {
             let frozen: Vec<u32> = (1..=4).collect();
             let mut group = Group::new(24, 200).lifeguard(lifeguard);
             for cycle in 0..4 {

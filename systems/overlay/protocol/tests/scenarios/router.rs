@@ -8,6 +8,7 @@ use rumormill_overlay_protocol::Router;
 use rumormill_overlay_protocol::overlay;
 use rumormill_overlay_protocol::router::{Indication, Request, StreamId, WINDOW, WRITE_MAX};
 use rumormill_sim::StopRule;
+use rumormill_test_kit::seeds;
 use serde::Serialize;
 
 use rumormill_test_kit::world::{World, one};
@@ -150,7 +151,7 @@ impl Protocol for Program {
 
 #[test]
 fn a_stream_survives_whoever_fails_between_its_ends() {
-    for seed in 1..=12 {
+    for seed in seeds(1..=12) {
         let mut rng = Rng::new(seed ^ 0x57e4);
         let mut world = World::new(seed, 12).with("degree", 2);
         world.plan.network.conditions.loss = if seed.is_multiple_of(3) { 0.05 } else { 0.0 };

@@ -73,7 +73,7 @@ const PARTS: [Part; 11] = [
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
     let mut tables = Vec::new();
     for (name, part) in REPRODUCTION.parts.iter().zip(PARTS) {
-        if session.part.as_deref().is_none_or(|wanted| wanted == *name) {
+        if session.wants(name) {
             tables.extend(part(session)?);
         }
     }

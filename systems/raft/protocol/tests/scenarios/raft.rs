@@ -9,6 +9,7 @@ use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Launch, Outcome, Parameters, Rng, Topology, Value};
 use rumormill_raft_protocol::{ReplicatedLog, Role};
 use rumormill_sim::{Checks, Settings, Simulation};
+use rumormill_test_kit::seeds;
 
 const SEEDS: u64 = 120;
 
@@ -353,7 +354,7 @@ fn reads_are_fresh(events: &[Event]) -> usize {
 #[test]
 fn whatever_fails_the_log_is_one_and_everything_arrives() {
     let [mut elections, mut reads, mut snapshots, mut incarnations] = [0; 4];
-    for seed in 0..SEEDS {
+    for seed in seeds(0..SEEDS) {
         let shown = run(seed, "none");
         assert_eq!(shown.violations, [], "seed {seed}");
         assert_eq!(shown.outcome, Outcome::Completed, "seed {seed}");
@@ -366,7 +367,8 @@ fn whatever_fails_the_log_is_one_and_everything_arrives() {
     }
     // The faults make work for every part of it.
     let work = [elections, reads, snapshots, incarnations];
-    assert!(work.iter().zip([600, 600, 60, 60]).all(|(done, least)| *done > least), "{work:?}");
+    let runs = seeds(0..SEEDS).count();
+    assert!(work.iter().zip([5 * runs, 5 * runs, runs / 2, runs / 2]).all(|(done, least)| *done > least), "{work:?}");
 }
 
 /// The first of a hundred seeds that shows it, and what it shows.
@@ -378,7 +380,7 @@ fn found(flaw: &str) -> (u64, Violation) {
 
 #[test]
 fn nobody_makes_it_fail() {
-    for seed in 0..SEEDS / 2 {
+    for seed in seeds(0..SEEDS / 2) {
         let shown = Nemesis::new(seed, "none").hunt();
         assert_eq!(shown.violations, [], "seed {seed}");
         assert_eq!(shown.outcome, Outcome::Completed, "seed {seed}");

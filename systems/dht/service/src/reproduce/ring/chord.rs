@@ -1,6 +1,6 @@
 //! `rumormill reproduce chord`.
 
-use super::{balance, churn, failures, latency, measure, paths};
+use super::{Part, balance, churn, failures, latency, paths, tables};
 use rumormill_cli::reproduce::Findings;
 use rumormill_cli::reproduce::Reproduction;
 use rumormill_cli::reproduce::{Halt, Session};
@@ -12,7 +12,7 @@ pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     source: "Stoica, Morris, Liben-Nowell, Karger, Kaashoek, Dabek, Balakrishnan: Chord, SIGCOMM 2001 and ToN 11(1), 2003",
     about: "path length against the number of nodes, lookups after mass failures and under churn, keys for each node",
     seconds: 60,
-    parts: &[],
+    parts: &["paths", "failures", "churn", "balance", "latency"],
     run,
 };
 
@@ -38,16 +38,13 @@ const NOTES: [&str; 7] = [
 ];
 
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
-    let quick = session.quick;
-    let runs =
-        [paths::runs(quick), failures::runs(quick), churn::runs(quick), balance::runs(quick), latency::runs(quick)];
-    let [paths, failures, churn, balance, latency] = measure(session, runs)?;
-    let tables = vec![
-        paths::table(&paths),
-        failures::table(&failures),
-        churn::table(&churn),
-        balance::table(&balance),
-        latency::table(&latency),
+    let parts: [Part; 5] = [
+        (paths::runs, paths::table),
+        (failures::runs, failures::table),
+        (churn::runs, churn::table),
+        (balance::runs, balance::table),
+        (latency::runs, latency::table),
     ];
+    let tables = tables(session, REPRODUCTION.parts, &parts)?;
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }

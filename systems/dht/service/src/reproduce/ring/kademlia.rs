@@ -1,6 +1,6 @@
 //! `rumormill reproduce kademlia`.
 
-use super::{Run, Setting, liars, lookups, mean, measure};
+use super::{Part, Run, Setting, liars, lookups, mean, tables};
 use rumormill_cli::reproduce::Reproduction;
 use rumormill_cli::reproduce::{Cell, Findings, Table, Unit};
 use rumormill_cli::reproduce::{Halt, Session};
@@ -12,7 +12,7 @@ pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     source: "Maymounkov, Mazières: Kademlia, IPTPS 2002; Baumgart, Mies: S/Kademlia, ICPADS 2007",
     about: "hops against the number of nodes, Chord on the same load, lookups among liars and failed nodes by disjoint paths",
     seconds: 60,
-    parts: &[],
+    parts: &["hops", "liars", "failures"],
     run,
 };
 
@@ -29,10 +29,12 @@ const NOTES: [&str; 4] = [
 ];
 
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
-    let quick = session.quick;
-    let runs = [runs(quick), liars::runs("kademlia", "liars", quick), liars::runs("kademlia", "fail", quick)];
-    let [sizes, lying, failed] = measure(session, runs)?;
-    let tables = vec![table(&sizes), liars::table("liars", 0.99, &lying), liars::table("fail", 0.99, &failed)];
+    let parts: [Part; 3] = [
+        (runs, table),
+        (|quick| liars::runs("kademlia", "liars", quick), |runs| liars::table("liars", 0.99, runs)),
+        (|quick| liars::runs("kademlia", "fail", quick), |runs| liars::table("fail", 0.99, runs)),
+    ];
+    let tables = tables(session, REPRODUCTION.parts, &parts)?;
     Ok(Findings { tables, notes: NOTES.map(String::from).into() })
 }
 

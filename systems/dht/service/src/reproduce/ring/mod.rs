@@ -40,6 +40,15 @@ fn measure<const TABLES: usize>(
     Ok(tables.map(|runs| runs.into_iter().zip(tallies.by_ref()).collect()))
 }
 
+/// A part of a reproduction: its runs, quick or not, and the table of their results.
+type Part = (fn(bool) -> Vec<Setting>, fn(&[Run]) -> Table);
+
+/// The tables of the parts that the user wants.
+fn tables(session: &Session<'_>, names: &[&str], parts: &[Part]) -> Result<Vec<Table>, Halt> {
+    let wanted = names.iter().zip(parts).filter(|(name, _)| session.wants(name));
+    wanted.map(|(_, (runs, table))| measure(session, [runs(session.quick)]).map(|[runs]| table(&runs))).collect()
+}
+
 /// Lookups in Chord among nodes that lead them astray.
 pub(super) fn among_liars(session: &Session<'_>) -> Result<Table, Halt> {
     let [measured] = measure(session, [liars::runs("chord", "liars", session.quick)])?;

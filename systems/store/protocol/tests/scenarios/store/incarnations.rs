@@ -99,7 +99,7 @@ fn any_number_of_disks_may_be_lost_one_after_the_other() {
 
 #[test]
 fn any_number_of_memories_may_be_lost() {
-    for seed in 2..6 {
+    for seed in rumormill_test_kit::seeds(2..6) {
         let mut simulation = store(seed, "memory");
         let most = crash(&mut simulation, seed, DiskFate::Kept);
         assert!(most < 20, "seed {seed}: timestamps had up to {most} parts");

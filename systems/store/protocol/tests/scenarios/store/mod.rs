@@ -18,14 +18,19 @@ use rumormill_test_kit::world::one;
 /// A replica that comes up so long after the beginning has lost its disk, whatever its clock says.
 const FOUNDED: std::time::Duration = millis(5_000);
 
+/// Seeds from 1: a tenth of `last`, or all of them under `cargo xtask test --full`.
+fn up_to(last: u64) -> std::ops::RangeInclusive<u64> {
+    1..=rumormill_test_kit::scaled(last / 10, last)
+}
+
 #[test]
 fn without_faults_every_promise_is_kept() {
-    assert_eq!(first_wrong(1..=20, |_| World::new()), None);
+    assert_eq!(first_wrong(up_to(20), |_| World::new()), None);
 }
 
 #[test]
 fn in_memory_every_promise_is_kept_as_long_as_no_replica_crashes() {
-    assert_eq!(first_wrong(1..=50, |_| World::new().rough().with("ack", Value::Text("memory".into()))), None);
+    assert_eq!(first_wrong(up_to(50), |_| World::new().rough().with("ack", Value::Text("memory".into()))), None);
 }
 
 #[test]
@@ -35,19 +40,19 @@ fn with_all_faults_every_promise_is_kept() {
         let world = if seed.is_multiple_of(2) { world.with("ack", Value::Text("f+1".into())) } else { world };
         if seed.is_multiple_of(3) { world.with("overload", Value::Number(0.2)) } else { world }
     };
-    assert_eq!(first_wrong(1..=300, world), None);
+    assert_eq!(first_wrong(up_to(300), world), None);
 }
 
 #[test]
 fn with_a_lost_disk_besides_every_promise_is_kept() {
     let world =
         |seed| World::new().rough().battered(seed).with_lost_disk(seed, FOUNDED).with("calls", Value::Count(60));
-    assert_eq!(first_wrong(1..=100, world), None);
+    assert_eq!(first_wrong(up_to(100), world), None);
 }
 
 /// Finds a mistake in at most a hundred seeds, by one of these promises; without it, all is well in the same world.
 fn is_caught(flaw: &str, by: &[&str], world: impl Fn(u64) -> World + Sync) {
-    assert_eq!(first_wrong(1..=100, &world), None, "{flaw}: the world is fair");
+    assert_eq!(first_wrong(up_to(100), &world), None, "{flaw}: the world is fair");
     let why = first_wrong(1..=100, |seed| world(seed).flawed(flaw)).unwrap_or_else(|| panic!("{flaw} was not caught"));
     assert!(by.iter().any(|promise| why.contains(&format!("\n{promise}: "))), "{flaw}: {why}");
 }
@@ -121,7 +126,7 @@ fn with_sets(seed: u64) -> World {
 
 #[test]
 fn members_that_are_removed_are_judged() {
-    assert_eq!(first_wrong_of::<KeyValue>(1..=60, with_sets), None);
+    assert_eq!(first_wrong_of::<KeyValue>(up_to(60), with_sets), None);
     assert!(clients_see::<Planted<LOST>>(), "a removal that is lost");
     assert!(clients_see::<Planted<TAKES_MORE>>(), "a removal that takes more along");
 }
@@ -137,7 +142,7 @@ fn clients_see<A: Workload>() -> bool {
 /// What servers run.
 #[test]
 fn the_bundle_keeps_every_promise() {
-    let wrong = first_wrong_of::<Bundle>(1..=40, |seed| World::new().rough().battered(seed));
+    let wrong = first_wrong_of::<Bundle>(up_to(40), |seed| World::new().rough().battered(seed));
     assert_eq!(wrong, None);
 }
 
@@ -158,7 +163,7 @@ fn an_earlier_forced_update_that_wins_over_a_later_one_is_caught() {
 
 #[test]
 fn stricter_orders_are_kept_without_faults() {
-    assert_eq!(first_wrong(1..=50, |_| strict(World::new())), None);
+    assert_eq!(first_wrong(up_to(50), |_| strict(World::new())), None);
 }
 
 #[test]
@@ -168,7 +173,7 @@ fn stricter_orders_are_kept_with_all_faults() {
         let world = if seed.is_multiple_of(2) { world.with("ack", Value::Text("f+1".into())) } else { world };
         if seed.is_multiple_of(3) { world.with("overload", Value::Number(0.2)) } else { world }
     };
-    assert_eq!(first_wrong(1..=300, world), None);
+    assert_eq!(first_wrong(up_to(300), world), None);
 }
 
 #[test]
@@ -177,7 +182,7 @@ fn stricter_orders_are_kept_with_a_lost_disk() {
         let world = World::new().rough().battered(seed).with_lost_disk(seed, FOUNDED);
         strict(world).with("calls", Value::Count(60))
     };
-    assert_eq!(first_wrong(1..=300, world), None);
+    assert_eq!(first_wrong(up_to(300), world), None);
 }
 
 /// Two replicas that may come, and changes.
@@ -193,7 +198,7 @@ fn changing(world: World, changes: &str) -> World {
 #[test]
 fn members_come_and_go_under_load() {
     let world = |_| changing(strict(World::new().rough()), "add 6 at 2s, remove 1 at 4s, add 7 at 6s, remove 3 at 7s");
-    assert_eq!(first_wrong(1..=60, world), None);
+    assert_eq!(first_wrong(up_to(60), world), None);
 }
 
 /// Whoever was let go forgets the store, and may come back as a newcomer.
@@ -205,7 +210,7 @@ fn who_was_let_go_may_come_back() {
             "remove 1 at 2s, add 6 at 3s, add 1 at 4s, remove 6 at 6s, remove 1 at 7s, add 1 at 8s",
         )
     };
-    assert_eq!(first_wrong(1..=150, world), None);
+    assert_eq!(first_wrong(up_to(150), world), None);
 }
 
 /// With f+1, nothing is lost with a replica that is dead, and others go on without it.
@@ -217,7 +222,7 @@ fn a_dead_member_is_evicted_and_another_takes_its_place() {
             .with("ack", Value::Text("f+1".into()))
             .at(seconds(4), Fault::Crash { peers: one(dead) })
     };
-    assert_eq!(first_wrong(1..=60, world), None);
+    assert_eq!(first_wrong(up_to(60), world), None);
 }
 
 /// A store of keys and values, in which a person types at a front end once a second, from the beginning.

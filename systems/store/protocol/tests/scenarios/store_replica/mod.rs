@@ -309,7 +309,7 @@ impl Run {
 }
 
 fn all_hold(seeds: std::ops::Range<u64>, case: impl Fn(u64) -> Case, may_lose: bool) {
-    let mut acknowledged = 0;
+    let (mut acknowledged, seeds) = (0, rumormill_test_kit::seeds(seeds));
     for seed in seeds.clone() {
         let run = run(&case(seed));
         run.verdict(may_lose).unwrap_or_else(|why| panic!("seed {seed}: {why}"));
