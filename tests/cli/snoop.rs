@@ -18,6 +18,13 @@ fn keys_are_made_and_asked_for() {
 }
 
 #[test]
+fn a_key_may_begin_with_a_hyphen() {
+    let key = format!("-V{}", &Keys::generate()[2..]);
+    let arguments = ["snoop", "trace", "--key", &key, "--broker", "amqp://guest:guest@127.0.0.1:1", "--for", "10ms"];
+    run(folder().path(), arguments).expect(0);
+}
+
+#[test]
 fn a_broker_that_is_away_is_named_once_and_waited_for() {
     let folder = folder();
     let key = run(folder.path(), ["keygen", "--json"]).expect(0).json()["key"].as_str().unwrap().to_string();

@@ -54,7 +54,8 @@ pub(crate) struct SnoopArgs {
     at: Option<Ipv4Addr>,
     /// The network's key; several with commas between them are all accepted [default: what the environment has as
     /// SNOOP_TRACE_ENCRYPTION_KEY or SNOOP_SPY_ENCRYPTION_KEY, or else as MESH_ENCRYPTION_KEY]
-    #[arg(long, value_name = "KEY")]
+    // One key in 64 begins with a hyphen.
+    #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     key: Option<Keys>,
     /// Only what this chart tells
     #[arg(long, value_name = "NAME")]
