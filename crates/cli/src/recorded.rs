@@ -193,7 +193,7 @@ pub(crate) fn write_file<T>(
     rumormill_fs::replace_with(path, rumormill_fs::Access::Default, |file| write(file))
 }
 
-/// Writes a text to a file, as [`write_file`] does.
+/// Replaces a file with this text, atomically.
 pub fn write_text(path: &std::path::Path, text: &str) -> Result<(), Failure> {
     write_file(path, |out| out.write_all(text.as_bytes()))
         .map_err(|error| Failure::run(anyhow::Error::new(error).context(format!("cannot write {}", path.display()))))

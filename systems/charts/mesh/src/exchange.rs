@@ -54,7 +54,7 @@ const FORGET_AFTER: Duration = Duration::from_secs(600);
 pub struct Topic {
     /// Which network: keys of different ones have nothing to do with each other.
     pub network: u8,
-    /// The pattern: see [`hears`].
+    /// The pattern: see [`topic_matches`].
     pub pattern: String,
 }
 
