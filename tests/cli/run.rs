@@ -78,7 +78,7 @@ fn time_over_is_no_success() {
 }
 
 #[test]
-fn a_hundred_thousand_peers_run_in_seconds() {
+fn a_hundred_thousand_peers_complete_in_little_memory() {
     let arguments =
         ["run", "flood", "--peers", "100000", "--messages", "1 if peerid == 1 else 0", "--json", "--no-record"];
     let report = run(folder().path(), arguments).expect(0).json();
