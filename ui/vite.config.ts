@@ -15,7 +15,6 @@ export default defineConfig({
     target: "es2022",
     outDir: "../crates/lab/dist",
     emptyOutDir: true,
-    emptyOutDir: true,
     sourcemap: false,
     // A data: address would need a hole in the lab's content security policy.
     assetsInlineLimit: 0,

@@ -57,7 +57,7 @@ fn the_state_at_any_time_is_that_of_a_fresh_run_stopped_there() {
         let (report, events) = recorded(&run);
         let mut rewinder = rewinder(&run);
         let mut rng = Rng::new(u64::from(threads));
-        for round in 0..100_u64 {
+        for round in rumormill_test_kit::seeds(0..100) {
             // Half of the times are those of events.
             let time = match round % 2 {
                 0 => Instant::from_nanos(rng.below(report.virtual_time.as_nanos() as u64)),

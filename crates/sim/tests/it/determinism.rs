@@ -73,7 +73,7 @@ fn another_seed_is_another_run() {
 
 #[test]
 fn threads_and_recording_change_nothing() {
-    for seed in 0..6 {
+    for seed in rumormill_test_kit::seeds(0..6) {
         let alone = run(rough(seed, 40));
         let (recorded, events) = run_recorded(rough(seed, 40));
         assert_eq!(alone, recorded, "seed {seed}");

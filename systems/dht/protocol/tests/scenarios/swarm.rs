@@ -36,7 +36,8 @@ fn finished(simulation: &Simulation<Swarm>, peers: u32) -> f64 {
 #[test]
 fn eight_get_a_file_almost_as_fast_as_lines_allow() {
     // The same lines for all, and a slow source: then it sends everything once, and the others do the rest.
-    for (seed, source) in [(1, 20 * MBIT), (2, 20 * MBIT), (3, 5 * MBIT), (4, 100 * MBIT)] {
+    let cases = [(3, 5 * MBIT), (1, 20 * MBIT), (2, 20 * MBIT), (4, 100 * MBIT)];
+    for (seed, source) in cases.into_iter().take(rumormill_test_kit::scaled(1, cases.len())) {
         let mib = 64;
         let mut world = swarm(seed, 9, mib << 10, 20 * MBIT);
         let conditions = Some(Conditions { upload: Some(source), ..Conditions::default() });

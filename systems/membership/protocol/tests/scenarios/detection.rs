@@ -58,7 +58,7 @@ fn base(peers: u32) -> Group {
 #[test]
 fn the_first_detection_takes_as_long_however_many_there_are() {
     let expected = std::f64::consts::E / (std::f64::consts::E - 1.0);
-    for (peers, seeds) in [(16, 10), (64, 8), (256, 4)] {
+    for (peers, seeds) in [(16, 10), (64, 8), (256, 4)].into_iter().take(rumormill_test_kit::scaled(2, 3)) {
         let crashes = Crashes::new(base(peers), 15);
         let delays: Vec<(f64, f64)> =
             (0..seeds).flat_map(|seed| crashes.delays("Failed", &crashes.group.run(seed))).collect();
