@@ -37,7 +37,7 @@ impl State {
     }
 
     fn check(&self, chain: &CapabilityChain, holder: &PeerKey, needs: Right) -> Result<Granted, CapabilityError> {
-        // Whoever let somebody in, or let in who did, may take that back.
+        // An issuer in a chain may revoke any key after it in that chain.
         let is_revoked =
             |before: &[PeerKey], key: &PeerKey| before.iter().any(|by| self.revoked.contains(&(*by, *key)));
         let given = chain.check(holder, now(), is_revoked)?;
@@ -85,7 +85,7 @@ impl AdmissionPolicy {
         Ok(Duration::from_secs(given.until.saturating_sub(now())))
     }
 
-    /// Those whose word counts when they revoke somebody: who let this node in, or another one that it has met.
+    /// The issuers whose revocations count: those in the chain of this node or of a node that it has met.
     #[must_use]
     pub fn inviters(&self) -> BTreeSet<PeerKey> {
         let state = self.state();
@@ -95,13 +95,13 @@ impl AdmissionPolicy {
         keys
     }
 
-    /// Whom somebody has revoked, as far as this admission policy has heard.
+    /// The keys that an issuer has revoked, as far as this admission policy knows.
     #[must_use]
     pub fn revoked_by(&self, who: PeerKey) -> Vec<PeerKey> {
         self.state().revoked_by(who).collect()
     }
 
-    /// Somebody revokes these keys, for good. Returns who was let in and is not wanted any more.
+    /// An issuer revokes these keys permanently. Returns the admitted keys that lose their access.
     pub fn revoke(&self, by: PeerKey, keys: impl IntoIterator<Item = PeerKey>) -> Vec<PeerKey> {
         let mut state = self.state();
         let room = REVOKED_MAX.saturating_sub(state.revoked_by(by).count());
@@ -143,7 +143,7 @@ mod tests {
         assert_eq!(policy.revoke(guest.key(), [admin.key(), founder.key()]), []);
         assert_eq!(policy.revoke(admin.key(), [guest.key(), founder.key()]), [guest.key()]);
         assert!(matches!(policy.admit(guest.key(), &guests.encode()), Err(CapabilityError::Revoked)));
-        // Whoever hides a list, or has lost it, lets nobody in again.
+        // An issuer that withholds or loses its list does not readmit a revoked key.
         assert_eq!(policy.revoke(admin.key(), []), []);
         assert!(matches!(policy.admit(guest.key(), &guests.encode()), Err(CapabilityError::Revoked)));
         // Without the admin, there are no guests of the admin's.

@@ -25,7 +25,7 @@ pub const MAX_CHAIN_BYTES: usize = 32 + 1 + MAX_GRANTS * (32 + 1 + 10 + 1 + 64);
 /// What is signed begins with this, so that a grant's signature means nothing elsewhere.
 const DOMAIN: &[u8] = b"rumormill pass 1\0";
 
-/// What somebody may do in a network. Who may do one thing may do those before it, too.
+/// A permission in a network. Each one includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Right {
@@ -44,7 +44,7 @@ struct Grant {
     right: Right,
     /// Seconds since the Unix epoch: it holds before that.
     until: u64,
-    /// Is it for whoever has the key's secret, to hand on once?
+    /// Is it a bearer grant, which the holder of the key's secret may delegate once?
     is_open: bool,
     /// By whom the grant before was given to.
     signature: Signature,
@@ -96,7 +96,7 @@ pub enum CapabilityError {
     /// Too late.
     #[error("the pass has expired; ask for another invitation")]
     Expired,
-    /// Somebody in the chain is not wanted any more.
+    /// A key in the chain has been revoked.
     #[error("the pass was revoked")]
     Revoked,
     /// It does not give enough.
@@ -219,7 +219,7 @@ impl CapabilityChain {
     }
 }
 
-/// A chain for whoever has it, to be made one's own.
+/// A bearer capability, which its holder turns into a chain for its own key.
 #[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Invitation {
     chain: CapabilityChain,
@@ -227,7 +227,7 @@ pub struct Invitation {
 }
 
 impl Invitation {
-    /// Invites whoever gets this, by a chain of one's own.
+    /// Creates an invitation from the issuer's own chain.
     ///
     /// # Errors
     /// When the chain does not allow it, or there is no randomness.
@@ -341,7 +341,7 @@ mod tests {
         let invitation = Invitation::new(&chain, &admin, given(Right::Write, u64::MAX), 9).unwrap();
         let last = invitation.accept(guest.key()).unwrap();
         assert_eq!(last.check(&guest.key(), 9, nobody).unwrap(), given(Right::Write, 100));
-        // Whoever revokes an invitation revokes all who came by it.
+        // Revoking an invitation revokes every key that it admitted.
         let is_revoked = |before: &[PeerKey], key: &PeerKey| *key == invitation.key() && before.contains(&admin.key());
         assert!(matches!(last.check(&guest.key(), 9, is_revoked), Err(CapabilityError::Revoked)));
         assert!(chain.check(&admin.key(), 9, is_revoked).is_ok());
