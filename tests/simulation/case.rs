@@ -86,7 +86,7 @@ pub fn held(run: &Simulation<Flood>, peerid: u32) -> &Held {
 
 /// How many seeds to try; `RUMORMILL_SEEDS` overrides it.
 pub fn seeds() -> u64 {
-    std::env::var("RUMORMILL_SEEDS").map_or(rumormill_test_kit::scaled(25, 200), |seeds| seeds.parse().unwrap())
+    std::env::var("RUMORMILL_SEEDS").map_or(rumormill_test_kit::scaled(12, 200), |seeds| seeds.parse().unwrap())
 }
 
 /// Did the run complete?

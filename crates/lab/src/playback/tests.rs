@@ -152,7 +152,7 @@ fn any_moment_of_a_huge_run_is_what_was_read_up_to_it() {
     heard.extend(std::iter::from_fn(|| early.frame()));
     assert!(past.lock().checkpoints.counts().len() > 10);
 
-    for moment in (0..10).map(|number| mix(number) % (events + 1)).chain([events]) {
+    for moment in (0..rumormill_test_kit::scaled(2, 10)).map(|number| mix(number) % (events + 1)).chain([events]) {
         let checkpoint = past.lock().checkpoints.before_count(moment);
         let (mut view, mut rest) = match checkpoint {
             Some(checkpoint) => (checkpoint.view.snapshot(), run.events_from(&checkpoint.place)),

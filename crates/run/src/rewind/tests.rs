@@ -127,7 +127,7 @@ fn what_is_not_there_or_not_yet_is_said() {
 
 #[test]
 fn a_long_run_is_near_at_every_moment_and_its_clones_are_few() {
-    let mut run = flood(200, 3, 6);
+    let mut run = flood(rumormill_test_kit::scaled(80, 200), 3, 6);
     run.1.plan = Plan::default();
     let mut rewinder = rewinder(&run);
     let end = rewinder.report().virtual_time.as_nanos() as u64;

@@ -4,7 +4,7 @@ use std::time::Duration;
 
 use rumormill_core::plan::{Churn, DiskFate, Peers};
 use rumormill_core::trace::{Event, Kind};
-use rumormill_core::{Instant, Outcome};
+use rumormill_core::{Instant, Outcome, Topology};
 use rumormill_sim::{Settings, Simulation, StopRule};
 
 use crate::beacon::{self, Beacon};
@@ -27,6 +27,7 @@ fn a_schedule_is_kept_exactly() {
 fn spans(mean_up: u64, mean_down: u64) -> (Vec<f64>, Vec<f64>) {
     let mut settings = Settings { stop: StopRule::TimeLimit, ..Settings::new(5, 200) };
     settings.time_limit = Duration::from_secs(200);
+    settings.topology = Topology::Random { degree: 1 };
     settings.plan.churn = Some(Churn::Exponential {
         mean_up: Duration::from_secs(mean_up),
         mean_down: Duration::from_secs(mean_down),

@@ -24,7 +24,7 @@ fn every_event_is_found_again_as_it_was_recorded() {
         let settings = Settings { threads, community: "gossip", ..slow_disk(4, 20) };
         let events = recorded(&settings);
         let mut run = retrace(&settings);
-        for event in events.iter().step_by(rumormill_test_kit::scaled(49, 7)) {
+        for event in events.iter().step_by(rumormill_test_kit::scaled(149, 7)) {
             let mut here = run.clone();
             let found = here.go_to(event.id, Instant::MAX).unwrap_or_else(|| panic!("{event:?}"));
             assert_eq!((&found.event, here.now()), (event, event.time));

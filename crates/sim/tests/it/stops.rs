@@ -30,9 +30,10 @@ fn a_run_stops_after_exactly_what_happens_by_then() {
     let mut rng = Rng::new(1);
     // Also right at events, and right before them.
     let on = |rng: &mut Rng| events[rng.below(events.len() as u64) as usize].time.as_nanos();
-    let mut times: Vec<u64> = (0..25).map(|_| rng.below(end)).collect();
-    times.extend((0..25).map(|_| on(&mut rng)));
-    times.extend((0..10).map(|_| on(&mut rng).saturating_sub(1)));
+    let samples = rumormill_test_kit::scaled(6, 25);
+    let mut times: Vec<u64> = (0..samples).map(|_| rng.below(end)).collect();
+    times.extend((0..samples).map(|_| on(&mut rng)));
+    times.extend((0..samples / 2).map(|_| on(&mut rng).saturating_sub(1)));
     times.sort_unstable();
     for threads in [1, 2] {
         let settings = Settings { threads, ..settings.clone() };

@@ -1,4 +1,4 @@
-//! Soak test: after a million updates from many sessions through three gossiping replicas, only the written values
+//! Soak test: after up to a million updates from many sessions through three gossiping replicas, only the written values
 //! remain in memory. It runs in its own process because it measures that process's memory.
 #![allow(clippy::unwrap_used)]
 
@@ -16,7 +16,9 @@ use rumormill_store_protocol::{
 };
 
 /// Rounds of updates in each half.
-const ROUNDS: u64 = 5_000;
+fn rounds() -> u64 {
+    rumormill_test_kit::scaled(1_500, 5_000)
+}
 
 /// The time from one to the next.
 const ROUND: Duration = Duration::from_millis(20);
@@ -229,7 +231,7 @@ impl Callers {
     }
 
     fn half(&mut self, cluster: &mut Cluster) {
-        for _ in 0..ROUNDS {
+        for _ in 0..rounds() {
             cluster.pass(ROUND);
             // Another generation asks another replica, and so depends on what the group did at the one before.
             let shift = (self.round / GENERATION) as usize;
@@ -258,7 +260,7 @@ fn resident() -> Option<u64> {
 }
 
 #[test]
-fn nothing_is_left_of_a_million_updates_but_what_they_wrote() {
+fn nothing_is_left_of_many_updates_but_what_they_wrote() {
     let mut cluster = Cluster::new();
     cluster.pass(Duration::from_secs(10));
     let mut callers = Callers { round: 0, seen: Default::default(), made: 0, answered: 0 };
@@ -266,7 +268,7 @@ fn nothing_is_left_of_a_million_updates_but_what_they_wrote() {
     cluster.assert_settled();
     let memory = resident();
     callers.half(&mut cluster);
-    assert_eq!(callers.made, 2 * ROUNDS * 100);
+    assert_eq!(callers.made, 2 * rounds() * 100);
     cluster.assert_settled();
     if let (Some(before), Some(after)) = (memory, resident()) {
         println!("{before} KiB after the first half, {after} KiB after the second");

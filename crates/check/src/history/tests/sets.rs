@@ -140,7 +140,7 @@ const PROMISES: [Promise; 4] =
     [Promise::CausalConsistency, Promise::CausalConvergence, Promise::ReadYourWrites, Promise::MonotonicReads];
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(2_000))]
+    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 2_000)))]
 
     /// No checker objects to what can be explained.
     #[test]

@@ -395,7 +395,7 @@ fn mistakes_that_clients_can_see_are_found_without_the_replicas() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(300))]
+    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(60, 300)))]
 
     #[test]
     fn a_causal_store_keeps_its_promises(seed in any::<u64>(), sessions in 1..8_usize, operations in 0..150_usize) {

@@ -29,7 +29,7 @@ fn lookups(world: World, count: usize) {
 #[test]
 fn every_lookup_finds_the_owner() {
     let recursive = |world: World| world.text("routing", "recursive");
-    for (seed, peers) in [(1, 1), (2, 2), (3, 3), (4, 24), (5, 256)] {
+    for (seed, peers) in [(1, 1), (2, 2), (3, 3), (4, 24), (5, rumormill_test_kit::scaled(64, 256))] {
         lookups(World::new(seed, peers), 40);
         lookups(recursive(World::new(seed, peers).with("successors", 2)), 40);
         lookups(kademlia(World::new(seed, peers)), 20);

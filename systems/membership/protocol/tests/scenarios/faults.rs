@@ -143,9 +143,10 @@ fn a_leave_is_told_and_is_no_failure() {
 
 /// A thousand peers in one storm: each knows all others soon.
 #[test]
-fn a_thousand_join_at_once() {
-    let group = Group::new(1_000, 30).with("sync_every", Value::Span(Duration::from_secs(10)));
+fn hundreds_join_at_once() {
+    let peers = rumormill_test_kit::scaled(300, 1_000);
+    let group = Group::new(peers, 30).with("sync_every", Value::Span(Duration::from_secs(10)));
     let seen = group.run(1);
-    let counted = (1..=1_000).filter(|&peer| seen.counted(peer) == 999).count();
-    assert_eq!(counted, 1_000);
+    let counted = (1..=peers).filter(|&peer| seen.counted(peer) + 1 == peers as usize).count();
+    assert_eq!(counted, peers as usize);
 }

@@ -206,7 +206,7 @@ mod tests {
 
     #[test]
     fn the_selfish_are_better_off_than_others_with_as_many_links() {
-        for seed in 1..=5 {
+        for seed in rumormill_test_kit::seeds(1..=5) {
             let selfish = mean_cost(BestResponse::default(), seed);
             assert!(mean_cost(FullMesh, seed) < selfish);
             assert!(selfish < mean_cost(Closest, seed) && selfish < mean_cost(Random, seed));

@@ -166,7 +166,7 @@ fn model(updates: &[Update]) -> Seen {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(3_000))]
+    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(600, 3_000)))]
 
     #[test]
     fn all_orders_come_to_the_same((updates, one, other) in cases()) {

@@ -7,15 +7,18 @@ use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Network, Peers,
 use rumormill_core::{Launch, Parameters, Rng, Topology, Value};
 use rumormill_sim::{Checks, Settings, Simulation};
 use rumormill_store_protocol::{MAX_SLOTS, Replica, Slot, Store};
+use rumormill_test_kit::scaled;
 
 use super::cells::Cells;
 
 const REPLICAS: u32 = 3;
 
-/// More than a timestamp may have parts, also when in some of them no update is taken.
-const LIVES: usize = 2 * MAX_SLOTS;
+/// The number of crashes. In a full run, those incarnations that take updates outnumber a vector clock's entries.
+fn crashes() -> usize {
+    scaled(MAX_SLOTS / 2, 2 * MAX_SLOTS)
+}
 
-/// A store with two front ends whose clients go on for about two thousand seconds.
+/// A store with two front ends whose clients go on for as long as the crashes do.
 fn store(seed: u64, ack: &str) -> Simulation<Store<Cells>> {
     let conditions = Conditions { loss: 0.03, duplication: 0.03, ..Conditions::default() };
     let latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(20) };
@@ -24,7 +27,7 @@ fn store(seed: u64, ack: &str) -> Simulation<Store<Cells>> {
         ("peers", Value::Count(u64::from(REPLICAS) + 2)),
         ("ack", Value::Text(ack.into())),
         ("clients", Value::Count(2)),
-        ("calls", Value::Count(1_000)),
+        ("calls", Value::Count(scaled(250, 1_000))),
         ("keys", Value::Count(6)),
         ("think", Value::Span(Duration::from_secs(2))),
         ("gossip_every", Value::Span(Duration::from_millis(200))),
@@ -54,7 +57,7 @@ fn replica(simulation: &Simulation<Store<Cells>>, peer: u32) -> &Replica<Cells> 
 /// Crashes one replica after the other, each when all are whole again. Returns the most parts that a timestamp had.
 fn crash(simulation: &mut Simulation<Store<Cells>>, seed: u64, disk: DiskFate) -> usize {
     let (mut rng, mut most) = (Rng::new(seed ^ 0x11_7e5), 0);
-    for life in 0..LIVES {
+    for life in 0..crashes() {
         let peers = Peers::Numbers(vec![1 + rng.below(REPLICAS.into()) as u32]);
         simulation.inject(Fault::Crash { peers: peers.clone() }).unwrap();
         assert_eq!(simulation.run_for(Duration::from_millis(rng.below(1_000))), None);
@@ -94,7 +97,7 @@ fn any_number_of_disks_may_be_lost_one_after_the_other() {
     let mut simulation = store(1, "f+1");
     let most = crash(&mut simulation, 1, DiskFate::Lost);
     assert!(most < 20, "timestamps had up to {most} parts");
-    assert_eq!(end(&mut simulation, 1, MAX_SLOTS), Vec::<String>::new());
+    assert_eq!(end(&mut simulation, 1, crashes() / 2), Vec::<String>::new());
 }
 
 #[test]
@@ -104,7 +107,7 @@ fn any_number_of_memories_may_be_lost() {
         let most = crash(&mut simulation, seed, DiskFate::Kept);
         assert!(most < 20, "seed {seed}: timestamps had up to {most} parts");
         // Clients end with the first call that depends on what is lost, so fewer lives take updates.
-        let wrong = end(&mut simulation, seed, REPLICAS as usize * 4);
+        let wrong = end(&mut simulation, seed, scaled(3, 12));
         // What was only in memory is lost, and what depends on it may not be: so sessions miss updates of theirs. But
         // replicas agree, and nothing is there twice.
         let is_kept = |wrong: &&String| ["convergence", "forced_order"].iter().any(|name| wrong.starts_with(name));

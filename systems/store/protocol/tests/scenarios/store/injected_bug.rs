@@ -1,6 +1,7 @@
 //! A key-value store with an injected bug in the removal of set members.
 
 use std::ops::Range;
+use std::sync::atomic::{AtomicBool, Ordering};
 
 use rumormill_check::history::Kind;
 use rumormill_core::Rng;
@@ -12,21 +13,19 @@ type Update = <KeyValue as Application>::Update;
 type Query = <KeyValue as Application>::Query;
 type Answer = <KeyValue as Application>::Answer;
 
-/// A removal that comes after newer updates is lost.
-pub const LOST: u8 = 0;
+/// Whether a removal that arrives after newer updates is lost. Otherwise it is applied as though it were the newest.
+/// A type parameter would compile the whole store once more; only one test uses this.
+pub static LOSES: AtomicBool = AtomicBool::new(false);
 
-/// A removal that comes after newer updates is done as though it were the newest.
-pub const TAKES_MORE: u8 = 1;
-
-/// A store with one of these mistakes.
+/// A store with one of these bugs.
 #[derive(Clone, Debug, Default, Serialize)]
-pub struct Planted<const MISTAKE: u8> {
+pub struct Planted {
     store: KeyValue,
     /// The time of the newest update.
     newest: u64,
 }
 
-impl<const MISTAKE: u8> Application for Planted<MISTAKE> {
+impl Application for Planted {
     type Update = Update;
     type Query = Query;
     type Answer = Answer;
@@ -35,8 +34,8 @@ impl<const MISTAKE: u8> Application for Planted<MISTAKE> {
         let is_late = stamp.time < self.newest;
         self.newest = self.newest.max(stamp.time);
         match update {
-            Update::SetRemove { .. } if is_late && MISTAKE == LOST => Answer::Number(0),
-            Update::SetRemove { .. } if is_late && MISTAKE == TAKES_MORE => {
+            Update::SetRemove { .. } if is_late && LOSES.load(Ordering::Relaxed) => Answer::Number(0),
+            Update::SetRemove { .. } if is_late => {
                 self.store.update(HlcTimestamp { time: self.newest, ..stamp }, update, changed)
             }
             _ => self.store.update(stamp, update, changed),
@@ -64,7 +63,7 @@ impl<const MISTAKE: u8> Application for Planted<MISTAKE> {
     }
 }
 
-impl<const MISTAKE: u8> Workload for Planted<MISTAKE> {
+impl Workload for Planted {
     fn draw(rng: &mut Rng, session: SessionId, nth: u64, updates: f64, keys: Range<u32>) -> OpOf<Self> {
         match KeyValue::draw(rng, session, nth, updates, keys) {
             Op::Update(update) => Op::Update(update),

@@ -5,7 +5,7 @@ mod incarnations;
 mod injected_bug;
 mod world;
 
-use injected_bug::{LOST, Planted, TAKES_MORE};
+use injected_bug::{LOSES, Planted};
 use rumormill_core::plan::{Conditions, Fault, Peers};
 use rumormill_core::{Launch, Outcome, Topology, Value};
 use rumormill_sim::{Checks, Settings, Simulation};
@@ -127,8 +127,9 @@ fn with_sets(seed: u64) -> World {
 #[test]
 fn members_that_are_removed_are_judged() {
     assert_eq!(first_wrong_of::<KeyValue>(up_to(60), with_sets), None);
-    assert!(clients_see::<Planted<LOST>>(), "a removal that is lost");
-    assert!(clients_see::<Planted<TAKES_MORE>>(), "a removal that takes more along");
+    assert!(clients_see::<Planted>(), "a removal that takes more along");
+    LOSES.store(true, std::sync::atomic::Ordering::Relaxed);
+    assert!(clients_see::<Planted>(), "a removal that is lost");
 }
 
 /// Do clients see the mistake, and not only who compares the replicas' states?
