@@ -2,6 +2,7 @@
 
 mod command;
 mod install;
+mod package;
 mod page;
 mod rust;
 mod steps;
@@ -19,11 +20,15 @@ Development tasks
 
 Usage: cargo xtask test [OPTIONS]
        cargo xtask deny
+       cargo xtask package [git | registry]
 
 test   Runs every test, prints the time of each step, and ends with `N passed, N failed, N skipped`.
        Missing dependencies (cargo-nextest, Node.js, Chromium, Redis tools, RabbitMQ, iproute2, miros,
        npm packages) are installed while Rust compiles.
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
+package
+       The check before a release. Installs the last commit outside the checkout, from git and from verified
+       packages, then opens the lab, runs flood and tests a new crate. Takes about 40 minutes on two cores.
 
 Options of test:
       --full        add seeds, repeats, soak time, screenshots (sets RUMORMILL_FULL=1), and the
@@ -55,6 +60,7 @@ fn run(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
             None => deny(),
             Some(other) => bail!("deny takes no arguments, but got {other:?}; see cargo xtask --help"),
         },
+        Some("package") => package(&arguments.collect::<Vec<_>>()),
         Some("-h" | "--help" | "help") | None => {
             println!("{HELP}");
             Ok(true)
@@ -86,6 +92,14 @@ fn test(mut arguments: impl Iterator<Item = String>) -> Result<bool> {
         }
     }
     Ok(steps::Plan::new(&only, full).run())
+}
+
+fn package(parts: &[String]) -> Result<bool> {
+    if let Some(other) = parts.iter().find(|part| !package::PARTS.contains(&part.as_str())) {
+        bail!("unknown part {other:?}; the parts are {}", package::PARTS.join(", "));
+    }
+    let mut chosen = package::PARTS.into_iter().filter(|part| parts.is_empty() || parts.iter().any(|it| it == part));
+    chosen.try_for_each(package::check).map(|()| true)
 }
 
 /// Advisories are left out: they need a database from the network, and they change without a commit.
