@@ -44,11 +44,13 @@ export function useFlashes(bench: Bench): ReadonlySet<string> {
     const first = last.current === null;
     last.current = newest && !isGap(newest) ? newest.id : "";
     // What was there before the view was opened is not news.
-    if (first || fresh.length === 0) return undefined;
-    setLit(new Set(fresh));
+    if (!first && fresh.length > 0) setLit(new Set(fresh));
+  }, [id]);
+  useEffect(() => {
+    if (lit.size === 0) return undefined;
     const timer = setTimeout(() => setLit(new Set()), LIT_MS);
     return () => clearTimeout(timer);
-  }, [id]);
+  }, [lit]);
   return lit;
 }
 
