@@ -128,8 +128,8 @@ async fn what_prevents_a_start_is_said() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn two_hundred_peers_in_twenty_processes_flood_a_message_each() {
-    a_message_each(200, 10).await;
+async fn processes_of_ten_peers_flood_a_message_each() {
+    a_message_each(rumormill_test_kit::scaled(60, 200), 10).await;
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]

@@ -232,6 +232,10 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
     assert!(timeout(Duration::from_secs(1), stranger.next()).await.is_err());
     compare_objects(&rabbit);
 
+    // The test of brokers covers a restart without Python.
+    if !rumormill_test_kit::is_full() {
+        return;
+    }
     // Python does not come back after its broker was away: ours does, with all that was said.
     drop(snake);
     rabbit.end();

@@ -62,7 +62,7 @@ impl Rabbit {
             ("ERL_EPMD_ADDRESS", "127.0.0.1".into()),
             ("ERL_EPMD_PORT", names),
             // Erlang's schedulers would otherwise spin while they wait.
-            ("ERL_FLAGS", "+sbwt none +sbwtdcpu none +sbwtdio none".into()),
+            ("ERL_FLAGS", "+S 1 +sbwt none +sbwtdcpu none +sbwtdio none".into()),
         ]);
         command
     }

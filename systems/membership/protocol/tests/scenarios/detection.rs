@@ -74,7 +74,7 @@ fn the_first_detection_takes_as_long_however_many_there_are() {
 /// News of a failure is with all others a few times the logarithm of their number in periods later (section 4.1).
 #[test]
 fn everybody_hears_of_it_after_a_logarithm_of_periods() {
-    for (peers, most) in [(16, 6.0), (64, 8.0), (256, 10.0)] {
+    for (peers, most) in [(16, 6.0), (64, 8.0), (256, 10.0)].into_iter().take(rumormill_test_kit::scaled(2, 3)) {
         let crashes = Crashes::new(base(peers), 8);
         let spread: Vec<f64> =
             crashes.delays("Failed", &crashes.group.run(5)).into_iter().map(|(first, last)| last - first).collect();

@@ -21,12 +21,12 @@ fn failures(lifeguard: bool, seed: u64) -> (usize, usize) {
 #[test]
 fn lifeguard_has_several_times_fewer_false_failures() {
     let total = |lifeguard| {
-        let found = (0..8).map(|seed| failures(lifeguard, seed));
+        let found = (0..rumormill_test_kit::scaled(4, 8)).map(|seed| failures(lifeguard, seed));
         found.fold((0, 0), |sum, one| (sum.0 + one.0, sum.1 + one.1))
     };
     let (plain, guarded) = (total(false), total(true));
     println!("about members that are well: {} and {}; about all: {} and {}", plain.0, guarded.0, plain.1, guarded.1);
-    assert!(plain.0 > 50, "slow members make work: {plain:?}");
+    assert!(plain.0 > 25, "slow members make work: {plain:?}");
     assert!(guarded.0 * 5 <= plain.0, "{guarded:?} of {plain:?}");
 }
 

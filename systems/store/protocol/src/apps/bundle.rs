@@ -19,6 +19,15 @@ pub struct Bundle {
     pub ratings: Ratings,
 }
 
+/// Makes this crate compile the handlers of `Store<Bundle>`. Unoptimized builds reuse the generic instances of their
+/// dependencies, so the service and its tests need not compile them again.
+#[cfg(debug_assertions)]
+#[doc(hidden)]
+#[inline(never)]
+pub fn instantiate(config: crate::Config) -> rumormill_core::dynamic::Config {
+    rumormill_core::dynamic::Config::new::<crate::Store<Bundle>>(config)
+}
+
 /// What changes one of them.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Update {

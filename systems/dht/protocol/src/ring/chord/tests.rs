@@ -260,7 +260,7 @@ fn the_invariant_holds_in_random_schedules() {
 /// Zave proves nothing of rings in which fewer nodes stay than a list has entries and one.
 #[test]
 fn a_ring_that_begins_with_one_node_becomes_ideal_too() {
-    for seed in 1..=5_000 {
+    for seed in rumormill_test_kit::seeds(1..=5_000) {
         let mut circle = Circle::new(seed, 1, InjectedBug::None);
         (0..STEPS).for_each(|_| circle.step());
         assert_eq!(circle.becomes_ideal(), Ok(()), "seed {seed}");

@@ -13,7 +13,7 @@ const LOOKUPS: u32 = 16_384;
 
 /// The runs: 2^6 to 2^14 nodes, each number several times.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
-    let powers = if quick { 6..=11 } else { 6..=14 };
+    let powers = if quick { 6..=10 } else { 6..=14 };
     let of = |power: u32, run| {
         let peers = 1 << power;
         let each = (LOOKUPS / RUNS as u32).div_ceil(peers);
