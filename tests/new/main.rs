@@ -16,7 +16,7 @@ fn cargo_test(folder: &Path) -> (bool, String) {
     cargo.current_dir(folder).args(["test", "--offline", "--", "--nocapture"]);
     // Kept between runs, so that only the first one compiles the SDK.
     cargo.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join("new"));
-    cargo.env_remove("RUSTC_WORKSPACE_WRAPPER");
+    cargo.env_remove("RUSTC_WORKSPACE_WRAPPER").env("CARGO_PROFILE_DEV_DEBUG", "false");
     let output = cargo.output().unwrap();
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }

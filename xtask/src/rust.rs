@@ -32,7 +32,7 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool>
     // Tests of real processes mostly wait. nextest's configuration cannot express a multiple of the core count.
     if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
-        nextest.arg(format!("--test-threads={}", 2 * cores));
+        nextest.arg(format!("--test-threads={}", 2 * cores + 1));
     }
     // Keyed by name, because nextest repeats failed tests in its summary.
     let mut durations = BTreeMap::new();
