@@ -6,6 +6,9 @@ use std::time::Duration;
 use crate::effects::Observation;
 use crate::{Effects, Host, Instant, PeerId, Protocol, Rng, Signature};
 
+/// The key prefix of records that [`Context::set_aside`] moved. The time (8 bytes) and the original key follow.
+pub const SET_ASIDE: &[u8] = b"set-aside/";
+
 /// The inputs and effects of one activation. The runtime creates a context on the stack for each call of a handler.
 ///
 /// Effects are applied in the order in which they were requested. If the activation writes to its disk
@@ -108,6 +111,32 @@ impl<'a, P: Protocol> Context<'a, P> {
     /// Calls `visit` with every stored key that starts with `prefix` and its value, in byte order.
     pub fn scan(&self, prefix: &[u8], mut visit: impl FnMut(&[u8], &[u8])) {
         self.host.scan(self.me, prefix, &mut visit);
+    }
+
+    /// In [`Protocol::on_start`]: returns whether the disk was restored from a copy or has lost durable writes. The
+    /// runtime reports this once, and cannot notice every rollback: a virtual machine's snapshot leaves no sign.
+    #[must_use]
+    pub fn is_rolled_back(&self) -> bool {
+        self.host.is_rolled_back(self.me)
+    }
+
+    /// Moves a record that cannot be decoded under [`SET_ASIDE`], where it is kept but no longer in the way.
+    pub fn set_aside(&mut self, key: &[u8]) {
+        if let Some(value) = self.stored(key) {
+            self.persist(&[SET_ASIDE, &self.now.as_nanos().to_be_bytes(), key].concat(), &value);
+            self.forget(key);
+        }
+    }
+
+    /// Reports a problem to the operator: a real node logs it, and a simulation adds it to the trace.
+    pub fn warn(&mut self, warning: impl fmt::Display) {
+        self.effects.warn(format_args!("{warning}"));
+    }
+
+    /// Stops this peer, as a crash would, when the handler returns. No write or other effect of this activation is
+    /// applied. A real node exits with `why` as its error.
+    pub fn halt(&mut self, why: impl fmt::Display) {
+        self.effects.halt(format_args!("{why}"));
     }
 
     /// Signs `bytes` with this peer's key.

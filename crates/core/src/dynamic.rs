@@ -207,6 +207,10 @@ impl<T: Threading> Protocol for Dynamic<T> {
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         self.0.activate(cx, Input::Link(peer, link));
     }
+
+    fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        self.0.activate(cx, Input::Stop);
+    }
 }
 
 impl<T: Threading> Hosted for Dynamic<T> {

@@ -43,6 +43,18 @@ pub trait Effects<P: Protocol> {
 
     /// Returns whether the run is recorded. If it is not, formatting can be skipped.
     fn recording(&self) -> bool;
+
+    /// Reports a problem to the operator, whether or not the run is recorded.
+    fn warn(&mut self, warning: fmt::Arguments<'_>) {
+        if self.recording() {
+            self.observe(Observation::Note(warning));
+        }
+    }
+
+    /// Stops the peer when the activation ends, and discards the activation's other effects.
+    fn halt(&mut self, why: fmt::Arguments<'_>) {
+        self.warn(why);
+    }
 }
 
 /// Information that a protocol reports only to the trace.
@@ -104,6 +116,12 @@ pub trait Host {
 
     /// Calls `visit` with every key that starts with `prefix` and its value, in byte order.
     fn scan(&self, me: PeerId, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8]));
+
+    /// Returns whether the runtime found, when it started `me`, that the disk may be older than it once was.
+    fn is_rolled_back(&self, me: PeerId) -> bool {
+        let _ = me;
+        false
+    }
 }
 
 /// An Ed25519 signature (RFC 8032).

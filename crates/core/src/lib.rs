@@ -35,7 +35,7 @@ pub mod trace;
 mod wire;
 
 pub use bytes::Bytes;
-pub use context::{Activation, Context};
+pub use context::{Activation, Context, SET_ASIDE};
 pub use effects::{Effects, Host, Observation, Signature};
 pub use id::PeerId;
 pub use launch::{Launch, MAX_PEERS, ParameterError, Parameters, Seat, Value};

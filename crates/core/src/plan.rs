@@ -224,6 +224,57 @@ pub enum Fault {
         /// The parameters that change.
         parameters: crate::Parameters,
     },
+    /// A graceful shutdown: the peers run [`Protocol::on_stop`](crate::Protocol::on_stop), finish their pending writes
+    /// and stop. Simulator only.
+    Shutdown {
+        /// The affected peers.
+        peers: Peers,
+    },
+    /// A fault of the peers' disks. Simulator only.
+    Disk {
+        /// The affected peers.
+        peers: Peers,
+        /// What happens to each disk.
+        fault: DiskFault,
+    },
+}
+
+/// The most commits that [`DiskFault::LoseTail`] can lose.
+pub const LOST_COMMITS_MAX: u32 = 16;
+
+/// A fault of a disk. The three that lose data first crash a peer that is up.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum DiskFault {
+    /// Copies the durable contents, for a later [`DiskFault::RollBack`]. Replaces an earlier copy.
+    Copy,
+    /// Replaces the contents with the last copy, or with nothing if none was made.
+    RollBack {
+        /// Whether [`Context::is_rolled_back`](crate::Context::is_rolled_back) reports it at the next start.
+        detected: bool,
+    },
+    /// Undoes the last durable commits, as a truncated journal does. A commit is the writes of one activation. It is
+    /// always detected.
+    LoseTail {
+        /// How many, 1 to [`LOST_COMMITS_MAX`].
+        commits: u32,
+    },
+    /// Cuts the value of one random record short. Bit flips are not modelled: a real node's checksums turn them into a
+    /// lost tail or a lost disk.
+    Corrupt,
+    /// From now on, a write stops the peer and is not applied. Removals still succeed.
+    Fill,
+    /// Ends [`DiskFault::Fill`].
+    Free,
+}
+
+impl Fault {
+    /// Returns whether only the simulator can apply this fault.
+    #[must_use]
+    pub const fn is_simulator_only(&self) -> bool {
+        matches!(self, Self::Shutdown { .. } | Self::Disk { .. })
+    }
 }
 
 /// The state of a peer's disk after a restart.

@@ -43,6 +43,12 @@ pub trait Protocol: Sized {
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
         let _ = (cx, peer, link);
     }
+
+    /// Called last before a graceful shutdown, never before a crash. Its writes become durable; its messages may be
+    /// lost, and no reply arrives.
+    fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        let _ = cx;
+    }
 }
 
 /// A runtime's estimate of a link's state.

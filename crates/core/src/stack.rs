@@ -87,6 +87,14 @@ impl<Outer: Stacks<Inner>, Inner: Protocol> Effects<Inner> for Lift<'_, Outer, I
     fn recording(&self) -> bool {
         self.outer.recording()
     }
+
+    fn warn(&mut self, warning: std::fmt::Arguments<'_>) {
+        self.outer.warn(warning);
+    }
+
+    fn halt(&mut self, why: std::fmt::Arguments<'_>) {
+        self.outer.halt(why);
+    }
 }
 
 /// The outer's host as the inner protocol sees it: with a part of the disk of its own.
@@ -119,6 +127,10 @@ impl Host for PrefixedHost<'_> {
     fn scan(&self, me: PeerId, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8])) {
         let own = self.prefix.len();
         self.host.scan(me, &prefixed(self.prefix, prefix), &mut |key, value| visit(&key[own..], value));
+    }
+
+    fn is_rolled_back(&self, me: PeerId) -> bool {
+        self.host.is_rolled_back(me)
     }
 }
 

@@ -51,6 +51,8 @@ pub(super) fn peers_of(fault: &Fault) -> Vec<&Peers> {
         Fault::Cut { from, to, .. } | Fault::Link { from, to, .. } => vec![from, to],
         Fault::Crash { peers }
         | Fault::Restart { peers, .. }
+        | Fault::Shutdown { peers }
+        | Fault::Disk { peers, .. }
         | Fault::Pause { peers }
         | Fault::Resume { peers }
         | Fault::Slow { peers, .. }

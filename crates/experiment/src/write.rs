@@ -3,7 +3,7 @@
 use std::fmt::Write;
 use std::time::Duration;
 
-use rumormill_core::plan::{Churn, Conditions, DiskFate, Fault, Latency, Matrix, Peers, Plan};
+use rumormill_core::plan::{Churn, Conditions, DiskFate, DiskFault, Fault, Latency, Matrix, Peers, Plan};
 use rumormill_core::{Topology, Value};
 use serde_json::Value as Json;
 
@@ -217,6 +217,13 @@ fn fault(fault: &Fault) -> String {
         Fault::Conditions(holds) => format!("conditions({})", parts_or_good(holds)),
         Fault::Crash { peers } => format!("crash({})", self::peers(peers)),
         Fault::Restart { peers, disk } => format!("restart({}, disk = {})", self::peers(peers), fate(*disk)),
+        Fault::Disk { peers, fault: DiskFault::RollBack { detected: false } } => {
+            format!("roll_back_disk({}, detected = False)", self::peers(peers))
+        }
+        Fault::Disk { peers, fault: DiskFault::LoseTail { commits } } => {
+            format!("lose_tail({}, commits = {commits})", self::peers(peers))
+        }
+        Fault::Shutdown { peers } | Fault::Disk { peers, .. } => format!("{}({})", fault.name(), self::peers(peers)),
         Fault::Pause { peers } => format!("pause({})", self::peers(peers)),
         Fault::Resume { peers } => format!("resume({})", self::peers(peers)),
         Fault::Slow { peers, by } => format!("slow({}, {})", self::peers(peers), span(*by)),

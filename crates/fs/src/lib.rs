@@ -30,14 +30,38 @@ pub fn replace(path: &Path, content: impl AsRef<[u8]>) -> io::Result<()> {
 /// # Errors
 /// When `write` fails, or the file or its directory cannot be written.
 pub fn replace_with<T>(path: &Path, access: Access, write: impl FnOnce(&mut File) -> io::Result<T>) -> io::Result<T> {
-    let directory = path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."));
-    let create = |path: &Path| File::options().write(true).create_new(true).mode(access as u32).open(path);
+    let directory = parent(path);
+    let create = |path: &Path| File::options().read(true).write(true).create_new(true).mode(access as u32).open(path);
     let mut temporary = tempfile::Builder::new().make_in(directory, create)?;
     let result = write(temporary.as_file_mut())?;
     temporary.as_file().sync_all()?;
     temporary.persist(path)?;
-    File::open(directory)?.sync_all()?;
+    sync_directory(directory)?;
     Ok(result)
+}
+
+/// Creates a directory and its missing ancestors, durably.
+///
+/// # Errors
+/// When one of them cannot be created.
+pub fn create_directories(path: &Path) -> io::Result<()> {
+    let missing: Vec<&Path> = path.ancestors().take_while(|it| !it.as_os_str().is_empty() && !it.exists()).collect();
+    std::fs::create_dir_all(path)?;
+    missing.into_iter().try_for_each(|created| sync_directory(parent(created)))
+}
+
+/// Makes the names in a directory durable.
+///
+/// # Errors
+/// When it cannot be opened or synced.
+pub fn sync_directory(path: &Path) -> io::Result<()> {
+    File::open(path)?.sync_all()
+}
+
+/// The directory that contains `path`.
+#[must_use]
+pub fn parent(path: &Path) -> &Path {
+    path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))
 }
 
 #[cfg(test)]

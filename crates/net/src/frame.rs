@@ -102,6 +102,9 @@ pub fn protocol_id(name: &str) -> u32 {
     u32::from_be_bytes([a, b, c, d])
 }
 
+/// The versions of a protocol that a handshake can tell apart. Version `n` adds `n - 1` to the [`protocol_id`].
+pub(crate) const PROTOCOL_VERSIONS: u32 = 256;
+
 /// The most bytes of a frame whose body has at most `body` bytes.
 #[must_use]
 pub const fn limit(body: usize) -> usize {

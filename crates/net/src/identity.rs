@@ -115,7 +115,10 @@ impl Identity {
     /// As [`Identity::load_or_create`], for a run's temporary peers: a new key is lost when the machine fails
     /// at once after.
     pub(crate) fn provision(folder: &Path) -> Result<Self, IdentityError> {
-        Self::load_or_write(folder, |_| Ok(()))
+        Self::load_or_write(folder, |path, seed| {
+            fs::create_dir_all(folder)?;
+            OpenOptions::new().write(true).create(true).truncate(true).mode(0o600).open(path)?.write_all(seed)
+        })
     }
 
     /// The key pair in `folder`, so that a peer that restarts keeps its id; a fresh one is written, readable
@@ -124,29 +127,26 @@ impl Identity {
     /// # Errors
     /// When the file cannot be read or written, or holds something else.
     pub fn load_or_create(folder: &Path) -> Result<Self, IdentityError> {
-        Self::load_or_write(folder, fs::File::sync_all)
+        Self::load_or_write(folder, |path, seed| {
+            rumormill_fs::create_directories(folder)?;
+            rumormill_fs::replace_with(path, rumormill_fs::Access::Private, |file| file.write_all(seed))
+        })
     }
 
-    fn load_or_write(folder: &Path, sync: impl Fn(&fs::File) -> io::Result<()>) -> Result<Self, IdentityError> {
+    fn load_or_write(folder: &Path, write: impl Fn(&Path, &[u8]) -> io::Result<()>) -> Result<Self, IdentityError> {
         let path = folder.join(KEY_FILE);
         let failed = |source| IdentityError::File { path: path.clone(), source };
+        let mut bytes = Vec::with_capacity(33);
         match fs::File::open(&path) {
-            Ok(file) => {
-                let mut bytes = Vec::with_capacity(33);
-                file.take(33).read_to_end(&mut bytes).map_err(failed)?;
-                let seed = bytes.try_into().map_err(|_| IdentityError::Malformed { path: path.clone() })?;
-                Ok(Self::from_seed(&seed))
-            }
-            Err(error) if error.kind() == io::ErrorKind::NotFound => {
-                let fresh = Self::random()?;
-                fs::create_dir_all(folder).map_err(failed)?;
-                let mut file =
-                    OpenOptions::new().write(true).create_new(true).mode(0o600).open(&path).map_err(failed)?;
-                file.write_all(fresh.secret.as_bytes()).and_then(|()| sync(&file)).map_err(failed)?;
-                Ok(fresh)
-            }
-            Err(error) => Err(failed(error)),
+            Err(error) if error.kind() == io::ErrorKind::NotFound => {}
+            opened => drop(opened.and_then(|file| file.take(33).read_to_end(&mut bytes)).map_err(failed)?),
         }
+        // An empty file never held a key: a full disk could leave one.
+        if bytes.is_empty() {
+            let fresh = Self::random()?;
+            return write(&path, fresh.secret.as_bytes()).map(|()| fresh).map_err(failed);
+        }
+        Ok(Self::from_seed(&bytes.try_into().map_err(|_| IdentityError::Malformed { path: path.clone() })?))
     }
 
     /// The public key.

@@ -159,6 +159,10 @@ impl RunController {
         if self.mode == Mode::Processes && matches!(fault, Fault::Set { .. }) {
             return Err(InjectError::Fixed);
         }
+        if self.mode == Mode::Processes && fault.is_simulator_only() {
+            let why = format!("real processes do not support {}; run it as sim", fault.name());
+            return Err(InjectError::Wrong { field: "fault".into(), why });
+        }
         let mut settings = Settings::clone(&self.settings);
         settings.plan.faults.push(Timed { at: Duration::ZERO, fault: fault.clone() });
         settings.validate().map_err(|error| InjectError::of(&error))

@@ -26,6 +26,10 @@ pub(super) fn check(resolved: &Resolved, state_bytes: usize) -> Result<(), Probl
     let peers = resolved.setup.peers;
     let problem = match resolved.order.mode {
         Mode::Sim => check_memory(resolved, state_bytes),
+        _ if let Some(timed) = resolved.setup.plan.faults.iter().find(|timed| timed.fault.is_simulator_only()) => {
+            let message = format!("real processes do not support the fault {}", timed.fault.name());
+            Some(Problem::field("as", message).next("run it as sim, or remove that fault"))
+        }
         _ if peers > REAL_PEERS_MAX => {
             let message = format!("{peers} real peers are more than {REAL_PEERS_MAX}");
             Some(Problem::field("peers", message).next("run it as sim for more"))

@@ -10,7 +10,7 @@ use hyper_util::service::TowerToHyperService;
 use tokio::net::TcpListener;
 use tokio::sync::Semaphore;
 
-use crate::tcp;
+use crate::{descriptors, tcp};
 
 /// Limits of connections.
 #[derive(Clone, Copy, Debug)]
@@ -27,7 +27,9 @@ pub const USUAL: Limits = Limits { connections: 1_024, head_within: Duration::fr
 /// Serves clients for as long as it is polled.
 pub async fn serve(listener: TcpListener, router: Router, limits: Limits) {
     let room = Arc::new(Semaphore::new(limits.connections));
-    while let Ok(permit) = Arc::clone(&room).acquire_owned().await {
+    while let Ok(permit) = Arc::clone(&room).acquire_owned().await
+        && let Ok(descriptor) = descriptors::HTTP.acquire().await
+    {
         let stream = TokioIo::new(tcp::accept(&listener).await);
         let service = TowerToHyperService::new(router.clone());
         tokio::spawn(async move {
@@ -36,7 +38,7 @@ pub async fn serve(listener: TcpListener, router: Router, limits: Limits) {
             if let Err(error) = builder.serve_connection(stream, service).await {
                 tracing::debug!(%error, "a client is gone");
             }
-            drop(permit);
+            drop((permit, descriptor));
         });
     }
 }

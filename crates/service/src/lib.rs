@@ -2,7 +2,9 @@
 //! document, and the parts that every node with open membership needs.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod backup;
 pub mod connections;
+pub mod descriptors;
 pub mod http;
 pub mod known;
 pub mod middleware;

@@ -43,6 +43,8 @@ impl Moment {
                 Fault::Cut { from, to, .. } | Fault::Link { from, to, .. } => vec![set(from), set(to)],
                 Fault::Crash { peers }
                 | Fault::Restart { peers, .. }
+                | Fault::Shutdown { peers }
+                | Fault::Disk { peers, .. }
                 | Fault::Pause { peers }
                 | Fault::Resume { peers }
                 | Fault::Slow { peers, .. }

@@ -200,7 +200,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
         P::Timer: Serialize,
     {
         let (head, body) = self.backend.save();
-        Ok(postcard::to_extend(&body, head.encode()?)?)
+        Ok(postcard::to_extend(&(body, &head.disk_faults), head.encode()?)?)
     }
 
     /// Returns the sink.

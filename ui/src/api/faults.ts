@@ -37,6 +37,15 @@ export type Parameter =
   /** Values with how many peers in a row have each, peer 1 first. */
   | { per_peer: [number, number][] };
 
+/** A fault of a simulated disk. */
+export type DiskFault =
+  | "copy"
+  | { roll_back: { detected: boolean } }
+  | { lose_tail: { commits: number } }
+  | "corrupt"
+  | "fill"
+  | "free";
+
 /** What can go wrong, be mended, or be asked. */
 export type Fault =
   | "heal"
@@ -46,6 +55,8 @@ export type Fault =
   | { conditions: Conditions }
   | { crash: { peers: Peers } }
   | { restart: { peers: Peers; disk: "kept" | "lost" } }
+  | { shutdown: { peers: Peers } }
+  | { disk: { peers: Peers; fault: DiskFault } }
   | { pause: { peers: Peers } }
   | { resume: { peers: Peers } }
   | { slow: { peers: Peers; by: Span } }

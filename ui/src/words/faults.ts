@@ -1,6 +1,6 @@
 // A run's plan in words, as the lab itself says it, and spans of time as people type them.
 
-import type { Conditions, Fault, Parameter, Peers, Span } from "../api/faults";
+import type { Conditions, DiskFault, Fault, Parameter, Peers, Span } from "../api/faults";
 import { exact, plural } from "./format";
 
 /** Numbers of peers named one by one, at most. */
@@ -143,6 +143,9 @@ export function faultWords(fault: Fault): string {
     const how = fault.restart.disk === "kept" ? "from disk" : "with an empty disk";
     return act(fault.restart.peers, ["restart", "restarts"], ` ${how}`);
   }
+  if ("shutdown" in fault) return act(fault.shutdown.peers, ["shut", "shuts"], " down");
+  if ("disk" in fault)
+    return `disk of ${peersWords(fault.disk.peers)}: ${diskWords(fault.disk.fault)}`;
   if ("pause" in fault) return act(fault.pause.peers, ["pause", "pauses"]);
   if ("resume" in fault) return act(fault.resume.peers, ["resume", "resumes"]);
   if ("slow" in fault) {
@@ -163,4 +166,13 @@ export function faultWords(fault: Fault): string {
   return Object.entries(fault.set.parameters)
     .map(([name, value]) => `${name} is now ${parameterWords(value)}`)
     .join(", ");
+}
+
+function diskWords(fault: DiskFault): string {
+  if (typeof fault === "string")
+    return { copy: "copied", corrupt: "a record corrupted", fill: "full", free: "has space again" }[
+      fault
+    ];
+  if ("lose_tail" in fault) return `last commits lost (${fault.lose_tail.commits})`;
+  return fault.roll_back.detected ? "rolled back" : "rolled back unnoticed";
 }

@@ -103,6 +103,7 @@ pub enum Input {
     Timer(Box<dyn Any>),
     Request(Box<dyn Any>),
     Link(PeerId, Link),
+    Stop,
 }
 
 /// A peer's state and handlers.
@@ -182,6 +183,7 @@ impl<P: Launch + 'static, T: Erase<P>> AnyState<T> for P {
             Input::Timer(timer) => self.on_timer(cx, unbox::<TypedTimer<P>>(timer).0),
             Input::Request(request) => self.on_request(cx, unbox(request)),
             Input::Link(peer, link) => self.on_link(cx, peer, link),
+            Input::Stop => self.on_stop(cx),
         }
         outer.rng = cx.rng.clone();
     }
@@ -315,5 +317,13 @@ impl<P: Launch + 'static, T: Erase<P>> Effects<P> for Forward<'_, P, T> {
 
     fn recording(&self) -> bool {
         self.0.recording()
+    }
+
+    fn warn(&mut self, warning: std::fmt::Arguments<'_>) {
+        self.0.warn(warning);
+    }
+
+    fn halt(&mut self, why: std::fmt::Arguments<'_>) {
+        self.0.halt(why);
     }
 }

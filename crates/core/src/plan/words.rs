@@ -3,7 +3,7 @@
 use std::fmt;
 use std::time::Duration;
 
-use super::{Conditions, DiskFate, Fault, Latency, Peers};
+use super::{Conditions, DiskFate, DiskFault, Fault, Latency, Peers};
 
 /// Numbers of peers named one by one, at most.
 const SHOWN: usize = 8;
@@ -41,6 +41,15 @@ impl Fault {
             Self::Conditions(_) => "conditions",
             Self::Crash { .. } => "crash",
             Self::Restart { .. } => "restart",
+            Self::Shutdown { .. } => "shutdown",
+            Self::Disk { fault, .. } => match fault {
+                DiskFault::Copy => "copy_disk",
+                DiskFault::RollBack { .. } => "roll_back_disk",
+                DiskFault::LoseTail { .. } => "lose_tail",
+                DiskFault::Corrupt => "corrupt_record",
+                DiskFault::Fill => "fill_disk",
+                DiskFault::Free => "free_disk",
+            },
             Self::Pause { .. } => "pause",
             Self::Resume { .. } => "resume",
             Self::Slow { .. } => "slow",
@@ -71,6 +80,16 @@ impl fmt::Display for Fault {
             Self::Restart { peers, disk: DiskFate::Lost } => {
                 peers.act(f, ["restart", "restarts"], " with an empty disk")
             }
+            Self::Shutdown { peers } => peers.act(f, ["shut", "shuts"], " down"),
+            Self::Disk { peers, fault } => match fault {
+                DiskFault::Copy => write!(f, "disk of {peers}: copied"),
+                DiskFault::RollBack { detected: true } => write!(f, "disk of {peers}: rolled back"),
+                DiskFault::RollBack { detected: false } => write!(f, "disk of {peers}: rolled back unnoticed"),
+                DiskFault::LoseTail { commits } => write!(f, "disk of {peers}: last commits lost ({commits})"),
+                DiskFault::Corrupt => write!(f, "disk of {peers}: a record corrupted"),
+                DiskFault::Fill => write!(f, "disk of {peers}: full"),
+                DiskFault::Free => write!(f, "disk of {peers}: has space again"),
+            },
             Self::Pause { peers } => peers.act(f, ["pause", "pauses"], ""),
             Self::Resume { peers } => peers.act(f, ["resume", "resumes"], ""),
             Self::Slow { peers, by } if by.is_zero() => peers.act(f, ["are", "is"], " fast again"),

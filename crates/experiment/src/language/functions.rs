@@ -1,6 +1,6 @@
 //! The built-in functions of experiment files, in addition to Starlark's own.
 
-use rumormill_core::plan::{Churn, Disk, DiskFate, Fault, Latency, Peers, Timed};
+use rumormill_core::plan::{Churn, Disk, DiskFate, DiskFault, Fault, Latency, Peers, Timed};
 use rumormill_core::{Duration, MAX_PEERS, Parameters, Topology};
 use serde_json::Value as Json;
 use starlark::collections::SmallMap;
@@ -270,6 +270,41 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
     /// Crashed peers boot again.
     fn restart<'v>(peers: Value<'v>, #[starlark(default = "kept")] disk: &str) -> anyhow::Result<Data> {
         fault(Fault::Restart { peers: read::peers(peers)?, disk: fate(disk)? })
+    }
+
+    /// The peers shut down gracefully.
+    fn shutdown<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::Shutdown { peers: read::peers(peers)? })
+    }
+
+    /// Copies the peers' disks.
+    fn copy_disk<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::Copy })
+    }
+
+    /// The peers crash, and their disks are replaced with the last copies.
+    fn roll_back_disk<'v>(peers: Value<'v>, #[starlark(default = true)] detected: bool) -> anyhow::Result<Data> {
+        fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::RollBack { detected } })
+    }
+
+    /// The peers crash and lose their last durable commits.
+    fn lose_tail<'v>(peers: Value<'v>, #[starlark(default = 1)] commits: u32) -> anyhow::Result<Data> {
+        fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::LoseTail { commits } })
+    }
+
+    /// The peers crash, and one record on each disk is cut short.
+    fn corrupt_record<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::Corrupt })
+    }
+
+    /// From now on a write stops the peer.
+    fn fill_disk<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::Fill })
+    }
+
+    /// Ends `fill_disk`.
+    fn free_disk<'v>(peers: Value<'v>) -> anyhow::Result<Data> {
+        fault(Fault::Disk { peers: read::peers(peers)?, fault: DiskFault::Free })
     }
 
     /// The peers freeze.

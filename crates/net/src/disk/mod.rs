@@ -6,10 +6,12 @@
 //! peers therefore commits inline while commits are [fast](Pace).
 
 mod held;
+mod mark;
 mod pace;
-mod preallocation;
+mod recovery;
 mod storage;
 
+use std::io;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, Instant};
 
@@ -17,6 +19,7 @@ use tokio::task::JoinHandle;
 
 pub(crate) use held::Held;
 use pace::Pace;
+pub(crate) use recovery::set_aside;
 pub(crate) use storage::{StorageEngine, wipe};
 
 /// The database's own cache, per peer of a run: small, because the system caches the files anyway.
@@ -33,27 +36,53 @@ fn length((key, value): &Write) -> usize {
     key.len() + value.as_ref().map_or(0, Vec::len)
 }
 
-/// Why the disk failed; a peer cannot go on without.
+/// Why the disk failed. The peer cannot continue.
 #[derive(Debug, thiserror::Error)]
-#[error("disk {}: {}", path.display(), why(source))]
+#[error("disk {}: {why}", path.display())]
 pub(crate) struct DiskError {
-    path: PathBuf,
-    source: Box<fjall::Error>,
+    pub path: PathBuf,
+    pub why: String,
+    pub kind: ErrorKind,
+}
+
+/// What a [`DiskError`] says about the stored data.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum ErrorKind {
+    /// Another handle to the database exists.
+    InUse,
+    /// The journal has a commit with a wrong checksum.
+    BadJournal,
+    /// The files do not hold what was written.
+    Damaged,
+    /// The data may be intact: the disk is full, say.
+    Other,
 }
 
 impl DiskError {
+    fn new(path: &Path, error: &fjall::Error) -> Self {
+        use io::ErrorKind::{InvalidData, NotFound, QuotaExceeded, StorageFull, UnexpectedEof};
+        let mut causes = std::iter::successors(Some(error as &dyn std::error::Error), |cause| cause.source());
+        let (kind, why) = match (error, causes.find_map(|cause| cause.downcast_ref::<io::Error>())) {
+            (_, Some(io)) if matches!(io.kind(), StorageFull | QuotaExceeded) => {
+                (ErrorKind::Other, format!("{io}; acknowledged data is safe: free some space and start again"))
+            }
+            (_, Some(io)) if !matches!(io.kind(), NotFound | UnexpectedEof | InvalidData) => {
+                (ErrorKind::Other, io.to_string())
+            }
+            (fjall::Error::Locked, _) => (ErrorKind::InUse, "another process has it open".into()),
+            (fjall::Error::Poisoned, _) => {
+                let why = "a write failed; acknowledged data is safe: check the free space and start again";
+                (ErrorKind::Other, why.into())
+            }
+            (fjall::Error::JournalRecovery(_), _) => (ErrorKind::BadJournal, "its journal has a bad checksum".into()),
+            _ => (ErrorKind::Damaged, format!("its files cannot be decoded ({error:?})")),
+        };
+        Self { path: path.to_path_buf(), why, kind }
+    }
+
     /// Does another handle to the same database exist?
     pub fn in_use(&self) -> bool {
-        matches!(*self.source, fjall::Error::Locked)
-    }
-}
-
-fn why(error: &fjall::Error) -> String {
-    match error {
-        fjall::Error::Io(error) => error.to_string(),
-        fjall::Error::Locked => "somebody else has it open".into(),
-        fjall::Error::Poisoned => "an earlier write failed, so that it is not certain what is on it".into(),
-        error => format!("{error:?}"),
+        self.kind == ErrorKind::InUse
     }
 }
 
@@ -86,10 +115,18 @@ struct Running {
 impl Disk {
     /// The disk in `folder`, with what an earlier life wrote.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, DiskError> {
-        let storage = StorageEngine::open(folder, cache_bytes)?;
+        StorageEngine::open(folder, cache_bytes).map(Self::of)
+    }
+
+    /// Like [`Disk::open`], for data that must last: see [`recovery`].
+    pub fn open_checked(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Result<Self, DiskError> {
+        recovery::open(folder, cache_bytes, accepts_loss).map(Self::of)
+    }
+
+    fn of(storage: StorageEngine) -> Self {
         let (waiting, waiting_bytes, newest) = (Vec::new(), 0, 0);
         let (running, pace, is_awaited) = (None, None, false);
-        Ok(Self { storage, waiting, waiting_bytes, newest, is_awaited, running, pace, commits: 0, writes: 0 })
+        Self { storage, waiting, waiting_bytes, newest, is_awaited, running, pace, commits: 0, writes: 0 }
     }
 
     /// The peer shares its thread with few others: it may wait for a quick commit.
@@ -162,7 +199,7 @@ impl Disk {
         let Some(Running { ticket, bytes, task }) = &mut self.running else { return std::future::pending().await };
         let (ticket, bytes, done) = (*ticket, *bytes, task.await);
         self.running = None;
-        let done = done.map_err(|panic| self.storage.failed(std::io::Error::other(panic)))?;
+        let done = done.map_err(|panic| self.storage.failed(io::Error::other(panic)))?;
         self.ended(ticket, bytes, done)
     }
 

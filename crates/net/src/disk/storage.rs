@@ -5,12 +5,13 @@ use std::path::{Path, PathBuf};
 use std::sync::{Arc, Mutex, PoisonError};
 
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
+use rumormill_fs::{create_directories, sync_directory};
 
-use super::preallocation::Preallocation;
+use super::mark::Mark;
 use super::{DiskError, Write};
 
 /// The name of the database's folder in a peer's folder.
-const FOLDER: &str = "disk";
+pub(super) const FOLDER: &str = "disk";
 
 /// What has this name beside it is half removed: nobody needs it.
 const SCRAP: &str = "disk.scrap";
@@ -24,13 +25,22 @@ const MEMTABLE_BYTES_MIN: usize = 4 << 20;
 /// The database's log of commits takes at most so many bytes of the disk: the least that can be asked for.
 const JOURNAL_BYTES: u64 = 64 << 20;
 
+/// The most table files that the database keeps open.
+const OPEN_FILES: usize = 48;
+
+/// The prefix of the commit counter. Each commit replaces the key of the one before, so a gap in the journal leaves two.
+const COUNTER: &[u8] = b"c";
+
 /// A peer's database, which is made at the first write.
 #[derive(Clone)]
 pub(crate) struct StorageEngine {
     path: Arc<Path>,
     open: Arc<Mutex<Option<Open>>>,
-    preallocation: Arc<Mutex<Preallocation>>,
+    /// The number of commits so far, and the file that records it outside the database.
+    commits: Arc<Mutex<(u64, Option<Mark>)>>,
     cache_bytes: usize,
+    /// Whether the database was found to be older than it once was.
+    pub is_rolled_back: bool,
 }
 
 #[derive(Clone)]
@@ -43,19 +53,33 @@ impl StorageEngine {
     /// The database in `folder`, with what an earlier life wrote.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, DiskError> {
         let path: PathBuf = folder.join(FOLDER);
-        let storage = Self { path: path.into(), open: Arc::default(), preallocation: Arc::default(), cache_bytes };
+        let (open, commits) = (Arc::default(), Arc::default());
+        let storage = Self { path: path.into(), open, commits, cache_bytes, is_rolled_back: false };
         if folder.join(HALF).exists() {
             wipe(folder).map_err(|error| storage.failed(error))?;
         }
         if storage.path.exists() {
             storage.opened()?;
+            storage.commits.lock().unwrap_or_else(PoisonError::into_inner).0 = storage.counters()?.pop().unwrap_or(0);
         }
         Ok(storage)
     }
 
+    /// The commit counters in the database, ascending. An intact one has at most one.
+    pub(super) fn counters(&self) -> Result<Vec<u64>, DiskError> {
+        let entries = self.keys().into_iter().flat_map(|keys| keys.prefix(COUNTER));
+        let number = |key: &[u8]| key.last_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
+        entries.map(|entry| entry.key().map(|key| number(&key)).map_err(|error| self.failed(error))).collect()
+    }
+
+    /// From now on, records the number of commits in `mark`.
+    pub(super) fn count_in(&self, mark: Mark) {
+        self.commits.lock().unwrap_or_else(PoisonError::into_inner).1 = Some(mark);
+    }
+
     /// An error of this disk.
     pub fn failed(&self, source: impl Into<fjall::Error>) -> DiskError {
-        DiskError { path: self.path.to_path_buf(), source: Box::new(source.into()) }
+        DiskError::new(&self.path, &source.into())
     }
 
     fn opened(&self) -> Result<Open, DiskError> {
@@ -73,19 +97,19 @@ impl StorageEngine {
     fn make(&self) -> Result<Open, fjall::Error> {
         let half = self.path.with_file_name(HALF);
         let folder = self.path.parent().unwrap_or(&self.path);
-        std::fs::create_dir_all(folder)?;
+        create_directories(folder)?;
         wipe(folder)?;
         std::fs::File::create(&half)?;
-        sync(folder)?;
+        sync_directory(folder)?;
         let open = self.open_at(&self.path)?;
         std::fs::remove_file(&half)?;
         // What is written from now on must not be taken for half made after a power cut.
-        sync(folder)?;
+        sync_directory(folder)?;
         Ok(open)
     }
 
     fn open_at(&self, path: &Path) -> Result<Open, fjall::Error> {
-        let builder = Database::builder(path).cache_size(self.cache_bytes as u64);
+        let builder = Database::builder(path).cache_size(self.cache_bytes as u64).max_cached_files(Some(OPEN_FILES));
         let database = builder.worker_threads(1).max_journaling_size(JOURNAL_BYTES).open()?;
         let memtable = self.cache_bytes.max(MEMTABLE_BYTES_MIN) as u64;
         let keys = database.keyspace("keys", || KeyspaceCreateOptions::default().max_memtable_size(memtable))?;
@@ -95,9 +119,9 @@ impl StorageEngine {
     /// Makes writes durable, all of them or none: one sync of the log of commits.
     pub fn commit(&self, writes: Vec<Write>) -> Result<(), DiskError> {
         let Open { database, keys } = self.opened()?;
-        // Until the end, for whoever wrote to the log meanwhile would be overwritten.
-        let mut preallocation = self.preallocation.lock().unwrap_or_else(PoisonError::into_inner);
-        preallocation.expect(&self.path, &writes);
+        let mut commits = self.commits.lock().unwrap_or_else(PoisonError::into_inner);
+        let (count, mark) = &mut *commits;
+        let counter = |count: u64| [COUNTER, &count.to_be_bytes()].concat();
         let mut batch = database.batch().durability(Some(PersistMode::SyncData));
         for (key, value) in last_of_each(writes) {
             match value {
@@ -105,7 +129,11 @@ impl StorageEngine {
                 None => batch.remove(&keys, marked(&key)),
             }
         }
-        batch.commit().map_err(|error| self.failed(error))
+        batch.remove(&keys, counter(*count));
+        batch.insert(&keys, counter(*count + 1), []);
+        batch.commit().map_err(|error| self.failed(error))?;
+        *count += 1;
+        mark.as_ref().map_or(Ok(()), |mark| mark.record(*count)).map_err(|error| self.failed(error))
     }
 
     /// What the disk durably holds under `key`.
@@ -134,7 +162,7 @@ impl StorageEngine {
 
 impl std::fmt::Debug for StorageEngine {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
-        f.debug_tuple("Shelf").field(&self.path).finish()
+        f.debug_tuple("StorageEngine").field(&self.path).finish()
     }
 }
 
@@ -162,16 +190,11 @@ pub(crate) fn wipe(folder: &Path) -> io::Result<()> {
     absent_is_fine(std::fs::remove_file(folder.join(HALF)))
 }
 
-/// Makes the names in a folder durable.
-fn sync(folder: &Path) -> io::Result<()> {
-    std::fs::File::open(folder)?.sync_all()
-}
-
-fn remove(folder: &Path) -> io::Result<()> {
+pub(super) fn remove(folder: &Path) -> io::Result<()> {
     absent_is_fine(std::fs::remove_dir_all(folder))
 }
 
-fn absent_is_fine(done: io::Result<()>) -> io::Result<()> {
+pub(super) fn absent_is_fine(done: io::Result<()>) -> io::Result<()> {
     match done {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         done => done,
@@ -295,31 +318,6 @@ mod tests {
             assert_eq!(storage.get(b"a").unwrap(), Some(vec![1]));
             let left: Vec<_> = std::fs::read_dir(killed.path()).unwrap().map(|it| it.unwrap().file_name()).collect();
             assert_eq!(left, [FOLDER]);
-        }
-    }
-
-    /// Commits from several threads fill the log's first blocks, and those that are taken ahead.
-    #[test]
-    fn what_is_committed_where_blocks_were_taken_ahead_is_there_after_a_kill() {
-        let folder = tempfile::tempdir().unwrap();
-        let storage = StorageEngine::open(folder.path(), 1 << 20).unwrap();
-        let content = |thread: u8, number: u32| (format!("{thread} {number}").into_bytes(), vec![number as u8; 600]);
-        std::thread::scope(|threads| {
-            for thread in 0..4 {
-                let storage = storage.clone();
-                threads.spawn(move || {
-                    for number in 0..700 {
-                        let (key, value) = content(thread, number);
-                        storage.commit(vec![(key, Some(value))]).unwrap();
-                    }
-                });
-            }
-        });
-        let killed = tempfile::tempdir().unwrap();
-        copy(folder.path(), killed.path());
-        let after = StorageEngine::open(killed.path(), 1 << 20).unwrap();
-        for (key, value) in (0..4).flat_map(|thread| (0..700).map(move |number| content(thread, number))) {
-            assert_eq!(after.get(&key).unwrap(), Some(value), "{}", key.escape_ascii());
         }
     }
 

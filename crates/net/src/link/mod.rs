@@ -25,7 +25,7 @@ use std::time::Duration;
 use bytes::Bytes;
 use rumormill_core::trace::{EventId, Kind};
 use rumormill_core::{Instant, Link, PeerId};
-use tokio::sync::Semaphore;
+use tokio::sync::{Semaphore, mpsc};
 use tokio::task::AbortHandle;
 
 use crate::book::{AddressBook, Origin};
@@ -35,7 +35,7 @@ use crate::frame::{Hello, encode_message};
 use crate::members::Trust;
 use crate::queue::Queue;
 use crate::tls::Handshakes;
-use crate::{Identity, PeerRecord};
+use crate::{Call, Identity, PeerRecord};
 
 use endpoint::Socket;
 pub(crate) use endpoint::{Transport, open as open_endpoint};
@@ -144,6 +144,10 @@ struct Inner {
     introduces: Cell<bool>,
     /// Messages that waited when somebody looked last.
     waiting: Cell<usize>,
+    /// When a peer of another version was last reported.
+    warned_at: Cell<Option<tokio::time::Instant>>,
+    /// Where calls go, if the application takes any.
+    calls: RefCell<Option<mpsc::Sender<Call>>>,
 }
 
 /// One link.
@@ -206,6 +210,8 @@ impl Links {
             closed: Cell::new(false),
             introduces: Cell::new(false),
             waiting: Cell::new(0),
+            warned_at: Cell::new(None),
+            calls: RefCell::default(),
         })))
     }
 
@@ -237,6 +243,16 @@ impl Links {
             slot.kept.set(true);
             slot.changed.notify_one();
         }
+    }
+
+    /// The connection to `peer`, if there is one.
+    pub fn connection(&self, peer: PeerId) -> Option<quinn::Connection> {
+        Some(self.0.slot(peer)?.current()?.connection.clone())
+    }
+
+    /// From now on, passes other peers' calls to `calls`.
+    pub fn accept_calls(&self, calls: mpsc::Sender<Call>) {
+        self.0.calls.replace(Some(calls));
     }
 
     /// Ends the link to a peer that is no member any more; what waits for it is dropped.

@@ -13,9 +13,9 @@ use tokio::time::{sleep, timeout};
 use super::frames::Frames;
 use super::slot::Established;
 use super::{Goodbye, HANDSHAKE, INBOX_FULL, Inner, Input, MAX_LINKS, REST};
-use crate::PeerKey;
+use crate::{Call, PeerKey};
 use crate::capability::{CapabilityError, MAX_CHAIN_BYTES};
-use crate::frame::{Frame, FrameError, Hello, encode_chain, limit};
+use crate::frame::{Frame, FrameError, Hello, PROTOCOL_VERSIONS, VERSION, encode_chain, limit};
 use crate::tls::remote_key;
 
 /// How long a connection that another has replaced stays open for what is on its way.
@@ -23,6 +23,9 @@ const GRACE: Duration = Duration::from_millis(500);
 
 /// A connection whose pass holds for longer is looked at again after so long.
 const LONGEST_SLEEP: Duration = Duration::from_secs(30 * 24 * 60 * 60);
+
+/// The least time between two warnings about peers of other versions.
+const WARN_EVERY: Duration = Duration::from_secs(60);
 
 /// Pieces of a stream that are read at once.
 const CHUNKS: usize = 64;
@@ -40,6 +43,8 @@ pub(super) enum EstablishError {
     NoKey,
     #[error("the stream did not begin with a hello of this protocol")]
     NoHello,
+    #[error("it runs {} version of this protocol; upgrade the older of the two", if *.0 { "a newer" } else { "an older" })]
+    Version(bool),
     #[error("more than {MAX_LINKS} links")]
     TooMany,
     #[error("this network is closed: {0}")]
@@ -93,6 +98,16 @@ pub(super) async fn establish(
     let (sender, receiver, hello, stay) = match exchanged.flatten() {
         Ok(exchanged) => exchanged,
         Err(error) => {
+            // Dials repeat, so the warning is rate-limited.
+            let is_due = inner.warned_at.get().is_none_or(|at| at.elapsed() > WARN_EVERY);
+            if matches!(error, EstablishError::Version(_)) && is_due {
+                inner.warned_at.set(Some(tokio::time::Instant::now()));
+                tracing::warn!("refused the peer at {}: {error}", connection.remote_address());
+            }
+            // The other side finds the mismatch itself, once it has this side's hello.
+            if matches!(error, EstablishError::Version(_)) {
+                let _ = timeout(GRACE, connection.closed()).await;
+            }
             Goodbye::OtherProtocol.close(&connection, &error.to_string());
             return Err(error);
         }
@@ -141,6 +156,10 @@ async fn exchange(
     };
     let hello = match Frame::decode(&bytes, 0) {
         Ok(Frame::Hello(hello)) if hello.protocol == inner.hello.protocol => hello,
+        Ok(Frame::Hello(hello)) if hello.protocol.abs_diff(inner.hello.protocol) < PROTOCOL_VERSIONS => {
+            return Err(EstablishError::Version(hello.protocol > inner.hello.protocol));
+        }
+        Err(FrameError::Version(version)) => return Err(EstablishError::Version(version > VERSION)),
         _ => return Err(EstablishError::NoHello),
     };
     let Some(gate) = gate else { return Ok((sender, receiver, hello, None)) };
@@ -170,6 +189,7 @@ async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: R
         end = read_stream(&inner, remote, &link, stream) => end,
         end = read_datagrams(&inner, remote, &link) => end,
         end = expire(&link, stay) => end,
+        end = accept_calls(&inner, remote, &link) => end,
     };
     match end {
         End::Bad(error) => inner.bad_frame(remote, &link.connection, &error.to_string()),
@@ -234,6 +254,17 @@ async fn read_datagrams(inner: &Inner, remote: PeerId, link: &Established) -> En
             Err(error) => return End::Bad(error),
         }
     }
+}
+
+/// Passes the other side's [calls](crate::Call) to the application. One that it has no room for is dropped.
+async fn accept_calls(inner: &Inner, remote: PeerId, link: &Established) -> End {
+    while let Ok((response, mut request)) = link.connection.accept_bi().await {
+        let request = timeout(HANDSHAKE, request.read_to_end(Call::MAX_REQUEST_BYTES)).await;
+        if let (Ok(Ok(request)), Some(calls)) = (request, &*inner.calls.borrow()) {
+            let _ = calls.try_send(Call { from: remote, request, response: Box::new(response) });
+        }
+    }
+    End::Lost
 }
 
 /// Takes a message's frame apart and learns the records in it.

@@ -1,5 +1,6 @@
-//! A node's directory: a lock, and a counter that increases with each start.
+//! A node's directory: a lock, the version of its format, and a counter that increases with each start.
 
+use std::cmp::Ordering;
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, Read as _, Write as _};
 use std::path::{Path, PathBuf};
@@ -12,6 +13,9 @@ const LOCK_FILE: &str = "lock";
 
 /// The file with the number of the newest boot.
 const BOOT_FILE: &str = "boot";
+
+/// The file with the version of the folder's format. A folder without one has format 1.
+const FORMAT_FILE: &str = "format";
 
 /// A folder that no other node uses while this lives.
 #[derive(Debug)]
@@ -26,7 +30,7 @@ impl Folder {
     pub fn open(path: &Path) -> Result<Self, NodeError> {
         let lock_path = path.join(LOCK_FILE);
         let failed = |source| NodeError::Folder { path: lock_path.clone(), source };
-        fs::create_dir_all(path).map_err(failed)?;
+        rumormill_fs::create_directories(path).map_err(failed)?;
         let mut lock =
             OpenOptions::new().read(true).write(true).create(true).truncate(false).open(&lock_path).map_err(failed)?;
         match lock.try_lock() {
@@ -41,6 +45,23 @@ impl Folder {
         let named = lock.set_len(0).and_then(|()| writeln!(lock, "{}", std::process::id()));
         named.map_err(failed)?;
         Ok(Self { path: path.to_path_buf(), _lock: lock })
+    }
+
+    /// Refuses a folder whose format is newer than `known`, and marks any other as having that format.
+    pub fn check_format(&self, known: u32) -> Result<(), NodeError> {
+        let path = self.path.join(FORMAT_FILE);
+        let failed = |source| NodeError::Folder { path: path.clone(), source };
+        let found = match fs::read(&path) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
+            read => String::from_utf8_lossy(&read.map_err(failed)?).trim().parse().map_err(|_| {
+                failed(io::Error::other(format!("no version number; if this program wrote the folder, write {known}")))
+            })?,
+        };
+        match found.cmp(&known) {
+            Ordering::Greater => Err(NodeError::NewerFormat { folder: self.path.clone(), found, known }),
+            Ordering::Equal => Ok(()),
+            Ordering::Less => rumormill_fs::replace(&path, format!("{known}\n")).map_err(failed),
+        }
     }
 
     /// A number above that of every boot before, also when a disk was lost but not the key: seconds since the

@@ -31,7 +31,7 @@ pub struct NodeHandle<P: Protocol> {
     key: PeerKey,
     address: SocketAddr,
     requests: mpsc::Sender<P::Request>,
-    commands: mpsc::Sender<Command>,
+    pub(super) commands: mpsc::Sender<Command>,
     members: Arc<Members>,
     ended: watch::Receiver<End>,
 }

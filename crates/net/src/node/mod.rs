@@ -26,8 +26,10 @@
 //! Unix epoch), so times of different nodes are comparable to the extent that their machines' clocks agree. The time is
 //! monotonic within an incarnation; across incarnations it goes backwards only if the machine's clock does.
 
+mod admin;
 mod folder;
 mod handle;
+mod offline;
 mod settings;
 mod status;
 
@@ -44,22 +46,22 @@ use tokio::task::{LocalSet, spawn_local};
 
 use crate::book::AddressBook;
 use crate::clock::{Face, RunClock, monotonic_ns};
+use crate::disk::Disk;
 use crate::frame::{Hello, protocol_id};
 use crate::members::{Members, Trust};
 use crate::peer::{Command, Handle, Peer, PeerSetup, RequestChannel, World, open_disk};
 use crate::process::words_of;
 use crate::{Identity, Loopback, PeerKey, PeerRecord};
 
+pub use admin::{Call, DiskReader};
 use folder::Folder;
+pub use offline::OfflineDisk;
 pub use handle::{Indications, MAX_INDICATIONS, MAX_REQUESTS, NodeHandle, RequestError, Stopped};
 pub use settings::{MAX_MEMBERS, Member, NodeError, NodeSettings};
 pub use status::{LinkStatus, NodeStatus};
 
 /// Dials of a node that are under way at once, at most.
 const MAX_DIALS: usize = 64;
-
-/// What a node's disk keeps in memory of its content.
-const DISK_CACHE_BYTES: usize = 64 << 20;
 
 /// Starts nodes of a protocol.
 pub struct Node<P>(PhantomData<P>);
@@ -92,6 +94,7 @@ impl<P: Launch + 'static> Node<P> {
         config: P::Config,
     ) -> Result<(NodeHandle<P>, Indications<P>), NodeError> {
         let folder = Folder::open(&settings.folder)?;
+        folder.check_format(settings.format)?;
         let identity = Identity::load_or_create(&settings.folder)?;
         let boot = folder.boot()?;
         let members = Arc::new(members(&settings, identity.key())?);
@@ -117,13 +120,15 @@ impl<P: Launch + 'static> Node<P> {
             (None, Some(keys)) => Trust::Listed(Arc::new(keys.clone())),
             (None, None) => Trust::Anyone,
         };
+        let open = || Disk::open_checked(&settings.folder, settings.cache_bytes, settings.accepts_lost_commits);
+        let protocol = protocol_id(&settings.protocol).wrapping_add(settings.version.saturating_sub(1).into());
         let setup = PeerSetup {
             world: Rc::new(world),
             identity: identity.clone(),
             seat: Seat { peerid: settings.number, peers: members.highest().max(members.count()) },
             incarnation: boot,
-            disk: open_disk(&settings.folder, DISK_CACHE_BYTES).await?.among_few(),
-            hello: Hello { protocol: protocol_id(&settings.protocol), boot },
+            disk: open_disk(open).await?.among_few(),
+            hello: Hello { protocol, boot },
             trust,
             book,
             listen: settings.listen,

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::MAX_INDICATIONS;
 use crate::book::Contact;
-use crate::disk::DiskError;
+use crate::disk::{DiskError, ErrorKind};
 use crate::link::LinkError;
 use crate::peer::PeerFailure;
 use crate::{AdmissionPolicy, IdentityError, PeerKey};
@@ -64,6 +64,16 @@ pub struct NodeSettings {
     /// Indications that wait for the layer above, at most. When there are as many, the node takes no more messages, timers and
     /// requests until some are read: whoever sends requests must also read.
     pub indications: usize,
+    /// The version of the protocol's messages, from 1. Peers of another version are refused, with a warning.
+    pub version: u8,
+    /// The version of the folder's contents, from 1. A folder of a newer format is refused. An older one is marked with
+    /// this format, so the protocol must read all earlier ones.
+    pub format: u32,
+    /// Whether the node starts when its disk has lost durable commits. Set this only if other nodes hold copies and the
+    /// protocol handles [`Context::is_rolled_back`](rumormill_core::Context::is_rolled_back).
+    pub accepts_lost_commits: bool,
+    /// The bytes of the database's read cache, and of its write buffer.
+    pub cache_bytes: usize,
 }
 
 impl NodeSettings {
@@ -83,6 +93,10 @@ impl NodeSettings {
             gate: None,
             seed: None,
             indications: MAX_INDICATIONS,
+            version: 1,
+            format: 1,
+            accepts_lost_commits: false,
+            cache_bytes: 64 << 20,
         }
     }
 
@@ -105,7 +119,7 @@ pub enum NodeError {
         process: String,
     },
     /// A file in the folder cannot be read or written.
-    #[error("{}: {source}; is the folder writable?", path.display())]
+    #[error("{}: {source}; is the folder writable, and is there free space?", path.display())]
     Folder {
         /// The file.
         path: PathBuf,
@@ -118,6 +132,27 @@ pub enum NodeError {
     /// The disk failed. What was acknowledged is safe; the node cannot go on.
     #[error("{0}")]
     Disk(String),
+    /// The database does not hold what was written. It is left as it was found.
+    #[error("{} is damaged: {why}", path.display())]
+    Damaged {
+        /// The database.
+        path: PathBuf,
+        /// What is wrong.
+        why: String,
+    },
+    /// A newer program wrote the folder.
+    #[error("{} has format {found}, and this program reads up to {known}; upgrade it", folder.display())]
+    NewerFormat {
+        /// The folder.
+        folder: PathBuf,
+        /// Its format.
+        found: u32,
+        /// The newest format that this program reads.
+        known: u32,
+    },
+    /// The protocol [halted](rumormill_core::Context::halt), for this reason.
+    #[error("{0}")]
+    Halted(String),
     /// No socket, or no encryption.
     #[error("{0}")]
     Socket(String),
@@ -156,6 +191,7 @@ impl From<PeerFailure> for NodeError {
         match failure {
             PeerFailure::Identity(error) => error.into(),
             PeerFailure::Disk(error) => error.into(),
+            PeerFailure::Halted(why) => Self::Halted(why),
             failure => Self::Socket(failure.to_string()),
         }
     }
@@ -163,7 +199,10 @@ impl From<PeerFailure> for NodeError {
 
 impl From<DiskError> for NodeError {
     fn from(error: DiskError) -> Self {
-        Self::Disk(error.to_string())
+        match error.kind {
+            ErrorKind::BadJournal | ErrorKind::Damaged => Self::Damaged { path: error.path, why: error.why },
+            ErrorKind::InUse | ErrorKind::Other => Self::Disk(error.to_string()),
+        }
     }
 }
 

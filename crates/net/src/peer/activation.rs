@@ -38,12 +38,14 @@ pub(super) struct EffectBuffer<P: Protocol> {
     /// Does the rest wait for the writes? Not when all were written behind.
     pub is_awaited: bool,
     pub rest: Vec<Effect<P>>,
+    /// Why the protocol halts, if it does.
+    pub halted: Option<String>,
     recording: bool,
 }
 
 impl<P: Protocol> EffectBuffer<P> {
     pub fn new(recording: bool) -> Self {
-        Self { timers: Vec::new(), writes: Vec::new(), is_awaited: false, rest: Vec::new(), recording }
+        Self { timers: Vec::new(), writes: Vec::new(), is_awaited: false, rest: Vec::new(), halted: None, recording }
     }
 }
 
@@ -97,5 +99,14 @@ impl<P: Protocol> Effects<P> for EffectBuffer<P> {
 
     fn recording(&self) -> bool {
         self.recording
+    }
+
+    fn warn(&mut self, warning: std::fmt::Arguments<'_>) {
+        tracing::warn!("{warning}");
+        self.rest.push(Effect::Observed(Observed::Note(warning.to_string())));
+    }
+
+    fn halt(&mut self, why: std::fmt::Arguments<'_>) {
+        self.halted.get_or_insert_with(|| why.to_string());
     }
 }

@@ -19,7 +19,7 @@ use tokio::sync::mpsc;
 
 use super::activation::{Effect, EffectBuffer};
 use super::host::NodeHost;
-use super::{Command, PeerFailure, RequestChannel, World};
+use super::{Command, Inspected, Inspection, PeerFailure, RequestChannel, World};
 use crate::PeerKey;
 use crate::alarm::{Alarm, Sleeper};
 use crate::book::{AddressBook, Contact};
@@ -119,7 +119,7 @@ async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &
     }
 }
 
-impl<P: Hosted> Driver<P> {
+impl<P: Hosted + 'static> Driver<P> {
     pub fn new(parts: Parts<P>) -> Self {
         let activations = parts.incarnation << 40;
         let effects = EffectBuffer::new(parts.emitter.recording());
@@ -184,6 +184,7 @@ impl<P: Hosted> Driver<P> {
                 Wake::Again => {}
             }
         }
+        self.activate(None, P::on_stop)?;
         while self.parts.disk.busy() {
             let ticket = self.parts.disk.committed().await?;
             self.release(ticket).await;
@@ -313,6 +314,11 @@ impl<P: Hosted> Driver<P> {
                 let contacts = peers.into_iter().map(|peer| self.parts.book.contact(peer));
                 let _ = answer.send(contacts.collect());
             }
+            Command::Inspect(Inspection(inspect)) => inspect(&Inspected {
+                state: &self.parts.state,
+                links: &self.parts.links,
+                storage: self.parts.disk.storage(),
+            }),
             Command::Go { .. } | Command::Request(_) | Command::Stop => {}
         }
     }
@@ -458,6 +464,9 @@ impl<P: Hosted> Driver<P> {
         run(&mut parts.state, &mut Context::new(activation, &mut effects));
         if let Some(failure) = parts.host.failure() {
             return Err(failure.into());
+        }
+        if let Some(why) = effects.halted.take() {
+            return Err(PeerFailure::Halted(why));
         }
         for (after, timer) in effects.timers.drain(..) {
             if let Some((timer, _)) = self.timers.push(now + self.parts.face.real(after), (timer, cause)) {

@@ -18,7 +18,7 @@ use crate::queue::{Queue, give_way};
 /// What the buffer for encoding messages may hold on to.
 const KEPT_BYTES: usize = 64 << 10;
 
-impl<P: Hosted> Driver<P> {
+impl<P: Hosted + 'static> Driver<P> {
     /// Lets leave what waited for this write, not all at once: links that have room for it one after the other
     /// would have none for all of it.
     pub(super) async fn release(&mut self, durable: u64) {

@@ -64,4 +64,8 @@ impl Host for NodeHost {
             *self.failure.borrow_mut() = Some(error);
         }
     }
+
+    fn is_rolled_back(&self, _me: PeerId) -> bool {
+        self.storage.is_rolled_back
+    }
 }

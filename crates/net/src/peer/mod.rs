@@ -8,7 +8,6 @@ mod track;
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
-use std::path::Path;
 use std::rc::Rc;
 use std::sync::Arc;
 use std::time::Duration;
@@ -21,7 +20,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 use crate::assignment::{AssignedSeat, Assignment};
 use crate::book::{AddressBook, Contact};
 use crate::clock::{Face, RunClock, Skew};
-use crate::disk::{CACHE_BYTES, Disk, DiskError};
+use crate::disk::{CACHE_BYTES, Disk, DiskError, StorageEngine};
 use crate::emitter::{Outbox, TraceEmitter};
 use crate::frame::{Hello, protocol_id};
 use crate::injector::FaultInjector;
@@ -82,8 +81,27 @@ pub(crate) enum Command {
     Status { answer: oneshot::Sender<NodeStatus> },
     /// Where are these?
     Contacts { peers: Vec<PeerId>, answer: oneshot::Sender<Vec<Option<Contact>>> },
+    /// Runs a function between two activations.
+    Inspect(Inspection),
     /// Stop in good order.
     Stop,
+}
+
+/// A function that reads a running peer.
+pub(crate) struct Inspection(pub Box<dyn FnOnce(&Inspected<'_>) + Send>);
+
+/// What an [`Inspection`] can read.
+pub(crate) struct Inspected<'a> {
+    /// The protocol's state.
+    pub state: &'a dyn std::any::Any,
+    pub links: &'a Links,
+    pub storage: &'a StorageEngine,
+}
+
+impl std::fmt::Debug for Inspection {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.write_str("Inspection")
+    }
 }
 
 /// Why a peer cannot go on.
@@ -99,6 +117,8 @@ pub(crate) enum PeerFailure {
     Link(#[from] LinkError),
     #[error("no local address: {0}")]
     Address(std::io::Error),
+    #[error("{0}")]
+    Halted(String),
 }
 
 /// A peer that is ready and waits for [`Command::Go`].
@@ -153,7 +173,7 @@ impl<P: Hosted + 'static> Peer<P> {
             identity: identity.clone(),
             seat: Seat { peerid: seat.peerid, peers: world.members.count() },
             incarnation: seat.incarnation.into(),
-            disk: open_disk(&seat.folder, CACHE_BYTES).await?,
+            disk: open_disk(|| Disk::open(&seat.folder, CACHE_BYTES)).await?,
             hello: Hello { protocol: protocol_id(&shared.assignment.protocol), boot: sequence },
             trust: Trust::Members { members: Arc::clone(&world.members), tracker: Some(tracker.key) },
             book: book.clone(),
@@ -219,14 +239,14 @@ impl<P: Hosted + 'static> Peer<P> {
 }
 
 /// The disk of an earlier life in the same process may still be finishing its last commit.
-pub(crate) async fn open_disk(folder: &Path, cache_bytes: usize) -> Result<Disk, DiskError> {
+pub(crate) async fn open_disk(open: impl Fn() -> Result<Disk, DiskError>) -> Result<Disk, DiskError> {
     for _ in 0..100 {
-        match Disk::open(folder, cache_bytes) {
+        match open() {
             Err(error) if error.in_use() => tokio::time::sleep(Duration::from_millis(20)).await,
             opened => return opened,
         }
     }
-    Disk::open(folder, cache_bytes)
+    open()
 }
 
 fn neighbors<P: Hosted>(shared: &Shared<P>, peerid: u32) -> Vec<PeerId> {

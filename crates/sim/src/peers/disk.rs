@@ -3,7 +3,7 @@
 use std::collections::{BTreeMap, VecDeque};
 
 use rumormill_core::Rng;
-use rumormill_core::plan;
+use rumormill_core::plan::{self, DiskFault, LOST_COMMITS_MAX};
 use serde::{Deserialize, Serialize};
 
 use crate::limits::HELD_PER_PEER;
@@ -17,6 +17,19 @@ pub(crate) struct Disk<W> {
     durable: BTreeMap<Vec<u8>, Vec<u8>>,
     /// Writes and what came after them, in order.
     outbox: VecDeque<Held<W>>,
+    pub(crate) faults: FaultState,
+}
+
+/// What a disk remembers for its faults.
+#[derive(Clone, Default, Serialize, Deserialize)]
+pub(crate) struct FaultState {
+    /// The contents to which a rollback returns.
+    copy: BTreeMap<Vec<u8>, Vec<u8>>,
+    /// For each of the last commits, oldest first, the values that it replaced.
+    undo: VecDeque<Vec<Write>>,
+    pub(crate) is_full: bool,
+    /// Whether the next start is told of a rollback.
+    pub(crate) is_rolled_back: bool,
 }
 
 /// Something that waits for a disk.
@@ -39,7 +52,7 @@ pub(crate) struct OutOfMemory;
 
 impl<W> Default for Disk<W> {
     fn default() -> Self {
-        Self { durable: BTreeMap::new(), outbox: VecDeque::new() }
+        Self { durable: BTreeMap::new(), outbox: VecDeque::new(), faults: FaultState::default() }
     }
 }
 
@@ -55,13 +68,50 @@ impl<W> Disk<W> {
         matching.for_each(|(key, value)| visit(key, value));
     }
 
-    /// Makes writes durable.
+    /// Makes writes durable, as one commit.
     pub(crate) fn apply(&mut self, writes: impl IntoIterator<Item = Write>) {
-        for (key, value) in writes {
-            match value {
-                Some(value) => drop(self.durable.insert(key, value)),
-                None => drop(self.durable.remove(&key)),
+        let replaced: Vec<Write> = writes.into_iter().map(|write| self.replace(write)).collect();
+        if !replaced.is_empty() {
+            if self.faults.undo.len() >= LOST_COMMITS_MAX as usize {
+                self.faults.undo.pop_front();
             }
+            self.faults.undo.push_back(replaced);
+        }
+    }
+
+    /// Applies a write and returns its inverse.
+    fn replace(&mut self, (key, value): Write) -> Write {
+        let before = match value {
+            Some(value) => self.durable.insert(key.clone(), value),
+            None => self.durable.remove(&key),
+        };
+        (key, before)
+    }
+
+    /// Applies a fault.
+    pub(crate) fn suffer(&mut self, fault: DiskFault, mut draw: Rng) {
+        match fault {
+            DiskFault::Copy => self.faults.copy.clone_from(&self.durable),
+            DiskFault::RollBack { detected } => {
+                self.durable.clone_from(&self.faults.copy);
+                self.faults.undo.clear();
+                self.faults.is_rolled_back |= detected;
+            }
+            DiskFault::LoseTail { commits } => {
+                let lost = self.faults.undo.split_off(self.faults.undo.len().saturating_sub(commits as usize));
+                self.faults.is_rolled_back |= !lost.is_empty();
+                lost.into_iter().flatten().rev().for_each(|write| drop(self.replace(write)));
+            }
+            DiskFault::Corrupt => {
+                let mut values: Vec<_> = self.durable.values_mut().filter(|value| !value.is_empty()).collect();
+                if !values.is_empty() {
+                    let value = values.swap_remove(draw.below(values.len() as u64) as usize);
+                    value.truncate(draw.below(value.len() as u64) as usize);
+                }
+            }
+            DiskFault::Fill => self.faults.is_full = true,
+            DiskFault::Free => self.faults.is_full = false,
+            _ => {}
         }
     }
 
@@ -110,6 +160,8 @@ impl<W> Disk<W> {
     /// The disk is replaced by an empty one.
     pub(crate) fn wipe(&mut self) {
         self.durable.clear();
+        self.faults.undo.clear();
+        self.faults.is_rolled_back = false;
     }
 
     /// What is durable and what waits, for a snapshot.
@@ -119,7 +171,7 @@ impl<W> Disk<W> {
 
     /// A disk as it was stored.
     pub(crate) fn put_back(durable: BTreeMap<Vec<u8>, Vec<u8>>, outbox: impl IntoIterator<Item = Held<W>>) -> Self {
-        Self { durable, outbox: outbox.into_iter().collect() }
+        Self { durable, outbox: outbox.into_iter().collect(), faults: FaultState::default() }
     }
 }
 

@@ -1,5 +1,6 @@
 //! One activation: calls a handler, then applies its effects or holds them until its writes are durable.
 
+use rumormill_core::trace::Kind;
 use rumormill_core::{Activation, Context, Instant, PeerId, Rng};
 
 use super::buffer::{Effect, EffectBuffer, ShardHost};
@@ -77,6 +78,10 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// What was asked for by an activation that wrote to its disk, or whose peer still waits for it.
     fn apply_after_writes(&mut self, trigger: &Trigger<CauseOf<P, F>>, effects: &mut Vec<Effect<P>>) {
         let &Trigger { time, index, cause } = trigger;
+        if let Some(why) = self.failure_of(index, effects) {
+            effects.clear();
+            return self.crash(time, index, &why);
+        }
         let place = self.place(index);
         let (mut writes, mut deferred) = (Vec::new(), Vec::new());
         for effect in effects.drain(..) {
@@ -114,9 +119,24 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
+    /// Why an activation with these effects stops its peer, if it does.
+    fn failure_of(&self, index: usize, effects: &[Effect<P>]) -> Option<String> {
+        let is_full = self.disks.get(&(index as u64)).is_some_and(|disk| disk.faults.is_full);
+        effects.iter().find_map(|effect| match effect {
+            Effect::Observe(observed) if observed.kind == Kind::Crashed => Some(observed.text.clone()),
+            Effect::Persist(write) if is_full && write.1.is_some() => Some("its disk is full".into()),
+            _ => None,
+        })
+    }
+
     /// Writes became durable: what waited for them leaves.
     pub(super) fn flush(&mut self, time: u64, index: usize) {
-        while let Some((effect, cause)) = self.disks.get_mut(&(index as u64)).and_then(|disk| disk.release(time)) {
+        self.flush_until(time, index, time);
+    }
+
+    /// Makes the writes durable that are due by `until`, and applies the effects that waited for them.
+    pub(super) fn flush_until(&mut self, time: u64, index: usize, until: u64) {
+        while let Some((effect, cause)) = self.disks.get_mut(&(index as u64)).and_then(|disk| disk.release(until)) {
             self.apply_effect(&Trigger { time, index, cause }, effect);
         }
         let idle = self.disks.get(&(index as u64)).is_none_or(|disk| disk.is_idle());

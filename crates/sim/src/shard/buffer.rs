@@ -31,7 +31,7 @@ pub(crate) enum Effect<P: Protocol> {
     },
     Persist(Box<Write>),
     Done,
-    /// For the trace only.
+    /// For the trace only; but the kind [`Kind::Crashed`] halts the peer.
     Observe(Box<Observed>),
 }
 
@@ -138,6 +138,18 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     fn recording(&self) -> bool {
         RECORDING
     }
+
+    fn warn(&mut self, warning: std::fmt::Arguments<'_>) {
+        if RECORDING {
+            self.observed(Kind::Note, "warning".into(), text_of_arguments(warning));
+        }
+    }
+
+    fn halt(&mut self, why: std::fmt::Arguments<'_>) {
+        // Only the path for activations that wrote looks for this, which keeps it off the fast one.
+        self.wrote = true;
+        self.observed(Kind::Crashed, String::new(), text_of_arguments(why));
+    }
 }
 
 /// Signatures, and the disks of a shard's peers.
@@ -178,5 +190,9 @@ impl<W> Host for ShardHost<'_, W> {
         if let Some(disk) = self.disk(me) {
             disk.scan(prefix, visit);
         }
+    }
+
+    fn is_rolled_back(&self, me: PeerId) -> bool {
+        self.disk(me).is_some_and(|disk| disk.faults.is_rolled_back)
     }
 }

@@ -60,6 +60,8 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         let book = self.cells[index].book;
         match fault {
             Fault::Crash { .. } => self.crash(time, index, "crashed by the plan"),
+            Fault::Shutdown { .. } => self.shut_down(trigger),
+            Fault::Disk { fault, .. } => self.disk_fault(time, index, *fault),
             Fault::Restart { disk, .. } if book.is(CRASHED) => self.reboot(time, index, *disk),
             Fault::Join { .. } if !book.is(UP | CRASHED) => self.boot(time, index, Kind::Started),
             Fault::Pause { .. } if book.is(UP) || !self.begun => {

@@ -1,6 +1,6 @@
 //! Starts, crashes and restarts of peers.
 
-use rumormill_core::plan::{DiskFate, Fault};
+use rumormill_core::plan::{DiskFate, DiskFault, Fault};
 use rumormill_core::rng::mix;
 use rumormill_core::trace::Kind;
 use rumormill_core::{Rng, Seat};
@@ -42,6 +42,30 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         let cause = self.recorder.write(time, number, kind, CauseOf::<P, F>::default(), |_| {});
         self.recorder.write(time, number, Kind::Joined, cause, |event| event.name = event.community.clone());
         self.activate(Trigger { time, index, cause }, Entry::Boot, 0, P::on_start);
+        if self.cells[index].book.is(UP)
+            && let Some(disk) = self.disks.get_mut(&(index as u64))
+        {
+            disk.faults.is_rolled_back = false;
+        }
+    }
+
+    /// Stops a peer gracefully: its last handler runs, and everything that waited for its disk is applied.
+    pub(super) fn shut_down(&mut self, trigger: Trigger<CauseOf<P, F>>) {
+        let Trigger { time, index, .. } = trigger;
+        if self.cells[index].book.is(UP) {
+            self.activate(trigger, Entry::Request, 1, P::on_stop);
+            self.flush_until(time, index, u64::MAX);
+        }
+        self.crash(time, index, "shut down by the plan");
+    }
+
+    /// Applies a fault to a peer's disk.
+    pub(super) fn disk_fault(&mut self, time: u64, index: usize, fault: DiskFault) {
+        if !matches!(fault, DiskFault::Copy | DiskFault::Fill | DiskFault::Free) {
+            self.crash(time, index, "crashed by a fault of its disk");
+        }
+        let draw = Rng::new(mix(self.shared.seed ^ time) ^ self.place(index));
+        self.disks.entry(index as u64).or_default().suffer(fault, draw);
     }
 
     /// Boots a crashed peer again.
@@ -57,7 +81,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     /// Stops a peer at once.
-    pub(super) fn crash(&mut self, time: u64, index: usize, why: &'static str) {
+    pub(super) fn crash(&mut self, time: u64, index: usize, why: &str) {
         if !self.cells[index].book.is(UP) {
             // At time zero, before the first boot, a peer can be taken down for later. Otherwise it is
             // down already, or not there yet.

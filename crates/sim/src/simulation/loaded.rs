@@ -8,7 +8,7 @@ use rumormill_core::{MAX_PEERS, Parameters};
 use serde::de::DeserializeOwned;
 
 use super::Simulate;
-use super::saved::{BodyRead, Head, LoadError, StoredBacklog, StoredDisk, StoredEffect, StoredEvent, VERSION};
+use super::saved::{BodyRead, Head, LoadError, StoredBacklog, StoredDisk, StoredEffect, StoredEvent, VERSION, WITHOUT_DISK_FAULTS};
 use crate::engine::Engine;
 use crate::event::{Event, Form, Hold, Input};
 use crate::faults::Moment;
@@ -32,8 +32,11 @@ where
     P: Simulate + DeserializeOwned,
     P::Timer: DeserializeOwned,
 {
-    let (head, bytes) = read_head(bytes)?;
-    let (body, rest) = postcard::take_from_bytes::<BodyRead<P>>(bytes)?;
+    let (mut head, after_head) = read_head(bytes)?;
+    let (body, mut rest) = postcard::take_from_bytes::<BodyRead<P>>(after_head)?;
+    if bytes[0] > WITHOUT_DISK_FAULTS {
+        (head.disk_faults, rest) = postcard::take_from_bytes(rest)?;
+    }
     if !rest.is_empty() {
         return Err(LoadError::Inconsistent("something follows its end"));
     }
@@ -43,7 +46,7 @@ where
 
 fn read_head(bytes: &[u8]) -> Result<(Head, &[u8]), LoadError> {
     let (&version, bytes) = bytes.split_first().ok_or(LoadError::Inconsistent("it is empty"))?;
-    if version != VERSION {
+    if !(WITHOUT_DISK_FAULTS..=VERSION).contains(&version) {
         return Err(LoadError::Version { found: version });
     }
     Ok(postcard::take_from_bytes(bytes)?)
@@ -53,7 +56,7 @@ fn read_head(bytes: &[u8]) -> Result<(Head, &[u8]), LoadError> {
 #[inline(never)]
 fn restore(
     config: dynamic::Config,
-    head: Head,
+    mut head: Head,
     body: BodyRead<Dynamic>,
     threads: u32,
 ) -> Result<Box<dyn Machine<Dynamic>>, LoadError> {
@@ -63,8 +66,13 @@ fn restore(
     check::<Dynamic>(&head, &body, &settings)?;
     let mut engine = Engine::<Dynamic, ErasedForm<Silent>>::without_plan(changed.unwrap_or(config), settings);
     engine.scheduler = head.scheduler;
+    let disk_faults = std::mem::take(&mut head.disk_faults);
     put_back_head(&mut engine, head, &parameters);
     put_back_body(&mut engine, body);
+    for (peer, faults) in disk_faults {
+        let (shard, index) = engine.place_of(peer);
+        engine.shards[shard].disks.entry(index as u64).or_default().faults = faults;
+    }
     Ok(Box::new(engine))
 }
 
@@ -109,6 +117,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     ensure(head.targets.len() <= TARGETS_MAX, "there are too many targets")?;
     ensure(head.targets.values().flatten().all(|&(peer, _)| exists(peer)), "a target belongs to nobody")?;
     ensure(body.disks.iter().all(|disk| exists(disk.peer)), "a disk belongs to nobody")?;
+    ensure(head.disk_faults.keys().all(|&peer| exists(peer)), "a disk fault belongs to no peer")?;
     ensure(body.backlogs.iter().all(|backlog| exists(backlog.peer)), "a backlog belongs to no peer")?;
     let fits = |(to, from, input): &StoredEvent<P::Message, P::Timer>| match input {
         Input::Begin => *to == 0,

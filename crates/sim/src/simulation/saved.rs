@@ -15,14 +15,17 @@ use crate::machine::Simulable;
 use crate::peers::Book;
 use crate::peers::backlog::Backlog;
 use crate::peers::clock::Clock;
-use crate::peers::disk::{Disk, Held};
+use crate::peers::disk::{Disk, FaultState, Held};
 use crate::peers::targets::TargetState;
 use crate::settings::{SettingsError, StopRule};
 use crate::shard::buffer::Effect;
 use crate::shard::{HeldEffect, Shard, Tally};
 
 /// The first byte of a stored run.
-pub(super) const VERSION: u8 = 2;
+pub(super) const VERSION: u8 = 3;
+
+/// The last version that does not end with the fault states of the disks.
+pub(super) const WITHOUT_DISK_FAULTS: u8 = 2;
 
 /// A run could not be saved.
 #[derive(Debug, thiserror::Error)]
@@ -34,7 +37,7 @@ pub struct SaveError(#[from] postcard::Error);
 #[non_exhaustive]
 pub enum LoadError {
     /// The run was saved in another format version.
-    #[error("stored by version {found}; this is version {VERSION}")]
+    #[error("stored in format {found}; this build reads formats {WITHOUT_DISK_FAULTS} to {VERSION}")]
     Version {
         /// The version of the input.
         found: u8,
@@ -74,6 +77,9 @@ pub(crate) struct Head {
     pub(super) clocks: BTreeMap<u32, Clock>,
     pub(super) targets: BTreeMap<String, Vec<(u32, TargetState)>>,
     pub(super) failure: Option<String>,
+    /// By peer. Encoded after the body.
+    #[serde(skip)]
+    pub(super) disk_faults: BTreeMap<u32, FaultState>,
 }
 
 /// What differs with the protocol: `S` is its state, `D` what is durable on a disk.
@@ -211,6 +217,7 @@ fn head<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> Head {
         clocks: engine.shards.iter().flat_map(Shard::stored_clocks).collect(),
         targets,
         failure: engine.shards.iter().find_map(|shard| shard.failure.clone()),
+        disk_faults: engine.shards.iter().flat_map(Shard::stored_disk_faults).collect(),
     }
 }
 
@@ -221,6 +228,10 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
 
     fn stored_clocks(&self) -> impl Iterator<Item = (u32, Clock)> {
         self.clocks.iter().map(|(&index, &clock)| (self.number(index), clock))
+    }
+
+    fn stored_disk_faults(&self) -> impl Iterator<Item = (u32, FaultState)> {
+        self.disks.iter().map(|(&index, disk)| (self.number(index), disk.faults.clone()))
     }
 
     fn stored_disks(&self) -> Vec<StoredDisk<&P::Message, &Durable>> {

@@ -17,6 +17,9 @@
 //! leader has removed the old incarnation and added the new one. The layer above receives its [join
 //! request](Indication::Knocks) and decides whether to admit it.
 //!
+//! **Rollbacks.** A disk that was restored from a copy has also forgotten promises, but looks intact. Members that may
+//! meet one call [`Raft::guard_against_rollback`].
+//!
 //! **Durability.** A member responds only once its writes are durable: the runtime holds back an activation's messages
 //! until then. A leader counts itself towards a quorum at once, because an entry cannot leave it, and so cannot be
 //! acknowledged, before its own write completes.
@@ -43,6 +46,7 @@ pub mod replicated_log;
 mod replication;
 mod request;
 mod request_vote;
+mod rollback;
 
 use std::collections::BTreeSet;
 
@@ -76,6 +80,10 @@ pub struct Raft<C> {
     patience: Duration,
     /// Until when it waits.
     deadline: Instant,
+    /// What it has learned about a possible rollback of its disk, until it has caught up.
+    guard: Option<rollback::Guard>,
+    /// Whether members can come back from a rollback.
+    readmits: bool,
 }
 
 /// What a peer is, with what it must know as that.
@@ -157,6 +165,8 @@ impl<C> Default for Raft<C> {
             heard_at: Instant::ZERO,
             patience: Duration::ZERO,
             deadline: Instant::ZERO,
+            guard: None,
+            readmits: false,
         }
     }
 }
@@ -172,26 +182,25 @@ impl<C: Command> Protocol for Raft<C> {
         match Stored::load(cx) {
             Ok(Some(Stored { id, vote, log })) => (self.id, self.vote, self.log) = (id, vote, log),
             Ok(None) => self.init_incarnation(cx),
-            // As good as lost: what it promised is not known.
+            Err(persistent_state::Unreadable) if cx.neighbors.is_empty() => {
+                return cx.halt("the Raft log cannot be decoded, and no other peer has a copy; restore a backup");
+            }
+            // What it promised is not known, as after a lost disk.
             Err(persistent_state::Unreadable) => {
-                cx.note("the disk cannot be read, and is emptied");
-                Stored::<C>::wipe(cx);
+                cx.warn("the Raft log cannot be decoded; it is set aside, and this peer rejoins as a new member");
+                Stored::<C>::set_aside(cx);
                 self.init_incarnation(cx);
             }
         }
-        self.commit = self.log.snapshot_metadata().index;
-        if self.is_member(cx.me) {
-            self.state = State::Follower;
-        }
-        cx.enter(self.role().name());
-        self.heard_at = cx.now;
-        self.reset_election_timeout(cx);
-        cx.set_timer(self.patience, Timer::Patience);
+        self.begin(cx);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message<C>) {
         let Message { incarnation, term, body } = message;
         let sender = Member { peer: from, incarnation };
+        if !self.passes_guard(cx, from, term, &body) {
+            return;
+        }
         if self.is_disruptive(cx, &body) {
             let beforehand = matches!(body, Body::Ask { beforehand: true, .. });
             return self.tell(cx, from, Body::Vote { beforehand, granted: false });
@@ -221,6 +230,7 @@ impl<C: Command> Protocol for Raft<C> {
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
         match timer {
             Timer::Patience => {
+                self.guard_tick(cx);
                 if cx.now >= self.deadline {
                     self.on_election_timeout(cx);
                 }
@@ -252,6 +262,12 @@ impl<C: Command> Protocol for Raft<C> {
 }
 
 impl<C: Command> Raft<C> {
+    /// Returns whether the disk holds a member's state that can be decoded, or `None` if it holds none.
+    #[must_use]
+    pub fn is_readable(cx: &mut Context<'_, Self>) -> Option<bool> {
+        Stored::load(cx).map_or(Some(false), |stored| stored.map(|_| true))
+    }
+
     /// What this peer is.
     #[must_use]
     pub fn role(&self) -> Role {
@@ -354,6 +370,26 @@ impl<C: Command> Raft<C> {
         self.log.members().binary_search(&self.me(peer)).is_ok()
     }
 
+    /// Starts as a new incarnation with an empty log, whatever the disk holds. It replaces [`Protocol::on_start`] for a
+    /// layer above that has discarded its own state.
+    pub fn start_empty(&mut self, cx: &mut Context<'_, Self>) {
+        Stored::<C>::wipe(cx);
+        self.init_incarnation(cx);
+        self.begin(cx);
+    }
+
+    /// Takes its first role and sets the election timer.
+    fn begin(&mut self, cx: &mut Context<'_, Self>) {
+        self.commit = self.log.snapshot_metadata().index;
+        if self.is_member(cx.me) {
+            self.state = State::Follower;
+        }
+        cx.enter(self.role().name());
+        self.heard_at = cx.now;
+        self.reset_election_timeout(cx);
+        cx.set_timer(self.patience, Timer::Patience);
+    }
+
     /// Begins an incarnation, at the peer's first boot or its first with an empty disk.
     fn init_incarnation(&mut self, cx: &mut Context<'_, Self>) {
         let fresh = 1 + cx.rng.below(u64::from(u32::MAX)) as u32;
@@ -365,7 +401,7 @@ impl<C: Command> Raft<C> {
     /// As though the disk had been lost: the next incarnation begins.
     fn start_over(&mut self, cx: &mut Context<'_, Self>) {
         Stored::<C>::wipe(cx);
-        (self.vote, self.log, self.commit) = (Vote::default(), Log::default(), 0);
+        (self.vote, self.log, self.commit, self.guard) = (Vote::default(), Log::default(), 0, None);
         self.init_incarnation(cx);
         self.follow(cx, None);
         self.reset_election_timeout(cx);

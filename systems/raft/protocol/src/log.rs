@@ -62,12 +62,12 @@ impl<C: Command> Log<C> {
         if sound { Ok(log) } else { Err(Unreadable) }
     }
 
-    /// Forgets all of it, also what of it on the disk cannot be read.
-    pub fn wipe(cx: &mut Context<'_, Raft<C>>) {
-        let mut keys = Vec::new();
+    /// The log's keys on the disk, in the order in which they can be removed.
+    pub fn keys(cx: &Context<'_, Raft<C>>) -> Vec<Vec<u8>> {
+        let mut keys = vec![SNAPSHOT_METADATA.to_vec()];
         cx.scan(ENTRY, |key, _| keys.push(key.to_vec()));
-        keys.iter().rev().for_each(|key| cx.forget(key));
-        cx.forget(SNAPSHOT_METADATA);
+        keys.reverse();
+        keys
     }
 
     /// The metadata of the compacted prefix.

@@ -50,9 +50,14 @@ impl<C: Command> Stored<C> {
         Ok(Some(Self { id: decode(&id)?, vote, log: Log::load(cx)? }))
     }
 
+    /// Moves everything out of the way, without deleting it.
+    pub fn set_aside(cx: &mut Context<'_, Raft<C>>) {
+        Log::keys(cx).iter().map(Vec::as_slice).chain([VOTE, ID]).for_each(|key| cx.set_aside(key));
+    }
+
     /// Empties the disk.
     pub fn wipe(cx: &mut Context<'_, Raft<C>>) {
-        Log::wipe(cx);
+        Log::keys(cx).iter().for_each(|key| cx.forget(key));
         cx.forget(VOTE);
         cx.forget(ID);
     }

@@ -11,6 +11,8 @@ use serde::Serialize;
 pub(super) struct Progress {
     /// Up to here its log is the leader's for certain.
     pub matched: u64,
+    /// The leader's round when `matched` last rose.
+    matched_in: u64,
     /// The next entry to send.
     pub next: u64,
     /// How entries are sent.
@@ -46,6 +48,7 @@ impl Progress {
     pub fn new(last: u64, now: Instant) -> Self {
         Self {
             matched: 0,
+            matched_in: 0,
             next: last + 1,
             mode: Mode::Probe { waits: false },
             under_way: VecDeque::new(),
@@ -88,8 +91,10 @@ impl Progress {
     }
 
     /// Its log is the leader's up to `index`.
-    pub fn appended(&mut self, index: u64) {
-        self.matched = self.matched.max(index);
+    pub fn appended(&mut self, index: u64, current_round: u64) {
+        if index > self.matched {
+            (self.matched, self.matched_in) = (index, current_round);
+        }
         while self.under_way.front().is_some_and(|&last| last <= index) {
             self.under_way.pop_front();
         }
@@ -97,6 +102,14 @@ impl Progress {
         if index + 1 >= self.next {
             self.next = index + 1;
             self.mode = Mode::Stream;
+        }
+    }
+
+    /// It rejected a message of this round at `prev_index`. If it had acknowledged that entry before the message was
+    /// sent, its disk was rolled back.
+    pub fn check_rollback(&mut self, round: u64, prev_index: u64) {
+        if prev_index <= self.matched && round > self.matched_in {
+            self.matched = 0;
         }
     }
 

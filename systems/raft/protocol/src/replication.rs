@@ -126,12 +126,13 @@ impl<C: Command> Raft<C> {
         index: u64,
     ) {
         let last = self.log.last_index();
-        let Some(follower) = self.answered(cx, member, term, round) else { return };
+        let current_round = if let State::Leader(lead) = &self.state { lead.round() } else { 0 };
+        let Some(follower) = self.answered(cx, member, term, round) else { return self.readmit(cx, member) };
         if index > last {
             let why = "it says that it has entries which its leader has not";
             return cx.indicate(Indication::Misbehaved { peer: member.peer, why });
         }
-        follower.appended(index);
+        follower.appended(index, current_round);
         self.advance(cx);
         self.replicate_to(cx, member);
         // It may be the first moment in which this one has nothing under way.
@@ -152,7 +153,8 @@ impl<C: Command> Raft<C> {
         hint: (u64, u64),
     ) {
         let common = self.log.last_up_to(hint.0, hint.1);
-        let Some(follower) = self.answered(cx, member, term, round) else { return };
+        let Some(follower) = self.answered(cx, member, term, round) else { return self.readmit(cx, member) };
+        follower.check_rollback(round, prev_index);
         if follower.missing(prev_index, common) {
             self.replicate_to(cx, member);
         }

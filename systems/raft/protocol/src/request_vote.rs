@@ -38,6 +38,9 @@ impl<C: Command> Raft<C> {
 
     /// Sends RequestVote in a new term, or PreVote in the current one.
     pub(super) fn request_votes(&mut self, cx: &mut Context<'_, Self>, beforehand: bool, handed_over: bool) {
+        if !self.may_elect((self.log.last_term(), self.log.last_index())) {
+            return self.reset_election_timeout(cx);
+        }
         let me = self.me(cx.me);
         if !beforehand {
             let Some(term) = self.vote.term.checked_add(1) else { return };
@@ -65,7 +68,7 @@ impl<C: Command> Raft<C> {
         beforehand: bool,
         ends: (u64, u64),
     ) {
-        let is_behind = ends < (self.log.last_term(), self.log.last_index());
+        let is_behind = ends < (self.log.last_term(), self.log.last_index()) || !self.may_elect(ends);
         let is_free = beforehand || self.vote.candidate.is_none_or(|chosen| chosen == candidate);
         let granted = term == self.vote.term && !is_behind && is_free && self.role() != Role::Leader;
         if granted && !beforehand {

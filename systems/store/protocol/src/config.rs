@@ -93,7 +93,7 @@ pub enum InjectedBug {
     DuplicateNotMerged,
     /// Calls are forgotten sooner than their copies have died out, and late ones are taken.
     DeltaTooShort,
-    /// A replica that lost its disk goes on under its old incarnation.
+    /// A replica that restarts, even with a lost or older disk, continues its old incarnation.
     ReusedIncarnation,
     /// Forced updates keep the times that their callers gave them: an earlier one may win over a later one.
     CallersTime,

@@ -58,7 +58,7 @@ pub use message::{
 };
 pub use packed::Packed;
 pub use parameters::consensus_config;
-pub use replica::{Replica, SnapshotMetadata};
+pub use replica::{Replica, SnapshotMetadata, restored_disk};
 pub use request::{Answered, ClientCall, Failure, Indication, Request, Service};
 pub use retired_incarnations::RetiredIncarnation;
 pub use snapshot::{Content, Head, Place, SnapshotChunk};
@@ -156,6 +156,12 @@ impl<A: Application> Protocol for Store<A> {
         match self {
             Self::Replica(replica) => replica.on_request(cx, request),
             Self::FrontEnd(front) => front.on_request(cx, request),
+        }
+    }
+
+    fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        if let Self::Replica(replica) = self {
+            replica.on_shutdown(cx);
         }
     }
 

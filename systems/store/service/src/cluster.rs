@@ -173,6 +173,11 @@ impl Cluster {
 
     /// Reads what a cluster file says, or what is wrong with that.
     fn parse(text: &str) -> Result<Self, String> {
+        // A newer format may have fields that this one lacks, so its version is read first.
+        let found = serde_json::from_str::<serde_json::Value>(text).ok().and_then(|it| it["disk_format"].as_u64());
+        if let Some(found) = found.filter(|&found| found > DISK_FORMAT.into()) {
+            return Err(format!("the store has format {found}, and this program reads up to {DISK_FORMAT}; upgrade it"));
+        }
         let mut cluster: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
         if !cluster.founded {
             cluster.disk_format = DISK_FORMAT;
@@ -193,7 +198,7 @@ impl Cluster {
 
     /// What is wrong with it, if anything.
     fn check(&self) -> Result<(), String> {
-        if self.disk_format != DISK_FORMAT {
+        if self.disk_format < DISK_FORMAT {
             return Err("another version of rumormill wrote the disks of this store, and this one cannot read them; \
                         start it with that version, or a new store in another folder"
                 .into());

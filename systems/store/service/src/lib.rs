@@ -3,6 +3,7 @@
 //! workbench.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+mod admin;
 mod busy_poll;
 mod cluster;
 mod commands;

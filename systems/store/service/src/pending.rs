@@ -163,6 +163,11 @@ impl<A: Application> PendingCalls<A> {
         reply.ok()?.ok()
     }
 
+    /// The front end's node.
+    pub fn node(&self) -> &NodeHandle<Store<A>> {
+        &self.node
+    }
+
     /// The peer of a number.
     pub fn peer_of(&self, number: u32) -> Option<PeerId> {
         self.node.id_of(number)

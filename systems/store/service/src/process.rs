@@ -7,7 +7,7 @@ use futures_util::{FutureExt as _, StreamExt as _};
 
 use crate::cluster::Cluster;
 use crate::front::FrontEnd;
-use crate::replica::{Neighbors, Replica, ServeError};
+use crate::replica::{Neighbors, OnDamage, Replica, ServeError};
 use crate::supervisor::Ready;
 
 /// Who of a store runs in this process. A front end asks the replica beside it without a link, and others over links when
@@ -29,10 +29,20 @@ impl Process {
         (replica, front_ends): (Option<u32>, &[u32]),
         founding: bool,
     ) -> Result<Self, ServeError> {
+        Self::start_with(cluster, folder, (replica, front_ends), (founding, OnDamage::Recover)).await
+    }
+
+    /// Like [`Process::start`], with a choice of what a damaged database leads to.
+    pub(crate) async fn start_with(
+        cluster: &Cluster,
+        folder: &Path,
+        (replica, front_ends): (Option<u32>, &[u32]),
+        how: (bool, OnDamage),
+    ) -> Result<Self, ServeError> {
         let neighbors = Neighbors::default();
         let mut process = Self { replica: None, front_ends: Vec::new() };
         if let Some(number) = replica {
-            let started = Replica::start(cluster, folder, number, founding, &neighbors).await?;
+            let started = Replica::start_with(cluster, folder, number, how, &neighbors).await?;
             process.replica = Some((number, started));
         }
         for &number in front_ends {

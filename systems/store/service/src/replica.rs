@@ -2,12 +2,14 @@
 
 use std::net::SocketAddr;
 use std::path::Path;
+use std::sync::Arc;
 
-use rumormill_net::{Loopback, Node, NodeError, NodeHandle, NodeSettings};
+use rumormill_net::{Indications, Loopback, Node, NodeError, NodeHandle, NodeSettings, OfflineDisk};
 use rumormill_store_protocol::apps::Bundle;
-use rumormill_store_protocol::{Indication, Request, Store};
+use rumormill_store_protocol::{Config, Indication, Request, Store};
 
-use crate::cluster::{Cluster, ClusterError, Place};
+use crate::admin;
+use crate::cluster::{Cluster, ClusterError, DISK_FORMAT, Place};
 
 /// The name by which replicas and front ends know each other's protocol.
 pub(crate) const PROTOCOL: &str = "store";
@@ -41,6 +43,14 @@ pub type Neighbors = Loopback<Store<Bundle>>;
 /// A replica that runs.
 pub struct Replica {
     node: NodeHandle<Store<Bundle>>,
+    admin: tokio::task::JoinHandle<()>,
+}
+
+impl Drop for Replica {
+    /// The node stops with its last handle, and the task holds one.
+    fn drop(&mut self) {
+        self.admin.abort();
+    }
 }
 
 impl Replica {
@@ -48,7 +58,8 @@ impl Replica {
     /// of the cluster file. `founding`: the store has never run before.
     ///
     /// # Errors
-    /// When the cluster has no such replica, or its node cannot be started.
+    /// When the cluster has no such replica, or its node cannot be started. A damaged database is an error only in a store
+    /// of one replica: in any other it is set aside, and the replica recovers from the others.
     pub async fn start(
         cluster: &Cluster,
         folder: &Path,
@@ -56,20 +67,37 @@ impl Replica {
         founding: bool,
         neighbors: &Neighbors,
     ) -> Result<Self, ServeError> {
-        let place = cluster.replica(number)?;
-        let settings = settings(cluster, folder, place);
-        let (node, mut indications) = Node::start_beside(neighbors, settings, cluster.config(founding)).await?;
-        // What it says leaves it after its first writes are on disk. Had it started without them, it would take its empty
-        // disk for a lost one when it is killed now. If it ends instead, `ended` says why.
-        if node.request(Request::Status).await.is_ok() {
-            while !matches!(indications.recv().await, Some(Indication::Status(_)) | None) {}
+        Self::start_with(cluster, folder, number, (founding, OnDamage::Recover), neighbors).await
+    }
+
+    /// Like [`Replica::start`], with a choice of what a damaged database leads to.
+    pub(crate) async fn start_with(
+        cluster: &Cluster,
+        folder: &Path,
+        number: u32,
+        (founding, on_damage): (bool, OnDamage),
+        neighbors: &Neighbors,
+    ) -> Result<Self, ServeError> {
+        let mut settings = settings(cluster, folder, cluster.replica(number)?);
+        // The replicas of a store that began with one may since have grown, but nothing here proves that.
+        let has_others = cluster.replicas.len() > 1;
+        settings.accepts_lost_commits = has_others;
+        let (node, mut indications) = match boot(&settings, cluster.config(founding), neighbors).await {
+            Err(error) if has_others && on_damage == OnDamage::Recover && matches!(*error, NodeError::Damaged { .. }) => {
+                let kept = OfflineDisk::set_aside(&settings.folder)?;
+                tracing::error!("{error}; it is now {}, and replica {number} recovers from the others", kept.display());
+                boot(&settings, cluster.config(false), neighbors).await
+            }
+            booted => booted,
         }
+        .map_err(|error| Arc::try_unwrap(error).map_or_else(|error| ServeError::Stopped(error.to_string()), Into::into))?;
+        let admin = tokio::task::spawn_local(admin::serve(node.clone(), cluster.clone()));
         tokio::task::spawn_local(async move {
             while let Some(indication) = indications.recv().await {
                 tell(&indication);
             }
         });
-        Ok(Self { node })
+        Ok(Self { node, admin })
     }
 
     /// Where it listens.
@@ -95,10 +123,37 @@ impl Replica {
     }
 }
 
+/// What a replica of a store with several does when its database cannot be read.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum OnDamage {
+    /// It sets the database aside and recovers from the other replicas.
+    Recover,
+    /// It does not start.
+    Refuse,
+}
+
+/// Starts a replica's node, and waits until it has read its disk and its first writes are durable. Without those, it would
+/// take its empty disk for a lost one after a crash.
+async fn boot(
+    settings: &NodeSettings,
+    config: Config,
+    neighbors: &Neighbors,
+) -> Result<(NodeHandle<Store<Bundle>>, Indications<Store<Bundle>>), Arc<NodeError>> {
+    let (node, mut indications) = Node::start_beside(neighbors, settings.clone(), config).await?;
+    let _ = node.request(Request::Status).await;
+    while let Some(indication) = indications.recv().await {
+        if matches!(indication, Indication::Status(_)) {
+            return Ok((node, indications));
+        }
+    }
+    node.ended().await.and(Err(Arc::new(NodeError::Stopped)))
+}
+
 /// How the node of a place is started.
 pub(crate) fn settings(cluster: &Cluster, folder: &Path, place: &Place) -> NodeSettings {
     let mut settings = NodeSettings::new(PROTOCOL, folder.join(&place.folder), place.number, place.address);
     settings.members = cluster.members();
+    settings.format = DISK_FORMAT;
     settings
 }
 

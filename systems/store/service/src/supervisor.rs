@@ -15,6 +15,7 @@ use tokio::task::{JoinHandle, spawn_local};
 use tokio::time::timeout;
 
 use crate::cluster::{Cluster, Place};
+use crate::replica::OnDamage;
 
 /// How long a process has to say that it is ready.
 const READY_WITHIN: Duration = Duration::from_secs(20);
@@ -99,20 +100,46 @@ impl Supervisor {
     /// thread that started them ends.
     ///
     /// # Errors
-    /// When one of them does not start; the others are ended.
+    /// When a front end, a founding replica or every replica does not start; the others are ended.
     pub async fn start(spec: LaunchSpec, cluster: &Cluster, log: LogCallback) -> Result<Self, SupervisorError> {
         let (stop, stopped) = watch::channel(false);
         let spec = Arc::new(spec);
         let mut started = Vec::new();
         for places in cluster.processes(spec.apart) {
-            // All of them at once; they wait for each other by themselves.
-            let child = spawn(&spec, cluster, &places)?;
+            // All at once. No damaged database is set aside before another replica is known to have an intact one.
+            let child = spawn(&spec, cluster, &places, OnDamage::Refuse)?;
             started.push((places, child));
         }
         let mut supervisor = Self { ready: Arc::default(), stop, monitors: Vec::new() };
-        let mut children = Vec::new();
+        let (mut children, mut failed) = (Vec::new(), Vec::new());
         for (places, mut child) in started {
-            supervisor.note(are_ready(cluster, &places, &mut child).await?);
+            match are_ready(cluster, &places, &mut child).await {
+                Ok(ready) => supervisor.note(ready),
+                Err(error) if spec.founding || !is_replica(cluster, &places[0]) => return Err(error),
+                Err(error) => {
+                    failed.push((places, error));
+                    continue;
+                }
+            }
+            children.push((places, Some(child)));
+        }
+        let has_replica = children.iter().any(|(places, _)| cluster.replicas.contains(&places[0]));
+        for (mut places, error) in failed {
+            if !has_replica {
+                log("no replica starts, so nothing was changed; repair one, or use `rumormill store restore`");
+                return Err(error);
+            }
+            let again = launch(&spec, cluster, &places).await;
+            // The store runs without a replica that still fails. Its front ends get processes of their own.
+            let orphans = if again.is_err() { places.split_off(1) } else { Vec::new() };
+            for front_end in orphans {
+                let (child, ready) = launch(&spec, cluster, std::slice::from_ref(&front_end)).await?;
+                supervisor.note(ready);
+                children.push((vec![front_end], Some(child)));
+            }
+            let again = again.inspect_err(|error| log(&format!("{error}; the store runs without it")));
+            let (child, ready) = again.ok().unzip();
+            supervisor.note(ready.unwrap_or_default());
             children.push((places, child));
         }
         for (places, child) in children {
@@ -160,18 +187,20 @@ struct Monitor {
 }
 
 impl Monitor {
-    async fn supervise(mut self, mut child: Child) {
+    async fn supervise(mut self, mut running: Option<Child>) {
         let who = who(&self.cluster, &self.places);
         let mut pause = PAUSE_MIN;
         loop {
-            tokio::select! {
-                exit = child.wait() => {
-                    let how = exit.map_or_else(|error| error.to_string(), |status| status.to_string());
-                    (self.log)(&format!("{who} ended ({how}); starting it again"));
+            if let Some(mut child) = running {
+                tokio::select! {
+                    exit = child.wait() => {
+                        let how = exit.map_or_else(|error| error.to_string(), |status| status.to_string());
+                        (self.log)(&format!("{who} ended ({how}); starting it again"));
+                    }
+                    _ = self.stopped.wait_for(|stopped| *stopped) => return end(child).await,
                 }
-                _ = self.stopped.wait_for(|stopped| *stopped) => return end(child).await,
             }
-            child = loop {
+            running = loop {
                 tokio::select! {
                     () = tokio::time::sleep(pause) => {}
                     _ = self.stopped.wait_for(|stopped| *stopped) => return,
@@ -185,7 +214,7 @@ impl Monitor {
                 match again {
                     Ok(child) => {
                         pause = PAUSE_MIN;
-                        break child;
+                        break Some(child);
                     }
                     Err(error) => {
                         pause = (pause * 2).min(PAUSE_MAX);
@@ -199,8 +228,7 @@ impl Monitor {
     async fn again(&self) -> Result<Child, SupervisorError> {
         // Whoever founds a store does so once: a process that comes again has run before.
         let spec = LaunchSpec { founding: false, ..(*self.spec).clone() };
-        let mut child = spawn(&spec, &self.cluster, &self.places)?;
-        let ready = are_ready(&self.cluster, &self.places, &mut child).await?;
+        let (child, ready) = launch(&spec, &self.cluster, &self.places).await?;
         let pid = child.id().unwrap_or_default();
         (self.log)(&format!("{} is back as process {pid}", who(&self.cluster, &self.places)));
         note(&self.ready, ready);
@@ -231,8 +259,14 @@ fn who(cluster: &Cluster, places: &[Place]) -> String {
     if others.is_empty() { first } else { format!("{first} with {}", others.join(" and ")) }
 }
 
+/// Starts a process whose replica may recover from the others, and waits until it is ready.
+async fn launch(spec: &LaunchSpec, cluster: &Cluster, places: &[Place]) -> Result<(Child, Vec<Ready>), SupervisorError> {
+    let mut child = spawn(spec, cluster, places, OnDamage::Recover)?;
+    are_ready(cluster, places, &mut child).await.map(|ready| (child, ready))
+}
+
 /// Starts a process for the first of these places and the front ends after it.
-fn spawn(spec: &LaunchSpec, cluster: &Cluster, places: &[Place]) -> Result<Child, SupervisorError> {
+fn spawn(spec: &LaunchSpec, cluster: &Cluster, places: &[Place], on_damage: OnDamage) -> Result<Child, SupervisorError> {
     let mut command = Command::new(&spec.program);
     command.args(["store", if is_replica(cluster, &places[0]) { "replica" } else { "frontend" }, "--cluster"]);
     command.arg(&spec.cluster_file).args(["--parent", &std::process::id().to_string()]);
@@ -241,6 +275,9 @@ fn spawn(spec: &LaunchSpec, cluster: &Cluster, places: &[Place]) -> Result<Child
     }
     if spec.founding && cluster.replicas.contains(&places[0]) {
         command.arg("--found");
+    }
+    if on_damage == OnDamage::Refuse {
+        command.arg("--keep-damaged");
     }
     // A group of its own: Ctrl-C in a terminal is for the supervisor alone, which ends them in good order.
     command.stdin(Stdio::null()).stdout(Stdio::piped()).process_group(0).kill_on_drop(true);

@@ -1,5 +1,7 @@
 //! Persistent state: restarts, log compaction, snapshot installation and corrupt disks.
 
+use rumormill_core::SET_ASIDE;
+
 use super::*;
 
 #[test]
@@ -108,7 +110,7 @@ fn a_crash_between_writes_leaves_a_log_without_a_gap() {
 }
 
 #[test]
-fn a_disk_that_cannot_be_read_is_as_good_as_lost() {
+fn a_disk_that_cannot_be_decoded_is_set_aside() {
     for key in ["id", "vote", "mark", "entry/\0\0\0\0\0\0\0\u{2}", "entry/\0\0\0\0\0\0\0\u{9}", "entry/"] {
         let mut group = Group::led(3);
         group.propose(1, [7]);
@@ -118,6 +120,9 @@ fn a_disk_that_cannot_be_read_is_as_good_as_lost() {
         group.boot(2);
         let raft = group.raft(2);
         assert!(raft.incarnation() != 0 && raft.last_index() == 0 && raft.role() == Role::Learner, "{key:?}");
-        assert_eq!(group.peer(2).host.disk.borrow().len(), 1, "{key:?}: only who it is now");
+        let disk = group.peer(2).host.disk.borrow().clone();
+        let (kept, used): (Vec<_>, Vec<_>) = disk.iter().partition(|((_, key), _)| key.starts_with(SET_ASIDE));
+        assert_eq!(used.len(), 1, "{key:?}: only its new identity");
+        assert!(kept.iter().any(|((_, kept), value)| kept.ends_with(key.as_bytes()) && **value == [0xff; 3]), "{key:?}");
     }
 }

@@ -7,7 +7,7 @@
 use std::collections::{BTreeMap, VecDeque};
 use std::sync::Arc;
 
-use rumormill_core::Context;
+use rumormill_core::{Context, SET_ASIDE};
 use serde::{Deserialize, Serialize};
 
 use super::checkpoint_slice::Slice;
@@ -22,6 +22,9 @@ pub(super) const INCARNATION: &[u8] = b"life";
 pub(super) const LOW_WATERMARK: &[u8] = b"floor";
 /// This key is there when the replica was let go, and has not been taken in since: then it founds nothing.
 pub(super) const DISMISSED: &[u8] = b"dismissed";
+/// This key exists while the state includes updates that the members have agreed are lost.
+pub(super) const TAINTED: &[u8] = b"tainted";
+
 /// The key of the persistent state of the last barrier.
 pub(super) const BARRIER: &[u8] = b"round";
 /// What the keys of batches of records begin with.
@@ -110,6 +113,8 @@ pub(super) struct Image<A: Application> {
     pub(super) trail: Vec<Executed>,
     /// The records, each with its batch.
     pub(super) records: Vec<(Arc<Packed<A>>, u64)>,
+    /// The keys of slices of earlier or unfinished checkpoints.
+    pub(super) stale: Vec<Vec<u8>>,
     disk: Disk,
 }
 
@@ -235,7 +240,29 @@ impl Disk {
 /// Removes everything, what the rest means first.
 pub(super) fn wipe<A: Application>(cx: &mut Context<'_, Store<A>>) {
     cx.forget(META);
+    cx.forget(TAINTED);
     [LOG, STATE].into_iter().for_each(|prefix| wipe_under(cx, prefix));
+}
+
+/// Moves every record out of the way. A crash must lose nothing and leave no part that looks whole, so all are copied
+/// first, and `meta` is the first to be removed.
+pub(super) fn set_aside<A: Application>(cx: &mut Context<'_, Store<A>>) {
+    let mut records = Vec::new();
+    cx.scan(b"", |key, value| records.extend((!key.starts_with(SET_ASIDE)).then(|| (key.to_vec(), value.to_vec()))));
+    let prefix = key(SET_ASIDE, &cx.now.as_nanos().to_be_bytes());
+    records.iter().for_each(|(name, value)| cx.persist(&key(&prefix, name), value));
+    cx.forget(META);
+    records.iter().for_each(|(name, _)| cx.forget(name));
+}
+
+/// The records of a disk that holds this checkpoint and nothing else.
+pub(super) fn of_checkpoint(meta: Meta, slices: &[Slice]) -> Vec<(Vec<u8>, Vec<u8>)> {
+    let mut records: Vec<_> = (0..).zip(slices).map(|(place, slice)| (slice_key(1, place), encode(slice))).collect();
+    let bytes = records.iter().map(|(_, slice)| slice.len() as u64).sum();
+    let slices = Slices { generation: 1, count: slices.len() as u32, bytes };
+    records.push((INCARNATION.to_vec(), encode(&Incarnation::default())));
+    records.push((META.to_vec(), encode(&Meta { slices, ..meta })));
+    records
 }
 
 /// Deletes the consensus group's state, so that the replica returns as a new member.
@@ -254,7 +281,7 @@ fn wipe_under<A: Application>(cx: &mut Context<'_, Store<A>>, prefix: &[u8]) {
 ///
 /// # Errors
 /// When it holds something else than what this module writes.
-pub(super) fn read<A: Application>(cx: &mut Context<'_, Store<A>>) -> Result<Option<Image<A>>, &'static str> {
+pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<Image<A>>, &'static str> {
     let Some(meta) = cx.stored(META) else { return Ok(None) };
     let meta: Meta = postcard::from_bytes(&meta).map_err(|_| "its description of the state is malformed")?;
     let life = cx.stored(INCARNATION).ok_or("it does not say which life it belongs to")?;
@@ -263,10 +290,13 @@ pub(super) fn read<A: Application>(cx: &mut Context<'_, Store<A>>) -> Result<Opt
         Some(bytes) => bytes.map(u64::from_be_bytes).map_err(|_| "its floor is no number")?,
         None => 0,
     };
+    if !cx.stored(BARRIER).is_none_or(|barrier| consensus::is_barrier(&barrier)) {
+        return Err("its last barrier is malformed");
+    }
     let (members, decree) = (meta.cursor.replicas.version, meta.cursor.index);
     let disk = Disk { state: meta.slices, members, decree, ..Disk::default() };
     let (parts, rows, trail, records) = (BTreeMap::new(), BTreeMap::new(), Vec::new(), Vec::new());
-    let mut image = Image { meta, life, floor, parts, rows, trail, records, disk };
+    let mut image = Image { meta, life, floor, parts, rows, trail, records, stale: Vec::new(), disk };
     image.read_state(cx)?;
     image.read_log(cx)?;
     Ok(Some(image))
@@ -278,7 +308,7 @@ impl<A: Application> Image<A> {
         std::mem::take(&mut self.disk)
     }
 
-    fn read_state(&mut self, cx: &mut Context<'_, Store<A>>) -> Result<(), &'static str> {
+    fn read_state(&mut self, cx: &Context<'_, Store<A>>) -> Result<(), &'static str> {
         let Slices { generation, count, .. } = self.meta.slices;
         let (mut slices, mut others) = (Vec::new(), Vec::new());
         cx.scan(STATE, |name, bytes| {
@@ -292,8 +322,7 @@ impl<A: Application> Image<A> {
         if !names.eq((0..count).map(|place| slice_key(generation, place))) {
             return Err("its state is not whole");
         }
-        // Of a state before, or of one that was never finished.
-        others.into_iter().for_each(|name| cx.write(name, None));
+        self.stale = others;
         for (_, bytes) in slices {
             let slice: Slice = postcard::from_bytes(&bytes).map_err(|_| "a slice of its state is malformed")?;
             slice.lay_over(&mut self.parts, &mut self.rows, &mut self.trail);

@@ -129,6 +129,11 @@ impl<A: Application> Replica<A> {
     pub(super) fn retire_incarnation(&mut self, cx: &mut Context<'_, Store<A>>, slot: Slot, last: u64) {
         let nth = self.members.ended.count().saturating_add(1);
         self.members.ended.learn(RetiredIncarnation { slot, last, nth });
+        // Only a copy from before an earlier rollback can hold more than all members did.
+        if self.log.held().get(slot) > last && !std::mem::replace(&mut self.is_tainted, true) {
+            cx.warn("the disk holds updates that the store has since lost; this replica takes another one's state");
+            cx.persist(super::disk::TAINTED, &[]);
+        }
         self.wake(slot, u64::MAX);
         self.advance_retired();
         self.execute_ready(cx);

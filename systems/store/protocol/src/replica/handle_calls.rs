@@ -156,7 +156,7 @@ impl<A: Application> Replica<A> {
     /// The reason why this replica accepts no calls at present, if there is one.
     fn unavailability(&self, cx: &mut Context<'_, Store<A>>) -> Option<Refusal> {
         match self.service {
-            _ if self.is_fenced() || self.has_lost_touch(cx) => Some(Refusal::Fenced),
+            _ if self.is_fenced() || self.is_tainted || self.has_lost_touch(cx) => Some(Refusal::Fenced),
             Service::Offline => Some(Refusal::Offline),
             Service::Overloaded => Some(Refusal::Overloaded),
             Service::Online => {

@@ -7,6 +7,7 @@
 //! to date installs another's snapshot ([`snapshot_send`], [`snapshot_install`]). Decisions that no replica can make
 //! alone go through the [`consensus`] group.
 
+mod backup;
 mod call_table;
 mod checkpoint;
 mod checkpoint_slice;
@@ -27,6 +28,7 @@ mod snapshot_send;
 mod status;
 mod timestamp_table;
 
+pub use backup::restored_disk;
 pub use consensus::SnapshotMetadata;
 pub(super) use consensus::StopReport;
 use rumormill_core::{Context, PeerId, Seat};
@@ -44,7 +46,7 @@ use rumormill_raft_protocol as raft;
 #[serde(bound = "")]
 pub struct Replica<A: Application> {
     seat: Seat,
-    /// The line of the updates that it takes: its life.
+    /// The update stream of this incarnation. Every start begins a new one.
     line: Slot,
     members: timestamp_table::Members,
     log: log::Log<A>,
@@ -76,6 +78,10 @@ pub struct Replica<A: Application> {
     /// The state that is being written, if one is.
     saving: Option<checkpoint::Checkpoint>,
     service: Service,
+    /// Whether the disk cannot be decoded. It is left untouched until another replica shows that it has a state.
+    is_unreadable: bool,
+    /// Whether the state includes updates that the members have agreed are lost, so that it must be replaced.
+    is_tainted: bool,
     recovery: Option<snapshot_install::Recovery<A>>,
     giving: Option<Box<snapshot_send::OutgoingSnapshot<A>>>,
     council: consensus::ConsensusGroup<A>,
@@ -130,6 +136,8 @@ impl<A: Application> Replica<A> {
             disk: disk::Disk::default(),
             saving: None,
             service: Service::default(),
+            is_unreadable: false,
+            is_tainted: false,
             recovery: None,
             giving: None,
             council: consensus::ConsensusGroup::default(),
@@ -201,11 +209,18 @@ impl<A: Application> Replica<A> {
 
     pub(super) fn on_start(&mut self, cx: &mut Context<'_, Store<A>>) {
         self.boot(cx);
-        self.schedule_gossip(cx);
-        self.greet(cx);
+        if !self.is_unreadable {
+            self.schedule_gossip(cx);
+            self.greet(cx);
+        }
         self.finish(cx);
         // It has no end of its own: its target says when all is done.
         cx.done();
+    }
+
+    /// Before a graceful shutdown: writes the updates that are only in memory.
+    pub(super) fn on_shutdown(&mut self, cx: &mut Context<'_, Store<A>>) {
+        self.disk.write(cx);
     }
 
     pub(super) fn on_calls(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, calls: Calls<A>) {
@@ -214,7 +229,11 @@ impl<A: Application> Replica<A> {
     }
 
     pub(super) fn on_gossip(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, gossip: Gossip<A>) {
-        self.hear_gossip(cx, from, gossip);
+        if !self.is_unreadable {
+            self.hear_gossip(cx, from, gossip);
+        } else if !gossip.held.is_empty() {
+            self.replace_unreadable_disk(cx);
+        }
         self.finish(cx);
     }
 
@@ -313,6 +332,7 @@ impl<A: Application> Replica<A> {
         self.expire(cx, self.floors.own());
         self.gossip_round(cx);
         self.expire_snapshot(cx.now);
+        self.replace_tainted_state(cx);
         self.checkpoint(cx);
         self.measure_round(cx);
     }

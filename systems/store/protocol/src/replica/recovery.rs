@@ -1,11 +1,14 @@
 //! Persistence and crash recovery: writes accepted updates to disk and restores the replica from it at boot.
+//!
+//! A disk may be older than it looks: restored from a copy, or with a truncated journal. Every start therefore begins a new
+//! incarnation, so that no update number is used twice, and the updates that the disk lacks return by gossip or a snapshot.
 
 use rumormill_core::Context;
 use std::time::Duration;
 
 use super::consensus::BootMode;
 use super::disk::{self, Image, Incarnation, Meta};
-use super::log::Log;
+use super::log::{Log, Misfit};
 use super::low_watermark::LowWatermarks;
 use super::timestamp_table::Members;
 use super::{Replica, Timer};
@@ -27,12 +30,21 @@ impl<A: Application> Replica<A> {
         }
         self.line = Slot { replica: cx.me, incarnation: 0 };
         self.trail = ExecutionHistory::of(cx.config.load.is_some(), Vec::new());
-        match disk::read::<A>(cx).and_then(|image| image.map(|image| self.restore(cx, image)).transpose()) {
+        let consensus = self.consensus_is_readable(cx);
+        let image = if consensus == Some(false) { Err("its Raft log is malformed") } else { disk::read::<A>(cx) };
+        let members = image.as_ref().ok().and_then(Option::as_ref).map(|image| image.meta.cursor.replicas.members.len());
+        match image.and_then(|image| image.map(|image| self.restore(cx, image)).transpose()) {
             Ok(Some(())) => {
-                // What was not written in time is lost, and its numbers may be in use.
-                if cx.config.ack == Ack::Memory {
+                if cx.config.ack == Ack::Memory || cx.config.flaw != Some(InjectedBug::ReusedIncarnation) {
                     self.begin_incarnation(cx);
                     self.write_incarnation(cx);
+                }
+                if cx.is_rolled_back() && self.members.replicas.members.len() > 1 {
+                    cx.warn("the disk is a copy or has lost commits; this replica catches up from the others");
+                }
+                // A store that was restored from a backup has a state before it has a consensus group.
+                if is_founder && consensus.is_none() {
+                    birth = BootMode::Founding(founders);
                 }
             }
             // A store of one replica has nobody to ask. Flaw: it goes on as though it had never been there.
@@ -51,16 +63,53 @@ impl<A: Application> Replica<A> {
                 self.start_over(cx);
                 birth = BootMode::Anew;
             }
+            Err(why) if members.unwrap_or(founders.len()) == 1 => {
+                return cx.halt(format_args!(
+                    "the disk cannot be decoded ({why}) and may be the only copy; it is unchanged: restore a backup"
+                ));
+            }
             Err(why) => {
-                cx.note(format_args!("the disk cannot be read: {why}"));
-                self.start_over(cx);
-                birth = BootMode::Anew;
+                cx.warn(format_args!(
+                    "the disk cannot be decoded ({why}); it stays unchanged, and this replica takes no calls, until \
+                     another replica offers a state"
+                ));
+                *self = Self { is_unreadable: true, ..Self::new(cx.config, self.seat) };
+                return self.recover(cx);
             }
         }
+        self.run(cx, birth);
+    }
+
+    /// Starts the timers and the consensus group of a replica whose disk is in order.
+    fn run(&mut self, cx: &mut Context<'_, Store<A>>, birth: BootMode) {
         if cx.config.ack == Ack::Memory {
             cx.set_timer(FLUSH_EVERY, crate::Timer::Replica(Timer::Flush));
         }
         self.boot_consensus(cx, birth);
+    }
+
+    /// Another replica has a state: sets the undecodable records aside, and continues as after a lost disk.
+    pub(super) fn replace_unreadable_disk(&mut self, cx: &mut Context<'_, Store<A>>) {
+        cx.warn("the undecodable records are set aside, and this replica recovers from the others");
+        let founders = numbers(cx, self.seat, cx.config.replicas);
+        if founders.contains(&cx.me) {
+            self.members = Members::founders(cx.me, founders);
+        }
+        disk::set_aside(cx);
+        self.start_over(cx);
+        self.run(cx, BootMode::Anew);
+        self.schedule_gossip(cx);
+        self.greet(cx);
+    }
+
+    /// Asks for a snapshot while the state is tainted.
+    pub(super) fn replace_tainted_state(&mut self, cx: &mut Context<'_, Store<A>>) {
+        if self.is_tainted
+            && !self.is_receiving()
+            && let Some(&from) = cx.rng.choose(&self.members.others())
+        {
+            self.fall_behind(cx, from);
+        }
     }
 
     /// The disk is lost. Nothing is written before there is a state: a reboot begins here again.
@@ -81,6 +130,7 @@ impl<A: Application> Replica<A> {
     /// Takes what the disk holds.
     fn restore(&mut self, cx: &mut Context<'_, Store<A>>, mut image: Image<A>) -> Result<(), &'static str> {
         self.disk = image.disk();
+        let stale = std::mem::take(&mut image.stale);
         let Image { meta, life, floor, parts, rows, trail, records, .. } = image;
         self.trail = ExecutionHistory::of(cx.config.load.is_some(), trail);
         for (key, part) in parts {
@@ -90,6 +140,7 @@ impl<A: Application> Replica<A> {
             self.calls.restore(id, &row)?;
         }
         self.line.incarnation = life.incarnation;
+        self.is_tainted = cx.stored(disk::TAINTED).is_some();
         if life.fenced {
             self.stay_fenced();
         }
@@ -101,10 +152,13 @@ impl<A: Application> Replica<A> {
         self.log = Log::after(meta.collected);
         (self.value_timestamp, self.adopted) = (meta.value.clone(), meta.value);
         for (record, batch) in records {
-            if self.enter(cx, record, batch).is_ok() {
-                self.disk.kept(batch);
+            match self.enter(cx, record, batch) {
+                Ok(_) => self.disk.kept(batch),
+                Err(Misfit::Gap) => return Err("records are missing from its log"),
+                Err(Misfit::Known | Misfit::Lines) => {}
             }
         }
+        stale.into_iter().for_each(|key| cx.write(key, None));
         self.answer_ready(cx);
         Ok(())
     }

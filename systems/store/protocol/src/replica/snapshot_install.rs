@@ -205,6 +205,7 @@ impl<A: Application> Replica<A> {
         let IncomingSnapshot { head, value, calls, records, .. } = *taking;
         let old = std::mem::replace(&mut self.log, Log::after(head.executed));
         (self.value, self.calls) = (value, calls);
+        self.is_tainted = false;
         self.stop_checkpoint();
         self.trail.replace(head.trail);
         (self.value_timestamp, self.adopted) = (head.value.clone(), head.value);
@@ -220,8 +221,10 @@ impl<A: Application> Replica<A> {
         }
         self.parked.forget_owed();
         for record in records.into_iter().chain(old.entries().map(|entry| Arc::clone(&entry.record))) {
-            // What is known is there already; before a gap nothing can be done: others have it, or nobody.
-            let _ = self.take(cx, record);
+            // A known record is skipped. So is one after a gap, which either gossip fills or nothing does.
+            if self.members.ended.get(record.slot).is_none_or(|ended| record.number <= ended.last) {
+                let _ = self.take(cx, record);
+            }
         }
         self.advance_retired();
         if self.log.held().get(self.line) < old.held().get(self.line) {

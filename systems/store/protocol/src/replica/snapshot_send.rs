@@ -51,7 +51,7 @@ impl<A: Application> Replica<A> {
             .members
             .row(to)
             .map_or(may_come, |row| row.hear(line.incarnation, cx.now, unresponsive_after(cx.config.gossip_every) * 2));
-        if line.replica != to || !is_heard || self.has_no_state() {
+        if line.replica != to || !is_heard || self.has_no_state() || self.is_tainted {
             return;
         }
         if *place == Place::Head {

@@ -5,9 +5,10 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::PeerId;
+use rumormill_net::NodeHandle;
 use rumormill_store_protocol::apps::Bundle;
 use rumormill_store_protocol::apps::bundle::{Query as BundleQuery, Update as BundleUpdate};
-use rumormill_store_protocol::{AdminCommand, Op, Refusal, Slot, Status};
+use rumormill_store_protocol::{AdminCommand, Op, Refusal, Slot, Status, Store};
 use serde::Serialize;
 use tokio::sync::{mpsc, oneshot};
 use tokio::task::spawn_local;
@@ -54,6 +55,8 @@ pub(super) struct ClockEntry {
 #[derive(Clone)]
 pub(super) struct RequestChannel {
     jobs: mpsc::Sender<Job>,
+    /// The front end's node.
+    pub node: NodeHandle<Store<Bundle>>,
     /// All replicas and spares: their numbers, in order, and who they are.
     pub replicas: Arc<[(u32, PeerId)]>,
     /// How long a change of the members may take.
@@ -64,6 +67,7 @@ impl RequestChannel {
     /// `replicas` are the numbers of all replicas and spares; `timeout` is that of a membership change.
     pub fn open(pending: Rc<PendingCalls<Bundle>>, replicas: &[u32], timeout: Duration) -> Self {
         let replicas = replicas.iter().filter_map(|&number| Some((number, pending.peer_of(number)?))).collect();
+        let node = pending.node().clone();
         let (jobs, mut taken) = mpsc::channel::<Job>(MAX_QUEUED);
         spawn_local(async move {
             while let Some(job) = taken.recv().await {
@@ -84,7 +88,7 @@ impl RequestChannel {
                 }
             }
         });
-        Self { jobs, replicas, timeout }
+        Self { jobs, node, replicas, timeout }
     }
 
     /// Who the replica or spare of this number is.

@@ -1,6 +1,7 @@
 //! The store's JSON API over HTTP: keys, movie ratings and replica status. `GET /openapi.json` describes it.
 
 mod channel;
+mod contents;
 mod failure;
 mod kv;
 mod members;
@@ -21,6 +22,7 @@ use utoipa_axum::routes;
 use crate::cluster::Cluster;
 use crate::pending::PendingCalls;
 use channel::RequestChannel;
+pub(crate) use contents::INCLUDED;
 use rumormill_service::{connections, http, openapi};
 
 /// Serves clients for as long as the front end lives.
@@ -57,6 +59,8 @@ fn routes() -> OpenApiRouter<RequestChannel> {
         .merge(calls)
         .routes(routes!(index))
         .routes(routes!(replicas::all))
+        .routes(routes!(contents::compare))
+        .routes(routes!(contents::backup))
         .routes(routes!(members::change))
         .routes(routes!(replicas::switch))
         .routes(routes!(replicas::gossip))

@@ -26,7 +26,7 @@ use crate::random;
 use client::Client;
 pub use fuzz::fuzz;
 use reply::{Reply, Version};
-use rumormill_service::tcp;
+use rumormill_service::{descriptors, tcp};
 use server::Server;
 
 /// Clients that are connected at once, at most; more are told so, and not served.
@@ -36,14 +36,19 @@ const MAX_CLIENTS: u64 = 10_000;
 pub(crate) async fn listen(listener: TcpListener, pending: Rc<PendingCalls<Bundle>>) -> io::Result<()> {
     let waiting = Rc::clone(&pending);
     let server = Rc::new(Server::new(listener.local_addr()?, move || waiting.waiting()));
+    let mut has_warned = false;
     loop {
         let stream = tcp::accept(&listener).await;
-        if server.clients() >= MAX_CLIENTS {
+        let Some(descriptor) = descriptors::OTHER.try_acquire().ok().filter(|_| server.clients() < MAX_CLIENTS) else {
+            if !std::mem::replace(&mut has_warned, true) {
+                let clients = server.clients();
+                tracing::warn!("refusing Redis clients beyond {clients}; for up to {MAX_CLIENTS}, raise `ulimit -n`");
+            }
             let mut refusal = bytes::BytesMut::new();
             Reply::Error("ERR max number of clients reached".into()).write(Version::Resp2, &mut refusal);
             let _ = stream.try_write(&refusal);
             continue;
-        }
+        };
         let session = match random::session() {
             Ok(session) => session,
             Err(error) => {
@@ -57,6 +62,7 @@ pub(crate) async fn listen(listener: TcpListener, pending: Rc<PendingCalls<Bundl
                 tracing::debug!(%error, "a client is gone");
             }
             pending.close(session);
+            drop(descriptor);
         });
     }
 }

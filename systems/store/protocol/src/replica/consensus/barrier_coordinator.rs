@@ -88,6 +88,9 @@ struct ActiveBarrier<A: Application> {
     missing: BTreeSet<PeerId>,
     /// What the others hold, as they said.
     standings: BTreeMap<PeerId, StopReport>,
+    /// The update streams that the primary knew of at the beginning. Any other may belong to a member that has restarted
+    /// since it stopped and, after a rollback, does not know that it has.
+    known: BTreeSet<Slot>,
     /// Has the council been asked?
     is_proposed: bool,
 }
@@ -275,9 +278,9 @@ impl<A: Application> Replica<A> {
         for &peer in &missing {
             cx.send(peer, Message::Stop(round));
         }
-        let (standings, began_at) = (BTreeMap::new(), cx.now);
+        let (standings, began_at, known) = (BTreeMap::new(), cx.now, self.lines());
         if let Some(chair) = self.council.chair.as_deref_mut() {
-            chair.present = Some(ActiveBarrier { round, began_at, agenda, missing, standings, is_proposed: false });
+            chair.present = Some(ActiveBarrier { round, began_at, agenda, missing, standings, known, is_proposed: false });
         }
         self.stop(cx, round);
         true
@@ -303,7 +306,8 @@ impl<A: Application> Replica<A> {
         let goes = |slot: Slot| going.is_some_and(|going| going.peer == slot.replica);
         let is_living = |slot: Slot| (slot == self.line || lives.contains(&slot)) && !goes(slot);
         let is_known = |slot: Slot| self.members.ended.get(slot).is_some();
-        let ended = lines.into_iter().filter(|&slot| !is_known(slot) && !is_living(slot)).collect();
+        let may_end = |slot: Slot| sitting.known.contains(&slot) || goes(slot);
+        let ended = lines.into_iter().filter(|&slot| may_end(slot) && !is_known(slot) && !is_living(slot)).collect();
         let minutes = BarrierResult {
             round: sitting.round,
             held,

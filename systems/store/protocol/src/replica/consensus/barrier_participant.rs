@@ -54,6 +54,11 @@ struct PersistedBarrier {
     fenced: u64,
 }
 
+/// Whether these bytes are a [`PersistedBarrier`].
+pub(in crate::replica) fn is_barrier(bytes: &[u8]) -> bool {
+    postcard::from_bytes::<PersistedBarrier>(bytes).is_ok()
+}
+
 /// Calls that came while the member had stopped.
 #[derive(Clone, Debug, Serialize)]
 #[serde(bound = "")]

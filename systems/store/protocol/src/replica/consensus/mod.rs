@@ -25,6 +25,7 @@ use rumormill_raft_protocol::{self as raft, Member, Raft};
 
 pub(super) use apply::AppliedState;
 pub(crate) use barrier_coordinator::StopReport;
+pub(super) use barrier_participant::is_barrier;
 
 /// What the keys of the council's log begin with on the disk.
 pub(super) const PREFIX: &str = "council/";
@@ -131,7 +132,11 @@ impl<A: Application> Replica<A> {
         if birth != BootMode::Anew {
             self.boot_stopped(cx);
         }
-        self.drive_raft(cx, |raft, cx| raft.on_start(cx));
+        self.drive_raft(cx, |raft, cx| {
+            // After a lost disk, the keys that are being removed must not be read.
+            if birth == BootMode::Anew { raft.start_empty(cx) } else { raft.on_start(cx) }
+            raft.guard_against_rollback(cx);
+        });
         let request = match birth {
             BootMode::Again => {
                 // Of what is not compacted, the council tells again.
@@ -139,10 +144,16 @@ impl<A: Application> Replica<A> {
                 return;
             }
             BootMode::Founding(members) => raft::Request::Found { members },
-            // What is left of the council's log on the disk is only forgotten when this activation is over.
-            BootMode::Anew => raft::Request::StartOver,
+            BootMode::Anew => return,
         };
         self.drive_raft(cx, |raft, cx| raft.on_request(cx, request));
+    }
+
+    /// Whether the disk holds a Raft state that can be decoded, or `None` if it holds none.
+    pub(super) fn consensus_is_readable(&self, cx: &mut Context<'_, Store<A>>) -> Option<bool> {
+        let mut is_readable = None;
+        cx.embed::<Raft<LogCommand<A>>>(|cx| is_readable = Raft::is_readable(cx));
+        is_readable
     }
 
     /// Handles a Raft message.
@@ -152,6 +163,9 @@ impl<A: Application> Replica<A> {
         from: PeerId,
         message: raft::Message<LogCommand<A>>,
     ) {
+        if self.is_unreadable {
+            return;
+        }
         if self.council.cursor.replicas.members.contains(&from) {
             self.council.heard.insert(from, cx.now);
         }

@@ -55,12 +55,26 @@ Examples:
   rumormill store evict 2
   rumormill store evict 2 --server http://127.0.0.1:40123")]
     Evict(ChangeArgs),
-    /// How far each replica and spare of a running store is
+    /// Show how far each replica and spare of a running store is, and compare their contents
     #[command(after_help = "\
+Exits with 1 if two replicas have executed the same updates but hold different data.
 Examples:
   rumormill store status
   rumormill store status --server http://127.0.0.1:40123 --json")]
     Status(StatusArgs),
+    /// Write a consistent backup of a running store to a file
+    #[command(after_help = "\
+It holds every write that a reachable replica acknowledged before the command began.
+Examples:
+  rumormill store backup shop.backup
+  rumormill store backup shop.backup --server http://127.0.0.1:40123")]
+    Backup(BackupArgs),
+    /// Create a new store from a backup
+    #[command(after_help = "\
+Session tokens of the old store are not valid in the new one.
+Examples:
+  rumormill store restore shop.backup --dir shop2       and then: rumormill store up --dir shop2")]
+    Restore(RestoreArgs),
     /// Be one front end of a store, by its cluster file
     #[command(after_help = "\
 Examples:
@@ -150,6 +164,9 @@ pub(crate) struct OneArgs {
     /// The store has never run before: an empty disk is how it begins, not a lost one
     #[arg(long)]
     pub(crate) found: bool,
+    /// If the database is damaged, exit instead of setting it aside and recovering from the other replicas
+    #[arg(long)]
+    pub(crate) keep_damaged: bool,
     /// End with this process
     #[arg(long, value_name = "PID", hide = true)]
     pub(crate) parent: Option<u32>,
@@ -172,6 +189,34 @@ pub(crate) struct ChangeArgs {
 pub(crate) struct StatusArgs {
     #[command(flatten)]
     pub(crate) server: ServerArgs,
+    #[command(flatten)]
+    pub(crate) json: JsonArgs,
+}
+
+/// `rumormill store backup`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct BackupArgs {
+    /// The file to write; an existing one is replaced once the new one is complete
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    #[command(flatten)]
+    pub(crate) server: ServerArgs,
+    #[command(flatten)]
+    pub(crate) json: JsonArgs,
+}
+
+/// `rumormill store restore`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct RestoreArgs {
+    /// The backup
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    /// The new store's folder, which must be empty or not exist
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: PathBuf,
+    /// Number of replicas [default: as many as the old store began with]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=64))]
+    pub(crate) replicas: Option<u32>,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
 }

@@ -121,30 +121,42 @@ fn create(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Clu
         can_listen(wanted, option)?;
         ports.keep(wanted);
     }
+    let counts = [count, args.front_ends.unwrap_or(FRONT_ENDS), args.spares.unwrap_or(0)];
+    lay_out(folder, counts, [args.http, args.redis], settings, ports)
+}
+
+/// Creates the folders and keys of so many replicas, front ends and spares. The first front end gets these addresses for
+/// HTTP and Redis.
+pub(super) fn lay_out(
+    folder: &Path,
+    [count, front_end_count, spare_count]: [u32; 3],
+    first_addresses: [SocketAddr; 2],
+    settings: Settings,
+    ports: &mut Ports,
+) -> anyhow::Result<Cluster> {
     let place = |number: u32, name: String, ports: &mut Ports| -> anyhow::Result<Place> {
         let own = folder.join(&name);
-        std::fs::create_dir_all(&own).with_context(|| format!("cannot make {}", own.display()))?;
         let key = Identity::load_or_create(&own)?.key();
         Ok(Place { number, key, address: ports.choose(any())?, folder: name.into(), http: None, redis: None })
     };
     let replicas = (1..=count).map(|number| place(number, format!("replica-{number}"), ports));
     let replicas = replicas.collect::<anyhow::Result<Vec<Place>>>()?;
     let mut front_ends = Vec::new();
-    for nth in 1..=args.front_ends.unwrap_or(FRONT_ENDS) {
+    for nth in 1..=front_end_count {
         let mut front_end = place(count + nth, format!("front-end-{nth}"), ports)?;
-        let [http, redis] = if nth == 1 { [args.http, args.redis] } else { [any(); 2] };
+        let [http, redis] = if nth == 1 { first_addresses } else { [any(); 2] };
         front_end.http = Some(ports.choose(http)?);
         front_end.redis = Some(ports.choose(redis)?);
         front_ends.push(front_end);
     }
     let others = count + front_ends.len() as u32;
-    let spares = (1..=args.spares.unwrap_or(0)).map(|nth| others + nth);
+    let spares = (1..=spare_count).map(|nth| others + nth);
     let spares =
         spares.map(|number| place(number, format!("replica-{number}"), ports)).collect::<anyhow::Result<_>>()?;
     Ok(Cluster { replicas, front_ends, spares, settings, founded: false, disk_format: DISK_FORMAT })
 }
 
-fn any() -> SocketAddr {
+pub(super) fn any() -> SocketAddr {
     (Ipv4Addr::LOCALHOST, 0).into()
 }
 

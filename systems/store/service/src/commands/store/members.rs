@@ -82,16 +82,35 @@ pub(super) fn change(verb: Verb, args: &ChangeArgs) -> CommandResult {
 /// Shows how far each replica and spare is.
 pub(super) fn status(args: &StatusArgs) -> CommandResult {
     let server = Server::find(&args.server)?;
-    let told = server.get("/v1/replicas")?;
-    let Some(rows) = told["replicas"].as_array() else {
+    let mut told = server.get("/v1/replicas")?;
+    let Some(rows) = told["replicas"].as_array().cloned() else {
         return Err(Failure::Run(anyhow!("{} is no front end of a store", server.url())));
     };
+    // A front end of an older version has no such route.
+    told["contents"] = server.get("/v1/contents").unwrap_or_default();
     if args.json.json {
         output::json(&told);
     } else {
-        output::print(&table(rows));
+        output::print(&table(&rows));
+        output::line(&comparison(&told["contents"]));
     }
-    Ok(Exit::Success)
+    Ok(if told["contents"]["verdict"] == "diverged" { Exit::Failed } else { Exit::Success })
+}
+
+/// The result of comparing the replicas' contents.
+fn comparison(contents: &Value) -> String {
+    let digests = contents["digests"].as_array().map_or(&[][..], Vec::as_slice);
+    let list = |each: fn(&Value) -> String| digests.iter().map(each).collect::<Vec<_>>().join(", ");
+    match contents["verdict"].as_str() {
+        Some("equal") => format!("contents: equal at replicas {}", list(|it| number(&it["replica"]))),
+        Some("diverged") => format!(
+            "contents: DIVERGED: replicas with the same updates hold different data ({})\n\
+             Take a backup; then stop the replica that differs, move its folder `disk` away, and start it again.",
+            list(|it| format!("{}: {}", number(&it["replica"]), it["digest"].as_str().unwrap_or("?"))),
+        ),
+        _ if digests.len() < 2 => "contents: not compared, because fewer than two replicas sent a digest".into(),
+        _ => "contents: not compared, because updates are still in flight; try again when writes pause".into(),
+    }
 }
 
 /// For fuzzing: shows bytes as an answer of a front end.

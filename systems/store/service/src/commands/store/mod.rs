@@ -1,6 +1,7 @@
 //! `rumormill store`: runs and administers the replicated store as real servers.
 
 mod args;
+mod backup;
 mod convergence;
 mod create;
 mod members;
@@ -22,6 +23,8 @@ pub(super) fn store(command: &StoreCommand) -> CommandResult {
         StoreCommand::Remove(args) => members::change(Verb::Remove, args),
         StoreCommand::Evict(args) => members::change(Verb::Evict, args),
         StoreCommand::Status(args) => members::status(args),
+        StoreCommand::Backup(args) => backup::backup(args),
+        StoreCommand::Restore(args) => backup::restore(args),
         StoreCommand::Replica(args) => one::replica(args),
         StoreCommand::Frontend(args) => one::front_end(args),
     }

@@ -2,6 +2,7 @@
 
 use std::path::{Path, PathBuf};
 
+use crate::replica::OnDamage;
 use crate::{Cluster, ClusterError, Process, ServeError};
 use tokio::runtime::LocalOptions;
 use tokio::signal::unix::{SignalKind, signal};
@@ -28,7 +29,7 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32])) -> CommandResult {
     // One thread: the two that a core could run would only hand each other the same work. And no `LocalSet`, whose
     // tasks wake each other by way of the system.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
-    let done = runtime.map_err(Failure::run)?.block_on(live(&cluster, &folder, who, args.found));
+    let done = runtime.map_err(Failure::run)?.block_on(live(&cluster, &folder, who, args));
     match done {
         Ok(()) => Ok(Exit::Success),
         Err(error @ ServeError::Cluster(ClusterError::NoSuch { .. })) => Err(Failure::input(error)),
@@ -38,8 +39,9 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32])) -> CommandResult {
 
 /// Starts them, says on a line for each that it is ready, for the process that started this one or for a person, and
 /// waits until asked to end.
-async fn live(cluster: &Cluster, folder: &Path, who: (Option<u32>, &[u32]), found: bool) -> Result<(), ServeError> {
-    let process = Process::start(cluster, folder, who, found).await?;
+async fn live(cluster: &Cluster, folder: &Path, who: (Option<u32>, &[u32]), args: &OneArgs) -> Result<(), ServeError> {
+    let on_damage = if args.keep_damaged { OnDamage::Refuse } else { OnDamage::Recover };
+    let process = Process::start_with(cluster, folder, who, (args.found, on_damage)).await?;
     process.ready().iter().for_each(output::json_line);
     tokio::select! {
         ended = process.ended() => ended,

@@ -49,6 +49,15 @@ impl Server {
         self.understood(self.agent.get(format!("{}{path}", self.url)).call())
     }
 
+    /// Requests a file of any length, and returns the response unless it is an error.
+    pub(super) fn download(&self, path: &str) -> Result<ureq::http::Response<ureq::Body>, Failure> {
+        let request = self.agent.get(format!("{}{path}", self.url)).config().timeout_global(None);
+        match request.timeout_recv_response(Some(TIMEOUT)).build().call() {
+            Ok(response) if response.status().is_success() => Ok(response),
+            failed => self.understood(failed).and(Err(Failure::Run(anyhow!("{} sent no file", self.url)))),
+        }
+    }
+
     /// Asks for a change.
     pub(super) fn put(&self, path: &str, body: &Value) -> Result<Value, Failure> {
         let request = self.agent.put(format!("{}{path}", self.url)).header("Content-Type", "application/json");

@@ -43,7 +43,7 @@ pub(super) fn up(args: &UpArgs) -> CommandResult {
     let fleeting = Folder::of(args.dir.as_deref(), "store").map_err(Failure::run)?;
     let folder = fleeting.path().to_path_buf();
     let filling = filling(args)?;
-    std::fs::create_dir_all(&folder).map_err(|error| {
+    rumormill_fs::create_directories(&folder).map_err(|error| {
         Failure::input(anyhow::Error::new(error).context(format!("cannot make the folder {}", folder.display())))
     })?;
     let mut ports = Ports::new();

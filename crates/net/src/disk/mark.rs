@@ -1,0 +1,64 @@
+//! The commit mark: evidence, kept outside the database, of how far the database once was.
+//!
+//! The storage engine treats a damaged journal record as the end of the journal, and cannot know that it was restored
+//! from a copy. `disk.mark` therefore holds the number of commits, written after each commit is durable and never synced:
+//! it can lag, but never lead. It also holds the inode and change time of the empty file `disk.origin`, which no copy of
+//! the folder preserves.
+
+use std::fs::{self, File};
+use std::io;
+use std::os::unix::fs::{FileExt as _, MetadataExt as _};
+use std::path::Path;
+
+pub(super) const MARK: &str = "disk.mark";
+const ORIGIN: &str = "disk.origin";
+
+/// The open mark file.
+pub(super) struct Mark(File);
+
+/// What a folder's mark says.
+#[derive(Default)]
+pub(super) struct Evidence {
+    /// At least so many commits were durable.
+    pub commits: u64,
+    /// Whether the folder is a copy of the one in which the mark was written.
+    pub is_copy: bool,
+}
+
+impl Mark {
+    /// Reads the mark in `folder`. A missing one says nothing.
+    pub fn read(folder: &Path) -> io::Result<Evidence> {
+        let bytes = match fs::read(folder.join(MARK)) {
+            Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Evidence::default()),
+            read => read?,
+        };
+        Ok(match bytes.as_chunks::<8>().0 {
+            // The count is there twice, so that a damaged mark is not taken for a damaged database.
+            [count, again, stamp @ ..] if count == again => {
+                let is_copy = !origin(folder).is_ok_and(|origin| origin == stamp);
+                Evidence { commits: u64::from_be_bytes(*count), is_copy }
+            }
+            _ => Evidence { commits: 0, is_copy: true },
+        })
+    }
+
+    /// Writes a new mark in `folder`.
+    pub fn create(folder: &Path, commits: u64) -> io::Result<Self> {
+        if !folder.join(ORIGIN).exists() {
+            File::create(folder.join(ORIGIN))?.sync_all()?;
+        }
+        let path = folder.join(MARK);
+        rumormill_fs::replace(&path, [&[commits.to_be_bytes(); 2][..], &origin(folder)?].concat().as_flattened())?;
+        File::options().write(true).open(path).map(Self)
+    }
+
+    /// Records that so many commits are durable.
+    pub fn record(&self, commits: u64) -> io::Result<()> {
+        self.0.write_all_at([commits.to_be_bytes(); 2].as_flattened(), 0)
+    }
+}
+
+fn origin(folder: &Path) -> io::Result<[[u8; 8]; 3]> {
+    let origin = fs::metadata(folder.join(ORIGIN))?;
+    Ok([origin.ino().to_be_bytes(), origin.ctime().to_be_bytes(), origin.ctime_nsec().to_be_bytes()])
+}

@@ -1,0 +1,93 @@
+//! Administration outside the protocol: reading a running node's state and disk, and calls between nodes.
+
+use std::io;
+
+use rumormill_core::{PeerId, Protocol};
+use tokio::io::{AsyncRead, AsyncWrite};
+use tokio::sync::{mpsc, oneshot};
+
+use super::{NodeError, NodeHandle, Stopped};
+use crate::disk::StorageEngine;
+use crate::peer::{Command, Inspected, Inspection};
+
+/// Calls that wait for the application, at most. Further ones get an empty response.
+const MAX_CALLS: usize = 16;
+
+/// A request from another node's application, on its own stream of the authenticated link.
+#[non_exhaustive]
+pub struct Call {
+    /// The caller.
+    pub from: PeerId,
+    /// What it sent.
+    pub request: Vec<u8>,
+    /// The response, of any length. It ends when this is dropped.
+    pub response: Box<dyn AsyncWrite + Send + Unpin>,
+}
+
+impl Call {
+    /// The most bytes of a request.
+    pub const MAX_REQUEST_BYTES: usize = 64 << 10;
+}
+
+/// Reads what a node has made durable. The reads block, and the node's folder stays in use until this is dropped.
+#[derive(Debug)]
+pub struct DiskReader(pub(super) StorageEngine);
+
+impl DiskReader {
+    /// Calls `visit` with every key that starts with `prefix` and its value, in byte order, as they were at one moment.
+    ///
+    /// # Errors
+    /// When the disk cannot be read.
+    pub fn scan(&self, prefix: &[u8], mut visit: impl FnMut(&[u8], &[u8])) -> Result<(), NodeError> {
+        Ok(self.0.scan(prefix, &mut visit)?)
+    }
+}
+
+impl<P: Protocol + 'static> NodeHandle<P> {
+    /// Runs `read` on the protocol's state, between two activations. The node waits meanwhile.
+    ///
+    /// # Errors
+    /// When the node has stopped.
+    pub async fn inspect<T: Send + 'static>(&self, read: impl FnOnce(&P) -> T + Send + 'static) -> Result<T, Stopped> {
+        self.with(|node| node.state.downcast_ref().map(read)).await?.ok_or(Stopped)
+    }
+
+    /// Returns a reader of the node's disk.
+    ///
+    /// # Errors
+    /// When the node has stopped.
+    pub async fn disk(&self) -> Result<DiskReader, Stopped> {
+        self.with(|node| DiskReader(node.storage.clone())).await
+    }
+
+    /// Returns the calls that other nodes make from now on.
+    ///
+    /// # Errors
+    /// When the node has stopped.
+    pub async fn calls(&self) -> Result<mpsc::Receiver<Call>, Stopped> {
+        let (sender, calls) = mpsc::channel(MAX_CALLS);
+        self.with(|node| node.links.accept_calls(sender)).await.map(|()| calls)
+    }
+
+    /// Calls another node and returns its response, which is empty if that node takes no calls.
+    ///
+    /// # Errors
+    /// When there is no connection to that node.
+    pub async fn call(&self, peer: PeerId, request: &[u8]) -> io::Result<Box<dyn AsyncRead + Send + Unpin>> {
+        let connection = self.with(move |node| node.links.connection(peer)).await.ok().flatten();
+        let (mut sender, response) = connection.ok_or(io::ErrorKind::NotConnected)?.open_bi().await?;
+        sender.write_all(request).await?;
+        sender.finish()?;
+        Ok(Box::new(response))
+    }
+
+    async fn with<T: Send + 'static>(
+        &self,
+        read: impl FnOnce(&Inspected<'_>) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let (answer, answered) = oneshot::channel();
+        let inspection = Inspection(Box::new(move |node| drop(answer.send(read(node)))));
+        self.commands.send(Command::Inspect(inspection)).await.map_err(|_| Stopped)?;
+        answered.await.map_err(|_| Stopped)
+    }
+}

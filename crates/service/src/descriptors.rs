@@ -1,0 +1,23 @@
+//! The process's budget of file descriptors for clients, so that idle connections never keep a database from its files.
+
+use std::sync::LazyLock;
+
+use rustix::process::{Resource, Rlimit, getrlimit, setrlimit};
+use tokio::sync::Semaphore;
+
+/// Descriptors that clients never get: for databases, sockets and the runtime.
+const RESERVED: u64 = 128;
+
+/// The descriptors for all clients. Reading this raises the soft limit to the hard one, where that is allowed.
+static FOR_CLIENTS: LazyLock<usize> = LazyLock::new(|| {
+    let Rlimit { maximum, .. } = getrlimit(Resource::Nofile);
+    let _ = setrlimit(Resource::Nofile, Rlimit { current: maximum, maximum });
+    let limit = getrlimit(Resource::Nofile).current.unwrap_or(u64::MAX).min(1 << 20);
+    limit.saturating_sub(RESERVED).max(limit / 4) as usize
+});
+
+/// One permit for each HTTP connection of the process: a quarter of the budget.
+pub static HTTP: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(FOR_CLIENTS.div_ceil(4)));
+
+/// One permit for each client connection of another protocol.
+pub static OTHER: LazyLock<Semaphore> = LazyLock::new(|| Semaphore::new(*FOR_CLIENTS * 3 / 4));

@@ -1,0 +1,160 @@
+//! Protection against a disk that was rolled back, for example restored from a copy.
+//!
+//! Such a member may have forgotten a vote or entries that it acknowledged, and cannot know that by itself. After
+//! [`Raft::guard_against_rollback`] it therefore first asks all other members for their term and last entry, as in the
+//! recovery protocol of Viewstamped Replication (Liskov and Cowling 2012, section 4.3). It then votes only in later terms,
+//! and only for a log that is at least as up to date as all of theirs. This also holds when every member was rolled back.
+//!
+//! While a member does not answer, safety and availability conflict. The guard waits [`WAIT_TIMEOUTS`] election timeouts,
+//! by when a deposed leader has stepped down. If the disk is not known to be rolled back, it then trusts it. Otherwise the
+//! member stores entries again, but does not vote until all have answered.
+
+use std::collections::BTreeSet;
+
+use rumormill_core::{Context, Instant, PeerId};
+use serde::Serialize;
+
+use super::message::{Body, Command, Member};
+use super::{Indication, Raft, State};
+
+/// The election timeouts for which a member waits for all others.
+const WAIT_TIMEOUTS: u32 = 3;
+
+/// This key exists while the disk is known to be rolled back and the log has not caught up.
+const ROLLED_BACK: &[u8] = b"rolled back";
+
+/// What a member has learned since it started.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Guard {
+    /// The end of the wait.
+    until: Instant,
+    is_rolled_back: bool,
+    /// The peers that have answered, until all have.
+    answered: Option<BTreeSet<PeerId>>,
+    /// The highest term in their answers.
+    term: u64,
+    /// The most up-to-date last entry in their answers, as (term, index).
+    last: (u64, u64),
+}
+
+impl<C: Command> Raft<C> {
+    /// Makes this member safe against a rollback of its disk. Call it right after every start; all members must.
+    ///
+    /// A restart while another member is down then delays this member by about three election timeouts. If the runtime
+    /// [reports a rollback](Context::is_rolled_back), this member does not vote until every other one has answered.
+    pub fn guard_against_rollback(&mut self, cx: &mut Context<'_, Self>) {
+        self.readmits = true;
+        // A new incarnation has promised nothing.
+        if self.log.last_index() == 0 {
+            return;
+        }
+        let is_rolled_back = cx.is_rolled_back() || cx.stored(ROLLED_BACK).is_some();
+        if is_rolled_back {
+            cx.persist(ROLLED_BACK, &[]);
+        }
+        let until = cx.now + cx.config.timeout * WAIT_TIMEOUTS;
+        self.guard = Some(Guard { until, is_rolled_back, answered: Some(BTreeSet::new()), term: 0, last: (0, 0) });
+        self.advance_guard(cx);
+        self.probe(cx);
+    }
+
+    /// Asks the members that have not answered. A probe is a PreVote that claims a leadership transfer, which no
+    /// candidate sends.
+    pub(super) fn probe(&self, cx: &mut Context<'_, Self>) {
+        for peer in self.unanswered(cx.me) {
+            self.report_log(cx, peer, true);
+        }
+    }
+
+    fn report_log(&self, cx: &mut Context<'_, Self>, to: PeerId, is_probe: bool) {
+        let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
+        self.tell(cx, to, Body::Ask { beforehand: true, handed_over: is_probe, last_index, last_term });
+    }
+
+    fn unanswered(&self, me: PeerId) -> Vec<PeerId> {
+        let Some(answered) = self.guard.as_ref().and_then(|guard| guard.answered.as_ref()) else { return Vec::new() };
+        let peers = self.log.members().iter().map(|member| member.peer);
+        peers.filter(|peer| *peer != me && !answered.contains(peer)).collect()
+    }
+
+    /// Sees every message first. Returns whether it is to be handled further.
+    pub(super) fn passes_guard(&mut self, cx: &mut Context<'_, Self>, from: PeerId, term: u64, body: &Body<C>) -> bool {
+        if let &Body::Ask { beforehand, handed_over, last_index, last_term } = body {
+            if let Some(guard) = &mut self.guard
+                && let Some(answered) = &mut guard.answered
+                && self.log.members().iter().any(|member| member.peer == from)
+            {
+                answered.insert(from);
+                (guard.term, guard.last) = (guard.term.max(term), guard.last.max((last_term, last_index)));
+            }
+            if beforehand && handed_over {
+                self.report_log(cx, from, false);
+                self.advance_guard(cx);
+                return false;
+            }
+        }
+        self.advance_guard(cx);
+        self.guard.as_ref().is_none_or(|guard| guard.answered.is_none() || cx.now >= guard.until)
+    }
+
+    /// Whether this member may vote for a log that ends with this entry, given as (term, index).
+    pub(super) fn may_elect(&self, last: (u64, u64)) -> bool {
+        self.guard.as_ref().is_none_or(|guard| guard.answered.is_none() && last >= guard.last)
+    }
+
+    /// Ends the wait, and later the guard, as soon as that is possible.
+    pub(super) fn advance_guard(&mut self, cx: &mut Context<'_, Self>) {
+        if self.guard.is_none() {
+            return;
+        }
+        let silent = self.unanswered(cx.me);
+        let Some(guard) = &mut self.guard else { return };
+        let gives_up = cx.now >= guard.until && !guard.is_rolled_back;
+        if guard.answered.is_some() && (silent.is_empty() || gives_up) {
+            guard.answered = None;
+            let mut term = guard.term.max(self.vote.term);
+            if !silent.is_empty() {
+                // A silent member may know later terms. Two leaders of one term could never be told apart.
+                term = term.saturating_add(1_000 + cx.rng.below(1_000));
+                guard.until = cx.now + cx.config.timeout * WAIT_TIMEOUTS;
+            }
+            // This member may have voted in that term already.
+            if term > self.vote.term || self.vote.candidate.is_none() {
+                let is_new = term > self.vote.term;
+                self.begin_term(cx, term, Some(self.me(cx.me)));
+                if is_new {
+                    self.follow(cx, None);
+                }
+            }
+            return self.advance_guard(cx);
+        }
+        let has_caught_up = (self.log.last_term(), self.log.last_index()) >= guard.last;
+        if guard.answered.is_none() && (has_caught_up || gives_up) {
+            if guard.is_rolled_back {
+                cx.forget(ROLLED_BACK);
+            }
+            self.guard = None;
+        }
+    }
+
+    /// Called at each election timeout: repeats the probes, and says what a rolled-back member waits for.
+    pub(super) fn guard_tick(&mut self, cx: &mut Context<'_, Self>) {
+        self.advance_guard(cx);
+        self.probe(cx);
+        let silent = self.unanswered(cx.me);
+        let is_overdue = |guard: &Guard| cx.now >= guard.until && cx.now.since(guard.until) < cx.config.timeout * 2;
+        if !silent.is_empty() && self.guard.as_ref().is_some_and(is_overdue) {
+            cx.warn(format_args!("this member's disk was rolled back, so it does not vote until {silent:?} answer"));
+        }
+    }
+
+    /// At the leader: a rollback can bring back an incarnation that was replaced. It believes that it is a member, and
+    /// never asks to join.
+    pub(super) fn readmit(&self, cx: &mut Context<'_, Self>, sender: Member) {
+        let State::Leader(lead) = &self.state else { return };
+        let is_replaced = self.log.members().iter().any(|member| member.peer == sender.peer && *member != sender);
+        if self.readmits && is_replaced && lead.candidate.is_none() {
+            cx.indicate(Indication::Knocks { member: sender });
+        }
+    }
+}

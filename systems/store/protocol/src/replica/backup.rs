@@ -1,0 +1,48 @@
+//! What backups and content comparisons read from a replica, and the disk of a replica that is restored from a backup.
+
+use rumormill_core::PeerId;
+
+use super::Replica;
+use super::checkpoint_slice::Slice;
+use super::consensus::AppliedState;
+use super::disk::{self, Meta};
+use crate::{Application, Replicas, Timestamp};
+
+/// The approximate size of a slice of a restored checkpoint.
+const SLICE_BYTES: usize = 64 << 10;
+
+impl<A: Application> Replica<A> {
+    /// The exact set of updates in [`Replica::value`], or `None` while an update waits behind a later one. Two replicas
+    /// that return the same set must have the same digest.
+    #[must_use]
+    pub fn executed_set(&self) -> Option<Timestamp> {
+        let mut executed = self.value_timestamp.clone();
+        self.members.ended.shorten(&mut executed);
+        self.has_executed(&executed).then_some(executed)
+    }
+
+    /// Whether every one of these updates is executed here, or is known to be lost.
+    #[must_use]
+    pub fn has_executed(&self, updates: &Timestamp) -> bool {
+        !self.is_tainted && self.members.ended.covers(self.log.executed(), updates)
+    }
+
+    /// The greatest time of any HLC timestamp that this replica has seen.
+    #[must_use]
+    pub fn latest_time(&self) -> u64 {
+        self.heard
+    }
+}
+
+/// The disk records with which each of the `founders` of a new store starts from an earlier store's state: its
+/// [parts](Application::part) and its [`Replica::latest_time`].
+pub fn restored_disk(founders: Vec<PeerId>, time: u64, parts: Vec<(Vec<u8>, Vec<u8>)>) -> Vec<(Vec<u8>, Vec<u8>)> {
+    let mut slices: Vec<Slice> = Vec::new();
+    for (key, part) in parts {
+        let mut slice = slices.pop_if(|slice| slice.bytes < SLICE_BYTES).unwrap_or_default();
+        slice.part(key, Some(part));
+        slices.push(slice);
+    }
+    let cursor = AppliedState { time, replicas: Replicas { version: 0, members: founders }, ..AppliedState::default() };
+    disk::of_checkpoint(Meta { heard: time, cursor, ..Meta::default() }, &slices)
+}
