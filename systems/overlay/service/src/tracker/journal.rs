@@ -1,7 +1,8 @@
 //! The tracker's log, one input per line. The tracker recovers from it, and an operator can read what happened.
 //!
-//! The first line is a snapshot of the state when the file was created. A long file is compacted: it is replaced by a
-//! file that starts with a new snapshot.
+//! The first line is a snapshot of the state when the file was created, and a line such as
+//! `{"format":2,"restarted":NANOSECONDS}` marks each later start. A long file is compacted: it is replaced by a file that
+//! starts with a new snapshot.
 
 use std::fs::{self, File, OpenOptions, TryLockError};
 use std::io::{self, BufRead as _, BufReader, Write as _};
@@ -13,6 +14,9 @@ use serde::{Deserialize, Serialize};
 
 /// The name of the journal in a tracker's folder.
 pub const JOURNAL_FILE: &str = "tracker.jsonl";
+
+/// The version of the format. Version 1 had no restart lines.
+const FORMAT: u32 = 2;
 
 /// A journal that has grown to so many bytes begins anew.
 const MAX_BYTES: u64 = 64 << 20;
@@ -52,6 +56,13 @@ pub enum What {
     },
 }
 
+/// The line that marks a start. A later format keeps its field `format`.
+#[derive(Serialize, Deserialize)]
+struct Restart {
+    format: u32,
+    restarted: Option<Instant>,
+}
+
 /// The file that is locked while a tracker uses the folder.
 const LOCK_FILE: &str = "lock";
 
@@ -73,6 +84,14 @@ pub enum JournalError {
         /// The folder.
         folder: PathBuf,
     },
+    /// A newer program wrote it.
+    #[error("{} has format {found}, and this program reads up to {FORMAT}; upgrade it", path.display())]
+    NewerFormat {
+        /// The file.
+        path: PathBuf,
+        /// Its format.
+        found: u32,
+    },
     /// It is no journal.
     #[error("{}, line {line}: {why}; move it away to begin anew", path.display())]
     Content {
@@ -89,7 +108,10 @@ pub enum JournalError {
 pub(super) struct Journal {
     path: PathBuf,
     file: File,
+    /// The length of the file's complete lines.
     bytes: u64,
+    /// Whether the last write failed. The warning is not repeated meanwhile.
+    is_failing: bool,
     /// The system frees it with the process, however that ends.
     _lock: File,
 }
@@ -112,7 +134,7 @@ impl Entry {
 }
 
 /// Reads a journal: calls `each` with the tracker after each entry, and returns what it knows at the end. A last line that
-/// breaks off is passed over, as its writer may have been killed.
+/// breaks off is ignored, as its writer may have been killed. Any other damaged entry is skipped with a warning.
 ///
 /// # Errors
 /// When the file cannot be read, or is no journal.
@@ -131,9 +153,17 @@ pub fn replay(path: &Path, config: Config, mut each: impl FnMut(&Entry, &Tracker
     tracker = tracker.with(config);
     for number in 2.. {
         let Some(line) = next()? else { break };
-        let entry: Entry = serde_json::from_slice(&line).map_err(|error| wrong(number, error))?;
-        entry.replay(&mut tracker);
-        each(&entry, &tracker);
+        match (serde_json::from_slice::<Entry>(&line), serde_json::from_slice::<Restart>(&line)) {
+            (_, Ok(Restart { format, .. })) if format > FORMAT => {
+                return Err(JournalError::NewerFormat { path: path.into(), found: format });
+            }
+            (_, Ok(Restart { restarted: Some(at), .. })) => tracker = tracker.resumed(at),
+            (Ok(entry), _) => {
+                entry.replay(&mut tracker);
+                each(&entry, &tracker);
+            }
+            (Err(error), _) => tracing::warn!("{}, line {number} is skipped: {error}", path.display()),
+        }
     }
     Ok(tracker)
 }
@@ -143,7 +173,7 @@ impl Journal {
     pub(super) fn open(folder: &Path, config: Config, now: Instant) -> Result<(Tracker, Self), JournalError> {
         let path = folder.join(JOURNAL_FILE);
         let failed = |source| JournalError::File { path: path.clone(), source };
-        fs::create_dir_all(folder).map_err(failed)?;
+        rumormill_fs::create_directories(folder).map_err(failed)?;
         let lock = File::create(folder.join(LOCK_FILE)).map_err(failed)?;
         match lock.try_lock() {
             Ok(()) => {}
@@ -154,27 +184,40 @@ impl Journal {
             true => replay(&path, config, |_, _| {})?.resumed(now),
             false => Tracker::new(config),
         };
-        let (file, bytes) = begin(&path, &tracker).map_err(failed)?;
-        Ok((tracker, Self { path, file, bytes, _lock: lock }))
+        let content = if path.exists() { fs::read(&path).map_err(failed)? } else { Vec::new() };
+        let (file, bytes) = match content.iter().rposition(|&byte| byte == b'\n') {
+            Some(last) => (OpenOptions::new().append(true).open(&path).map_err(failed)?, last as u64 + 1),
+            None => begin(&path, &tracker).map_err(failed)?,
+        };
+        file.set_len(bytes).map_err(failed)?;
+        let mut journal = Self { path, file, bytes, is_failing: false, _lock: lock };
+        journal.write(&Restart { format: FORMAT, restarted: Some(now) }, &tracker);
+        Ok((tracker, journal))
     }
 
-    /// Writes an entry, after which the tracker knows this. Nodes announce themselves again and again, so a tracker whose
-    /// disk is full goes on.
-    pub(super) fn write(&mut self, entry: &Entry, tracker: &Tracker) {
-        let written = serde_json::to_vec(entry).map_err(io::Error::from).and_then(|mut line| {
-            line.push(b'\n');
-            self.bytes += line.len() as u64;
-            self.file.write_all(&line)?;
-            if self.bytes > MAX_BYTES {
-                (self.file, self.bytes) = begin(&self.path, tracker)?;
-            }
-            Ok(())
-        });
-        if let Err(error) = written {
-            // A line may have broken off: the next one begins a new file.
-            self.bytes = MAX_BYTES;
-            tracing::warn!(%error, path = %self.path.display(), "the journal has a gap");
+    /// Appends a line, after which the tracker has this state. Nodes announce themselves repeatedly, so a tracker whose disk
+    /// is full continues.
+    pub(super) fn write(&mut self, line: &impl Serialize, tracker: &Tracker) {
+        let written = self.append(line, tracker);
+        if let (Err(error), false) = (&written, self.is_failing) {
+            tracing::warn!("{}: {error}; the journal has a gap until it can be written again", self.path.display());
         }
+        self.is_failing = written.is_err();
+    }
+
+    fn append(&mut self, line: &impl Serialize, tracker: &Tracker) -> io::Result<()> {
+        if self.is_failing {
+            // The failed write may have left part of a line.
+            self.file.set_len(self.bytes)?;
+        }
+        let mut line = serde_json::to_vec(line)?;
+        line.push(b'\n');
+        self.file.write_all(&line)?;
+        self.bytes += line.len() as u64;
+        if self.bytes > MAX_BYTES {
+            (self.file, self.bytes) = begin(&self.path, tracker)?;
+        }
+        Ok(())
     }
 }
 
@@ -184,4 +227,39 @@ fn begin(path: &Path, tracker: &Tracker) -> io::Result<(File, u64)> {
     text.push(b'\n');
     rumormill_fs::replace(path, &text)?;
     Ok((OpenOptions::new().append(true).open(path)?, text.len() as u64))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    /// Starts a tracker in a folder, and registers a node.
+    fn register(folder: &Path, port: u16) -> Result<(), JournalError> {
+        let (mut tracker, mut journal) = Journal::open(folder, Config::default(), Instant::ZERO)?;
+        let what = What::Line { from: "127.0.0.1".into(), line: format!("REG@127.0.0.1:{port}") };
+        let entry = Entry { at: Instant::ZERO, what };
+        entry.replay(&mut tracker);
+        journal.write(&entry, &tracker);
+        Ok(())
+    }
+
+    #[test]
+    fn torn_lines_lose_no_other_entry_and_a_newer_format_is_refused() {
+        let folder = tempfile::tempdir().unwrap();
+        let path = folder.path().join(JOURNAL_FILE);
+        let append =
+            |text: &str| OpenOptions::new().append(true).open(&path).unwrap().write_all(text.as_bytes()).unwrap();
+        for (port, torn) in [(7000, "{\"at\":1"), (7002, "{\"at\":1{\"at\":2}\n"), (7004, "")] {
+            register(folder.path(), port).unwrap();
+            append(torn);
+        }
+        let mut members = Vec::new();
+        replay(&path, Config::default(), |_, tracker| members.push(tracker.members().len())).unwrap();
+        assert_eq!(members, [1, 2, 3]);
+
+        append("{\"format\":3}\n");
+        let before = fs::read(&path).unwrap();
+        assert!(matches!(register(folder.path(), 7006), Err(JournalError::NewerFormat { found: 3, .. })));
+        assert_eq!(fs::read(&path).unwrap(), before);
+    }
 }

@@ -40,7 +40,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
         });
         let mut all = all();
         all.insert(number, task.abort_handle());
-        if all.len() > CONNECTIONS_MAX
+        if all.len() > CONNECTIONS_MAX.min(rumormill_service::descriptors::OTHER.available_permits())
             && let Some((_, oldest)) = all.pop_first()
         {
             oldest.abort();

@@ -49,7 +49,8 @@ async fn nodes_meet_and_the_overlay_outlives_the_tracker() {
         seen.push((entry.what.clone(), tracker.members().len()))
     })
     .unwrap();
-    assert_eq!(seen, [(What::Line { from: "127.0.0.1".into(), line: "REG@127.0.0.1:7002".into() }, 2)]);
+    let said = |line: &str, members| (What::Line { from: "127.0.0.1".into(), line: line.into() }, members);
+    assert_eq!((seen.len(), &seen[0], &seen[3]), (4, &said("REG@127.0.0.1:7000", 1), &said("REG@127.0.0.1:7002", 2)));
 }
 
 #[tokio::test]
