@@ -55,7 +55,10 @@ pub use contact::{Contact, ContactError};
 pub use frame::fuzz_frame;
 pub use identity::{Identity, IdentityError, KEY_FILE, KeyError, PeerKey};
 pub use loopback::Loopback;
-pub use node::{Call, DiskReader, Indications, Member, Node, NodeError, NodeHandle, NodeSettings, NodeStatus, OfflineDisk, RequestError, Stopped};
+pub use node::{
+    Call, DiskReader, Indications, Member, Node, NodeError, NodeHandle, NodeSettings, NodeStatus, OfflineDisk,
+    RequestError, Stopped,
+};
 pub use process::{PeerError, peer_main};
 pub use record::{PeerRecord, RecordError};
 pub use supervisor::{LaunchConfig, Messages, NetReport, Remote, StartError, Supervisor, TargetReport};

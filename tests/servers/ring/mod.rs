@@ -1,5 +1,7 @@
 //! `rumormill ring`: a DHT of real nodes that are killed, leave and rejoin.
 
+mod durability;
+mod files;
 mod netns;
 mod prompt;
 mod sharing;
@@ -128,14 +130,40 @@ struct Node {
     line: Value,
 }
 
+/// A node that cannot join.
+struct Joining(Node);
+
+impl Joining {
+    fn start(folder: &Path, seed: &str) -> Self {
+        let child =
+            rumormill(folder).args(["ring", "node", "--listen", "127.0.0.1:0", "--join", seed]).spawn().unwrap();
+        Self(Node { child, line: Value::Null })
+    }
+
+    /// Checks the first line of its standard error, and that it still runs.
+    fn retries_because(mut self, words: &[&str]) {
+        let line = BufReader::new(self.0.child.stderr.as_mut().unwrap()).lines().next().unwrap().unwrap();
+        assert!(words.iter().chain(&["retrying"]).all(|word| line.contains(word)), "{line}");
+        assert!(self.0.child.try_wait().unwrap().is_none());
+    }
+}
+
 impl Node {
     fn start(folder: &Path, arguments: &[&str]) -> Self {
+        Self::spawn(folder, arguments).ready()
+    }
+
+    fn spawn(folder: &Path, arguments: &[&str]) -> Self {
         let mut command = rumormill(folder);
         command.args(["ring", "node", "--json", "--listen", "127.0.0.1:0"]).args(arguments).stderr(Stdio::inherit());
-        let mut child = command.spawn().unwrap();
+        Self { child: command.spawn().unwrap(), line: Value::Null }
+    }
+
+    fn ready(mut self) -> Self {
         let mut line = String::new();
-        BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
-        Self { child, line: serde_json::from_str(&line).unwrap() }
+        BufReader::new(self.child.stdout.take().unwrap()).read_line(&mut line).unwrap();
+        self.line = serde_json::from_str(&line).unwrap();
+        self
     }
 
     fn http(&self) -> &str {
@@ -232,8 +260,7 @@ fn a_closed_ring() {
         run(folder.path(), [&["ring"], arguments, &["--json", "--server", server.http()]].concat())
     };
     let contact = one.line["contact"].as_str().unwrap();
-    let stranger =
-        rumormill(folder.path()).args(["ring", "node", "--listen", "127.0.0.1:0", "--join", contact]).spawn().unwrap();
+    let stranger = Joining::start(folder.path(), contact);
 
     let invited = ring(&one, &["invite", "--for", "1h"]).expect(0).json();
     let two = Node::start(folder.path(), &["--dir", "two", "--join", invited["invitation"].as_str().unwrap()]);
@@ -257,7 +284,7 @@ fn a_closed_ring() {
     assert!(eventually(Duration::from_secs(20), || (size(&two) == 2).then_some(())).is_some());
     ring(&one, &["revoke", invited["key"].as_str().unwrap()]).expect(0);
     assert!(eventually(Duration::from_secs(30), || (size(&one) == 1).then_some(())).is_some(), "it is still there");
-    finish(stranger).expect(1).complains(&["A closed ring lets in who has an invitation"]);
+    stranger.retries_because(&["A closed ring lets in who has an invitation"]);
 }
 
 /// Nodes on a list talk to each other, and to nobody else.
@@ -295,7 +322,7 @@ fn what_cannot_be_is_refused() {
     ring(&["node", "--join", "rmi1.nothing"]).expect(2).complains(&["that is no invitation"]);
     ring(&["node", "--wire", "bitdrizzle", "--closed"]).expect(2).complains(&["knows no --closed"]);
     ring(&["node", "--allow", "no such file"]).expect(2).complains(&["cannot read no such file"]);
-    ring(&["node", "--join", "127.0.0.1:1"]).expect(2).complains(&["is a node there?", "KEY@HOST:PORT"]);
+    Joining::start(folder.path(), "127.0.0.1:1").retries_because(&["is a node there?", "KEY@HOST:PORT"]);
     ring(&["size", "--server", "127.0.0.1:1"]).expect(1).complains(&["is a node there?"]);
     ring(&["size", "--server", "https://127.0.0.1"]).expect(2).complains(&["http://127.0.0.1:7300"]);
 

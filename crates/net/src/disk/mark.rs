@@ -58,6 +58,11 @@ impl Mark {
     }
 }
 
+/// Makes a folder count as a copy.
+pub(crate) fn forget_origin(folder: &Path) -> io::Result<()> {
+    fs::remove_file(folder.join(ORIGIN)).and_then(|()| rumormill_fs::sync_directory(folder))
+}
+
 fn origin(folder: &Path) -> io::Result<[[u8; 8]; 3]> {
     let origin = fs::metadata(folder.join(ORIGIN))?;
     Ok([origin.ino().to_be_bytes(), origin.ctime().to_be_bytes(), origin.ctime_nsec().to_be_bytes()])

@@ -18,6 +18,7 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
 pub(crate) use held::Held;
+pub(crate) use mark::forget_origin;
 use pace::Pace;
 pub(crate) use recovery::set_aside;
 pub(crate) use storage::{StorageEngine, wipe};

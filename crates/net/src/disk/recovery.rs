@@ -74,7 +74,9 @@ pub(super) fn open(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Res
     if (lost > 0 || is_salvaged) && saved.exists() {
         let kept = keep(folder, &saved).map_err(failed)?;
         let (database, kept) = (database.display(), kept.display());
-        tracing::warn!("{database}: the journal was damaged, and {lost} completed commits are lost; it is kept in {kept}");
+        tracing::warn!(
+            "{database}: the journal was damaged, and {lost} completed commits are lost; it is kept in {kept}"
+        );
     }
     remove(&saved).map_err(failed)?;
     storage.count_in(Mark::create(folder, commits).map_err(failed)?);

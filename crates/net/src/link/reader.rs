@@ -13,10 +13,10 @@ use tokio::time::{sleep, timeout};
 use super::frames::Frames;
 use super::slot::Established;
 use super::{Goodbye, HANDSHAKE, INBOX_FULL, Inner, Input, MAX_LINKS, REST};
-use crate::{Call, PeerKey};
 use crate::capability::{CapabilityError, MAX_CHAIN_BYTES};
 use crate::frame::{Frame, FrameError, Hello, PROTOCOL_VERSIONS, VERSION, encode_chain, limit};
 use crate::tls::remote_key;
+use crate::{Call, PeerKey};
 
 /// How long a connection that another has replaced stays open for what is on its way.
 const GRACE: Duration = Duration::from_millis(500);

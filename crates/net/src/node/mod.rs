@@ -55,8 +55,8 @@ use crate::{Identity, Loopback, PeerKey, PeerRecord};
 
 pub use admin::{Call, DiskReader};
 use folder::Folder;
-pub use offline::OfflineDisk;
 pub use handle::{Indications, MAX_INDICATIONS, MAX_REQUESTS, NodeHandle, RequestError, Stopped};
+pub use offline::OfflineDisk;
 pub use settings::{MAX_MEMBERS, Member, NodeError, NodeSettings};
 pub use status::{LinkStatus, NodeStatus};
 

@@ -1,15 +1,16 @@
-//! The folder of a node that is not running: for backups, restores and repairs.
+//! The folder of a node that is not running: for restores and repairs.
 
 use std::path::{Path, PathBuf};
 
+use super::NodeError;
 use super::folder::Folder;
-use super::{DiskReader, NodeError};
 use crate::disk::{self, CACHE_BYTES, Disk};
 
 /// The database of a stopped node. No node can start in its folder while this exists.
 #[derive(Debug)]
 pub struct OfflineDisk {
     disk: Disk,
+    path: PathBuf,
     _folder: Folder,
 }
 
@@ -21,13 +22,7 @@ impl OfflineDisk {
     pub fn open(folder: &Path, format: u32) -> Result<Self, NodeError> {
         let locked = Folder::open(folder)?;
         locked.check_format(format)?;
-        Ok(Self { disk: Disk::open_checked(folder, CACHE_BYTES, false)?, _folder: locked })
-    }
-
-    /// Returns a reader of the database.
-    #[must_use]
-    pub fn reader(&self) -> DiskReader {
-        DiskReader(self.disk.storage().clone())
+        Ok(Self { disk: Disk::open_checked(folder, CACHE_BYTES, false)?, path: folder.to_path_buf(), _folder: locked })
     }
 
     /// Durably writes values under their keys, as one commit.
@@ -36,6 +31,14 @@ impl OfflineDisk {
     /// When the disk cannot be written.
     pub fn write(&self, records: Vec<(Vec<u8>, Vec<u8>)>) -> Result<(), NodeError> {
         Ok(self.disk.storage().commit(records.into_iter().map(|(key, value)| (key, Some(value))).collect())?)
+    }
+
+    /// Closes the database so that the node's next start reports a [rollback](rumormill_core::Context::is_rolled_back).
+    ///
+    /// # Errors
+    /// When the folder cannot be written.
+    pub fn close_as_copy(self) -> Result<(), NodeError> {
+        disk::forget_origin(&self.path).map_err(|source| NodeError::Folder { path: self.path.clone(), source })
     }
 
     /// Renames the database in `folder`, so that the node starts with an empty one, and returns its new path.

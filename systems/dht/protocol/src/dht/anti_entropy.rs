@@ -113,7 +113,7 @@ impl Dht {
         } else if let Some(&range) = session.ranges.last() {
             Message::Compare { ticket, range, sum: self.shelf.digest(range) }
         } else {
-            return self.session_over(cx, session.purpose, End::Through { news: session.news });
+            return self.session_over(cx, &session, End::Through { news: session.news });
         };
         cx.send(session.with, message);
         cx.set_timer(cx.config.answer_within, Timer::Session(ticket));
@@ -121,10 +121,10 @@ impl Dht {
     }
 
     /// A session is over.
-    fn session_over(&mut self, cx: &mut Context<'_, Self>, purpose: Purpose, end: End) {
-        match purpose {
+    fn session_over(&mut self, cx: &mut Context<'_, Self>, session: &Session, end: End) {
+        match session.purpose {
             Purpose::Own => self.own_session_over(cx, end),
-            Purpose::HandOver => self.handoff_session_over(cx, end),
+            Purpose::HandOver => self.handoff_session_over(cx, session.with, end),
         }
     }
 
@@ -135,7 +135,7 @@ impl Dht {
         if session.tries < TRIES {
             self.ask_next(cx, session);
         } else {
-            self.session_over(cx, session.purpose, End::Silent);
+            self.session_over(cx, &session, End::Silent);
         }
     }
 
@@ -153,7 +153,7 @@ impl Dht {
         let difference = session.ranges.pop().and_then(|range| self.shelf.differ(range, answer));
         let Some(difference) = difference.filter(|it| session.ranges.len() + it.ranges.len() <= RANGES_MAX) else {
             cx.indicate(Indication::Misbehaved { peer: from, why: "an answer that compares nothing" });
-            return self.session_over(cx, session.purpose, End::Silent);
+            return self.session_over(cx, &session, End::Silent);
         };
         session.ranges.extend(difference.ranges.into_iter().rev());
         if session.purpose == Purpose::Own {

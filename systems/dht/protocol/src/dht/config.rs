@@ -62,6 +62,11 @@ pub enum InjectedBug {
     /// A write is acknowledged when one holder has it. The others get it when the owner next goes through its range with
     /// them; if the holder loses its disk before, nobody has it.
     AnswersAlone,
+    /// A leaving node still stores keys for others. Nodes that leave together hand their keys to each other, and all
+    /// delete them.
+    LeavingNodesStore,
+    /// A node answers that a key is missing although none of the key's replicas is up.
+    NoCoverage,
 }
 
 impl Config {
@@ -70,7 +75,8 @@ impl Config {
     /// share), `flaw`, and the load's.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let copies = count(parameters, "copies", 3, 1, REPLICATION_FACTOR_MAX)?;
-        let ring = Ring::config(parameters)?;
+        let mut ring = Ring::config(parameters)?;
+        ring.reforms = true;
         if ring.overlay != ring::Overlay::Chord {
             let why = "a hash table needs \"chord\": its copies are at those who follow each other".to_string();
             return Err(ParameterError::Range { name: "overlay".into(), why });
@@ -97,7 +103,12 @@ impl Config {
 
 /// A mistake by its name, or `none`.
 fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
-    one_of(parameters, "flaw", &[("answers-alone", InjectedBug::AnswersAlone)])
+    let bugs = [
+        ("answers-alone", InjectedBug::AnswersAlone),
+        ("leaving-nodes-store", InjectedBug::LeavingNodesStore),
+        ("no-coverage", InjectedBug::NoCoverage),
+    ];
+    one_of(parameters, "flaw", &bugs)
 }
 
 /// An attack by its name, or `none`.

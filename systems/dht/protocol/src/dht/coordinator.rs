@@ -52,6 +52,8 @@ struct Call {
     prints: SmallVec<[u128; 2]>,
     /// What they have.
     found: Versions,
+    /// Whether a read has found nothing, at nodes that may lack the key.
+    is_unsure: bool,
     /// Was a holder asked to write?
     is_written: bool,
     /// What the writer has seen now, if one holder could tell.
@@ -144,11 +146,13 @@ impl Dht {
             whole: 0,
             prints: SmallVec::new(),
             found: Versions::default(),
+            is_unsure: false,
             is_written: false,
             seen: None,
         };
         let refusal = match &call.deed {
             _ if !self.is_member() => Some(Failure::Away),
+            _ if self.is_isolated() && !matches!(call.deed, Operation::Locate) => Some(Failure::Unavailable),
             _ if self.calls.len() >= CALLS_MAX => Some(Failure::Full),
             Operation::Write(Some((value, _)), _) if value.len() > super::VALUE_MAX => Some(Failure::Large),
             Operation::Sign { value: Some(value), .. } if value.len() > super::VALUE_MAX => Some(Failure::Large),
@@ -231,6 +235,9 @@ impl Dht {
             Operation::Write(..) | Operation::Keep(_) | Operation::Sign { .. } => Outcome::Done(Err(failure)),
         });
         let (key, Caller::Above(number) | Caller::Load(number)) = (call.key, call.asker);
+        if matches!(outcome, Outcome::Got(Ok(Content::Missing))) {
+            self.load.note_miss(key);
+        }
         if let Caller::Load(_) = call.asker {
             self.handle_load(cx, key, &outcome);
         }

@@ -3,7 +3,7 @@
 //! A node has such keys after standing in for a failed replica, or after new nodes joined between it and the owner. It
 //! sends them to the current preference list and deletes them only when every replica has them. One mechanism thus
 //! implements Dynamo's hinted handoff, DHash's global maintenance and a graceful leave, in which all keys are handed
-//! off.
+//! off. A leaving node stores nothing for others, so nodes that leave together never count each other as copies.
 
 use std::time::Duration;
 
@@ -14,7 +14,7 @@ use super::anti_entropy::{End, Purpose};
 use super::owned_ranges::LEASE_ROUNDS;
 use super::range::{Range, before, next};
 use super::range_digest::RangeDigest;
-use super::{Dht, PreferenceList};
+use super::{Dht, InjectedBug, Message, PreferenceList};
 use crate::ring::{self, Id, Node};
 
 /// Keys looked at in one go for whether they are strays.
@@ -28,6 +28,8 @@ pub(super) struct HintedHandoff {
     job: Option<Job>,
     /// The node wants to leave.
     leaving: Option<Leaving>,
+    /// While it leaves: the nodes that took nothing, because they are down or leave too.
+    skipped: Vec<PeerId>,
 }
 
 /// A node that hands over all that it has before it leaves.
@@ -53,6 +55,17 @@ struct Job {
 }
 
 impl Dht {
+    pub(super) const fn is_leaving(&self) -> bool {
+        self.strays.leaving.is_some()
+    }
+
+    /// Whether this node is leaving, and a response would tell the sender that it has a copy here.
+    pub(super) fn refuses_while_leaving(&self, cx: &Context<'_, Self>, message: &Message) -> bool {
+        use Message::{Compare, Keep, Take, Write};
+        let relies = matches!(message, Write { .. } | Keep { .. } | Compare { .. } | Take { .. });
+        relies && self.is_leaving() && cx.config.flaw != Some(InjectedBug::LeavingNodesStore)
+    }
+
     /// The number of keys that await handoff.
     pub(super) fn handoff_count(&self, now: Instant, patience: Duration) -> usize {
         self.shelf.iter().filter(|(key, _)| !self.is_responsible(now, patience, *key)).count()
@@ -99,7 +112,8 @@ impl Dht {
         let is_leaving = self.strays.leaving.is_some();
         let range = Range { after: before(key), upto: owner.id() };
         let holders = owners.iter().map(|node| node.peer()).filter(|&peer| !is_leaving || peer != cx.me);
-        let holders: Vec<PeerId> = holders.take(cx.config.copies).collect();
+        let holders: Vec<PeerId> =
+            holders.filter(|peer| !self.strays.skipped.contains(peer)).take(cx.config.copies).collect();
         if holders.is_empty() {
             // Nobody else is there.
             return self.depart(cx);
@@ -118,7 +132,10 @@ impl Dht {
     }
 
     /// Handles the end of a handoff to one replica, which either has the keys or did not respond.
-    pub(super) fn handoff_session_over(&mut self, cx: &mut Context<'_, Self>, end: End) {
+    pub(super) fn handoff_session_over(&mut self, cx: &mut Context<'_, Self>, with: PeerId, end: End) {
+        if self.is_leaving() && end == End::Silent {
+            self.strays.skipped.push(with);
+        }
         let Some(job) = &mut self.strays.job else { return };
         job.open = job.open.saturating_sub(1);
         job.silent |= end == End::Silent;
@@ -136,6 +153,9 @@ impl Dht {
             let patience = cx.config.sync_every * LEASE_ROUNDS;
             let strays = self.shelf.fingerprints(range).map(|(key, _)| key);
             let strays: Vec<Id> = strays.filter(|key| !self.is_responsible(cx.now, patience, *key)).collect();
+            if let Some(&last) = strays.last() {
+                self.uncover(cx, Some(last));
+            }
             strays.into_iter().for_each(|key| self.shelf.drop(cx, key));
             self.strays.next = next(range.upto);
         }
@@ -157,8 +177,17 @@ impl Dht {
 
     /// Leaves. What was handed over it lets go of; what was not stays on its disk.
     fn depart(&mut self, cx: &mut Context<'_, Self>) {
-        let Some(Leaving { left, .. }) = std::mem::take(&mut self.strays).leaving else { return };
+        let HintedHandoff { leaving: Some(Leaving { left, .. }), skipped, .. } = std::mem::take(&mut self.strays)
+        else {
+            return;
+        };
         self.sessions.stop(Purpose::HandOver);
+        let is_complete = left.is_none_or(|left| self.shelf.fingerprints(left).next().is_none());
+        let heir =
+            self.ring.neighbors().successors().iter().map(|node| node.peer()).find(|peer| !skipped.contains(peer));
+        if let (true, Some(heir), Some(range)) = (is_complete, heir, self.covered(cx)) {
+            cx.send(heir, Message::Charge { range, whole: true });
+        }
         let handed: Vec<Id> = self.shelf.iter().map(|(key, _)| key).collect();
         for key in handed.into_iter().filter(|&key| left.is_none_or(|left| !left.has(key))) {
             self.shelf.drop(cx, key);

@@ -19,12 +19,17 @@ const HIDDEN: u128 = 0;
 /// Before each key on disk.
 const KEY: &[u8] = b"key/";
 
+/// The key of [`KeyStore::epoch`].
+const EPOCH: &[u8] = b"epoch";
+
 /// The keys that a node stores, with their versions.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct KeyStore {
     held: BTreeMap<Id, Held>,
     /// Of all values.
     bytes: u64,
+    /// Mixed into every actor, and drawn anew after a rollback: the lost writes have used the old actors' next dots.
+    epoch: u64,
 }
 
 /// What a node holds of a key.
@@ -38,19 +43,38 @@ struct Held {
 }
 
 impl KeyStore {
-    /// What the disk holds.
-    pub(super) fn load(cx: &Context<'_, Dht>) -> Self {
-        let mut shelf = Self::default();
-        cx.scan(KEY, |key, value| {
-            let key = <[u8; 32]>::try_from(&key[KEY.len()..]).map(Id::from_bytes);
+    /// Reads the disk. Records that cannot be decoded are set aside, or halt the node if they may be the only copy.
+    pub(super) fn load(cx: &mut Context<'_, Dht>) -> Self {
+        let (mut store, mut unreadable) = (Self::default(), Vec::new());
+        cx.scan(KEY, |name, value| {
+            let key = <[u8; 32]>::try_from(&name[KEY.len()..]).map(Id::from_bytes);
             if let (Ok(key), Ok(held)) = (key, postcard::from_bytes::<Held>(value))
                 && held.versions.is_sound()
             {
-                shelf.bytes += held.versions.bytes();
-                shelf.held.insert(key, held);
+                store.bytes += held.versions.bytes();
+                store.held.insert(key, held);
+            } else {
+                unreadable.push(name.to_vec());
             }
         });
-        shelf
+        let count = unreadable.len();
+        if count > 0 && (cx.config.copies == 1 || cx.neighbors.is_empty()) {
+            cx.halt(format_args!(
+                "{count} keys cannot be decoded and may have no other copy; they are unchanged: restore a backup"
+            ));
+        } else if count > 0 {
+            cx.warn(format_args!(
+                "{count} keys cannot be decoded; they are set aside, and fetched from the other replicas"
+            ));
+            unreadable.iter().for_each(|name| cx.set_aside(name));
+        }
+        let stored = cx.stored(EPOCH).map_or(Ok(0), |bytes| bytes.try_into().map(u64::from_be_bytes));
+        store.epoch = stored.ok().filter(|_| !cx.is_rolled_back()).unwrap_or_else(|| {
+            let epoch = cx.rng.next_u64() ^ cx.now.as_nanos();
+            cx.persist(EPOCH, &epoch.to_be_bytes());
+            epoch
+        });
+        store
     }
 
     /// How many keys, also deleted ones that are remembered.
@@ -145,7 +169,7 @@ impl KeyStore {
             Held { versions: Versions::default(), actor, print: 0 }
         });
         let before = held.versions.bytes();
-        let changed = change(&mut held.versions, held.actor);
+        let changed = change(&mut held.versions, Actor::holder(held.actor.0 ^ self.epoch));
         self.bytes = self.bytes - before + held.versions.bytes();
         let is_empty = held.versions.is_empty();
         if changed == Ok(true) {

@@ -33,6 +33,8 @@ pub struct Config {
     pub signed: bool,
     /// How many nodes there are.
     peers: u32,
+    /// Only the nodes up to this number make calls.
+    writers: usize,
 }
 
 /// What a node did by itself.
@@ -41,6 +43,8 @@ pub struct Load {
     begun: usize,
     over: usize,
     failed: usize,
+    #[serde(skip)]
+    false_misses: usize,
     mine: BTreeMap<Id, Mine>,
 }
 
@@ -56,7 +60,7 @@ pub struct Mine {
 }
 
 impl Config {
-    /// From `operations`, `keys`, `pause`, `own` and `signed`.
+    /// From `operations`, `keys`, `pause`, `own`, `signed` and `writers`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let signed = flag(parameters, "signed")?;
         Ok(Self {
@@ -66,6 +70,7 @@ impl Config {
             keys: count(parameters, "keys", 4, 1, 1 << 20)?,
             pause: span(parameters, "pause", Duration::from_millis(200))?,
             peers: parameters.peers()?,
+            writers: count(parameters, "writers", usize::MAX, 0, usize::MAX)?,
         })
     }
 }
@@ -100,6 +105,17 @@ impl Load {
         Some(acknowledged.as_ref().map_or(found.is_none(), is) || tried.iter().chain(unknown).any(is))
     }
 
+    /// Reads since the node's start that called a key missing after it had acknowledged a write of it.
+    #[must_use]
+    pub const fn false_misses(&self) -> usize {
+        self.false_misses
+    }
+
+    /// Counts a read that found `key` missing.
+    pub(super) fn note_miss(&mut self, key: Id) {
+        self.false_misses += usize::from(matches!(self.mine.get(&key), Some(Mine { acknowledged: Some(Some(_)), .. })));
+    }
+
     /// Calls that failed.
     #[must_use]
     pub const fn failed(&self) -> usize {
@@ -113,10 +129,15 @@ fn key(peerid: u32, number: u64) -> Id {
 }
 
 impl Dht {
+    /// The number of calls that this node makes.
+    fn operations(&self, cx: &Context<'_, Self>) -> usize {
+        if self.seat.peerid as usize <= cx.config.load.writers { cx.config.load.operations } else { 0 }
+    }
+
     /// A member begins with its calls, or goes on with them.
     pub(super) fn start_load(&mut self, cx: &mut Context<'_, Self>) {
         // The last one counts only when its copies have had time to arrive.
-        let operations = cx.config.load.operations;
+        let operations = self.operations(cx);
         cx.progress(TARGET, self.load.over.min(operations.saturating_sub(1)) as u64, operations as u64);
         if self.load.over >= operations {
             return cx.set_timer(cx.config.sync_every * 4, Timer::Load);
@@ -128,8 +149,9 @@ impl Dht {
 
     /// It is time for the next call.
     pub(super) fn next_call(&mut self, cx: &mut Context<'_, Self>) {
-        if self.load.over >= cx.config.load.operations {
-            cx.progress(TARGET, self.load.over as u64, cx.config.load.operations as u64);
+        let operations = self.operations(cx);
+        if self.load.over >= operations {
+            cx.progress(TARGET, self.load.over as u64, operations as u64);
             return cx.done();
         }
         if self.attack(cx) == Some(super::Attack::Flood) {

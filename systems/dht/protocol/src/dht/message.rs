@@ -81,7 +81,8 @@ pub enum Message {
         /// Which call.
         ticket: u64,
     },
-    /// Owned range announcement: the sender owns this range and the receiver is one of its replicas.
+    /// Owned range announcement: the sender owns this range and the receiver is one of its replicas. Sent back to the
+    /// owner, it says that the replica has every key of the range.
     #[doc(alias = "owned_range")]
     Charge {
         /// The range.

@@ -2,7 +2,8 @@
 //!
 //! Each key has a position on the identifier circle and is replicated on its preference list: the owner and its
 //! successors. `coordinator` finds these replicas and collects quorums, and `replica` serves its requests.
-//! `anti_entropy` and `hinted_handoff` repair and move data. [`Versions`] is a replica's state for one key (a tombstone
+//! `anti_entropy` and `hinted_handoff` repair and move data, and `coverage` tells a missing key from an unreachable one.
+//! [`Versions`] is a replica's state for one key (a tombstone
 //! once it is deleted), and [`KeyStore`] stores it.
 //!
 //! **Bounds.** In-flight operations per node: [`CALLS_MAX`]; bytes per value: [`VALUE_MAX`]; concurrent versions
@@ -13,6 +14,7 @@ mod anti_entropy;
 mod attack;
 mod config;
 mod coordinator;
+mod coverage;
 mod hinted_handoff;
 mod key_store;
 pub mod load;
@@ -69,6 +71,7 @@ pub struct Dht {
     routes: preference_list::Routes,
     calls: coordinator::Calls,
     charges: owned_ranges::OwnedRanges,
+    coverage: coverage::Coverage,
     sessions: anti_entropy::Sessions,
     strays: hinted_handoff::HintedHandoff,
     allowances: admission::RateLimits,
@@ -156,12 +159,14 @@ impl Dht {
                 ring::Indication::Left => {
                     self.member_since = None;
                     self.forget_owned_ranges();
+                    self.uncover(cx, None);
                     self.show_replicas(cx);
                     cx.indicate(Indication::Left { behind: self.shelf.len() });
                 }
                 ring::Indication::Moved => {
                     self.show_replicas(cx);
                     cx.indicate(Indication::Moved);
+                    self.note_ring_size(cx, false);
                     self.moved(cx);
                 }
                 ring::Indication::Misbehaved { peer, why } => cx.indicate(Indication::Misbehaved { peer, why }),
@@ -181,11 +186,17 @@ impl Dht {
     /// Hears a message that may be heard. Whoever is no member holds nothing that others could count on: it is silent, as
     /// though it were dead.
     fn hear(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
-        if message.is_request() && !self.is_member() {
+        if (message.is_request() && !self.is_member()) || self.refuses_while_leaving(cx, &message) {
             return;
         }
         match message {
-            Message::Ring(message) => self.drive(cx, |ring, cx| ring.on_message(cx, from, message)),
+            Message::Ring(message) => {
+                let has_left = matches!(message, ring::Message::Leaving { .. });
+                self.drive(cx, |ring, cx| ring.on_message(cx, from, message));
+                if has_left {
+                    self.note_ring_size(cx, true);
+                }
+            }
             Message::Read { ticket, key, view } => self.read(cx, (from, ticket), key, view),
             Message::Have { ticket, copy, whole, route } => {
                 let versions = copy.received(cx.now);
@@ -196,7 +207,7 @@ impl Dht {
             Message::Keep { call, key, copy } => self.keep(cx, call, key, copy),
             Message::Kept { ticket, seen } => self.handle_kept(cx, from, ticket, seen),
             Message::Crowded { ticket } => self.handle_crowded(cx, from, ticket),
-            Message::Charge { range, whole } => self.handle_replica_assignment(cx, range, whole),
+            Message::Charge { range, whole } => self.handle_replica_assignment(cx, from, range, whole),
             Message::Compare { ticket, range, sum } => {
                 cx.send(from, Message::Compared { ticket, answer: self.shelf.compare(range, sum) });
             }
@@ -239,6 +250,7 @@ impl Launch for Dht {
             routes: preference_list::Routes::default(),
             calls: coordinator::Calls::default(),
             charges: owned_ranges::OwnedRanges::default(),
+            coverage: coverage::Coverage::default(),
             sessions: anti_entropy::Sessions::default(),
             strays: hinted_handoff::HintedHandoff::default(),
             allowances: admission::RateLimits::default(),
@@ -288,7 +300,14 @@ impl Protocol for Dht {
         self.load = load::Load::restored(cx);
         self.calls.begin_at(cx.rng.next_u64() >> 8);
         self.sessions.begin_at(cx.rng.next_u64() >> 8);
-        self.drive(cx, |ring, cx| ring.on_start(cx));
+        let mut was_member = false;
+        self.drive(cx, |ring, cx| {
+            was_member = Ring::was_member(cx);
+            ring.on_start(cx);
+        });
+        self.load_coverage(cx, was_member);
+        self.note_ring_size(cx, false);
+        self.moved(cx);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {

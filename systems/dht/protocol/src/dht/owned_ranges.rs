@@ -46,6 +46,8 @@ struct Round {
     silent: bool,
     /// Is it the second one?
     second: bool,
+    /// The parts of the ranges that a replica covers.
+    vouched: Vec<Range>,
 }
 
 /// A range that a node replicates for its owner.
@@ -69,7 +71,8 @@ impl Dht {
         let has = |range: &Range| range.has(key);
         let is_fresh = |charge: &&ReplicatedRange| cx.now.since(charge.heard) < cx.config.sync_every * LEASE_ROUNDS;
         let mut kept = self.charges.owners.values().filter(is_fresh);
-        self.charges.whole.iter().any(has) || kept.any(|charge| charge.whole.iter().any(has))
+        let is_synced = self.charges.whole.iter().any(has) || kept.any(|charge| charge.whole.iter().any(has));
+        is_synced && self.covered(cx).is_some_and(|arc| arc.has(key)) && !self.is_leaving()
     }
 
     /// It is time to go through the own range again.
@@ -81,6 +84,7 @@ impl Dht {
         let pause = cx.rng.between(every / 2, every * 3 / 2);
         cx.set_timer(pause, Timer::Sync(since));
         self.charges.owners.retain(|_, charge| cx.now.since(charge.heard) < every * LEASE_ROUNDS);
+        self.update_coverage(cx, Vec::new());
         self.shelf.sweep(cx, cx.config.remember_deleted);
         cx.measure("kept_bytes", self.shelf.bytes());
         self.moved(cx);
@@ -114,10 +118,10 @@ impl Dht {
         let with: Vec<(PeerId, Range)> = own.iter().flat_map(others).collect();
         let ranges: Vec<Range> = own.iter().map(|own| own.range).collect();
         if with.is_empty() {
-            self.charges.whole = ranges;
-            return;
+            return self.complete_round(cx, ranges, Vec::new());
         }
-        let round = Round { ranges, with: with.clone(), open: with.len(), news: false, silent: false, second };
+        let (open, vouched) = (with.len(), Vec::new());
+        let round = Round { ranges, with: with.clone(), open, news: false, silent: false, second, vouched };
         self.charges.round = Some(round);
         for (peer, range) in with {
             cx.send(peer, Message::Charge { range, whole: false });
@@ -144,21 +148,69 @@ impl Dht {
             // Who was first lacks what came from the last one.
             return self.begin_round(cx, true);
         }
-        self.charges.whole = round.ranges;
+        self.complete_round(cx, round.ranges, round.vouched);
         for (peer, range) in round.with {
-            cx.send(peer, Message::Charge { range, whole: true });
+            if let Some(range) = self.covered_part(cx, range) {
+                cx.send(peer, Message::Charge { range, whole: true });
+            }
         }
     }
 
-    /// Handles an owner's message that this node is a replica of its range.
-    pub(super) fn handle_replica_assignment(&mut self, cx: &Context<'_, Self>, range: Range, whole: bool) {
+    /// This node has all that its replicas have of these ranges.
+    fn complete_round(&mut self, cx: &mut Context<'_, Self>, ranges: Vec<Range>, mut vouched: Vec<Range>) {
+        vouched.extend(ranges.iter().copied().filter(|&own| self.gives_up_on(cx, own)));
+        self.charges.whole = ranges;
+        self.update_coverage(cx, vouched);
+    }
+
+    /// Extends the coverage by these ranges and the complete replicated ones, and cuts off what is no longer replicated.
+    fn update_coverage(&mut self, cx: &mut Context<'_, Self>, mut ranges: Vec<Range>) {
+        let owners = &self.charges.owners;
+        ranges.extend(owners.values().filter_map(|replicated| replicated.whole));
+        // The reach is known once each of the preceding owners has named its range.
+        let own = PreferenceList::all(&self.ring).next().map(|own| own.range);
+        let further = |arc: Range, _| {
+            let longer = Range { after: owners.get(&arc.after)?.range.after, ..arc };
+            longer.contains(arc).then_some(longer)
+        };
+        let reach = own.and_then(|own| (1..cx.config.copies).try_fold(own, further));
+        self.extend_coverage(cx, &ranges, reach);
+    }
+
+    /// Handles an owner's message that this node is a replica of its range, or a replica's that it covers this node's.
+    pub(super) fn handle_replica_assignment(
+        &mut self,
+        cx: &mut Context<'_, Self>,
+        from: PeerId,
+        range: Range,
+        whole: bool,
+    ) {
+        if self.ring.virtual_nodes().any(|place| place.me().id() == range.upto) {
+            if let Some(round) = &mut self.charges.round
+                && round.with.iter().any(|&(peer, own)| peer == from && own.contains(range))
+                && round.vouched.len() < round.with.len()
+            {
+                round.vouched.push(range);
+            }
+            return;
+        }
         let owners = &mut self.charges.owners;
         if owners.len() >= OWNERS_MAX && !owners.contains_key(&range.upto) {
             return;
         }
-        let before = owners.get(&range.upto).and_then(|charge| charge.whole);
-        let whole = if whole { Some(range) } else { before };
-        owners.insert(range.upto, ReplicatedRange { range, whole, heard: cx.now });
+        let replicated = owners.entry(range.upto).or_insert(ReplicatedRange { range, whole: None, heard: cx.now });
+        replicated.heard = cx.now;
+        if whole {
+            replicated.whole = Some(range);
+            return self.update_coverage(cx, Vec::new());
+        }
+        replicated.range = range;
+        // Until the owner has called its whole range complete, it may need this node's word for it.
+        if replicated.whole != Some(range)
+            && let Some(range) = self.covered_part(cx, range)
+        {
+            cx.send(from, Message::Charge { range, whole: true });
+        }
     }
 
     /// Resets the ranges, so that none of this node's data counts as complete.

@@ -245,6 +245,11 @@ pub enum Failure {
     /// Too many calls are under way at this node.
     #[error("the node has too much to do: try again later")]
     Full,
+    /// No node that would know the key could be reached.
+    #[error(
+        "the nodes that store this key cannot be reached; start them, or, if they are gone for good, found the ring anew"
+    )]
+    Unavailable,
 }
 
 /// How a node is, for people.

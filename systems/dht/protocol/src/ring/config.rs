@@ -55,6 +55,9 @@ pub struct Config {
     /// colluders then cannot isolate others from honest nodes, but dead nodes stay listed slightly longer.
     #[doc(alias = "eclipse")]
     pub doubt: bool,
+    /// Whether the ring re-forms after all its nodes were down: a restarted member that finds no ring founds one, and such
+    /// rings merge.
+    pub reforms: bool,
     /// They begin so long after the node has become a member.
     pub load_after: Duration,
     /// Time between two of those, about.
@@ -128,6 +131,7 @@ impl Config {
             paths: kademlia.paths,
             kademlia,
             founders,
+            reforms: false,
             founding: Instant::ZERO + founding,
             join_every: span(parameters, "join_every", Duration::from_millis(100))?,
             stabilize_every: span(parameters, "stabilize_every", Duration::from_millis(500))?,

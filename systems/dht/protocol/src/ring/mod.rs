@@ -67,6 +67,8 @@ pub struct Ring {
     buckets: Buckets,
     /// The power of the finger or bucket that was looked after last.
     refreshed: u16,
+    /// When a former member restarted, in a ring that re-forms.
+    restarted: Option<rumormill_core::Instant>,
     questions: rpc::PendingRpcs,
     seeking: pending_lookups::PendingLookups,
     errands: recursive_lookup::RecursiveLookups,
@@ -166,6 +168,7 @@ impl Launch for Ring {
             fingers: Fingers::default(),
             buckets: Buckets::default(),
             refreshed: 0,
+            restarted: None,
             questions: rpc::PendingRpcs::default(),
             seeking: pending_lookups::PendingLookups::default(),
             errands: recursive_lookup::RecursiveLookups::default(),

@@ -12,6 +12,9 @@ use super::{BITS, Id, Node, Ring};
 /// A node attempts partition recovery once in this many rounds.
 const PARTITION_RECOVERY_ROUNDS: u64 = 16;
 
+/// For so many rounds after a restart, it attempts it in each.
+const RESTART_ROUNDS: u32 = 64;
+
 impl Ring {
     /// Asks a peer that may be known from outside the ring for the successor of one of this peer's virtual nodes. This
     /// merges the separate rings that form during a long partition (Shafaat, Ghodsi and Haridi, "Dealing with network
@@ -19,7 +22,9 @@ impl Ring {
     pub(super) fn recover_partition(&mut self, cx: &mut Context<'_, Self>) {
         // Who is alone though it knows others has lost them, and looks each time.
         let is_alone = cx.config.overlay == Overlay::Chord && self.neighbors().first().is_none();
-        let is_time = cx.rng.below(PARTITION_RECOVERY_ROUNDS) == 0 || is_alone;
+        let is_reforming =
+            self.restarted.is_some_and(|at| cx.now.since(at) < cx.config.stabilize_every * RESTART_ROUNDS);
+        let is_time = cx.rng.below(PARTITION_RECOVERY_ROUNDS) == 0 || is_alone || is_reforming;
         if !is_time || self.seeking.has(|purpose| matches!(purpose, Purpose::Around(_))) {
             return;
         }

@@ -9,14 +9,23 @@ use super::rpc::RpcPurpose;
 use super::virtual_nodes::VirtualNodes;
 use super::{Indication, Message, Node, Phase, Ring, Timer};
 
-/// What is on the disk of a node that was a member once: it does not found a ring again.
+/// What is on the disk of a node that was a member once: it does not bootstrap again.
 const MEMBER: &[u8] = b"member";
 
+/// For how many RPC timeouts a restarted member looks for its ring before it founds one.
+const REJOIN_TIMEOUTS: u32 = 4;
+
 impl Ring {
+    /// Whether the disk is that of a member.
+    pub(crate) fn was_member(cx: &Context<'_, Self>) -> bool {
+        cx.stored(MEMBER).is_some()
+    }
+
     /// Boots: founds the ring together with the other founders, or joins it when it is this node's turn.
     pub(super) fn boot(&mut self, cx: &mut Context<'_, Self>) {
         self.places = VirtualNodes::new(Neighbors::alone(Node::new(cx.me, 0), cx.config.successors));
         self.stand(cx);
+        self.restarted = (cx.config.reforms && Self::was_member(cx)).then_some(cx.now);
         let Some(newcomers) = self.seat.peerid.checked_sub(cx.config.founders).filter(|&number| number > 0) else {
             if cx.now < cx.config.founding && cx.stored(MEMBER).is_none() {
                 return self.bootstrap(cx);
@@ -80,7 +89,8 @@ impl Ring {
             return;
         }
         self.phase = Phase::Joining;
-        if cx.neighbors.is_empty() {
+        let has_waited = self.restarted.is_some_and(|at| cx.now.since(at) >= cx.config.timeout * REJOIN_TIMEOUTS);
+        if cx.neighbors.is_empty() || has_waited {
             // There is nobody whose ring it could join.
             return self.enter(cx);
         }
@@ -225,7 +235,7 @@ impl Ring {
         if self.phase == Phase::Member {
             self.announce_leave(cx);
         }
-        self.phase = Phase::Away;
+        (self.phase, self.restarted) = (Phase::Away, None);
         self.questions.clear();
         self.seeking.clear();
         self.load.clear();

@@ -2,6 +2,7 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod dht;
+mod durability;
 mod ring;
 mod storage_node;
 mod swarm;

@@ -1,6 +1,6 @@
 //! The arguments of `rumormill ring`.
 
-use std::net::{SocketAddr, ToSocketAddrs as _};
+use std::net::SocketAddr;
 use std::num::NonZeroU32;
 use std::path::PathBuf;
 use std::time::Duration;
@@ -16,8 +16,9 @@ use rumormill_cli::JsonArgs;
 pub(crate) enum RingCommand {
     /// Be one node of a ring
     #[command(after_help = "\
-Ctrl-C leaves the ring: others get what lay here. A node that dies and comes back with its --dir
-finds its ring again. It listens on this machine alone, unless you say otherwise. Whoever reaches
+With --dir, Ctrl-C stops the node and keeps its data, and --dir alone starts it again, even if all
+other nodes were down too. Without --dir, Ctrl-C hands its keys to the others first.
+It listens on this machine alone, unless you say otherwise. Whoever reaches
 a node can join, read and write; to a ring that was begun with --closed, only who was invited.
 
 On the wire of BitDrizzle, networks are looked for in the ports from 40000 to 40023 only.
@@ -30,6 +31,23 @@ Examples:
   rumormill ring node --wire bitdrizzle
   rumormill ring node --wire bitdrizzle --listen 127.0.0.1:40023 --join 127.0.0.1:40000")]
     Node(NodeArgs),
+    /// Have a node hand its keys to the others, leave the ring for good and stop
+    #[command(after_help = "\
+The node deletes only keys that a staying node has on disk. The exit code is 1 if others remain.
+Examples:
+  rumormill ring leave --server 127.0.0.1:7301")]
+    Leave(AskArgs),
+    /// Write a consistent backup of one running node's data to a file
+    #[command(after_help = "\
+The node's identity is not in it: keep a copy of the files `key` and `pass` in its folder.
+Examples:
+  rumormill ring backup one.backup --server 127.0.0.1:7300")]
+    Backup(BackupArgs),
+    /// Create a node's folder from a backup
+    #[command(after_help = "\
+Examples:
+  rumormill ring restore one.backup --dir new       and then: rumormill ring node --dir new")]
+    Restore(RestoreArgs),
     /// Put a file, a folder or standard input on the ring; what it prints gets it back
     #[command(after_help = "\
 The hash verifies everything, whoever keeps it. Put again what was interrupted: what is there
@@ -135,6 +153,8 @@ pub(crate) enum Wire {
 pub(crate) enum JoinTarget {
     /// The node with this key, at this address.
     Known(Contact),
+    /// The node with this key, at a `HOST:PORT` that is resolved for each attempt.
+    Named(PeerKey, String),
     /// Those whom an invitation names.
     Invited(Box<Invitation>),
     /// Whoever is at this address.
@@ -176,7 +196,7 @@ pub(crate) struct NodeArgs {
     /// Where the node keeps its key and what it holds [default: a folder that goes with the command]
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
-    /// Begin a ring with what lies in the folder, though it belonged to another one: when all of that is down
+    /// Found a new ring with the data in the folder, when the other nodes of its ring are gone for good
     #[arg(long, conflicts_with = "join")]
     pub(crate) found: bool,
     /// Begin a ring to which only those can come who are invited: see `rumormill ring invite`
@@ -185,7 +205,7 @@ pub(crate) struct NodeArgs {
     /// Talk only to nodes whose keys are in this file, one on each line: all nodes of the ring should have it
     #[arg(long, value_name = "FILE")]
     pub(crate) allow: Option<PathBuf>,
-    /// Number of nodes that hold each key: the same for all nodes of a ring [default: 3]
+    /// Number of nodes that hold each key: the same for all nodes of a ring [default: as before in --dir, or 3]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=16))]
     pub(crate) copies: Option<u8>,
     /// The most KiB a second that it sends of what it shares [default: as fast as it can]
@@ -204,6 +224,29 @@ pub(crate) struct AskArgs {
     /// The node to ask, by its address [default: the first one on this machine]
     #[arg(long, value_name = "URL")]
     pub(crate) server: Option<String>,
+    #[command(flatten)]
+    pub(crate) json: JsonArgs,
+}
+
+/// `rumormill ring backup`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct BackupArgs {
+    /// The file to write; an existing one is replaced once the new one is complete
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    #[command(flatten)]
+    pub(crate) ask: AskArgs,
+}
+
+/// `rumormill ring restore`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct RestoreArgs {
+    /// The backup
+    #[arg(value_name = "FILE")]
+    pub(crate) file: PathBuf,
+    /// The new node's folder, which must be empty or not exist
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: PathBuf,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
 }
@@ -294,6 +337,9 @@ pub(crate) struct GetArgs {
     /// Where it shall go [default: standard output]
     #[arg(long, short, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
+    /// Which of the key's concurrently written values to get, from 0
+    #[arg(long, value_name = "N", default_value_t = 0)]
+    pub(crate) nth: usize,
     #[command(flatten)]
     pub(crate) ask: AskArgs,
 }
@@ -308,10 +354,11 @@ pub(crate) struct KeyArgs {
     pub(crate) ask: AskArgs,
 }
 
-/// A node at a place with a name.
-fn named(key: &str, place: &str) -> Option<Contact> {
-    let address = place.to_socket_addrs().ok()?.next()?;
-    Some(Contact { key: key.parse().ok()?, address })
+/// A node at a host name.
+fn named(key: &str, place: &str) -> Option<JoinTarget> {
+    let (host, port) = place.rsplit_once(':')?;
+    let key = key.parse().ok().filter(|_| !host.is_empty() && port.parse::<u16>().is_ok())?;
+    Some(JoinTarget::Named(key, place.into()))
 }
 
 /// Any text but none.
@@ -328,11 +375,8 @@ pub(super) fn join_target(text: &str) -> Result<JoinTarget, String> {
             .map_err(|error: InvitationError| error.to_string());
     }
     if let Some((key, place)) = text.split_once('@') {
-        let known = |contact| Ok(JoinTarget::Known(contact));
-        return text
-            .parse()
-            .or_else(|error| named(key, place).ok_or(error))
-            .map_or_else(|it: ContactError| Err(it.to_string()), known);
+        let known = text.parse().map(JoinTarget::Known);
+        return known.or_else(|error: ContactError| named(key, place).ok_or_else(|| error.to_string()));
     }
     let place = text.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
     let (host, port) = place.ok_or("write for example 127.0.0.1:7300, or 127.0.0.1:20000 on BitDrizzle's wire")?;

@@ -4,8 +4,8 @@ use std::io::Read;
 use std::time::Duration;
 
 use crate::ring::{
-    About, AllShared, HASH, Held, Id, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation, Sharing,
-    Written,
+    About, AllShared, HASH, Held, Id, InvitationRequest, Invited, KIND, Left, Member, Owners, Peers, Revocation,
+    Sharing, VALUES, Written,
 };
 use rumormill_dht_protocol::content::Kind;
 use ureq::http::HeaderMap;
@@ -39,6 +39,24 @@ pub(super) enum Under<'a> {
     Here,
 }
 
+/// What is read.
+#[derive(Clone, Copy, Debug)]
+pub(super) enum Source<'a> {
+    /// This one of a key's concurrent values, from 0.
+    Key(&'a str, usize),
+    /// Immutable content.
+    Content(Id),
+}
+
+impl std::fmt::Display for Source<'_> {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Key(key, _) => key.fmt(f),
+            Self::Content(hash) => hash.fmt(f),
+        }
+    }
+}
+
 /// A value on its way.
 pub(super) struct Incoming {
     pub(super) kind: Kind,
@@ -46,6 +64,8 @@ pub(super) struct Incoming {
     pub(super) hash: Id,
     /// The bytes still to come.
     pub(super) length: u64,
+    /// The number of concurrent values of its key.
+    pub(super) values: usize,
     body: Body,
 }
 
@@ -102,14 +122,33 @@ impl Client {
 
     /// Begins to read a value, from this byte on.
     pub(super) fn read(&self, key: &str, from: u64) -> Result<Incoming, ClientError> {
-        let url = format!("{}/v1/keys/{}?from={from}", self.0.url, escaped(key));
+        self.read_source(Source::Key(key, 0), from)
+    }
+
+    /// Like [`Client::read`], for any source.
+    pub(super) fn read_source(&self, source: Source<'_>, from: u64) -> Result<Incoming, ClientError> {
+        let url = match source {
+            Source::Key(key, nth) => format!("{}/v1/keys/{}?from={from}&nth={nth}", self.0.url, escaped(key)),
+            Source::Content(hash) => format!("{}/v1/content/{hash}?from={from}", self.0.url),
+        };
         let answer = self.0.answered(self.0.agent.get(url).call())?;
         let headers = answer.headers();
         let hash = text(headers, HASH).and_then(|hash| hash.parse().ok());
         let length = text(headers, "content-length").and_then(|length| length.parse().ok());
         let kind = if text(headers, KIND) == Some("directory") { Kind::Directory } else { Kind::File };
         let (Some(hash), Some(length)) = (hash, length) else { return Err(self.0.silent("it answers something else")) };
-        Ok(Incoming { kind, hash, length, body: answer.into_body() })
+        let values = text(headers, VALUES).and_then(|values| values.parse().ok()).unwrap_or(1);
+        Ok(Incoming { kind, hash, length, values, body: answer.into_body() })
+    }
+
+    /// Has the node leave its ring for good.
+    pub(super) fn leave(&self) -> Result<Left, ClientError> {
+        self.0.parsed(self.0.answered(self.0.agent.post(format!("{}/v1/leave", self.0.url)).send_empty())?)
+    }
+
+    /// Begins to read a backup of the node.
+    pub(super) fn backup(&self) -> Result<impl Read + use<>, ClientError> {
+        Ok(self.0.answered(self.0.agent.get(format!("{}/v1/backup", self.0.url)).call())?.into_body().into_reader())
     }
 
     /// Deletes a value.

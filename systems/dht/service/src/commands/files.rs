@@ -1,10 +1,10 @@
 //! Uploads and downloads files and folders. The client hashes all content itself, so it need not trust the node.
 
-use std::fs::{self, File, OpenOptions, Permissions};
+use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
-use std::os::unix::ffi::{OsStrExt as _, OsStringExt as _};
+use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::{Path, PathBuf};
+use std::path::Path;
 use std::time::Instant;
 
 use crate::ring::{Id, Written};
@@ -12,12 +12,10 @@ use anyhow::{Context as _, anyhow};
 use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, Listing, Refused, list};
 use serde::Serialize;
 
-use super::client::{Client, ClientError, Incoming, Under};
+use super::client::{Client, ClientError, Incoming, Source, Under};
+use super::local::{self, DEPTH_MAX, Unchanged};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::output;
-
-/// Folders in folders, at most.
-const DEPTH_MAX: usize = 64;
 
 /// How often a value that breaks off is gone on with.
 const TRIES: usize = 5;
@@ -40,6 +38,12 @@ pub(super) struct Moved {
     /// How many of them were there already.
     #[serde(skip_serializing_if = "Option::is_none")]
     pub(super) found: Option<u64>,
+    /// Entries of folders that were not stored, such as symbolic links.
+    #[serde(skip_serializing_if = "Vec::is_empty")]
+    pub(super) skipped: Vec<String>,
+    /// The number of the key's concurrent values, if it has several.
+    #[serde(skip_serializing_if = "Option::is_none")]
+    pub(super) values: Option<usize>,
     pub(super) seconds: f64,
 }
 
@@ -54,6 +58,8 @@ pub(super) struct Mover<'a> {
     bar: Bar,
     total: u64,
     began: Instant,
+    /// Which of a key's concurrent values to get.
+    pub(super) nth: usize,
     moved: Moved,
 }
 
@@ -75,7 +81,7 @@ impl<R: Read> Read for Hashed<'_, R> {
 
 impl<'a> Mover<'a> {
     pub(super) fn new(client: &'a Client) -> Self {
-        Self { client, bar: Bar::new(), total: 0, began: Instant::now(), moved: Moved::default() }
+        Self { client, bar: Bar::new(), total: 0, began: Instant::now(), nth: 0, moved: Moved::default() }
     }
 
     /// Puts a file, a folder or standard input (`-`).
@@ -84,7 +90,7 @@ impl<'a> Mover<'a> {
             self.moved.files = 1;
             self.send(under, Kind::File, io::stdin().lock())?
         } else {
-            self.total = size(source, 0)?;
+            self.total = local::size(source, 0)?;
             self.put_path(source, under)?
         };
         self.moved.key = if let Under::Key(key) = under { key.into() } else { written.key.to_string() };
@@ -100,15 +106,20 @@ impl<'a> Mover<'a> {
 
     /// Gets what is under a key to this place.
     pub(super) fn get(mut self, key: &str, target: &Path) -> Result<Moved, ClientError> {
+        if fs::metadata(target).is_ok_and(|about| !about.is_file() && !about.is_dir()) {
+            let opened = OpenOptions::new().write(true).open(target);
+            return self.get_into(key, &mut opened.with_context(|| format!("cannot write {}", target.display()))?);
+        }
         self.moved.key = key.to_string();
-        let hash = self.get_path(key, hash_in(key), target, 0)?;
+        let hash = self.get_path(Source::Key(key, self.nth), hash_in(key), &local::followed(target), 0)?;
         Ok(self.end(hash))
     }
 
     /// Gets the value under a key into a writer.
     pub(super) fn get_into(mut self, key: &str, out: &mut dyn Write) -> Result<Moved, ClientError> {
         self.moved.key = key.to_string();
-        let incoming = self.client.read(key, 0)?;
+        let incoming = self.client.read_source(Source::Key(key, self.nth), 0)?;
+        self.moved.values = Some(incoming.values).filter(|&values| values > 1);
         if incoming.kind == Kind::Directory {
             return Err(ClientError::Here(anyhow!("{key} is a folder; say where it shall go, with --output FOLDER")));
         }
@@ -126,6 +137,15 @@ impl<'a> Mover<'a> {
 
     fn end(mut self, hash: Id) -> Moved {
         self.bar.clear();
+        for path in &self.moved.skipped {
+            output::note(&format!("warning: skipped {path}, which is neither a file nor a folder"));
+        }
+        if let Some(values) = self.moved.values {
+            let (key, nth, last) = (&self.moved.key, self.nth, values - 1);
+            output::note(&format!(
+                "warning: {key} has {values} conflicting values, and this is --nth {nth} of 0 to {last}; a put replaces all"
+            ));
+        }
         self.moved.hash = hash.to_string();
         self.moved.seconds = self.began.elapsed().as_secs_f64();
         self.moved
@@ -134,11 +154,15 @@ impl<'a> Mover<'a> {
     fn put_path(&mut self, source: &Path, under: Under<'_>) -> Result<Written, ClientError> {
         if !source.is_dir() {
             self.moved.files += 1;
-            let file = File::open(source).with_context(|| format!("cannot read {}", source.display()))?;
-            return self.send(under, Kind::File, file);
+            let unreadable = || format!("cannot read {}", source.display());
+            let mut file = Unchanged::open(source).with_context(unreadable)?;
+            let sent = self.send(under, Kind::File, &mut file);
+            return file.failure.map_or(sent, |error| Err(ClientError::Wrong(format!("{}: {error}", unreadable()))));
         }
         let mut entries = Vec::new();
-        for (name, path) in names(source)? {
+        let local::Entries { stored, skipped } = local::entries(source)?;
+        self.moved.skipped.extend(skipped.iter().map(|path| path.display().to_string()));
+        for (name, path) in stored {
             let within = if matches!(under, Under::Here) { Under::Here } else { Under::Hash };
             let written = self.put_path(&path, within)?;
             let mode = fs::metadata(&path).map_or(0, |about| about.permissions().mode());
@@ -169,17 +193,26 @@ impl<'a> Mover<'a> {
         Ok(written)
     }
 
-    fn get_path(&mut self, key: &str, hash: Option<Id>, target: &Path, depth: usize) -> Result<Id, ClientError> {
-        let part = part_of(target);
-        let from = fs::metadata(&part).map_or(0, |about| about.len());
-        let incoming = self.client.read(key, from)?;
+    fn get_path(&mut self, key: Source<'_>, hash: Option<Id>, target: &Path, depth: usize) -> Result<Id, ClientError> {
+        let incoming = self.client.read_source(key, 0)?;
+        self.moved.values = self.moved.values.or(Some(incoming.values).filter(|&values| values > 1));
+        let fits =
+            |about: fs::Metadata| if incoming.kind == Kind::Directory { about.is_dir() } else { about.is_file() };
+        if !fs::symlink_metadata(target).map_or(true, fits) {
+            let kind = if incoming.kind == Kind::Directory { "folder" } else { "regular file" };
+            return Err(anyhow!(
+                "{} exists and is no {kind}; move it away, or choose another --output",
+                target.display()
+            )
+            .into());
+        }
         let hash = hash.unwrap_or(incoming.hash);
         match incoming.kind {
             Kind::Directory if depth >= DEPTH_MAX => {
                 return Err(ClientError::Wrong(format!("{key} has folders in folders, deeper than {DEPTH_MAX}")));
             }
-            Kind::Directory => self.get_folder(key, hash, target, depth)?,
-            Kind::File => self.get_file(key, hash, incoming, (target, &part))?,
+            Kind::Directory => self.get_folder(hash, target, depth)?,
+            Kind::File => self.get_file(key, hash, incoming, (target, &local::part_of(target, hash)))?,
         }
         Ok(hash)
     }
@@ -187,17 +220,20 @@ impl<'a> Mover<'a> {
     /// Goes on with what an earlier attempt left, and replaces what was there when all is verified.
     fn get_file(
         &mut self,
-        key: &str,
+        key: Source<'_>,
         hash: Id,
         mut incoming: Incoming,
         (target, part): (&Path, &Path),
     ) -> Result<(), ClientError> {
         let failed =
-            |error| ClientError::Here(anyhow::Error::new(error).context(format!("cannot write {}", part.display())));
-        let mut file = OpenOptions::new().read(true).append(true).create(true).open(part).map_err(failed)?;
+            |error| ClientError::Here(anyhow::Error::new(error).context(format!("cannot write {}", target.display())));
+        let mut file = local::open_part(part, target).map_err(failed)?;
         let mut builder = Builder::new(Kind::File);
         io::copy(&mut file, &mut Sink(&mut builder)).map_err(failed)?;
         let mut began_with = builder.length();
+        if began_with > 0 {
+            incoming = self.client.read_source(key, began_with)?;
+        }
         self.moved.files += 1;
         for nth in 1.. {
             self.total = self.total.max(self.moved.bytes + incoming.length);
@@ -207,7 +243,7 @@ impl<'a> Mover<'a> {
                 if verify(key, hash, builder.clone()).is_ok() {
                     break;
                 }
-                // Something else may have been begun under this name.
+                // What an earlier attempt left may be damaged.
                 file.set_len(0).map_err(failed)?;
                 if began_with == 0 {
                     let _ = fs::remove_file(part);
@@ -218,13 +254,13 @@ impl<'a> Mover<'a> {
                 let why = format!("{key} broke off after {} of {whole} bytes; get it again to go on", builder.length());
                 return Err(ClientError::Wrong(why));
             }
-            incoming = self.client.read(key, builder.length())?;
+            incoming = self.client.read_source(key, builder.length())?;
         }
-        fs::rename(part, target).map_err(failed)
+        local::finish_part(&file, part, target).map_err(failed)
     }
 
-    fn get_folder(&mut self, key: &str, hash: Id, target: &Path, depth: usize) -> Result<(), ClientError> {
-        let entries = entries(self.client, key, hash)?;
+    fn get_folder(&mut self, hash: Id, target: &Path, depth: usize) -> Result<(), ClientError> {
+        let entries = entries(self.client, hash)?;
         fs::create_dir_all(target).with_context(|| format!("cannot make the folder {}", target.display()))?;
         for Entry { name, kind, length, root } in entries {
             let path = target.join(std::ffi::OsString::from_vec(name));
@@ -232,9 +268,9 @@ impl<'a> Mover<'a> {
             if kind != EntryKind::Directory && is_there(&path, length, root) {
                 continue;
             }
-            self.get_path(&root.to_string(), Some(root), &path, depth + 1)?;
+            self.get_path(Source::Content(root), Some(root), &path, depth + 1)?;
             if kind == EntryKind::Program {
-                let made = fs::set_permissions(&path, Permissions::from_mode(0o755));
+                let made = local::make_executable(&path);
                 made.with_context(|| format!("cannot make {} a program", path.display()))?;
             }
         }
@@ -255,10 +291,11 @@ impl<'a> Mover<'a> {
 }
 
 /// The entries of a folder on the ring, verified.
-pub(super) fn entries(client: &Client, key: &str, hash: Id) -> Result<Vec<Entry>, ClientError> {
+pub(super) fn entries(client: &Client, hash: Id) -> Result<Vec<Entry>, ClientError> {
+    let key = Source::Content(hash);
     let wrong = |error: Refused| ClientError::Wrong(format!("{key}: {error}"));
     let (mut listing, mut builder, mut entries) = (Listing::default(), Builder::new(Kind::Directory), Vec::new());
-    let (mut reader, mut buffer) = (client.read(key, 0)?.reader(), vec![0; CHUNK]);
+    let (mut reader, mut buffer) = (client.read_source(key, 0)?.reader(), vec![0; CHUNK]);
     while let Ok(read @ 1..) = reader.read(&mut buffer) {
         drop(builder.push(&buffer[..read]));
         entries.extend(listing.push(&buffer[..read]).map_err(wrong)?);
@@ -269,7 +306,7 @@ pub(super) fn entries(client: &Client, key: &str, hash: Id) -> Result<Vec<Entry>
 }
 
 /// Is what was hashed what this hash stands for?
-fn verify(what: &str, expected: Id, builder: Builder) -> Result<(), ClientError> {
+fn verify(what: impl std::fmt::Display, expected: Id, builder: Builder) -> Result<(), ClientError> {
     let hash = builder.finish().0;
     if hash == expected {
         return Ok(());
@@ -291,43 +328,10 @@ impl Write for Sink<'_> {
     }
 }
 
-/// Where a file is until all of it is there.
-fn part_of(target: &Path) -> PathBuf {
-    let mut name = target.as_os_str().to_os_string();
-    name.push(".part");
-    name.into()
-}
-
 /// Is this file there as it should be?
 fn is_there(path: &Path, length: u64, root: Id) -> bool {
-    let Ok(mut file) = File::open(path) else { return false };
     let mut builder = Builder::new(Kind::File);
-    let is_as_long = file.metadata().is_ok_and(|about| about.is_file() && about.len() == length);
-    is_as_long && io::copy(&mut file, &mut Sink(&mut builder)).is_ok() && builder.finish().0 == root
-}
-
-/// The names in a folder with their paths.
-fn names(folder: &Path) -> anyhow::Result<Vec<(Vec<u8>, PathBuf)>> {
-    let failed = || format!("cannot read the folder {}", folder.display());
-    let mut names = Vec::new();
-    for entry in fs::read_dir(folder).with_context(failed)? {
-        let entry = entry.with_context(failed)?;
-        names.push((entry.file_name().as_bytes().to_vec(), entry.path()));
-    }
-    names.sort_unstable();
-    Ok(names)
-}
-
-/// How many bytes there are to send. What is neither file nor folder is refused before anything is sent.
-fn size(source: &Path, depth: usize) -> anyhow::Result<u64> {
-    // A link that a person names is followed; one in a folder may lead anywhere.
-    let about = if depth == 0 { fs::metadata(source) } else { fs::symlink_metadata(source) };
-    let about = about.with_context(|| format!("cannot read {}", source.display()))?;
-    if about.is_file() {
-        return Ok(about.len());
-    }
-    if !about.is_dir() || depth >= DEPTH_MAX {
-        return Err(anyhow!("{} is neither a file nor a folder, or too deep; leave it out", source.display()));
-    }
-    names(source)?.into_iter().map(|(_, path)| size(&path, depth + 1)).sum()
+    fs::metadata(path).is_ok_and(|about| about.is_file() && about.len() == length)
+        && File::open(path).and_then(|mut file| io::copy(&mut file, &mut Sink(&mut builder))).is_ok()
+        && builder.finish().0 == root
 }

@@ -1,12 +1,15 @@
 //! `rumormill ring`: runs and uses a distributed hash table.
 
+mod admin;
 mod args;
 mod client;
 mod drizzle;
 mod files;
+mod local;
 mod node;
 mod one;
 mod prompt;
+mod seeds;
 mod share;
 mod watch;
 
@@ -49,6 +52,9 @@ fn ring(command: Option<&RingCommand>) -> CommandResult {
             Wire::Native => node::node(args),
             Wire::Bitdrizzle => drizzle::node(args),
         },
+        Some(RingCommand::Leave(args)) => admin::leave(args),
+        Some(RingCommand::Backup(args)) => admin::backup(args),
+        Some(RingCommand::Restore(args)) => admin::restore(args),
         Some(RingCommand::Put(args)) => one::put(args),
         Some(RingCommand::Get(args)) => one::get(args),
         Some(RingCommand::Share(args)) => share::share(args),

@@ -4,15 +4,18 @@ use std::fs;
 use std::net::{Ipv4Addr, SocketAddr};
 use std::num::NonZeroU64;
 use std::path::Path;
+use std::time::Duration;
 
-use crate::ring::{Access, Api, Contact, Node, RingError, Settings, lan};
+use crate::ring::{Access, Api, Contact, KNOWN, Node, RingError, Settings, lan};
 use anyhow::{Context as _, anyhow};
 use rumormill_net::NodeError;
-use serde::Serialize;
+use rumormill_service::known;
+use serde::{Deserialize, Serialize};
 use tokio::net::TcpListener;
 
-use super::args::{JoinTarget, NodeArgs, join_target};
-use super::client::{Client, PORTS};
+use super::args::{JoinTarget, NodeArgs};
+use super::client::PORTS;
+use super::seeds::Seeds;
 use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 
@@ -25,34 +28,63 @@ struct Ready {
     http: String,
 }
 
+/// The file of [`LastStart`] in a node's folder.
+const LAST_START: &str = "node.json";
+
+/// The pause between two attempts to reach a seed.
+const RETRY_AFTER: Duration = Duration::from_millis(500);
+
+/// The time for the response to a request to leave, after the node has stopped.
+const RESPONSE_GRACE: Duration = Duration::from_millis(300);
+
+/// What a node reuses at its next start, so that the others find it where they remember it.
+#[derive(Clone, Copy, Serialize, Deserialize)]
+struct LastStart {
+    listen: SocketAddr,
+    copies: usize,
+}
+
+impl LastStart {
+    fn read(folder: &Path) -> Option<Self> {
+        serde_json::from_slice(&fs::read(folder.join(LAST_START)).ok()?).ok()
+    }
+}
+
 /// Is one node until a person stops it.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let folder = prepare(args.parent, args.dir.as_deref(), "ring")?;
     let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
     settings.access = access(args)?;
-    let others = args.join.iter().filter(|join_target| !matches!(join_target, JoinTarget::Invited(_)));
-    settings.join = others.map(contact).collect::<Result<_, _>>()?;
-    settings.join.extend(seeds(args)?);
     settings.advertise = args.advertise;
     settings.found = args.found;
-    settings.copies = args.copies.map_or(settings.copies, usize::from);
+    let before = LastStart::read(folder.path());
+    settings.copies = args.copies.map(usize::from).or(before.map(|before| before.copies)).unwrap_or(settings.copies);
     settings.upload_limit = args.upload_limit.and_then(|kib| NonZeroU64::new(u64::from(kib.get()) << 10));
     runtime()?.block_on(run(args, settings))
 }
 
 async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
     let shutdown = shutdown_signal();
+    let seeds = Seeds::of(args)?;
     let (node, api) = tokio::select! {
-        started = start(args, settings) => started?,
+        started = join(args, &seeds, settings) => started?,
         () = shutdown.notified() => return Ok(Exit::Interrupted),
     };
     let presence = args.mdns.then(|| lan::announce(&node.contact())).transpose().map_err(Failure::run)?;
     tell(args, &node, &api);
     tokio::select! {
-        ended = node.ended() => return ended.map(|()| Exit::Success).map_err(Failure::run),
+        ended = node.ended() => {
+            tokio::time::sleep(RESPONSE_GRACE).await;
+            return ended.map(|()| Exit::Success).map_err(Failure::run);
+        }
+        () = seeds.follow(&node) => {}
         () = shutdown.notified() => {}
     }
     drop(presence);
+    if args.dir.is_some() {
+        return node.stop().await.map(|()| Exit::Interrupted).map_err(Failure::run);
+    }
+    // The temporary folder is about to be removed.
     match node.leave().await {
         Ok(0) => {}
         Ok(behind) => output::note(&format!("no other node took {}", output::plural(behind as u64, "key"))),
@@ -62,21 +94,53 @@ async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
     Ok(Exit::Interrupted)
 }
 
-/// Starts the node where it was told to listen, or at the first place that is free. Nodes and programs reach it by the
-/// same number: one by UDP, the others by TCP.
-async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), Failure> {
+/// Starts the node, and tries until it is a member of a ring.
+async fn join(args: &NodeArgs, seeds: &Seeds, mut settings: Settings) -> Result<(Node, Api), Failure> {
     let places = listen_addresses(args.listen, args.advertise, PORTS)?;
+    let may_reuse = |before: &SocketAddr| before.ip() == places[0].ip() && args.listen.is_none_or(|at| at.port() == 0);
+    let before = LastStart::read(&settings.folder).map(|before| before.listen).filter(may_reuse);
+    let places: Vec<SocketAddr> = before.into_iter().chain(places).collect();
+    let knows_others =
+        !known::load(&settings.folder, KNOWN).is_empty() || matches!(settings.access, Access::Invited(_));
+    let mut said = Vec::new();
+    loop {
+        let resolved = seeds.resolve().await;
+        settings.join = resolved.iter().flatten().copied().collect();
+        let mut problems: Vec<String> = resolved.into_iter().filter_map(Result::err).collect();
+        // With no contact at all it would found a ring.
+        if problems.is_empty() || !settings.join.is_empty() || knows_others {
+            match start(args, &places, settings.clone()).await? {
+                Ok(started) => return Ok(started),
+                Err(error) => problems.push(error.to_string()),
+            }
+        }
+        problems
+            .iter()
+            .filter(|problem| !said.contains(*problem))
+            .for_each(|problem| output::note(&format!("{problem}; retrying")));
+        said = problems;
+        tokio::time::sleep(RETRY_AFTER).await;
+    }
+}
+
+/// Starts the node where it was told to listen, or at the first place that is free. Nodes and programs reach it by the
+/// same number: one by UDP, the others by TCP. The inner error is that no ring has let it join.
+async fn start(
+    args: &NodeArgs,
+    places: &[SocketAddr],
+    mut settings: Settings,
+) -> Result<Result<(Node, Api), RingError>, Failure> {
     let mut last = None;
     if args.mdns {
         let others = lan::find(places[0].ip()).await.map_err(Failure::input)?;
         settings.join.extend(others);
     }
-    for listen in places {
+    for &listen in places {
         match start_at(args, &settings, listen).await {
-            Ok(started) => return Ok(started),
+            Ok(started) => return Ok(Ok(started)),
             Err(RingError::Node(error @ (NodeError::Socket(_) | NodeError::Thread(_)))) => last = Some(error),
             Err(error @ (RingError::Node(_) | RingError::Settings(_))) => return Err(Failure::input(error)),
-            Err(error @ RingError::NoRing { .. }) => return Err(Failure::Run(anyhow!("{error}: with --found"))),
+            Err(error @ RingError::NoRing { .. }) => return Ok(Err(error)),
             Err(error) => return Err(Failure::run(error)),
         }
     }
@@ -94,29 +158,18 @@ async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> R
     let port = if listen.port() == 0 { listener.local_addr().map_err(taken(local))?.port() } else { listen.port() };
     let mut settings = settings.clone();
     settings.listen = SocketAddr::new(listen.ip(), port);
+    let (path, start) =
+        (settings.folder.join(LAST_START), LastStart { listen: settings.listen, copies: settings.copies });
     let node = Node::start(settings).await?;
+    if let Err(error) = rumormill_fs::replace(&path, serde_json::to_vec(&start).unwrap_or_default()) {
+        tracing::warn!("{}: {error}; name the address with --listen at the next start", path.display());
+    }
     let api = Api::open(node.clone(), listener).map_err(taken(local))?;
     Ok((node, api))
 }
 
-/// The nodes in the seeds file that are there. Those that are named by their addresses alone may be down; a ring needs one.
-fn seeds(args: &NodeArgs) -> Result<Vec<Contact>, Failure> {
-    let Some(path) = &args.seeds else { return Ok(Vec::new()) };
-    let read = |line: String| {
-        let join_target =
-            join_target(&line).map_err(|error| Failure::Input(anyhow!("{}: \"{line}\": {error}", path.display())))?;
-        Ok(contact(&join_target).ok())
-    };
-    let found: Vec<Contact> =
-        lines(path)?.into_iter().map(read).collect::<Result<Vec<_>, Failure>>()?.into_iter().flatten().collect();
-    if found.is_empty() {
-        return Err(Failure::Run(anyhow!("none of the nodes in {} answers", path.display())));
-    }
-    Ok(found)
-}
-
 /// What stands on the lines of a file, without comments.
-fn lines(path: &Path) -> Result<Vec<String>, Failure> {
+pub(super) fn lines(path: &Path) -> Result<Vec<String>, Failure> {
     let text = fs::read_to_string(path).with_context(|| format!("cannot read {}", path.display()));
     let text = text.map_err(Failure::Input)?;
     let lines = text.lines().map(str::trim).filter(|line| !line.is_empty() && !line.starts_with('#'));
@@ -138,20 +191,6 @@ fn access(args: &NodeArgs) -> Result<Access, Failure> {
         }
         (None, None) if args.closed => Ok(Access::Closed),
         (None, None) => Ok(Access::Open),
-    }
-}
-
-/// Who is at an address: a node on this machine is asked for its key.
-pub(super) fn contact(join_target: &JoinTarget) -> Result<Contact, Failure> {
-    match join_target {
-        JoinTarget::Known(contact) => Ok(*contact),
-        JoinTarget::Invited(_) => Err(Failure::Input(anyhow!("an invitation is for `rumormill ring node --join`"))),
-        JoinTarget::At { host, port } => {
-            let host = if host.contains(':') { format!("[{host}]") } else { host.clone() };
-            let about = Client::at(&format!("{host}:{port}"))?.about();
-            let hint = "a node on another machine is named as it says itself: KEY@HOST:PORT";
-            Ok(about.map_err(anyhow::Error::new).context(hint).map_err(Failure::Input)?.contact)
-        }
     }
 }
 
@@ -183,8 +222,8 @@ fn tell(args: &NodeArgs, node: &Node, api: &Api) {
             output::note("warning: whoever reaches this node can join, read and write everything");
         }
     }
-    if args.dir.is_none() {
-        output::line(&output::quiet("nothing stays here when it ends; --dir keeps it"));
-    }
-    output::line(&output::quiet("Ctrl-C leaves the ring"));
+    output::line(&output::quiet(match args.dir {
+        Some(_) => "Ctrl-C stops it and keeps its data; `rumormill ring leave` takes it out of the ring for good",
+        None => "Ctrl-C leaves the ring, and nothing stays here; --dir keeps it",
+    }));
 }

@@ -35,9 +35,13 @@ pub(super) fn get(args: &GetArgs) -> CommandResult {
         return Err(Failure::Input(anyhow!("--json needs standard output for itself: say where with --output FILE")));
     }
     let client = Client::find(args.ask.server.as_deref())?;
-    let get = || match &args.output {
-        Some(output) => Mover::new(&client).get(&args.key, output),
-        None => Mover::new(&client).get_into(&args.key, &mut std::io::stdout().lock()),
+    let get = || {
+        let mut mover = Mover::new(&client);
+        mover.nth = args.nth;
+        match &args.output {
+            Some(output) => mover.get(&args.key, output),
+            None => mover.get_into(&args.key, &mut std::io::stdout().lock()),
+        }
     };
     let hash = hash_in(&args.key);
     // What the node is just getting from others is not whole yet.

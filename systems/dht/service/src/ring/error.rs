@@ -22,7 +22,7 @@ pub enum RingError {
     /// None of the nodes by which it was to join took it in.
     #[error(
         "none of the {known} nodes that it knows let it join within {} s; is one of them up? A closed ring lets in who has \
-         an invitation. A node with a folder of a ring that is gone can begin a new one with what it holds",
+         an invitation",
         within.as_secs()
     )]
     NoRing {

@@ -37,8 +37,10 @@ pub use api::{
     About, AllShared, Api, HASH, Held, HeldKey, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation,
     Sharing, Written,
 };
+pub(crate) use api::{BACKUP_KIND, Left, VALUES};
 pub use content::{Reading, Stored, Writing};
 pub use error::RingError;
+pub(crate) use node::{FORMAT, KNOWN};
 pub use node::{Node, PEERS_MAX, Place};
 pub use rumormill_dht_protocol::dht::{Content, Status, Value};
 pub use rumormill_dht_protocol::ring::Id;

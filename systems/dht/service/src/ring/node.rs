@@ -1,5 +1,6 @@
 //! A DHT node and its operations.
 
+use std::collections::BTreeSet;
 use std::net::SocketAddr;
 use std::path::PathBuf;
 use std::sync::{Arc, Mutex, PoisonError, Weak};
@@ -10,7 +11,9 @@ use rumormill_core::PeerId;
 use rumormill_dht_protocol::dht::{Content, Failure, Held, Indication, Options, Request, Status, Value, signed_key};
 use rumormill_dht_protocol::ring::{self, Id};
 use rumormill_dht_protocol::storage_node::{self, StorageNode};
-use rumormill_net::{AdmissionPolicy, Granted, Identity, Indications, NodeError, NodeHandle, PeerKey, Right};
+use rumormill_net::{
+    AdmissionPolicy, DiskReader, Granted, Identity, Indications, NodeError, NodeHandle, OfflineDisk, PeerKey, Right,
+};
 use tokio::time::{Instant, sleep, timeout};
 
 use super::calls::{Calls, Phase};
@@ -21,8 +24,17 @@ use rumormill_service::{known, node};
 /// The name by which nodes know each other's protocol. The number is of the wire.
 const PROTOCOL: &str = "ring 2";
 
+/// The version of the messages. Version 1 did not pass on which ranges a node has completely.
+const VERSION: u8 = 2;
+
+/// The version of a node's folder.
+pub(crate) const FORMAT: u32 = 1;
+
+/// The member number of the first contact that [`Node::add_contact`] adds.
+const ADDED: u32 = 1_000;
+
 /// Where a node writes down who is next to it.
-const KNOWN: &str = "ring";
+pub(crate) const KNOWN: &str = "ring";
 
 /// Nodes of a ring that are listed, at most.
 pub const PEERS_MAX: usize = 10_000;
@@ -80,7 +92,8 @@ struct Inner {
 }
 
 impl Node {
-    /// Starts a node on a thread of its own, and returns when it is a member of a ring.
+    /// Starts a node on a thread of its own, and returns when it is a member of a ring. A former member that reaches no
+    /// ring founds one, takes no calls until it has met a read quorum, and merges with the others as they return.
     ///
     /// # Errors
     /// When it cannot be started, or none of those whom it is to join by answers.
@@ -90,9 +103,10 @@ impl Node {
         if let Access::Invited(invitation) = &settings.access {
             contacts.extend(&invitation.contacts);
         }
-        if !settings.found {
-            contacts.extend(known::load(&settings.folder, KNOWN));
-        }
+        let known = if settings.found { Vec::new() } else { known::load(&settings.folder, KNOWN) };
+        // A contact that was given may have a newer address.
+        let remembered = known.iter().filter(|known| contacts.iter().all(|given| given.key != known.key));
+        contacts.extend(remembered.copied().collect::<Vec<_>>());
         let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
         let admission = access::admission(&settings.access, &settings.folder, &identity)?;
         let mut node = node::settings(PROTOCOL, &settings.folder, settings.listen, settings.advertise, contacts);
@@ -101,10 +115,20 @@ impl Node {
             node.allow = Some(keys.iter().copied().collect());
         }
         let contacts = node.members.len();
-        let (net, indications) = rumormill_net::Node::<StorageNode>::start_on_thread(node, config).await?;
+        let has_replicas = contacts > 0 && settings.copies > 1;
+        (node.version, node.format, node.accepts_lost_commits) = (VERSION, FORMAT, has_replicas);
+        let start = || rumormill_net::Node::<StorageNode>::start_on_thread(node.clone(), config.clone());
+        let (net, indications) = match start().await {
+            Err(error @ NodeError::Damaged { .. }) if has_replicas => {
+                let kept = OfflineDisk::set_aside(&settings.folder)?;
+                tracing::error!("{error}; it is now {}, and this node recovers from the others", kept.display());
+                start().await?
+            }
+            started => started?,
+        };
 
         let (copies, advertise, folder, known) =
-            (settings.copies, settings.advertise, settings.folder, Mutex::default());
+            (settings.copies, settings.advertise, settings.folder, Mutex::new(known));
         let (calls, shares) = (Arc::new(Calls::new()), Arc::new(Shares::default()));
         let inner = Inner { net, calls, shares, folder, copies, advertise, admission, known };
         let node = Self(Arc::new(inner));
@@ -122,6 +146,19 @@ impl Node {
             tokio::spawn(revoked::watch(WeakNode(Arc::downgrade(&node.0))));
         }
         Ok(node)
+    }
+
+    /// Adds a node through which this one looks for other parts of its ring.
+    pub(crate) async fn add_contact(&self, nth: u32, contact: Contact) -> Result<(), RingError> {
+        if contact.key != self.0.net.key() {
+            self.0.net.admit(node::member(ADDED + nth, contact)).await?;
+        }
+        Ok(())
+    }
+
+    /// A reader of its disk.
+    pub(super) async fn disk(&self) -> Result<DiskReader, RingError> {
+        Ok(self.0.net.disk().await?)
     }
 
     /// Does its ring let in only who was invited?
@@ -292,8 +329,8 @@ impl Node {
         Ok(nodes.iter().zip(contacts).map(place).collect())
     }
 
-    /// Hands over all that it holds, leaves the ring and stops. Returns how many keys nobody took: they are still on its
-    /// disk.
+    /// Hands over all that it holds, leaves the ring for good and stops. It deletes only keys that a staying node has on
+    /// its disk, and returns the number of the others.
     ///
     /// # Errors
     /// When it has stopped already, or does not come to an end.
@@ -308,7 +345,7 @@ impl Node {
         }
         // Its last words are on their way: a socket that is closed says nothing more.
         sleep(LEAVE_GRACE).await;
-        self.stop().await?;
+        self.0.net.stop().await.map_err(RingError::Ended)?;
         match left {
             Ok(Ok(Phase::Left(behind))) => Ok(behind),
             Ok(_) => Err(RingError::Stopped),
@@ -332,6 +369,7 @@ impl Node {
     /// # Errors
     /// When it had failed before.
     pub async fn stop(self) -> Result<(), RingError> {
+        self.remember().await;
         self.0.net.stop().await.map_err(RingError::Ended)
     }
 
@@ -346,12 +384,16 @@ impl Node {
     /// Writes down who is next to it, for its next life.
     async fn remember(&self) {
         let Ok(status) = self.status().await else { return };
-        let Ok(places) = self.places(&status.successors).await else { return };
-        let contacts: Vec<Contact> = places.into_iter().filter_map(|place| place.contact).collect();
+        let neighbors: Vec<ring::Node> = status.successors.iter().copied().chain(status.predecessor).collect();
+        let Ok(places) = self.places(&neighbors).await else { return };
+        let mut contacts: Vec<Contact> = places.into_iter().filter_map(|place| place.contact).collect();
         let is_member = *self.0.calls.phase().borrow() == Phase::Member;
         let mut known = self.0.known.lock().unwrap_or_else(PoisonError::into_inner);
-        // When all others are gone, they may come back.
-        if !is_member || contacts.is_empty() || *known == contacts {
+        // Nodes that are gone may come back, so they only move down the list.
+        let mut keys = BTreeSet::new();
+        contacts.extend(known.iter());
+        contacts.retain(|contact| keys.len() < known::KNOWN_MAX && keys.insert(contact.key));
+        if !is_member || *known == contacts {
             return;
         }
         match known::save(&self.0.folder, KNOWN, &contacts) {

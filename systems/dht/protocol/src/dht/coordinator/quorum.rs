@@ -104,6 +104,7 @@ impl Dht {
         if cx.now >= call.until {
             let needed = call.needed(cx.config);
             let failure = match call.stage {
+                _ if call.is_unsure => Failure::Unavailable,
                 Stage::Locating => Failure::NotLocated,
                 _ => Failure::TooFew { answered: call.answered.len(), needed },
             };
@@ -113,7 +114,9 @@ impl Dht {
         self.routes.forget(call.key);
         match call.stage {
             // Nobody is left to ask: those who answered must do.
-            Stage::Reading if call.has_asked_all() && call.answered.len() >= call.needed(cx.config) => {
+            Stage::Reading
+                if call.has_asked_all() && call.answered.len() >= call.needed(cx.config) && !call.proves_nothing() =>
+            {
                 self.have_read(cx, ticket);
             }
             Stage::Reading | Stage::Writing if call.asked < call.nodes.len() => self.go_on(cx, ticket),
@@ -190,6 +193,11 @@ impl Dht {
     /// Enough holders have said what they have.
     fn have_read(&mut self, cx: &mut Context<'_, Self>, ticket: u64) {
         let Some(call) = self.calls.open.get_mut(&ticket) else { return };
+        if call.proves_nothing() {
+            // Its timer asks again.
+            call.is_unsure = true;
+            return;
+        }
         match &call.deed {
             Operation::Write(..) => return self.begin(cx, ticket, Stage::Writing),
             Operation::Sign { name, value, keep_for } => {
@@ -258,6 +266,11 @@ impl Call {
             _ => self.quorum,
         };
         quorum.unwrap_or(usual).clamp(1, config.copies).min(self.nodes.len().max(1))
+    }
+
+    /// Whether this is a read that has found nothing, and has heard from no node that would know.
+    fn proves_nothing(&self) -> bool {
+        matches!(self.deed, Operation::Get) && self.whole == 0 && self.found.is_empty()
     }
 
     /// Is nobody left to ask? A block may be at any of them, so those who are silent are asked again.

@@ -145,7 +145,7 @@ pub(super) fn is_cut(client: &Client, key: &str) -> anyhow::Result<bool> {
         return Ok(false);
     }
     let hash = key.parse().unwrap_or(incoming.hash);
-    let entries = files::entries(client, key, hash)?;
+    let entries = files::entries(client, hash)?;
     Ok(!entries.is_empty() && entries.iter().all(|entry| entry.name.starts_with(PIECE.as_bytes())))
 }
 

@@ -181,7 +181,7 @@ impl Nodes {
     pub(super) fn leave(&mut self) -> anyhow::Result<Contact> {
         self.count();
         let Some(mut node) = self.running.pop() else { bail!("no node of this prompt is on a ring; JN starts one") };
-        signal(node.child.id(), Signal::TERM);
+        node.client.leave()?;
         let until = Instant::now() + LEAVE_WITHIN;
         while matches!(node.child.try_wait(), Ok(None)) {
             if Instant::now() >= until {

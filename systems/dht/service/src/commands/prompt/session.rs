@@ -16,7 +16,7 @@ use super::why;
 use crate::commands::args::JoinTarget;
 use crate::commands::client::{Client, ClientError, Under};
 use crate::commands::files::Mover;
-use crate::commands::{node, one, watch};
+use crate::commands::{one, seeds, watch};
 use rumormill_cli::output;
 
 /// How long a killed process may still appear to be alive.
@@ -133,7 +133,7 @@ impl Session {
 
     fn join(&mut self, join_target: Option<JoinTarget>) -> anyhow::Result<()> {
         let entry = match &join_target {
-            Some(join_target) if self.nodes.count() == 0 => Some(node::contact(join_target).map_err(why)?),
+            Some(join_target) if self.nodes.count() == 0 => Some(seeds::contact(join_target).map_err(why)?),
             Some(_) => bail!("the nodes of this prompt are on a ring already; LN takes them off it"),
             None => self.entry_contact()?,
         };

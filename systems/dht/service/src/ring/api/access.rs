@@ -89,8 +89,10 @@ pub(super) async fn revoke(
 /// Auth middleware: on a closed ring, a client on another machine must send an invitation as a bearer token (RFC 6750).
 pub(super) async fn authorize(State(ApiState { node, .. }): State<ApiState>, request: Request, next: Next) -> Response {
     let needs = match *request.method() {
+        _ if matches!(request.uri().path(), "/v1/invitations" | "/v1/revocations" | "/v1/leave" | "/v1/backup") => {
+            Right::Admin
+        }
         Method::GET | Method::HEAD => Right::Read,
-        _ if matches!(request.uri().path(), "/v1/invitations" | "/v1/revocations") => Right::Admin,
         _ => Right::Write,
     };
     let header = request.headers().get(AUTHORIZATION).and_then(|header| header.to_str().ok());

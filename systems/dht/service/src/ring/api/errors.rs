@@ -8,10 +8,11 @@ use rumormill_service::problem::Problem;
 
 rumormill_service::error_responses! {
     pub(super) Unavailable {
-        503: "The node is not a member of a ring, or is overloaded.",
+        503: "The node is not a member of a ring, is overloaded, or cannot reach the nodes that store the key.",
         504: "Too few nodes responded in time. A write may still have taken effect.",
     }
     pub(super) BadUpload { 400: "The body is truncated.", 408: "The body stalled for more than 30 s." }
+    pub(super) Immutable { 409: "The key is the hash of other content, or has too many concurrent values." }
     pub(super) BadHash { 400: "The parameter is not 64 hexadecimal digits." }
     pub(super) Absent { 404: "The key has no value.", 410: "The value was deleted." }
     pub(super) BadRead {

@@ -19,8 +19,8 @@ use utoipa::{IntoParams, ToSchema};
 
 use super::ApiState;
 use super::about::digits;
-use super::errors::{Absent, BadRead, BadUpload, Unavailable};
-use crate::ring::{Node, Reading, Stored, key_of};
+use super::errors::{Absent, BadHash, BadRead, BadUpload, Immutable, Unavailable};
+use crate::ring::{Node, Reading, RingError, Stored, key_of};
 use rumormill_service::BODY_WITHIN;
 use rumormill_service::problem::Problem;
 
@@ -31,7 +31,7 @@ pub const HASH: &str = "rumormill-hash";
 pub const KIND: &str = "rumormill-kind";
 
 /// The header with the number of values that stand beside each other, written by some who did not know of each other's.
-const VALUES: &str = "rumormill-values";
+pub(crate) const VALUES: &str = "rumormill-values";
 
 /// Describes the path parameter `key`.
 pub(super) const KEY_PARAMETER: &str =
@@ -145,21 +145,61 @@ pub(super) async fn read(
         // Whoever names the hash of some content means that.
         Content::Missing => (Value::Content { root: key, length: 0 }, 1),
     };
-    let mut response = match value {
-        Value::Bytes(bytes) => {
-            let rest = bytes.get(usize::try_from(from).unwrap_or(usize::MAX)..).unwrap_or_default();
-            let headers = headers(root_of(&bytes), Kind::File, rest.len() as u64);
-            (headers, Bytes::copy_from_slice(rest)).into_response()
-        }
-        Value::Content { root, .. } => {
-            let missing = || Problem::not_found(format!("nothing is under {name}"));
-            let reading = node.reading(root, from).await?.ok_or_else(missing)?;
-            let headers = headers(root, reading.kind(), reading.length().saturating_sub(from));
-            (headers, Body::from_stream(blocks(reading))).into_response()
-        }
+    let mut response = match (respond(&node, &value, from).await?, value) {
+        (Some(response), _) => response,
+        (None, Value::Content { root, length: 1.. }) => return Err(RingError::Lost(root).into()),
+        (None, _) => return Err(Problem::not_found(format!("nothing is under {name}"))),
     };
     response.headers_mut().insert(VALUES, count.into());
     Ok(response)
+}
+
+/// Read immutable content by its hash, whatever was written or deleted under that key.
+#[utoipa::path(
+    get, path = "/v1/content/{hash}", tag = "keys",
+    params(("hash" = String, Path, description = "64 hexadecimal digits."), Part),
+    responses(
+        (status = 200, description = "The content.", body = Binary, content_type = "application/octet-stream"),
+        (status = 404, description = "No node has this content."),
+        BadHash, Unavailable,
+    ),
+)]
+pub(super) async fn content(
+    State(ApiState { node, .. }): State<ApiState>,
+    Path(hash): Path<String>,
+    part: Result<Address<Part>, QueryRejection>,
+) -> Result<Response, Problem> {
+    let Address(Part { from, .. }) = part.map_err(|error| Problem::address(&error))?;
+    let root: Id = hash.parse().map_err(|_| Problem::bad("hash", "a hash is 64 hexadecimal digits"))?;
+    // A short file is a value under its hash until that is deleted, and a block from then on.
+    let value = node.get(root).await.map(|content| addressed_by(root, content));
+    let blocks = Value::Content { root, length: 0 };
+    let found = respond(&node, value.as_ref().ok().and_then(Option::as_ref).unwrap_or(&blocks), from).await?;
+    found.ok_or_else(|| value.err().map_or_else(|| Problem::not_found(format!("nothing is under {hash}")), Into::into))
+}
+
+/// The value of a key whose hash is that key, if there is one.
+fn addressed_by(key: Id, content: Content) -> Option<Value> {
+    let Content::Values { values, .. } = content else { return None };
+    values.into_iter().find(|value| match value {
+        Value::Bytes(bytes) => root_of(bytes) == key,
+        Value::Content { root, .. } => *root == key,
+    })
+}
+
+/// The response with a value's bytes from an offset on; `None` if no node has its first block.
+async fn respond(node: &Node, value: &Value, from: u64) -> Result<Option<Response>, RingError> {
+    Ok(match value {
+        Value::Bytes(bytes) => {
+            let rest = bytes.get(usize::try_from(from).unwrap_or(usize::MAX)..).unwrap_or_default();
+            let headers = headers(root_of(bytes), Kind::File, rest.len() as u64);
+            Some((headers, Bytes::copy_from_slice(rest)).into_response())
+        }
+        Value::Content { root, .. } => node.reading(*root, from).await?.map(|reading| {
+            let headers = headers(*root, reading.kind(), reading.length().saturating_sub(from));
+            (headers, Body::from_stream(blocks(reading))).into_response()
+        }),
+    })
 }
 
 fn headers(hash: Id, kind: Kind, length: u64) -> HeaderMap {
@@ -192,7 +232,7 @@ fn blocks(reading: Reading) -> impl Stream<Item = io::Result<Bytes>> + Send {
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses(
         (status = 200, description = "The value is on the disks of all its replicas.", body = Written),
-        BadUpload, Unavailable,
+        BadUpload, Immutable, Unavailable,
     ),
 )]
 pub(super) async fn write(
@@ -201,7 +241,7 @@ pub(super) async fn write(
     options: Result<Address<UploadOptions>, QueryRejection>,
     body: Body,
 ) -> Result<Json<Written>, Problem> {
-    keep(&node, Under::Key(key_of(&name)), options, body).await
+    keep(&node, Under::Key { key: key_of(&name), may_be_hash: name.parse::<Id>().is_ok() }, options, body).await
 }
 
 /// Write a signed value, under a key that only this node can write.
@@ -256,7 +296,7 @@ pub(super) async fn add(
 
 /// Delete a value.
 ///
-/// The blocks of a long value remain, because other values may share them.
+/// Its content remains under `/v1/content`, because folders and other values may share it.
 #[utoipa::path(
     delete, path = "/v1/keys/{key}", tag = "keys", params(("key" = String, Path, description = KEY_PARAMETER)),
     responses((status = 204, description = "Deleted."), Absent, Unavailable),
@@ -266,7 +306,14 @@ pub(super) async fn delete(
     Path(name): Path<String>,
 ) -> Result<StatusCode, Problem> {
     match node.get(key_of(&name)).await? {
-        Content::Values { .. } => node.delete(key_of(&name)).await?,
+        content @ Content::Values { .. } => {
+            if let Some(Value::Bytes(bytes)) = addressed_by(key_of(&name), content) {
+                let mut writing = node.writing(Kind::File);
+                writing.push(&bytes).await?;
+                writing.finish().await?;
+            }
+            node.delete(key_of(&name)).await?;
+        }
         Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted before"))),
         Content::Missing => return Err(Problem::not_found(format!("nothing is under {name}"))),
     }
@@ -276,7 +323,7 @@ pub(super) async fn delete(
 /// Under which key a value is written.
 enum Under {
     /// This one.
-    Key(Id),
+    Key { key: Id, may_be_hash: bool },
     /// Its own hash.
     Hash,
     /// The node's own of a name with this hash, where nobody else can write.
@@ -312,7 +359,13 @@ async fn keep(
     let hash = stored.root;
     let key = match under {
         Under::Name(name) => node.sign(name, Some(value)).await?,
-        Under::Key(key) => node.put(key, value).await.map(|()| key)?,
+        Under::Key { key, may_be_hash } => {
+            if may_be_hash && key != hash && addressed_by(key, node.get(key).await?).is_some() {
+                let why = format!("{key} is the hash of other content, which cannot be changed; choose another key");
+                return Err(Problem::new(StatusCode::CONFLICT, why));
+            }
+            node.put(key, value).await.map(|()| key)?
+        }
         Under::Hash => node.put(hash, value).await.map(|()| hash)?,
     };
     Ok(Json(Written { key, ..Written::of(stored) }))

@@ -2,6 +2,7 @@
 
 mod about;
 mod access;
+mod admin;
 mod errors;
 mod keys;
 mod shared;
@@ -20,6 +21,8 @@ use rumormill_service::{http, openapi};
 
 pub use about::{About, Held, HeldKey, Member, Owners, Peers};
 pub use access::{InvitationRequest, Invited, Revocation};
+pub(crate) use admin::{BACKUP_KIND, Left};
+pub(crate) use keys::VALUES;
 pub use keys::{HASH, KIND, Written};
 pub use shared::{AllShared, Sharing};
 
@@ -72,6 +75,9 @@ fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(about::peers))
         .routes(routes!(about::lookup))
         .routes(routes!(about::held))
+        .routes(routes!(admin::leave))
+        .routes(routes!(admin::backup))
+        .routes(routes!(keys::content))
         .routes(routes!(keys::add))
         .routes(routes!(keys::read, keys::write, keys::delete))
         .routes(routes!(keys::sign, keys::unsign))

@@ -1,0 +1,177 @@
+//! Coverage: the arc of the circle for which a node can say that a key does not exist.
+//!
+//! When all replicas of a range are down, the ring closes around them, and the range's new owner has none of its keys. So
+//! each node durably records the arc, ending at itself, whose keys it has received. Coverage begins at a ring's founder and
+//! spreads only with the data: from an owner to its replicas, from a replica to a new owner, and from a leaving node to its
+//! successor. A read that finds nothing succeeds only if a node that covers the key has answered.
+//!
+//! With one copy of each key, or with virtual nodes, every node counts as covering everything.
+
+use rumormill_core::{Context, Instant};
+use serde::{Deserialize, Serialize};
+
+use super::{Dht, InjectedBug, Range};
+use crate::ring::Id;
+
+/// The key of the [`Record`].
+const KEY: &[u8] = b"coverage";
+
+/// What a node knows of the completeness of its data.
+#[derive(Clone, Debug, Default, Serialize)]
+pub(super) struct Coverage {
+    record: Record,
+    /// After a restart: the nodes that its ring must have before this one takes calls.
+    awaited: usize,
+    /// Since when it has owned keys that it does not cover.
+    gap_since: Option<Instant>,
+}
+
+/// The durable part.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+struct Record {
+    /// The node that wrote it.
+    me: Id,
+    /// The arc's exclusive start, if there is an arc. The node's own id stands for the whole circle.
+    after: Option<Id>,
+    /// The nodes that a read has needed: the read quorum, or fewer in a smaller ring.
+    quorum: usize,
+}
+
+impl Record {
+    fn arc(self) -> Option<Range> {
+        self.after.map(|after| Range { after, upto: self.me })
+    }
+
+    /// Adds a range if it adjoins or overlaps the arc, and returns whether the arc grew.
+    fn extend(&mut self, range: Range) -> bool {
+        let adjoins =
+            range.upto == self.me || self.arc().is_some_and(|arc| arc.has(range.upto) || arc.after == range.upto);
+        if !adjoins || self.arc().is_some_and(|arc| arc.contains(range)) {
+            return false;
+        }
+        let wraps = range.upto != self.me && range.has(self.me);
+        self.after = Some(if wraps { self.me } else { range.after });
+        true
+    }
+}
+
+impl Dht {
+    /// Reads the record, after the ring has started. A node that has founded a ring covers everything.
+    pub(super) fn load_coverage(&mut self, cx: &mut Context<'_, Self>, was_member: bool) {
+        let me = self.ring.node().id();
+        let stored = cx.stored(KEY).and_then(|bytes| postcard::from_bytes::<Record>(&bytes).ok());
+        self.coverage.record = stored.unwrap_or_default();
+        let record = match stored.filter(|record| record.me == me) {
+            Some(record) if !self.is_member() => record,
+            // Also the folder of a version that had no such record.
+            _ => Record { me, after: (self.is_member() || was_member).then_some(me), quorum: 1 },
+        };
+        self.coverage.awaited = record.quorum;
+        self.set_coverage(cx, record);
+    }
+
+    fn set_coverage(&mut self, cx: &mut Context<'_, Self>, record: Record) {
+        if std::mem::replace(&mut self.coverage.record, record) != record {
+            cx.write(KEY.to_vec(), postcard::to_stdvec(&record).ok());
+        }
+    }
+
+    fn tracks_coverage(&self, cx: &Context<'_, Self>) -> bool {
+        let is_injected = cx.config.flaw == Some(InjectedBug::NoCoverage);
+        cx.config.copies > 1 && self.ring.virtual_nodes().nth(1).is_none() && !is_injected
+    }
+
+    /// The covered arc.
+    pub(super) fn covered(&self, cx: &Context<'_, Self>) -> Option<Range> {
+        let me = self.ring.node().id();
+        if self.tracks_coverage(cx) { self.coverage.record.arc() } else { Some(Range { after: me, upto: me }) }
+    }
+
+    /// The covered end of a range.
+    pub(super) fn covered_part(&self, cx: &Context<'_, Self>, range: Range) -> Option<Range> {
+        let arc = self.covered(cx).filter(|arc| arc.has(range.upto))?;
+        Some(if arc.contains(range) { range } else { Range { after: arc.after, ..range } })
+    }
+
+    /// Whether this node has restarted and has not yet met enough others for a read quorum.
+    pub(super) fn is_isolated(&self) -> bool {
+        self.coverage.awaited > self.known_nodes()
+    }
+
+    fn known_nodes(&self) -> usize {
+        1 + self.ring.neighbors().successors().len()
+    }
+
+    /// The neighbors have changed. Only a node's `leave` lowers the quorum that is awaited after a restart.
+    pub(super) fn note_ring_size(&mut self, cx: &mut Context<'_, Self>, has_left: bool) {
+        if !self.is_isolated() {
+            self.coverage.awaited = 0;
+        }
+        let (record, reachable) = (self.coverage.record, self.known_nodes().min(cx.config.read));
+        let quorum = if has_left { reachable } else { reachable.max(record.quorum) };
+        self.set_coverage(cx, Record { quorum, ..record });
+    }
+
+    /// This node has received all keys of these ranges. It covers no more than `reach`, the arc that it replicates.
+    pub(super) fn extend_coverage(&mut self, cx: &mut Context<'_, Self>, ranges: &[Range], reach: Option<Range>) {
+        let mut record = self.coverage.record;
+        while ranges.iter().any(|&range| record.extend(range)) {}
+        if let Some(reach) = reach.filter(|&reach| record.arc().is_some_and(|arc| arc.contains(reach))) {
+            record.after = Some(reach.after);
+        }
+        if self.tracks_coverage(cx) {
+            self.set_coverage(cx, record);
+        }
+    }
+
+    /// This node has dropped keys up to `upto`, or all of them.
+    pub(super) fn uncover(&mut self, cx: &mut Context<'_, Self>, upto: Option<Id>) {
+        let record = self.coverage.record;
+        match upto.filter(|&upto| upto != record.me) {
+            Some(upto) if !record.arc().is_some_and(|arc| arc.has(upto)) => {}
+            Some(upto) => self.set_coverage(cx, Record { after: Some(upto), ..record }),
+            None => self.set_coverage(cx, Record { after: None, quorum: 1, ..record }),
+        }
+    }
+
+    /// Whether to accept that the keys of an owned range are lost. Replicas that are away for longer than tombstones last
+    /// cannot return with their data.
+    pub(super) fn gives_up_on(&mut self, cx: &mut Context<'_, Self>, own: Range) -> bool {
+        if self.covered_part(cx, own) == Some(own) {
+            self.coverage.gap_since = None;
+            return false;
+        }
+        let gives_up = cx.now.since(*self.coverage.gap_since.get_or_insert(cx.now)) > cx.config.remember_deleted;
+        if gives_up {
+            cx.warn("no replica of some keys has come back; from now on they read as missing");
+        }
+        gives_up
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    fn id(number: u8) -> Id {
+        Id::from_bytes([number; 32])
+    }
+
+    #[test]
+    fn only_an_adjoining_range_extends_the_arc() {
+        let extended = |after: Option<u8>, (from, upto): (u8, u8)| {
+            let mut record = Record { me: id(50), after: after.map(id), quorum: 1 };
+            record.extend(Range { after: id(from), upto: id(upto) });
+            record.after
+        };
+        assert_eq!(extended(None, (40, 50)), Some(id(40)));
+        assert_eq!(extended(None, (30, 40)), None);
+        assert_eq!(extended(Some(40), (30, 40)), Some(id(30)));
+        assert_eq!(extended(Some(40), (200, 45)), Some(id(200)));
+        assert_eq!(extended(Some(40), (20, 30)), Some(id(40)));
+        assert_eq!(extended(Some(40), (42, 45)), Some(id(40)));
+        assert_eq!(extended(Some(40), (45, 42)), Some(id(50)), "around the circle");
+        assert_eq!(extended(Some(40), (50, 40)), Some(id(50)));
+        assert_eq!(extended(Some(50), (30, 40)), Some(id(50)));
+    }
+}

@@ -1,0 +1,122 @@
+//! Simulations of stops and disk faults. An injected bug is the behavior without a fix.
+
+use std::time::Duration;
+
+use rumormill_core::plan::{DiskFate, DiskFault, Fault, Peers};
+use rumormill_core::{Launch as _, Rng, Value};
+use rumormill_dht_protocol::Dht;
+use rumormill_dht_protocol::dht::Request;
+use rumormill_sim::StopRule;
+use rumormill_test_kit::scaled;
+use rumormill_test_kit::world::{World, one};
+
+/// Checks that no seed shows a problem, and that one does with the bug.
+fn holds_but_for(bug: &str, problems: impl Fn(u64, &str) -> Vec<String>) {
+    let found: Vec<String> = (1..=scaled(6, 2_000)).flat_map(|seed| problems(seed, "none")).collect();
+    assert_eq!(found, Vec::<String>::new());
+    assert!((1..=100).any(|seed| !problems(seed, bug).is_empty()), "no seed shows {bug}");
+}
+
+/// A random set of at least two of the peers from `first` to `last`.
+fn some(rng: &mut Rng, first: u32, last: u32) -> Vec<u32> {
+    let all: Vec<u32> = (first..=last).collect();
+    let count = 2 + rng.below(all.len() as u64 - 1) as usize;
+    rng.sample(&all, count).into_iter().collect()
+}
+
+#[test]
+fn nodes_that_leave_together_delete_only_what_others_keep() {
+    holds_but_for("leaving-nodes-store", |seed, bug| {
+        let world = World::new(seed, 5).with("operations", 10).with("keys", 100).text("flaw", bug);
+        let mut simulation = world.simulation::<Dht>(60, StopRule::TimeLimit);
+        simulation.run_for(Duration::from_secs(5));
+        let keys = |simulation: &rumormill_sim::Simulation<Dht>| -> std::collections::BTreeSet<_> {
+            (1..=5).flat_map(|peer| simulation.state(peer).unwrap().key_store().iter().map(|(key, _)| key)).collect()
+        };
+        let before = keys(&simulation);
+        let mut rng = Rng::new(seed);
+        for peer in some(&mut rng, 1, 5) {
+            simulation.request(peer, Request::Leave);
+            simulation.run_for(Duration::from_millis(rng.below(60)));
+        }
+        simulation.run_for(Duration::from_secs(35));
+        before.difference(&keys(&simulation)).map(|key| format!("seed {seed}: {key} is lost")).collect()
+    });
+}
+
+/// Once the keys are written, nodes stop together and restart at different times, while the first one reads.
+#[test]
+fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
+    holds_but_for("no-coverage", |seed, bug| {
+        let mut rng = Rng::new(seed);
+        let world = World::new(seed, 7).with("writers", 1).with("operations", 400).with("keys", 30).with("write", 3);
+        let world = world.set("own", Value::Flag(true)).set("pause", Value::Span(Duration::from_millis(20)));
+        let world = world.set("patience", Value::Span(Duration::from_secs(1))).text("flaw", bug);
+        let stopped = some(&mut rng, 1, 7);
+        let peers = Peers::Numbers(stopped.clone());
+        let mut world =
+            world.at(15_000, if rng.chance(0.5) { Fault::Shutdown { peers } } else { Fault::Crash { peers } });
+        for peer in stopped {
+            let late = if peer == 1 { 0 } else { rng.below(15_000) };
+            world = world.at(15_500 + late, Fault::Restart { peers: one(peer), disk: DiskFate::Kept });
+        }
+        let mut simulation = world.simulation::<Dht>(75, StopRule::TimeLimit);
+        simulation.run_for(Duration::from_secs(16));
+        let written: Vec<_> = simulation.state(1).unwrap().load().mine().keys().copied().collect();
+        for key in written.iter().cycle().take(100) {
+            simulation.request(1, Request::Get { call: 0, key: *key, options: Default::default() });
+            simulation.run_for(Duration::from_millis(200));
+        }
+        let report = simulation.run();
+        let first = simulation.state(1).unwrap();
+        let mut problems: Vec<_> = report.violations.iter().map(|it| format!("seed {seed}: {}", it.text)).collect();
+        problems
+            .extend((first.load().false_misses() > 0).then(|| format!("seed {seed}: a stored key read as missing")));
+        problems.extend(
+            (first.ring().neighbors().successors().len() != 6).then(|| format!("seed {seed}: the ring is split")),
+        );
+        problems
+    });
+}
+
+#[test]
+fn disk_faults_of_one_node_at_a_time_lose_nothing() {
+    for seed in 1..=scaled(6, 2_000) {
+        let mut rng = Rng::new(seed);
+        let mut world = World::new(seed, 5).with("writers", 2).with("operations", 130).with("write", 3);
+        for turn in 0..3 {
+            let (at, peers) = (1_000 + turn * 8_000, one(3 + rng.below(3) as u32));
+            let disk = |fault| Fault::Disk { peers: peers.clone(), fault };
+            let fault = match rng.below(4) {
+                0 => DiskFault::LoseTail { commits: 1 + rng.below(16) as u32 },
+                1 => DiskFault::Corrupt,
+                2 => DiskFault::Fill,
+                _ => DiskFault::RollBack { detected: true },
+            };
+            let back = at + 4_100 + rng.below(1_000);
+            world = world.at(at, disk(DiskFault::Copy)).at(at + 4_000, disk(fault)).at(back, disk(DiskFault::Free));
+            world = world.at(back, Fault::Restart { peers, disk: DiskFate::Kept });
+        }
+        assert_eq!(world.judge::<Dht>(70), Vec::<String>::new());
+    }
+}
+
+#[test]
+fn a_rolled_back_node_reuses_no_dot_if_it_detects_the_rollback() {
+    let reuses = |detected| {
+        let disk = |fault| Fault::Disk { peers: one(1), fault };
+        let world = World::new(1, 1).at(1_500, disk(DiskFault::Copy)).at(2_500, disk(DiskFault::RollBack { detected }));
+        let world = world.at(2_600, Fault::Restart { peers: one(1), disk: DiskFate::Kept });
+        let mut simulation = world.simulation::<Dht>(10, StopRule::TimeLimit);
+        simulation.run_for(Duration::from_secs(1));
+        let dots = ["put k before", "put k lost", "put k after"].map(|line| {
+            simulation.request(1, Dht::request(line).unwrap());
+            simulation.run_for(Duration::from_millis(100));
+            let dot = simulation.state(1).unwrap().key_store().iter().next().unwrap().1.dots().next().unwrap();
+            simulation.run_for(Duration::from_millis(900));
+            dot
+        });
+        dots[1] == dots[2]
+    };
+    assert_eq!([reuses(true), reuses(false)], [false, true]);
+}

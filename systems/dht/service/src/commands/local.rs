@@ -1,0 +1,131 @@
+//! The local side of `ring put` and `ring get`: reads and writes files without harming or tearing any.
+
+use std::fs::{self, File, Metadata, OpenOptions, Permissions};
+use std::io::{self, Read};
+use std::os::unix::ffi::OsStrExt as _;
+use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _, PermissionsExt as _};
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context as _, ensure};
+
+use crate::ring::Id;
+
+/// Folders in folders, at most.
+pub(super) const DEPTH_MAX: usize = 64;
+
+/// Symbolic links that are followed in a row, at most.
+const LINKS_MAX: usize = 40;
+
+/// A file whose last read fails if it has changed since it was opened.
+pub(super) struct Unchanged {
+    file: File,
+    opened: Metadata,
+    /// The error of a read, which the HTTP client reports only as its own.
+    pub(super) failure: Option<io::Error>,
+}
+
+impl Unchanged {
+    pub(super) fn open(path: &Path) -> io::Result<Self> {
+        let file = File::open(path)?;
+        Ok(Self { opened: file.metadata()?, file, failure: None })
+    }
+
+    fn read_checked(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        let version = |about: &Metadata| (about.len(), about.ctime(), about.ctime_nsec());
+        let read = self.file.read(buffer)?;
+        if read == 0 && self.opened.is_file() && version(&self.file.metadata()?) != version(&self.opened) {
+            return Err(io::Error::other("it changed while it was read, and was not stored; try again"));
+        }
+        Ok(read)
+    }
+}
+
+impl Read for Unchanged {
+    fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
+        self.read_checked(buffer).map_err(|error| self.failure.insert(error).kind().into())
+    }
+}
+
+/// A folder's files and folders by name, and its other entries, such as symbolic links.
+pub(super) struct Entries {
+    pub(super) stored: Vec<(Vec<u8>, PathBuf)>,
+    pub(super) skipped: Vec<PathBuf>,
+}
+
+pub(super) fn entries(folder: &Path) -> anyhow::Result<Entries> {
+    let failed = || format!("cannot read the folder {}", folder.display());
+    let (mut stored, mut skipped) = (Vec::new(), Vec::new());
+    for entry in fs::read_dir(folder).with_context(failed)? {
+        let entry = entry.with_context(failed)?;
+        match entry.file_type().with_context(failed)? {
+            kind if kind.is_file() || kind.is_dir() => {
+                stored.push((entry.file_name().as_bytes().to_vec(), entry.path()))
+            }
+            _ => skipped.push(entry.path()),
+        }
+    }
+    stored.sort_unstable();
+    skipped.sort_unstable();
+    Ok(Entries { stored, skipped })
+}
+
+/// The bytes to send. A tree that is too deep is refused before anything is sent.
+pub(super) fn size(source: &Path, depth: usize) -> anyhow::Result<u64> {
+    let about = fs::metadata(source).with_context(|| format!("cannot read {}", source.display()))?;
+    if !about.is_dir() {
+        return Ok(about.len());
+    }
+    ensure!(depth < DEPTH_MAX, "{} is more than {DEPTH_MAX} folders deep; leave it out", source.display());
+    entries(source)?.stored.into_iter().map(|(_, path)| size(&path, depth + 1)).sum()
+}
+
+/// The path that symbolic links lead to, whether or not it exists.
+pub(super) fn followed(path: &Path) -> PathBuf {
+    let next = |path: &PathBuf| Some(rumormill_fs::parent(path).join(fs::read_link(path).ok()?));
+    std::iter::successors(Some(path.to_path_buf()), next).take(LINKS_MAX).last().unwrap_or_default()
+}
+
+/// Where a download is until it is verified: a hidden file that no other download or target shares.
+pub(super) fn part_of(target: &Path, hash: Id) -> PathBuf {
+    let name = target.file_name().unwrap_or_default().as_bytes();
+    let tag = Id::of(&[name, &hash.to_bytes()].concat()).to_string();
+    rumormill_fs::parent(target).join(format!(".rumormill-{}.part", &tag[..16]))
+}
+
+/// Opens a part file for appending. If it will replace a file, only this user can read it meanwhile.
+pub(super) fn open_part(part: &Path, target: &Path) -> io::Result<File> {
+    let mode = if target.exists() { 0o600 } else { 0o666 };
+    OpenOptions::new().read(true).append(true).create(true).mode(mode).open(part)
+}
+
+/// Durably replaces `target` with a complete part file, which takes over its permissions.
+pub(super) fn finish_part(file: &File, part: &Path, target: &Path) -> io::Result<()> {
+    if let Ok(old) = fs::metadata(target) {
+        file.set_permissions(Permissions::from_mode(old.mode() & 0o777))?;
+        file.sync_all()?;
+    }
+    fs::rename(part, target)
+}
+
+/// Lets those who may read a file execute it.
+pub(super) fn make_executable(path: &Path) -> io::Result<()> {
+    let mode = fs::metadata(path)?.mode();
+    fs::set_permissions(path, Permissions::from_mode(mode | (mode & 0o444) >> 2))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_file_that_changes_while_it_is_read_fails_at_its_end() {
+        let file = tempfile::NamedTempFile::new().unwrap();
+        fs::write(file.path(), "old").unwrap();
+        assert_eq!(io::read_to_string(Unchanged::open(file.path()).unwrap()).unwrap(), "old");
+        let mut reader = Unchanged::open(file.path()).unwrap();
+        reader.read_exact(&mut [0; 1]).unwrap();
+        fs::write(file.path(), "newer").unwrap();
+        assert!(io::read_to_string(&mut reader).is_err());
+        assert!(reader.failure.unwrap().to_string().contains("changed while it was read"));
+    }
+}

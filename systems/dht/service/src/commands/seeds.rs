@@ -1,0 +1,88 @@
+//! A node's seeds: the nodes in `--join` and `--seeds`, which are resolved again and again because they may be down or move.
+
+use std::net::ToSocketAddrs as _;
+use std::sync::Arc;
+use std::time::Duration;
+
+use anyhow::{Context as _, anyhow};
+use futures_util::future::join_all;
+use rumormill_cli::Failure;
+use tokio::sync::oneshot;
+
+use super::args::{JoinTarget, NodeArgs, join_target};
+use super::client::Client;
+use super::node::lines;
+use crate::ring::{Contact, Node};
+
+/// The pause between two resolutions while the node runs.
+const REFRESH_EVERY: Duration = Duration::from_secs(10);
+
+/// The seeds, without invitations.
+pub(super) struct Seeds(Vec<Arc<JoinTarget>>);
+
+impl Seeds {
+    pub(super) fn of(args: &NodeArgs) -> Result<Self, Failure> {
+        let mut targets = args.join.clone();
+        if let Some(path) = &args.seeds {
+            let listed = lines(path)?;
+            if listed.is_empty() {
+                return Err(Failure::Input(anyhow!("{} names no node; write one on each line", path.display())));
+            }
+            for line in listed {
+                let wrong = |error| Failure::Input(anyhow!("{}: \"{line}\": {error}", path.display()));
+                targets.push(join_target(&line).map_err(wrong)?);
+            }
+        }
+        Ok(Self(targets.into_iter().filter(|target| !matches!(target, JoinTarget::Invited(_))).map(Arc::new).collect()))
+    }
+
+    /// For each seed, its contact or why it has none at present.
+    pub(super) async fn resolve(&self) -> Vec<Result<Contact, String>> {
+        let resolve = async |target: &Arc<JoinTarget>| {
+            // A detached thread, so that a slow resolver never delays the exit.
+            let (target, (sender, resolved)) = (Arc::clone(target), oneshot::channel());
+            std::thread::spawn(move || {
+                sender.send(
+                    contact(&target).map_err(|(Failure::Input(error) | Failure::Run(error))| format!("{error:#}")),
+                )
+            });
+            resolved.await.unwrap_or_else(|error| Err(error.to_string()))
+        };
+        join_all(self.0.iter().map(resolve)).await
+    }
+
+    /// Tells a node of each seed that appears or moves. It never returns.
+    pub(super) async fn follow(&self, node: &Node) {
+        let mut told = vec![None; self.0.len()];
+        loop {
+            for ((nth, told), contact) in (0..).zip(&mut told).zip(self.resolve().await) {
+                if let Some(contact) = contact.ok().filter(|&contact| told.replace(contact) != Some(contact)) {
+                    let _ = node.add_contact(nth, contact).await;
+                }
+            }
+            tokio::time::sleep(REFRESH_EVERY).await;
+        }
+    }
+}
+
+/// Who is at an address: a node on this machine is asked for its key.
+pub(super) fn contact(join_target: &JoinTarget) -> Result<Contact, Failure> {
+    match join_target {
+        JoinTarget::Known(contact) => Ok(*contact),
+        JoinTarget::Named(key, place) => {
+            let address =
+                place.to_socket_addrs().and_then(|mut all| all.next().ok_or(std::io::ErrorKind::NotFound.into()));
+            Ok(Contact {
+                key: *key,
+                address: address.with_context(|| format!("cannot resolve {place}")).map_err(Failure::Input)?,
+            })
+        }
+        JoinTarget::Invited(_) => Err(Failure::Input(anyhow!("an invitation is for `rumormill ring node --join`"))),
+        JoinTarget::At { host, port } => {
+            let host = if host.contains(':') { format!("[{host}]") } else { host.clone() };
+            let about = Client::at(&format!("{host}:{port}"))?.about();
+            let hint = "a node on another machine is named as it says itself: KEY@HOST:PORT";
+            Ok(about.map_err(anyhow::Error::new).context(hint).map_err(Failure::Input)?.contact)
+        }
+    }
+}

@@ -1,0 +1,103 @@
+//! Real nodes against a ledger of acknowledged writes: stops, leaves, damaged disks and backups.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use rumormill_test_kit::is_full;
+use serde_json::json;
+
+use super::Node;
+use crate::support::http::request;
+use crate::support::processes::signal;
+use crate::support::{eventually, finish, folder, rumormill, run};
+
+const KEYS: usize = 40;
+const PATIENCE: Duration = Duration::from_secs(90);
+
+fn restart(folder: &Path, number: usize) -> Node {
+    Node::spawn(folder, &["--dir", &number.to_string()])
+}
+
+/// A ring whose nodes have the folders `0`, `1` and so on, with every key written.
+fn filled(folder: &Path, count: usize) -> Vec<Node> {
+    let mut nodes = vec![restart(folder, 0).ready()];
+    for number in 1..count {
+        nodes.push(Node::start(folder, &["--dir", &number.to_string(), "--join", nodes[0].address()]));
+    }
+    await_ring(&nodes);
+    for key in 0..KEYS {
+        assert_eq!(request(nodes[0].address(), "", "PUT", &format!("/v1/keys/k{key}"), Some(&json!(key))).status, 200);
+    }
+    nodes
+}
+
+fn await_ring(nodes: &[Node]) {
+    let knows_all = |node: &Node| {
+        let about = request(node.address(), "", "GET", "/v1/ring", None).json();
+        about["successors"].as_array().unwrap().len() == nodes.len() - 1
+    };
+    assert!(eventually(PATIENCE, || nodes.iter().all(knows_all).then_some(())).is_some(), "the ring does not form");
+}
+
+/// Reads every key until it answers. A key may be unavailable meanwhile, but never missing.
+fn check(node: &Node, when: &str) {
+    for key in 0..KEYS {
+        let answer = eventually(PATIENCE, || {
+            Some(request(node.address(), "", "GET", &format!("/v1/keys/k{key}"), None))
+                .filter(|answer| answer.status < 500)
+        });
+        let answer = answer.unwrap_or_else(|| panic!("{when}: k{key} stays unavailable"));
+        assert_eq!((answer.status, answer.json()), (200, json!(key)), "{when}");
+    }
+}
+
+#[test]
+fn any_set_of_five_nodes_may_stop_at_once() {
+    let folder = folder();
+    let mut nodes = filled(folder.path(), 5);
+    let all = ["TERM", "INT", "KILL"].into_iter().flat_map(|how| (1..32).map(move |set| (how, set)));
+    let usual = [("TERM", 0b11111), ("KILL", 0b01111)];
+    for (how, set) in all.filter(|round| is_full() || usual.contains(round)) {
+        let stopped: Vec<usize> = (0..5).filter(|number| set >> number & 1 == 1).collect();
+        stopped.iter().for_each(|&number| signal(nodes[number].child.id(), how));
+        stopped.iter().for_each(|&number| _ = nodes[number].child.wait().unwrap());
+        let starting: Vec<Node> = stopped.iter().map(|&number| restart(folder.path(), number)).collect();
+        stopped.iter().zip(starting).for_each(|(&number, node)| nodes[number] = node.ready());
+        check(&nodes[stopped[0]], &format!("after {how} to {stopped:?}"));
+        await_ring(&nodes);
+    }
+}
+
+#[test]
+fn a_node_that_restarts_alone_is_unavailable_and_a_damaged_one_recovers() {
+    let folder = folder();
+    drop(filled(folder.path(), 3));
+    let first = restart(folder.path(), 0).ready();
+    for key in ["k1", "never-written"] {
+        assert_eq!(request(first.address(), "", "GET", &format!("/v1/keys/{key}"), None).status, 503);
+    }
+    fs::write(folder.path().join("1/disk/version"), "damaged").unwrap();
+    let damaged = restart(folder.path(), 1).ready();
+    check(&damaged, "with a damaged disk");
+    assert!(folder.path().join("1/disk.damaged-1").exists());
+    let is_missing =
+        || (request(first.address(), "", "GET", "/v1/keys/never-written", None).status == 404).then_some(());
+    assert!(eventually(PATIENCE, is_missing).is_some());
+}
+
+#[test]
+fn nodes_that_leave_together_hand_everything_to_the_last_whose_backup_restores() {
+    let folder = folder();
+    let mut nodes = filled(folder.path(), 4);
+    let leave =
+        |node: &Node| rumormill(folder.path()).args(["ring", "leave", "--server", node.http()]).spawn().unwrap();
+    nodes[1..].iter().map(leave).collect::<Vec<_>>().into_iter().for_each(|leaving| drop(finish(leaving).expect(0)));
+    assert!(nodes[1..].iter_mut().all(|node| node.child.wait().unwrap().success()));
+    check(&nodes[0], "after the others have left");
+
+    run(folder.path(), ["ring", "backup", "backup", "--server", nodes[0].http()]).expect(0);
+    run(folder.path(), ["store", "restore", "backup", "--dir", "9"]).expect(2).complains(&["a backup of a ring"]);
+    run(folder.path(), ["ring", "restore", "backup", "--dir", "9"]).expect(0);
+    check(&restart(folder.path(), 9).ready(), "from the backup");
+}

@@ -1,0 +1,71 @@
+//! `ring put` and `ring get` harm no local file, and content is immutable.
+
+use std::fs::{self, Permissions};
+use std::os::unix::fs::{FileTypeExt as _, PermissionsExt as _, symlink};
+use std::process::Command;
+
+use super::Node;
+use crate::support::{folder, run};
+
+#[test]
+fn get_keeps_what_kind_of_file_its_output_is() {
+    let folder = folder();
+    let path = |name: &str| folder.path().join(name);
+    let node = Node::start(folder.path(), &[]);
+    let ring = |arguments: &[&str]| run(folder.path(), [&["ring"], arguments, &["--server", node.http()]].concat());
+    let get = |name: &str| ring(&["get", "key", "-o", name]).expect(0);
+    fs::write(path("in"), "value").unwrap();
+    ring(&["put", "in", "--key", "key"]).expect(0);
+
+    fs::write(path("secret"), "old").unwrap();
+    fs::write(path("secret.part"), "unrelated").unwrap();
+    fs::set_permissions(path("secret"), Permissions::from_mode(0o600)).unwrap();
+    symlink("secret", path("link")).unwrap();
+    get("link");
+    assert!(path("link").is_symlink());
+    assert_eq!(["secret", "secret.part"].map(|name| fs::read_to_string(path(name)).unwrap()), ["value", "unrelated"]);
+    assert_eq!(path("secret").metadata().unwrap().permissions().mode() & 0o777, 0o600);
+
+    let long = "n".repeat(255);
+    get(&long);
+    assert_eq!(fs::read(path(&long)).unwrap(), b"value");
+
+    assert!(Command::new("mkfifo").arg(path("fifo")).status().unwrap().success());
+    std::thread::scope(|scope| {
+        let read = scope.spawn(|| fs::read(path("fifo")).unwrap());
+        get("fifo");
+        assert_eq!(read.join().unwrap(), b"value");
+    });
+    assert!(path("fifo").metadata().unwrap().file_type().is_fifo());
+}
+
+#[test]
+fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
+    let folder = folder();
+    let path = |name: &str| folder.path().join(name);
+    let node = Node::start(folder.path(), &[]);
+    let ring = |arguments: &[&str]| run(folder.path(), [&["ring"], arguments, &["--server", node.http()]].concat());
+    fs::create_dir(path("tree")).unwrap();
+    let files = [("empty", String::new()), ("short", "short".into()), ("long", "long".repeat(50_000))];
+    files.iter().for_each(|(name, text)| fs::write(path("tree").join(name), text).unwrap());
+    fs::write(path("other"), "other").unwrap();
+    symlink("short", path("tree/link")).unwrap();
+    ring(&["put", "tree", "--key", "tree"]).expect(0).complains(&["skipped tree/link"]);
+
+    for (name, _) in &files {
+        let hash = ring(&["put", &format!("tree/{name}")]).expect(0).out.trim().to_string();
+        ring(&["put", "other", "--key", &hash]).expect(1).complains(&["is the hash of other content"]);
+        ring(&["delete", &hash]).expect(0);
+        ring(&["get", &hash]).expect(1).complains(&["was deleted"]);
+    }
+    ring(&["get", "tree", "-o", "copy"]).expect(0);
+    for (name, text) in &files {
+        assert_eq!(fs::read_to_string(path("copy").join(name)).unwrap(), *text);
+    }
+
+    // A link inside the output folder may lead anywhere.
+    fs::remove_file(path("copy/short")).unwrap();
+    symlink("../other", path("copy/short")).unwrap();
+    ring(&["get", "tree", "-o", "copy"]).expect(2).complains(&["copy/short exists and is no regular file"]);
+    assert_eq!(fs::read(path("other")).unwrap(), b"other");
+}
