@@ -95,6 +95,7 @@ fn calls() -> Vec<(&'static str, &'static str, &'static str, Value, u16)> {
         ("delete", "/v1/movies/{movie}/ratings/{user}", "/v1/movies/1/ratings/7", none.clone(), 200),
         ("get", "/v1/titles", "/v1/titles?prefix=Al", none.clone(), 200),
         ("get", "/v1/replicas", "/v1/replicas", none.clone(), 200),
+        ("get", "/v1/contents", "/v1/contents", none.clone(), 200),
         ("put", "/v1/replicas/{replica}/service", "/v1/replicas/2/service", json!({"service": "online"}), 200),
         ("post", "/v1/replicas/{replica}/gossip", "/v1/replicas/2/gossip", none.clone(), 200),
         ("put", "/v1/replicas/{replica}/member", "/v1/replicas/2/member", json!({"member": true}), 200),
@@ -132,7 +133,7 @@ fn all_that_is_described_is_served() {
         }
         rest.remove(&(method.to_string(), described.to_string()));
     }
-    assert!(rest.is_empty(), "not called: {rest:?}");
+    assert_eq!(Vec::from_iter(rest), [("get".into(), "/v1/backup".into())], "only a backup is no JSON");
 }
 
 #[test]

@@ -5,6 +5,7 @@
 mod crashes;
 mod discovery;
 mod drizzle;
+mod durability;
 mod history;
 mod http;
 mod membership;

@@ -88,7 +88,9 @@ pub fn read(
         ["rumormill", _, "backup", version] if version.parse() == Ok(VERSION) => {}
         ["rumormill", _, "backup", version] => {
             let version = version.escape_debug();
-            return Err(invalid(format!("the backup has format {version}, and this program reads {VERSION}; upgrade it")));
+            return Err(invalid(format!(
+                "the backup has format {version}, and this program reads {VERSION}; upgrade it"
+            )));
         }
         _ => return Err(invalid(format!("this is not a file that `rumormill {kind} backup` wrote"))),
     }

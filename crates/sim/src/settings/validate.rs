@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::{DiskFault, LOST_COMMITS_MAX, Churn, Conditions, Fault, Latency, Network, Peers};
+use rumormill_core::plan::{Churn, Conditions, DiskFault, Fault, LOST_COMMITS_MAX, Latency, Network, Peers};
 use rumormill_core::{MAX_PEERS, Topology};
 
 use super::{Settings, SettingsError};
@@ -78,7 +78,8 @@ impl Settings {
                 self.peers(&format!("{field}.peers"), peers)
             }
             Fault::Disk { fault: DiskFault::LoseTail { commits }, .. } if !(1..=LOST_COMMITS_MAX).contains(commits) => {
-                let why = format!("{commits} is not between 1 and {LOST_COMMITS_MAX}; to lose more, roll back to a copy");
+                let why =
+                    format!("{commits} is not between 1 and {LOST_COMMITS_MAX}; to lose more, roll back to a copy");
                 Err(SettingsError::Value { field: format!("{field}.commits"), why })
             }
             Fault::Crash { peers }

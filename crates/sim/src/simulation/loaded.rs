@@ -8,7 +8,9 @@ use rumormill_core::{MAX_PEERS, Parameters};
 use serde::de::DeserializeOwned;
 
 use super::Simulate;
-use super::saved::{BodyRead, Head, LoadError, StoredBacklog, StoredDisk, StoredEffect, StoredEvent, VERSION, WITHOUT_DISK_FAULTS};
+use super::saved::{
+    BodyRead, Head, LoadError, StoredBacklog, StoredDisk, StoredEffect, StoredEvent, VERSION, WITHOUT_DISK_FAULTS,
+};
 use crate::engine::Engine;
 use crate::event::{Event, Form, Hold, Input};
 use crate::faults::Moment;

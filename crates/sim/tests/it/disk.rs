@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::{Disk, DiskFate, Fault, Latency, Peers, Timed};
+use rumormill_core::plan::{Disk, DiskFate, DiskFault, Fault, Latency, Peers, Timed};
 use rumormill_core::{Instant, Topology};
 use rumormill_sim::{Settings, Simulation, StopRule};
 
@@ -97,4 +97,69 @@ fn a_peer_with_too_slow_a_disk_runs_out_of_memory() {
     simulation.run();
     assert!(!simulation.is_up(1));
     assert!(simulation.state(2).unwrap().entries.is_empty());
+}
+
+/// Like [`settings`], with these faults of the server at these milliseconds in place of the crash.
+fn with_faults(faults: &[(u64, DiskFault)]) -> Settings {
+    let mut settings = settings(1, disk(0, 0.0), DiskFate::Kept);
+    let timed = |&(at, fault)| Timed { at: Duration::from_millis(at), fault: Fault::Disk { peers: server(), fault } };
+    settings.plan.faults.splice(..1, faults.iter().map(timed));
+    settings
+}
+
+#[test]
+fn a_rollback_loses_what_was_written_after_the_copy() {
+    let faults = [(30, DiskFault::Copy), (50, DiskFault::RollBack { detected: true })];
+    let (lost, kept) = lost_and_kept(Order::WriteFirst, with_faults(&faults));
+    assert!((18..=22).contains(&lost) && kept == 0, "one write each millisecond: {lost}, {kept}");
+}
+
+#[test]
+fn a_lost_tail_is_exactly_the_last_commits() {
+    for commits in [1, 7, 16] {
+        assert_eq!(
+            lost_and_kept(Order::WriteFirst, with_faults(&[(50, DiskFault::LoseTail { commits })])),
+            (commits as usize, 0)
+        );
+    }
+    let refused =
+        Simulation::<Ledger>::new(Order::WriteFirst, with_faults(&[(50, DiskFault::LoseTail { commits: 17 })]));
+    assert!(refused.err().unwrap().to_string().contains("17 is not between 1 and 16"));
+}
+
+#[test]
+fn a_corrupted_record_is_one_that_the_protocol_cannot_decode() {
+    assert_eq!(lost_and_kept(Order::WriteFirst, with_faults(&[(50, DiskFault::Corrupt)])), (1, 0));
+}
+
+#[test]
+fn a_full_disk_stops_the_peer_before_it_acknowledges() {
+    let settings = with_faults(&[(50, DiskFault::Fill), (79, DiskFault::Free)]);
+    let mut simulation = Simulation::<Ledger>::new(Order::AcknowledgeFirst, settings.clone()).unwrap();
+    simulation.run_until(Instant::from_nanos(60_000_000));
+    assert!(!simulation.is_up(1));
+    assert_eq!(lost_and_kept(Order::AcknowledgeFirst, settings), (0, 0));
+}
+
+#[test]
+fn a_shutdown_completes_the_pending_writes_and_a_crash_does_not() {
+    let kept = |fault: Fault| {
+        let mut settings = settings(1, disk(10, 0.0), DiskFate::Kept);
+        settings.plan.faults[0].fault = fault;
+        let mut simulation = Simulation::<Ledger>::new(Order::WriteFirst, settings).unwrap();
+        simulation.run_until(Instant::from_nanos(90_000_000));
+        simulation.state(1).unwrap().entries.len()
+    };
+    let more = kept(Fault::Shutdown { peers: server() }) - kept(Fault::Crash { peers: server() });
+    assert!((8..=12).contains(&more), "the writes of 10 ms: {more}");
+}
+
+#[test]
+fn a_snapshot_keeps_the_copy_of_a_disk() {
+    let faults = [(30, DiskFault::Copy), (50, DiskFault::RollBack { detected: true })];
+    let mut simulation = Simulation::<Ledger>::new(Order::WriteFirst, with_faults(&faults)).unwrap();
+    simulation.run_until(Instant::from_nanos(40_000_000));
+    let mut loaded = Simulation::<Ledger>::load(Order::WriteFirst, &simulation.save().unwrap(), 1).unwrap();
+    assert_eq!(loaded.run().digest, simulation.run().digest);
+    assert!(loaded.state(1).unwrap().entries.len() > 20);
 }

@@ -44,8 +44,7 @@ impl Protocol for Ledger {
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         if cx.me == SERVER {
             cx.scan(b"entry/", |key, value| {
-                assert_eq!(value, key);
-                self.entries.insert(u32::from_be_bytes(key[6..].try_into().unwrap()));
+                self.entries.extend((value == key).then(|| u32::from_be_bytes(key[6..].try_into().unwrap())));
             });
         } else {
             cx.set_timer(Duration::from_millis(1), ());

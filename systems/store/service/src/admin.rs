@@ -82,7 +82,8 @@ async fn answer(node: &Node, cluster: &Cluster, mut call: Call) -> io::Result<()
         Request::Backup { including } => including,
         Request::Contents { with_digest } => {
             let contents = read(node, move |replica| {
-                let (held, digest) = (replica.replica_timestamp().clone(), with_digest.then(|| replica.value().digest()));
+                let (held, digest) =
+                    (replica.replica_timestamp().clone(), with_digest.then(|| replica.value().digest()));
                 Some(Contents { held, executed: replica.executed_set(), digest })
             });
             return call.response.write_all(&serde_json::to_vec(&contents.await)?).await;

@@ -176,7 +176,9 @@ impl Cluster {
         // A newer format may have fields that this one lacks, so its version is read first.
         let found = serde_json::from_str::<serde_json::Value>(text).ok().and_then(|it| it["disk_format"].as_u64());
         if let Some(found) = found.filter(|&found| found > DISK_FORMAT.into()) {
-            return Err(format!("the store has format {found}, and this program reads up to {DISK_FORMAT}; upgrade it"));
+            return Err(format!(
+                "the store has format {found}, and this program reads up to {DISK_FORMAT}; upgrade it"
+            ));
         }
         let mut cluster: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
         if !cluster.founded {

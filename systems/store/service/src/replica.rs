@@ -83,14 +83,18 @@ impl Replica {
         let has_others = cluster.replicas.len() > 1;
         settings.accepts_lost_commits = has_others;
         let (node, mut indications) = match boot(&settings, cluster.config(founding), neighbors).await {
-            Err(error) if has_others && on_damage == OnDamage::Recover && matches!(*error, NodeError::Damaged { .. }) => {
+            Err(error)
+                if has_others && on_damage == OnDamage::Recover && matches!(*error, NodeError::Damaged { .. }) =>
+            {
                 let kept = OfflineDisk::set_aside(&settings.folder)?;
                 tracing::error!("{error}; it is now {}, and replica {number} recovers from the others", kept.display());
                 boot(&settings, cluster.config(false), neighbors).await
             }
             booted => booted,
         }
-        .map_err(|error| Arc::try_unwrap(error).map_or_else(|error| ServeError::Stopped(error.to_string()), Into::into))?;
+        .map_err(|error| {
+            Arc::try_unwrap(error).map_or_else(|error| ServeError::Stopped(error.to_string()), Into::into)
+        })?;
         let admin = tokio::task::spawn_local(admin::serve(node.clone(), cluster.clone()));
         tokio::task::spawn_local(async move {
             while let Some(indication) = indications.recv().await {

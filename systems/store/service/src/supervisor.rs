@@ -260,13 +260,22 @@ fn who(cluster: &Cluster, places: &[Place]) -> String {
 }
 
 /// Starts a process whose replica may recover from the others, and waits until it is ready.
-async fn launch(spec: &LaunchSpec, cluster: &Cluster, places: &[Place]) -> Result<(Child, Vec<Ready>), SupervisorError> {
+async fn launch(
+    spec: &LaunchSpec,
+    cluster: &Cluster,
+    places: &[Place],
+) -> Result<(Child, Vec<Ready>), SupervisorError> {
     let mut child = spawn(spec, cluster, places, OnDamage::Recover)?;
     are_ready(cluster, places, &mut child).await.map(|ready| (child, ready))
 }
 
 /// Starts a process for the first of these places and the front ends after it.
-fn spawn(spec: &LaunchSpec, cluster: &Cluster, places: &[Place], on_damage: OnDamage) -> Result<Child, SupervisorError> {
+fn spawn(
+    spec: &LaunchSpec,
+    cluster: &Cluster,
+    places: &[Place],
+    on_damage: OnDamage,
+) -> Result<Child, SupervisorError> {
     let mut command = Command::new(&spec.program);
     command.args(["store", if is_replica(cluster, &places[0]) { "replica" } else { "frontend" }, "--cluster"]);
     command.arg(&spec.cluster_file).args(["--parent", &std::process::id().to_string()]);

@@ -5,6 +5,7 @@ mod elections;
 mod logs;
 mod membership;
 mod persistence;
+mod rollback;
 
 use std::collections::{BTreeSet, VecDeque};
 

@@ -123,6 +123,9 @@ fn a_disk_that_cannot_be_decoded_is_set_aside() {
         let disk = group.peer(2).host.disk.borrow().clone();
         let (kept, used): (Vec<_>, Vec<_>) = disk.iter().partition(|((_, key), _)| key.starts_with(SET_ASIDE));
         assert_eq!(used.len(), 1, "{key:?}: only its new identity");
-        assert!(kept.iter().any(|((_, kept), value)| kept.ends_with(key.as_bytes()) && **value == [0xff; 3]), "{key:?}");
+        assert!(
+            kept.iter().any(|((_, kept), value)| kept.ends_with(key.as_bytes()) && **value == [0xff; 3]),
+            "{key:?}"
+        );
     }
 }

@@ -32,7 +32,8 @@ impl<A: Application> Replica<A> {
         self.trail = ExecutionHistory::of(cx.config.load.is_some(), Vec::new());
         let consensus = self.consensus_is_readable(cx);
         let image = if consensus == Some(false) { Err("its Raft log is malformed") } else { disk::read::<A>(cx) };
-        let members = image.as_ref().ok().and_then(Option::as_ref).map(|image| image.meta.cursor.replicas.members.len());
+        let members =
+            image.as_ref().ok().and_then(Option::as_ref).map(|image| image.meta.cursor.replicas.members.len());
         match image.and_then(|image| image.map(|image| self.restore(cx, image)).transpose()) {
             Ok(Some(())) => {
                 if cx.config.ack == Ack::Memory || cx.config.flaw != Some(InjectedBug::ReusedIncarnation) {

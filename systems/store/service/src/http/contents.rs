@@ -105,7 +105,7 @@ pub(super) async fn backup(State(channel): State<RequestChannel>) -> Result<impl
         return Ok((headers, Body::from_stream(chunks)));
     }
     let why = "no replica has executed all updates that the replicas hold; see `rumormill store status`, and try again";
-    Err(Problem::new(StatusCode::SERVICE_UNAVAILABLE, "unreachable", why))
+    Err(Problem::new(StatusCode::BAD_GATEWAY, why))
 }
 
 #[cfg(test)]

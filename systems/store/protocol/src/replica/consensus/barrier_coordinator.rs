@@ -280,7 +280,8 @@ impl<A: Application> Replica<A> {
         }
         let (standings, began_at, known) = (BTreeMap::new(), cx.now, self.lines());
         if let Some(chair) = self.council.chair.as_deref_mut() {
-            chair.present = Some(ActiveBarrier { round, began_at, agenda, missing, standings, known, is_proposed: false });
+            chair.present =
+                Some(ActiveBarrier { round, began_at, agenda, missing, standings, known, is_proposed: false });
         }
         self.stop(cx, round);
         true

@@ -134,7 +134,11 @@ impl<A: Application> Replica<A> {
         }
         self.drive_raft(cx, |raft, cx| {
             // After a lost disk, the keys that are being removed must not be read.
-            if birth == BootMode::Anew { raft.start_empty(cx) } else { raft.on_start(cx) }
+            if birth == BootMode::Anew {
+                raft.start_empty(cx)
+            } else {
+                raft.on_start(cx)
+            }
             raft.guard_against_rollback(cx);
         });
         let request = match birth {

@@ -1,6 +1,7 @@
 //! Simulated stores: the properties hold under all faults, and each injected bug violates one.
 
 mod cells;
+mod durability;
 mod incarnations;
 mod injected_bug;
 mod world;

@@ -126,8 +126,7 @@ impl World {
             .at(at + millis(100 + rng.below(400)), Fault::Restart { peers, disk: DiskFate::Lost })
     }
 
-    /// Runs it with a seed. What is wrong with it, if something is.
-    pub fn judge<A: Workload>(&self, seed: u64) -> Result<(), String> {
+    fn simulation<A: Workload>(&self, seed: u64) -> Simulation<Store<A>> {
         let config = Store::<A>::config(&self.parameters).unwrap();
         let settings = Settings {
             topology: Topology::Full,
@@ -138,7 +137,22 @@ impl World {
             ..Settings::new(seed, self.parameters.peers().unwrap())
         };
         let checks = Checks::new(Store::<A>::properties());
-        let mut simulation = Simulation::<Store<A>>::checked_only(config, settings, &checks).unwrap();
+        Simulation::checked_only(config, settings, &checks).unwrap()
+    }
+
+    /// The three replicas' states at the end of a run.
+    pub fn values_at_the_end<A: Workload>(&self, seed: u64) -> [A; 3] {
+        let mut simulation = self.simulation::<A>(seed);
+        simulation.run();
+        [1, 2, 3].map(|peer| match simulation.state(peer) {
+            Some(Store::Replica(replica)) => replica.value().clone(),
+            _ => panic!("peer {peer} is no replica"),
+        })
+    }
+
+    /// Runs it with a seed. What is wrong with it, if something is.
+    pub fn judge<A: Workload>(&self, seed: u64) -> Result<(), String> {
+        let mut simulation = self.simulation::<A>(seed);
         let report = simulation.run();
         let wrong = report.violations.iter().map(|violation| format!("{}: {}", violation.property, violation.text));
         let wrong: Vec<String> = wrong.chain(self.late(&simulation)).chain(self.miscounted(&simulation)).collect();

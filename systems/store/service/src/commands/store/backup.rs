@@ -25,7 +25,8 @@ pub(super) fn backup(args: &BackupArgs) -> CommandResult {
     let included = response.headers().get(crate::http::INCLUDED).and_then(|value| value.to_str().ok());
     let included: Vec<u32> = included.unwrap_or_default().split(", ").filter_map(|it| it.parse().ok()).collect();
     let bytes = backup::save(BACKUP_KIND, response.body_mut().as_reader(), &args.file);
-    let bytes = bytes.with_context(|| format!("cannot write the backup {}", args.file.display())).map_err(Failure::Run)?;
+    let bytes =
+        bytes.with_context(|| format!("cannot write the backup {}", args.file.display())).map_err(Failure::Run)?;
     if args.json.json {
         output::json(&json!({ "file": args.file, "bytes": bytes, "replicas": included }));
     } else {
@@ -44,7 +45,8 @@ pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
         let counts = [replicas, header.front_ends, 0];
         let cluster = lay_out(folder, counts, [any(); 2], header.settings, &mut Ports::new())?;
         cluster.write(&folder.join(CLUSTER_FILE))?;
-        Cluster::read(&folder.join(CLUSTER_FILE)).context("the backup's settings do not fit; choose other --replicas")?;
+        Cluster::read(&folder.join(CLUSTER_FILE))
+            .context("the backup's settings do not fit; choose other --replicas")?;
         let records = restored_disk(cluster.replicas.iter().map(|place| place.key.id()).collect(), header.time, parts);
         for place in &cluster.replicas {
             let disk = OfflineDisk::open(&folder.join(&place.folder), DISK_FORMAT)?;
@@ -57,7 +59,10 @@ pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
         output::json(&json!({ "dir": args.dir, "replicas": replicas }));
     } else {
         let start = output::strong(&format!("rumormill store up --dir {}", args.dir.display()));
-        output::line(&format!("restored {}; start the store with: {start}", output::plural(replicas.into(), "replica")));
+        output::line(&format!(
+            "restored {}; start the store with: {start}",
+            output::plural(replicas.into(), "replica")
+        ));
     }
     Ok(Exit::Success)
 }

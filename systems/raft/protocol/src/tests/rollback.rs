@@ -1,0 +1,44 @@
+//! A member whose disk is replaced with an earlier copy.
+
+use super::*;
+
+/// Entry 7 is committed at members 1 and 2 only. Member 2 is rolled back to before it, and 3 stands for election while 1
+/// cannot be reached.
+fn election_after_a_rollback(guarded: bool) -> Group {
+    let mut group = Group::led(3);
+    let copy = group.peer(2).host.disk.borrow().clone();
+    group.cut.insert(3);
+    group.propose(1, [7]);
+    assert_eq!(group.committed(1).len(), 1);
+    *group.peer(2).host.disk.borrow_mut() = copy;
+    group.cut = [1].into();
+    group.boot(2);
+    if guarded {
+        // As recorded at a start that reports the rollback.
+        group.peer(2).host.disk.borrow_mut().insert((PeerId(2), b"rolled back".to_vec()), Vec::new());
+        let effects = group.peer(2).activate(Raft::guard_against_rollback);
+        group.take(2, effects);
+    }
+    (0..3).for_each(|_| group.elect(3));
+    group
+}
+
+#[test]
+fn without_the_guard_a_rolled_back_member_elects_a_leader_that_lacks_a_committed_entry() {
+    let group = election_after_a_rollback(false);
+    assert!(group.raft(3).role() == Role::Leader && group.committed(3).is_empty());
+}
+
+#[test]
+fn with_the_guard_it_votes_only_for_a_log_as_long_as_all_others() {
+    let mut group = election_after_a_rollback(true);
+    assert_ne!(group.raft(3).role(), Role::Leader);
+    group.cut.clear();
+    for _ in 0..3 {
+        [2, 3, 1].into_iter().for_each(|peer| group.elect(peer));
+        (1..=3).for_each(|peer| group.beat(peer));
+    }
+    for peer in [2, 3] {
+        assert_eq!(group.committed(peer), group.committed(1));
+    }
+}

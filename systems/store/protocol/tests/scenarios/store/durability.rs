@@ -1,0 +1,75 @@
+//! Stores whose replicas are shut down, and whose disks are rolled back, truncated, corrupted or full.
+
+use rumormill_core::plan::{DiskFate, DiskFault, Fault, Peers};
+use rumormill_core::{Rng, Value};
+use rumormill_test_kit::scaled;
+use rumormill_test_kit::world::one;
+
+use super::cells::Cells;
+use super::world::{World, first_wrong, millis};
+
+/// A store with forced updates whose clients are busy for about ten seconds.
+fn busy(ack: &str) -> World {
+    let world = World::new().with("ack", Value::Text(ack.into())).with("calls", Value::Count(60));
+    let world = world.with("delta", Value::Span(millis(20_000))).with("council_timeout", Value::Span(millis(400)));
+    world.with("forced", Value::Number(0.1)).with("think", Value::Span(millis(120)))
+}
+
+/// One replica's disk suffers a fault, and the replica restarts.
+fn damaged(seed: u64) -> World {
+    let mut rng = Rng::new(seed ^ 0xda3a);
+    let peers = one(1 + rng.below(3) as u32);
+    let disk = |fault| Fault::Disk { peers: peers.clone(), fault };
+    let fault = match seed % 5 {
+        0 => DiskFault::LoseTail { commits: 1 + rng.below(16) as u32 },
+        1 => DiskFault::Corrupt,
+        2 => DiskFault::Fill,
+        kind => DiskFault::RollBack { detected: kind == 3 },
+    };
+    let copied = millis(500 + rng.below(2_000));
+    let hit = copied + millis(1_500 + rng.below(2_000));
+    let back = hit + millis(100 + rng.below(1_000));
+    let world = if seed.is_multiple_of(2) { busy("f+1").rough() } else { busy("f+1") };
+    let world = world.at(copied, disk(DiskFault::Copy)).at(hit, disk(fault)).at(back, disk(DiskFault::Free));
+    world.at(back, Fault::Restart { peers, disk: DiskFate::Kept })
+}
+
+#[test]
+fn with_f_plus_1_no_fault_of_one_disk_loses_an_update() {
+    assert_eq!(first_wrong(1..=scaled(10, 2_000), damaged), None);
+}
+
+#[test]
+fn a_rolled_back_replica_that_continues_its_incarnation_is_caught() {
+    assert!(first_wrong(1..=100, |seed| damaged(5 * seed + 3).flawed("reused-incarnation")).is_some());
+}
+
+#[test]
+fn a_shutdown_of_all_replicas_loses_nothing_even_from_memory() {
+    let world = |seed: u64, stop: fn(Peers) -> Fault| {
+        let (all, at) = (Peers::Numbers(vec![1, 2, 3]), millis(2_000 + seed * 37 % 1_000));
+        busy("memory")
+            .at(at, stop(all.clone()))
+            .at(at + millis(500), Fault::Restart { peers: all, disk: DiskFate::Kept })
+    };
+    assert_eq!(first_wrong(1..=scaled(5, 200), |seed| world(seed, |peers| Fault::Shutdown { peers })), None);
+    assert!(first_wrong(1..=20, |seed| world(seed, |peers| Fault::Crash { peers })).is_some());
+}
+
+/// Updates after the newest copy are lost, but the replicas must agree on the rest.
+#[test]
+fn replicas_that_were_all_rolled_back_to_different_points_converge() {
+    for seed in 1..=scaled(6, 300) {
+        let mut rng = Rng::new(seed);
+        let mut world = busy("f+1");
+        for replica in 1..=3 {
+            let disk = |fault| Fault::Disk { peers: one(replica), fault };
+            world = world.at(millis(1_500 + rng.below(3_000)), disk(DiskFault::Copy));
+            world = world.at(millis(5_000), disk(DiskFault::RollBack { detected: true }));
+            world = world
+                .at(millis(5_100 + rng.below(1_000)), Fault::Restart { peers: one(replica), disk: DiskFate::Kept });
+        }
+        let values = world.values_at_the_end::<Cells>(seed);
+        assert!(values[0] != Cells::default() && values.iter().all(|value| *value == values[0]), "seed {seed}");
+    }
+}
