@@ -164,6 +164,6 @@ fn a_full_disk_ends_the_recording_and_says_so() {
     let said = run(disk.0, arguments).expect(1);
     said.complains(&["space"]);
     for file in crate::record::segments(disk.0) {
-        assert!(!file.to_string_lossy().contains("tmp"), "half-written: {}", file.display());
+        assert!(!file.file_name().unwrap().to_string_lossy().contains("tmp"), "half-written: {}", file.display());
     }
 }

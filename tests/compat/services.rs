@@ -152,3 +152,24 @@ fn a_tracker_journal_is_replayed_and_served() {
     ]);
     assert_eq!(tracker.get("/v1/overlay")["links"], links);
 }
+
+#[test]
+fn backups_restore() {
+    let directory = folder();
+    for system in ["store", "ring"] {
+        fs::copy(fixture::path(&format!("{system}.backup")), directory.path().join("backup")).unwrap();
+        run(directory.path(), [system, "restore", "backup", "--dir", system]).expect(0);
+    }
+    let store = Server::start(directory.path(), "store up --dir store --json");
+    assert_eq!(store.request("GET", "/v1/keys/greeting", None).json()["value"], "hello");
+    let node = Server::start(directory.path(), "ring node --dir ring --listen 127.0.0.1:0 --json");
+    assert_eq!(run(directory.path(), ["ring", "get", "greeting", "--server", &node.http]).expect(0).out, "hello");
+}
+
+#[test]
+fn a_tracker_journal_of_format_2_is_replayed_across_its_restart() {
+    let directory = folder();
+    fs::copy(fixture::path("tracker-2.jsonl"), directory.path().join("tracker.jsonl")).unwrap();
+    let replayed = run(directory.path(), ["tracker", "--replay", "."]).expect(0).out;
+    assert!(replayed.contains("REG@127.0.0.1:7000") && replayed.contains("2 nodes in the end"), "{replayed}");
+}

@@ -146,7 +146,8 @@ fn a_client_that_does_not_read_gets_everything_in_order_and_piles_up_little() {
     let grown = memory(&store).saturating_sub(before);
     assert!(grown < 150 << 20, "{} MB for a client that reads none of its 600 MB", grown >> 20);
     for nth in 0..GETS {
-        assert!(client.read().unwrap() == value(nth), "reply {nth}");
+        let reply = client.read().unwrap();
+        assert!(reply == value(nth), "reply {nth}: {reply:.80}");
     }
 }
 

@@ -214,11 +214,14 @@ mod tests {
     #[test]
     fn a_damaged_key_file_is_named() {
         let folder = tempfile::tempdir().unwrap();
-        for bytes in [&[1_u8; 31][..], &[1; 33], &[]] {
+        for bytes in [&[1_u8; 31][..], &[1; 33]] {
             fs::write(folder.path().join(KEY_FILE), bytes).unwrap();
             let error = Identity::load_or_create(folder.path()).unwrap_err();
             assert!(matches!(error, IdentityError::Malformed { .. }), "{error}");
         }
+        fs::write(folder.path().join(KEY_FILE), []).unwrap();
+        let key = || Identity::load_or_create(folder.path()).unwrap().key();
+        assert_eq!(key(), key(), "an empty file is replaced once");
     }
 
     #[test]

@@ -14,6 +14,8 @@ struct Table {
     heard: Vec<(u64, Indication)>,
     /// Hashes of keys and ranges that they sent each other.
     hashes: usize,
+    /// The effects of each node's start.
+    started: Vec<Vec<EffectOf<Dht>>>,
 }
 
 impl Table {
@@ -31,10 +33,18 @@ impl Table {
                 (1..=peers).filter(|&other| other != number).map(|it| PeerId(it.into())).collect();
             let state = Dht::peer(&config, Seat { peerid: number, peers });
             let mut node = TestPeer::new(state, config, PeerId(number.into()), &others);
-            node.start();
-            node
+            let effects = node.start();
+            (node, effects)
         };
-        Self { nodes: (1..=peers).map(node).collect(), heard: Vec::new(), hashes: 0 }
+        let (nodes, started) = (1..=peers).map(node).unzip();
+        Self { nodes, started, heard: Vec::new(), hashes: 0 }
+    }
+
+    /// Completes the first round of anti-entropy. Until then no node can say that a key is missing.
+    fn synchronized(mut self) -> Self {
+        (1..).zip(std::mem::take(&mut self.started)).for_each(|(peer, effects)| self.deliver(peer, effects));
+        self.heard.clear();
+        self
     }
 
     /// Asks a node, and delivers all that follows; what it reports.
@@ -163,7 +173,7 @@ fn a_node_says_what_it_holds_a_part_at_a_time() {
 
 #[test]
 fn missing_empty_and_deleted_are_three_answers() {
-    let mut table = Table::new(5);
+    let mut table = Table::new(5).synchronized();
     assert_eq!(table.get(1, "key"), Content::Missing);
     table.put(2, "key", "", None).unwrap();
     assert_eq!(values(table.get(3, "key")), [""]);

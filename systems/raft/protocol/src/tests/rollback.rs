@@ -12,6 +12,7 @@ fn election_after_a_rollback(guarded: bool) -> Group {
     assert_eq!(group.committed(1).len(), 1);
     *group.peer(2).host.disk.borrow_mut() = copy;
     group.cut = [1].into();
+    group.heard.retain(|(peer, _)| *peer != 2);
     group.boot(2);
     if guarded {
         // As recorded at a start that reports the rollback.

@@ -111,6 +111,8 @@ mod tests {
             ("/v1/movies/{movie}/ratings/{user}", "get put delete"),
             ("/v1/titles", "get"),
             ("/v1/replicas", "get"),
+            ("/v1/contents", "get"),
+            ("/v1/backup", "get"),
             ("/v1/replicas/{replica}/member", "put"),
             ("/v1/replicas/{replica}/service", "put"),
             ("/v1/replicas/{replica}/gossip", "post"),

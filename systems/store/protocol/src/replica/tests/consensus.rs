@@ -76,7 +76,8 @@ fn who_has_stopped_keeps_calls_until_the_round_is_over_also_after_a_crash() {
     });
     let stopped = replicas[1].message(PeerId(1), stop.unwrap());
     assert_eq!(sent(&stopped, "stopped"), 1);
-    reboot(&mut replicas[1]);
+    let probes = reboot(&mut replicas[1]);
+    talk(&mut replicas, 1, probes);
     assert!(inner(&replicas[1]).is_stopped());
     let asked = replicas[1].message(FRONT, calls(&Timestamp::new(), vec![query(id(2, 1))]));
     assert!(answers(&asked).is_empty());

@@ -92,7 +92,7 @@ pub(super) fn status(args: &StatusArgs) -> CommandResult {
         output::json(&told);
     } else {
         output::print(&table(&rows));
-        output::line(&comparison(&told["contents"]));
+        output::note(&comparison(&told["contents"]));
     }
     Ok(if told["contents"]["verdict"] == "diverged" { Exit::Failed } else { Exit::Success })
 }
