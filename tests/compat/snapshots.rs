@@ -34,20 +34,6 @@ fn a_simulator_snapshot_runs_on_to_the_same_digest() {
 fn a_simulator_snapshot_of_format_3_runs_on_to_the_end() {
     let values = [("peers", Value::Count(6)), ("messages", Value::PerPeer([2; 6].into()))];
     let parameters = Parameters(values.map(|(name, value)| (name.into(), value)).into());
-    // GEN
-    if !fixture::path("flood-3.snapshot").exists() {
-        use rumormill::core::plan::*;
-        let mut s = Simulation::<Flood>::load(
-            Flood::config(&parameters).unwrap(),
-            &fs::read(fixture::path("flood.snapshot")).unwrap(),
-            1,
-        )
-        .unwrap();
-        s.inject(Fault::Disk { peers: Peers::All, fault: DiskFault::Copy }).unwrap();
-        s.run_for(Duration::from_millis(5));
-        fs::write(fixture::path("flood-3.snapshot"), s.save().unwrap()).unwrap();
-    }
-    // END
     let bytes = fs::read(fixture::path("flood-3.snapshot")).unwrap();
     assert_eq!(bytes[0], 3, "the format version");
     let mut simulation = Simulation::<Flood>::load(Flood::config(&parameters).unwrap(), &bytes, 1).unwrap();

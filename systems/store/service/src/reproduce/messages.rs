@@ -83,7 +83,7 @@ impl Operation {
         let [updates, forced, immediate] = self.shares;
         let setting = Setting { updates, forced, immediate, ..Setting::new(replicas) };
         let (clients, front_ends, seconds) = match self.shows {
-            Shows::Fewer => (MANY / replicas, replicas, if quick { 2 } else { 10 }),
+            Shows::Fewer => (MANY / replicas, replicas, if quick { 1 } else { 10 }),
             // One after the other: or some would share messages.
             _ if setting.is_ordered() => (1, 1, if quick { 20 } else { 120 }),
             _ => (1, replicas, if quick { 20 } else { 120 }),
