@@ -48,5 +48,5 @@ fn history(operations: u64, sessions: u64) -> History {
 fn judge<const PROMISE: usize>(bencher: divan::Bencher<'_, '_>, sessions: u64) {
     let history = history(10_000, sessions);
     let promise = Promise::ALL[PROMISE];
-    bencher.bench_local(|| assert!(promise.judge(&history).holds(), "{promise}"));
+    bencher.bench_local(|| assert!(promise.check(&history).holds(), "{promise}"));
 }

@@ -3,7 +3,7 @@
 use std::path::Path;
 
 use anyhow::{Context as _, Result};
-use rumormill_mesh::{Broker, Carrier, Heard, Keys, Links, Listener, Network, Said, Speaker};
+use rumormill_mesh::{Broker, Carrier, Heard, Keys, Links, Listener, Network, Publisher, Said};
 use serde_json::Value;
 
 use super::{Listen, Pair, Row, Speak, number};
@@ -32,16 +32,16 @@ pub async fn broker(broker: Broker) -> Result<Row> {
     })
 }
 
-async fn pair(from: Carrier, to: Carrier, many: usize) -> Result<Box<Pair<Speaker, Listener>>> {
+async fn pair(from: Carrier, to: Carrier, many: usize) -> Result<Box<Pair<Publisher, Listener>>> {
     let keys: Keys = Keys::generate().parse()?;
     let listener = Listener::start(to, Network::Mesh, "clock", keys.clone());
-    Pair::meet(Speaker::start(from, Network::Mesh, keys), listener, many).await
+    Pair::meet(Publisher::start(from, Network::Mesh, keys), listener, many).await
 }
 
-impl Speak for Speaker {
+impl Speak for Publisher {
     async fn say(&self, text: String) -> Result<()> {
         let event = Said::Event { from: "127.0.0.1".into(), signal: "TICK".into(), payload: Value::String(text) };
-        Self::say(self, "clock", &event).await;
+        Self::publish(self, "clock", &event).await;
         Ok(())
     }
 }

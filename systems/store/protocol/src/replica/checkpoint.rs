@@ -30,6 +30,10 @@ const SLICES_PER_DOUBLING: u32 = 16;
 /// in memory.
 const LOG_COMMAND_BYTES: u64 = 512;
 
+/// A checkpoint begins when so many incarnations have retired since the last one. A restart replays the records of all of
+/// them, and they should fit into one vector clock.
+const RETIRED_MAX: u64 = 32;
+
 /// The progress of a checkpoint.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 pub(super) enum Checkpoint {
@@ -55,7 +59,8 @@ impl<A: Application> Replica<A> {
         let log = self.disk.bytes + decrees * LOG_COMMAND_BYTES;
         let is_long = log >= cx.config.checkpoint_after.max(self.disk.state.bytes);
         let is_changed = self.disk.members != self.council.cursor.replicas.version;
-        if self.saving.is_none() && !self.has_no_state() && (is_long || is_changed) {
+        let has_retired = self.members.ended.count() >= self.disk.retired + RETIRED_MAX;
+        if self.saving.is_none() && !self.has_no_state() && (is_long || is_changed || has_retired) {
             self.disk.begin_state();
             self.saving = Some(Checkpoint::Parts(None));
             self.continue_checkpoint(cx);

@@ -99,6 +99,8 @@ pub(super) struct Disk {
     pub(super) members: u64,
     /// The last decree that is carried out in it.
     pub(super) decree: u64,
+    /// The number of incarnations that had retired at the last checkpoint.
+    pub(super) retired: u64,
     /// The state that is being written.
     next: Slices,
 }
@@ -133,6 +135,13 @@ fn key(prefix: &[u8], rest: &[u8]) -> Vec<u8> {
 
 fn slice_key(generation: u64, place: u32) -> Vec<u8> {
     [STATE, &generation.to_be_bytes(), &place.to_be_bytes()].concat()
+}
+
+impl Meta {
+    /// The number of incarnations that had retired.
+    fn retired(&self) -> u64 {
+        self.ended.iter().map(|ended| ended.nth).max().unwrap_or(0)
+    }
 }
 
 impl Disk {
@@ -215,7 +224,7 @@ impl Disk {
     pub(super) fn end_state<A: Application>(&mut self, cx: &mut Context<'_, Store<A>>, meta: Meta) {
         // What comes after it must not be read with the state before.
         self.write(cx);
-        (self.members, self.decree) = (meta.cursor.replicas.version, meta.cursor.index);
+        (self.members, self.decree, self.retired) = (meta.cursor.replicas.version, meta.cursor.index, meta.retired());
         cx.write(META.to_vec(), Some(encode(&Meta { slices: self.next, ..meta })));
         let before = std::mem::replace(&mut self.state, self.next);
         (0..before.count).for_each(|place| cx.write(slice_key(before.generation, place), None));
@@ -294,7 +303,7 @@ pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<
         return Err("its last barrier is malformed");
     }
     let (members, decree) = (meta.cursor.replicas.version, meta.cursor.index);
-    let disk = Disk { state: meta.slices, members, decree, ..Disk::default() };
+    let disk = Disk { state: meta.slices, members, decree, retired: meta.retired(), ..Disk::default() };
     let (parts, rows, trail, records) = (BTreeMap::new(), BTreeMap::new(), Vec::new(), Vec::new());
     let mut image = Image { meta, life, floor, parts, rows, trail, records, stale: Vec::new(), disk };
     image.read_state(cx)?;

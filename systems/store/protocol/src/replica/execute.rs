@@ -32,8 +32,12 @@ impl<A: Application> Replica<A> {
         record: Arc<Packed<A>>,
         batch: u64,
     ) -> Result<Option<A::Answer>, Misfit> {
-        self.fits(&record)?;
-        Ok(self.put(cx, record, batch))
+        match self.fits(&record) {
+            // Since the checkpoint, more incarnations may have come and gone than a vector clock holds. Replaying the
+            // consensus log retires them again.
+            Ok(()) | Err(Misfit::Lines) => Ok(self.put(cx, record, batch)),
+            Err(misfit) => Err(misfit),
+        }
     }
 
     /// Puts a record that fits into the log, and executes it if it can be.

@@ -140,7 +140,7 @@ impl<A: Application> Log<A> {
     /// Adds a record that [fits](Self::fits) at the end of its line.
     pub(super) fn append(&mut self, entry: Entry<A>) {
         let (slot, number) = (entry.record.slot, entry.record.number);
-        debug_assert_eq!(self.fits(slot, number), Ok(()));
+        debug_assert!(matches!(self.fits(slot, number), Ok(()) | Err(Misfit::Lines)));
         self.replica_timestamp.raise(slot, number);
         if entry.executed && self.executed.get(slot) == number - 1 {
             self.executed.raise(slot, number);

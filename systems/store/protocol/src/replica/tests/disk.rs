@@ -101,6 +101,25 @@ fn batches_leave_the_disk_when_all_hold_them() {
 }
 
 #[test]
+fn a_restart_replays_more_incarnations_than_a_vector_clock_holds() {
+    let mut replica = replica(1, Ack::Fsync);
+    let mut disk = replica.host.disk.borrow().clone();
+    for number in 1..=crate::MAX_SLOTS as u64 + 5 {
+        reboot(&mut replica);
+        write(&mut replica, number);
+        // Each batch is taken off the disk, as though its incarnation had retired.
+        let batches =
+            replica.host.disk.borrow_mut().extract_if(.., |(_, key), _| key.starts_with(b"log/")).collect::<Vec<_>>();
+        for (_, batch) in batches {
+            disk.insert((PeerId(1), [&b"log/"[..], &number.to_be_bytes()].concat()), batch);
+        }
+    }
+    *replica.host.disk.borrow_mut() = disk;
+    reboot(&mut replica);
+    assert_eq!(inner(&replica).value().len(), crate::MAX_SLOTS + 5);
+}
+
+#[test]
 fn what_is_only_in_memory_may_be_lost_so_a_reboot_begins_another_line() {
     let mut replica = replica(1, Ack::Memory);
     write(&mut replica, 1);
