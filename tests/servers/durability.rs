@@ -14,7 +14,7 @@ use crate::resp::Client;
 use crate::store::Store;
 use crate::support::{eventually, folder, run};
 
-const PATIENCE: Duration = Duration::from_secs(60);
+const TIMEOUT: Duration = Duration::from_secs(60);
 
 /// The members of the set `ledger` whose addition was acknowledged.
 #[derive(Default)]
@@ -28,7 +28,7 @@ impl Ledger {
             for _ in 0..5 {
                 let member = format!("m{}", self.0.len());
                 let added =
-                    eventually(PATIENCE, || client.ask(&["SADD", "ledger", &member]).starts_with(':').then_some(()));
+                    eventually(TIMEOUT, || client.ask(&["SADD", "ledger", &member]).starts_with(':').then_some(()));
                 assert!(added.is_some(), "front end {front_end} takes no write");
                 self.0.insert(member);
             }
@@ -38,7 +38,7 @@ impl Ledger {
     /// Waits until all replicas have the same contents, with exactly these members.
     fn check(&self, folder: &Path, store: &Store, when: &str) {
         let mut last = String::new();
-        let converged = eventually(PATIENCE, || {
+        let converged = eventually(TIMEOUT, || {
             let status = run(folder, ["store", "status", "--json", "--server", &store.url()]).expect(0).json();
             let members = Client::to(&store.redis(0)).ask(&["SMEMBERS", "ledger"]);
             let members: BTreeSet<String> = members.split(',').map(String::from).collect();

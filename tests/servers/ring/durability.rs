@@ -13,7 +13,7 @@ use crate::support::processes::signal;
 use crate::support::{eventually, finish, folder, rumormill, run};
 
 const KEYS: usize = 40;
-const PATIENCE: Duration = Duration::from_secs(90);
+const TIMEOUT: Duration = Duration::from_secs(90);
 
 fn restart(folder: &Path, number: usize) -> Node {
     Node::spawn(folder, &["--dir", &number.to_string()])
@@ -37,13 +37,13 @@ fn await_ring(nodes: &[Node]) {
         let about = request(node.address(), "", "GET", "/v1/ring", None).json();
         about["successors"].as_array().unwrap().len() == nodes.len() - 1
     };
-    assert!(eventually(PATIENCE, || nodes.iter().all(knows_all).then_some(())).is_some(), "the ring does not form");
+    assert!(eventually(TIMEOUT, || nodes.iter().all(knows_all).then_some(())).is_some(), "the ring does not form");
 }
 
 /// Reads every key until it answers. A key may be unavailable meanwhile, but never missing.
 fn check(node: &Node, when: &str) {
     for key in 0..KEYS {
-        let answer = eventually(PATIENCE, || {
+        let answer = eventually(TIMEOUT, || {
             Some(request(node.address(), "", "GET", &format!("/v1/keys/k{key}"), None))
                 .filter(|answer| answer.status < 500)
         });
@@ -83,7 +83,7 @@ fn a_node_that_restarts_alone_is_unavailable_and_a_damaged_one_recovers() {
     assert!(folder.path().join("1/disk.damaged-1").exists());
     let is_missing =
         || (request(first.address(), "", "GET", "/v1/keys/never-written", None).status == 404).then_some(());
-    assert!(eventually(PATIENCE, is_missing).is_some());
+    assert!(eventually(TIMEOUT, is_missing).is_some());
 }
 
 #[test]

@@ -18,8 +18,8 @@ pub(crate) enum RingCommand {
     #[command(after_help = "\
 With --dir, Ctrl-C stops the node and keeps its data, and --dir alone starts it again, even if all
 other nodes were down too. Without --dir, Ctrl-C hands its keys to the others first.
-It listens on this machine alone, unless you say otherwise. Whoever reaches
-a node can join, read and write; to a ring that was begun with --closed, only who was invited.
+It listens on loopback unless --listen says otherwise. Any peer that reaches a node can join, read
+and write, unless the ring was founded with --closed.
 
 On the wire of BitDrizzle, networks are looked for in the ports from 40000 to 40023 only.
 
