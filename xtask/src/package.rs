@@ -8,7 +8,7 @@ use std::process::{Command, Stdio};
 
 use anyhow::{Context, Result, ensure};
 
-use crate::command::{Runner, cargo, root, target};
+use crate::command::{Runner, cargo, root};
 
 /// The parts of the check, in order.
 pub const PARTS: [&str; 2] = ["git", "registry"];
@@ -34,9 +34,11 @@ fn from_git(runner: &mut Runner, scratch: &Path) -> Result<()> {
 
 /// Packages and verifies every crate, and installs them from a directory that stands in for the registry.
 fn from_registry(runner: &mut Runner, scratch: &Path) -> Result<()> {
-    let packages = target().join("package");
-    _ = fs::remove_dir_all(&packages); // It may not exist.
-    runner.run(cargo().args(["package", "--workspace", "--locked"]).env("CARGO_PROFILE_DEV_DEBUG", "false"))?;
+    // A new target directory each time: cargo caches packages by its path and their version, and would verify old code.
+    let (target, packages) = (scratch.join("target"), scratch.join("target/package"));
+    let mut package = cargo();
+    package.args(["package", "--workspace", "--locked", "--target-dir"]).arg(target);
+    runner.run(package.env("CARGO_PROFILE_DEV_DEBUG", "false").env("CARGO_INCREMENTAL", "0"))?;
 
     let registry = scratch.join("registry");
     runner.run(cargo().args(["vendor", "--quiet", "--locked", "--respect-source-config"]).arg(&registry))?;
