@@ -1,7 +1,9 @@
 //! No orphan process remains, whichever process dies first.
 
+use std::time::Duration;
+
 use crate::support::lab::Lab;
-use crate::support::{finish, folder, processes, rumormill};
+use crate::support::{eventually, finish, folder, processes, rumormill};
 use crate::{LONG, all_gone, order, peers_of};
 
 #[test]
@@ -19,6 +21,8 @@ fn none_is_left_when_the_runner_is_killed_while_a_peer_is_stopped() {
     let folder = folder();
     let mut runner = rumormill(folder.path()).args(LONG).arg("--no-record").spawn().unwrap();
     let peers = peers_of(runner.id(), 10);
+    // A peer ties its life to the runner's before it opens a socket, and the runner pauses only peers that have connected.
+    assert!(eventually(Duration::from_secs(20), || processes::has_socket(peers[0]).then_some(())).is_some());
     processes::signal(peers[0], "STOP");
     runner.kill().unwrap();
     runner.wait().unwrap();
