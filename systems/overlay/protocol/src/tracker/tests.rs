@@ -51,7 +51,7 @@ fn the_living_stay_and_the_dead_go_whoever_says_what() {
         let nodes: Vec<Node> = (0..=10).map(node).collect();
         move |number: u64| nodes[number as usize].clone()
     };
-    for seed in 1..=1_000 {
+    for seed in 1..=rumormill_test_kit::scaled(100, 1_000) {
         let mut rng = Rng::new(seed);
         let mut tracker = registered(10);
         // Nodes 1 to 5 live, though no probe reaches 4 and 5; 6 to 10 crash. All slander whom they like.

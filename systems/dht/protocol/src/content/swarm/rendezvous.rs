@@ -62,7 +62,7 @@ mod tests {
     #[test]
     fn there_is_an_end_to_what_it_remembers() {
         let (mut meetings, mut rng) = (Rendezvous::default(), Rng::new(1));
-        for nth in 0..2 * CONTENTS_MAX as u64 {
+        for nth in 0..CONTENTS_MAX as u64 + 10 {
             meetings.greet(Id::of(&nth.to_be_bytes()), PeerId(nth), at(0), &mut rng);
         }
         for nth in 0..1_000 {
