@@ -25,6 +25,12 @@ impl Problem {
         Self { status, message: message.into(), field: None }
     }
 
+    /// Its status.
+    #[must_use]
+    pub const fn status(&self) -> StatusCode {
+        self.status
+    }
+
     /// 400: this field of the request is invalid.
     pub fn bad(field: impl Into<Cow<'static, str>>, message: impl Into<String>) -> Self {
         Self { status: StatusCode::BAD_REQUEST, message: message.into(), field: Some(field.into()) }

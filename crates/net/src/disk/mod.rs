@@ -5,6 +5,7 @@
 //! blocks no peer. However, two thread switches take about as long as a sync on a fast disk. A thread that serves few
 //! peers therefore commits inline while commits are [fast](Pace).
 
+mod compaction;
 mod held;
 mod mark;
 mod pace;
@@ -133,6 +134,12 @@ impl Disk {
     /// The peer shares its thread with few others: it may wait for a quick commit.
     pub fn among_few(self) -> Self {
         Self { pace: Some(Pace::default()), ..self }
+    }
+
+    /// Enables key-value separation and [`compaction`], before the first write.
+    pub fn with_large_values(mut self, enabled: bool) -> Self {
+        self.storage.garbage = enabled.then(Default::default);
+        self
     }
 
     /// For reading.

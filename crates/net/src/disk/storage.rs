@@ -7,6 +7,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use fjall::{Database, Keyspace, KeyspaceCreateOptions, PersistMode};
 use rumormill_fs::{create_directories, sync_directory};
 
+use super::compaction::{self, Garbage};
 use super::mark::Mark;
 use super::{DiskError, Write};
 
@@ -39,6 +40,8 @@ pub(crate) struct StorageEngine {
     /// The number of commits so far, and the file that records it outside the database.
     commits: Arc<Mutex<(u64, Option<Mark>)>>,
     cache_bytes: usize,
+    /// Present if the database has large values.
+    pub(super) garbage: Option<Arc<Garbage>>,
     /// Whether the database was found to be older than it once was.
     pub is_rolled_back: bool,
 }
@@ -54,7 +57,7 @@ impl StorageEngine {
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, DiskError> {
         let path: PathBuf = folder.join(FOLDER);
         let (open, commits) = (Arc::default(), Arc::default());
-        let storage = Self { path: path.into(), open, commits, cache_bytes, is_rolled_back: false };
+        let storage = Self { path: path.into(), open, commits, cache_bytes, garbage: None, is_rolled_back: false };
         if folder.join(HALF).exists() {
             wipe(folder).map_err(|error| storage.failed(error))?;
         }
@@ -112,7 +115,9 @@ impl StorageEngine {
         let builder = Database::builder(path).cache_size(self.cache_bytes as u64).max_cached_files(Some(OPEN_FILES));
         let database = builder.worker_threads(1).max_journaling_size(JOURNAL_BYTES).open()?;
         let memtable = self.cache_bytes.max(MEMTABLE_BYTES_MIN) as u64;
-        let keys = database.keyspace("keys", || KeyspaceCreateOptions::default().max_memtable_size(memtable))?;
+        let separation = self.garbage.as_ref().map(|_| compaction::separation());
+        let options = KeyspaceCreateOptions::default().max_memtable_size(memtable).with_kv_separation(separation);
+        let keys = database.keyspace("keys", || options)?;
         Ok(Open { database, keys })
     }
 
@@ -123,7 +128,11 @@ impl StorageEngine {
         let (count, mark) = &mut *commits;
         let counter = |count: u64| [COUNTER, &count.to_be_bytes()].concat();
         let mut batch = database.batch().durability(Some(PersistMode::SyncData));
+        let mut replaced = 0;
         for (key, value) in last_of_each(writes) {
+            if self.garbage.is_some() {
+                replaced += keys.size_of(marked(&key)).map_err(|error| self.failed(error))?.map_or(0, u64::from);
+            }
             match value {
                 Some(value) => batch.insert(&keys, marked(&key), value),
                 None => batch.remove(&keys, marked(&key)),
@@ -133,6 +142,9 @@ impl StorageEngine {
         batch.insert(&keys, counter(*count + 1), []);
         batch.commit().map_err(|error| self.failed(error))?;
         *count += 1;
+        if let Some(garbage) = &self.garbage {
+            garbage.add(replaced, self, &keys);
+        }
         mark.as_ref().map_or(Ok(()), |mark| mark.record(*count)).map_err(|error| self.failed(error))
     }
 

@@ -255,6 +255,13 @@ impl Links {
         self.0.calls.replace(Some(calls));
     }
 
+    /// Passes a call to the application, or drops it if that has no room.
+    pub fn deliver_call(&self, call: Call) {
+        if let Some(calls) = &*self.0.calls.borrow() {
+            _ = calls.try_send(call);
+        }
+    }
+
     /// Ends the link to a peer that is no member any more; what waits for it is dropped.
     pub fn expel(&self, peer: PeerId) {
         self.0.book.forget(peer);

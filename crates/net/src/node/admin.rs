@@ -1,14 +1,14 @@
-//! Administration outside the protocol: reading a running node's state and disk, and calls between nodes.
+//! Administration outside the protocol: access to a running node's state and disk, and calls between nodes.
 
 use std::io;
 
-use rumormill_core::{PeerId, Protocol};
+use rumormill_core::{Context, PeerId, Protocol};
 use tokio::io::{AsyncRead, AsyncWrite};
 use tokio::sync::{mpsc, oneshot};
 
 use super::{NodeError, NodeHandle, Stopped};
 use crate::disk::StorageEngine;
-use crate::peer::{Command, Inspected, Inspection};
+use crate::peer::{Command, Handler, Inspected, Inspection};
 
 /// Calls that wait for the application, at most. Further ones get an empty response.
 const MAX_CALLS: usize = 16;
@@ -52,6 +52,20 @@ impl<P: Protocol + 'static> NodeHandle<P> {
         self.with(|node| node.state.downcast_ref().map(read)).await?.ok_or(Stopped)
     }
 
+    /// Runs `handler` as an activation of the protocol, and returns its result without waiting for its writes.
+    ///
+    /// # Errors
+    /// When the node has stopped.
+    pub async fn activate<T: Send + 'static>(
+        &self,
+        handler: impl FnOnce(&mut P, &mut Context<'_, P>) -> T + Send + 'static,
+    ) -> Result<T, Stopped> {
+        let (answer, answered) = oneshot::channel();
+        let handler: Handler<P> = Box::new(move |state, cx| drop(answer.send(handler(state, cx))));
+        self.commands.send(Command::Activate(Box::new(handler))).await.map_err(|_| Stopped)?;
+        answered.await.map_err(|_| Stopped)
+    }
+
     /// Returns a reader of the node's disk.
     ///
     /// # Errors
@@ -69,11 +83,17 @@ impl<P: Protocol + 'static> NodeHandle<P> {
         self.with(|node| node.links.accept_calls(sender)).await.map(|()| calls)
     }
 
-    /// Calls another node and returns its response, which is empty if that node takes no calls.
+    /// Calls a node, which may be this one, and returns its response. That is empty if the node takes no calls.
     ///
     /// # Errors
     /// When there is no connection to that node.
     pub async fn call(&self, peer: PeerId, request: &[u8]) -> io::Result<Box<dyn AsyncRead + Send + Unpin>> {
+        if peer == self.me() {
+            let (response, reader) = tokio::io::duplex(Call::MAX_REQUEST_BYTES);
+            let call = Call { from: peer, request: request.to_vec(), response: Box::new(response) };
+            self.with(move |node| node.links.deliver_call(call)).await.map_err(io::Error::other)?;
+            return Ok(Box::new(reader));
+        }
         let connection = self.with(move |node| node.links.connection(peer)).await.ok().flatten();
         let (mut sender, response) = connection.ok_or(io::ErrorKind::NotConnected)?.open_bi().await?;
         sender.write_all(request).await?;

@@ -127,7 +127,7 @@ impl<P: Launch + 'static> Node<P> {
             identity: identity.clone(),
             seat: Seat { peerid: settings.number, peers: members.highest().max(members.count()) },
             incarnation: boot,
-            disk: open_disk(open).await?.among_few(),
+            disk: open_disk(open).await?.among_few().with_large_values(settings.has_large_values),
             hello: Hello { protocol, boot },
             trust,
             book,

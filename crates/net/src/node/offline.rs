@@ -25,6 +25,12 @@ impl OfflineDisk {
         Ok(Self { disk: Disk::open_checked(folder, CACHE_BYTES, false)?, path: folder.to_path_buf(), _folder: locked })
     }
 
+    /// See [`NodeSettings::has_large_values`](crate::NodeSettings::has_large_values).
+    #[must_use]
+    pub fn with_large_values(self) -> Self {
+        Self { disk: self.disk.with_large_values(true), ..self }
+    }
+
     /// Durably writes values under their keys, as one commit.
     ///
     /// # Errors

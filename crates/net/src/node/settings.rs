@@ -74,6 +74,9 @@ pub struct NodeSettings {
     pub accepts_lost_commits: bool,
     /// The bytes of the database's read cache, and of its write buffer.
     pub cache_bytes: usize,
+    /// Whether the protocol stores many values of several kilobytes. A new database then keeps them apart from its index,
+    /// and the node compacts its database when much of it was overwritten or removed.
+    pub has_large_values: bool,
 }
 
 impl NodeSettings {
@@ -97,6 +100,7 @@ impl NodeSettings {
             format: 1,
             accepts_lost_commits: false,
             cache_bytes: 64 << 20,
+            has_large_values: false,
         }
     }
 

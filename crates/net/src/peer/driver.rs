@@ -162,6 +162,11 @@ impl<P: Hosted + 'static> Driver<P> {
             match self.wake().await? {
                 Wake::Order(Some(Command::Stop) | None) => break,
                 Wake::Order(Some(Command::Request(text))) => self.request(&text)?,
+                Wake::Order(Some(Command::Activate(handler))) => {
+                    if let Ok(handler) = handler.downcast::<super::Handler<P>>() {
+                        self.activate(None, *handler)?;
+                    }
+                }
                 Wake::Order(Some(order)) => self.obey(order),
                 Wake::Durable(ticket) => self.release(ticket).await,
                 Wake::Departure => self.depart(),
@@ -319,7 +324,7 @@ impl<P: Hosted + 'static> Driver<P> {
                 links: &self.parts.links,
                 storage: self.parts.disk.storage(),
             }),
-            Command::Go { .. } | Command::Request(_) | Command::Stop => {}
+            Command::Go { .. } | Command::Request(_) | Command::Activate(_) | Command::Stop => {}
         }
     }
 

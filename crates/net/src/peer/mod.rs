@@ -83,9 +83,14 @@ pub(crate) enum Command {
     Contacts { peers: Vec<PeerId>, answer: oneshot::Sender<Vec<Option<Contact>>> },
     /// Runs a function between two activations.
     Inspect(Inspection),
+    /// Runs a boxed [`Handler`] of the peer's protocol as an activation.
+    Activate(Box<dyn std::any::Any + Send>),
     /// Stop in good order.
     Stop,
 }
+
+/// A function that runs like one of the protocol's handlers.
+pub(crate) type Handler<P> = Box<dyn FnOnce(&mut P, &mut rumormill_core::Context<'_, P>) + Send>;
 
 /// A function that reads a running peer.
 pub(crate) struct Inspection(pub Box<dyn FnOnce(&Inspected<'_>) + Send>);

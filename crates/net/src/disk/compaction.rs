@@ -1,0 +1,101 @@
+//! Reclaims the space of large values that were overwritten or removed.
+//!
+//! The database compacts only as it grows, so removals alone would free nothing. With key-value separation (Lu et al.,
+//! "WiscKey", FAST 2016), a major compaction rewrites the index and only those value files that hold much garbage.
+
+use std::sync::Arc;
+use std::sync::atomic::Ordering::SeqCst;
+use std::sync::atomic::{AtomicBool, AtomicU64};
+
+use fjall::{Keyspace, KvSeparationOptions};
+
+use super::{DiskError, StorageEngine};
+
+/// Less garbage than this is not worth a compaction.
+const MIN_BYTES: u64 = 4 << 20;
+
+/// A database or a value file is compacted when one part in this many is garbage.
+const PARTS: u8 = 5;
+
+/// The options of a new database with large values.
+pub(super) fn separation() -> KvSeparationOptions {
+    KvSeparationOptions::default().staleness_threshold(1.0 / f32::from(PARTS)).age_cutoff(1.0)
+}
+
+/// The bytes that were overwritten or removed since the last compaction began.
+#[derive(Default)]
+pub(super) struct Garbage {
+    bytes: AtomicU64,
+    is_compacting: AtomicBool,
+}
+
+impl Garbage {
+    /// Counts more garbage, and starts a compaction on its own thread when there is enough.
+    pub fn add(self: &Arc<Self>, bytes: u64, storage: &StorageEngine, keys: &Keyspace) {
+        let bytes = self.bytes.fetch_add(bytes, SeqCst) + bytes;
+        let is_due = bytes >= MIN_BYTES && bytes >= keys.disk_space() / u64::from(PARTS);
+        if !is_due || self.is_compacting.swap(true, SeqCst) {
+            return;
+        }
+        self.bytes.fetch_sub(bytes, SeqCst);
+        let (garbage, storage, keys) = (Arc::clone(self), storage.clone(), keys.clone());
+        let started = std::thread::Builder::new().name("compaction".into()).spawn(move || {
+            if let Err(error) = compact(&storage, &keys) {
+                tracing::warn!("cannot reclaim space: {error}");
+            }
+            garbage.is_compacting.store(false, SeqCst);
+            garbage.add(0, &storage, &keys);
+        });
+        if let Err(error) = started {
+            tracing::warn!(%error, "cannot start a compaction");
+            self.is_compacting.store(false, SeqCst);
+        }
+    }
+}
+
+/// The first compaction finds the garbage in the value files, and the second rewrites them. Replaced files are deleted at
+/// the next flush, which needs something to write: hence the empty commits.
+fn compact(storage: &StorageEngine, keys: &Keyspace) -> Result<(), DiskError> {
+    let flush = || {
+        storage.commit(Vec::new())?;
+        keys.rotate_memtable_and_wait().map_err(|error| storage.failed(error))
+    };
+    for _ in 0..2 {
+        flush()?;
+        flush()?;
+        keys.major_compact().map_err(|error| storage.failed(error))?;
+    }
+    flush()
+}
+
+#[cfg(test)]
+mod tests {
+    use std::path::Path;
+
+    use super::*;
+
+    fn size(path: &Path) -> u64 {
+        match std::fs::read_dir(path) {
+            Ok(entries) => entries.map(|entry| size(&entry.unwrap().path())).sum(),
+            Err(_) => path.metadata().unwrap().len(),
+        }
+    }
+
+    #[test]
+    fn removing_values_shrinks_the_files_and_keeps_the_others() {
+        let folder = tempfile::tempdir().unwrap();
+        let mut storage = StorageEngine::open(folder.path(), 1 << 20).unwrap();
+        let garbage = Arc::clone(storage.garbage.insert(Arc::default()));
+        let value = |key: u8| vec![key; 100_000];
+        (0..200).for_each(|key| storage.commit(vec![(vec![key], Some(value(key)))]).unwrap());
+        storage.commit((0..200).filter(|key| key % 10 != 0).map(|key| (vec![key], None)).collect()).unwrap();
+        while garbage.is_compacting.load(SeqCst) {
+            std::thread::sleep(std::time::Duration::from_millis(10));
+        }
+        let left = size(&folder.path().join("disk/keyspaces"));
+        assert!((2_000_000..2_500_000).contains(&left), "{left} bytes remain of 20 MB, of which 2 MB are live");
+        for key in 0..200 {
+            assert_eq!(storage.get(&[key]).unwrap(), (key % 10 == 0).then(|| value(key)));
+        }
+    }
+}
