@@ -51,18 +51,21 @@ impl World {
 
     /// Its run at the beginning, with all properties of the protocol. Every eighth seed encodes all messages, too.
     pub fn simulation<P: Simulate>(self, seconds: u64, stop: StopRule) -> Simulation<P> {
-        let parameters = Parameters(self.parameters);
-        let settings = Settings {
+        let (settings, checks) = (self.settings(seconds, stop), Checks::new(P::properties()));
+        Simulation::checked_only(P::config(&settings.parameters).unwrap(), settings, &checks).unwrap()
+    }
+
+    /// The settings of its run.
+    pub fn settings(self, seconds: u64, stop: StopRule) -> Settings {
+        Settings {
             topology: Topology::Full,
             plan: self.plan,
-            parameters: parameters.clone(),
+            parameters: Parameters(self.parameters),
             time_limit: Duration::from_secs(seconds),
             stop,
             check_codec: self.seed.is_multiple_of(8),
             ..Settings::new(self.seed, self.peers)
-        };
-        let checks = Checks::new(P::properties());
-        Simulation::checked_only(P::config(&parameters).unwrap(), settings, &checks).unwrap()
+        }
     }
 
     /// Runs it for so long; what is wrong then.

@@ -178,7 +178,7 @@ impl Dht {
         let asked: Vec<Id> = session.fetch.drain(..keys.min(session.fetch.len())).collect();
         let asked_for = copies.received(cx.now).filter(|(key, _)| asked.contains(key));
         for (key, versions) in asked_for.collect::<Vec<_>>() {
-            session.news |= self.shelf.merge(cx, key, &versions);
+            session.news |= self.repair(cx, key, versions);
         }
         self.ask_next(cx, session);
     }
@@ -200,19 +200,19 @@ impl Dht {
     /// Another leads a session, and has copies for this node.
     pub(super) fn take(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, copies: ReplicaBatch) {
         for (key, versions) in copies.received(cx.now) {
-            self.shelf.merge(cx, key, &versions);
+            self.repair(cx, key, versions);
         }
         cx.send(from, Message::Taken { ticket });
     }
 
     /// As many copies of these keys as fit into a message, and how many keys that is. Some may not be held any more.
-    fn copies(&self, cx: &Context<'_, Self>, keys: impl IntoIterator<Item = Id>) -> (usize, ReplicaBatch) {
+    fn copies(&self, cx: &mut Context<'_, Self>, keys: impl IntoIterator<Item = Id>) -> (usize, ReplicaBatch) {
         let (mut copies, mut bytes, mut count) = (Vec::new(), 0, 0);
         for key in keys {
             count += 1;
-            if let Some(versions) = self.shelf.get(key) {
+            if let Some(versions) = self.shelf.read(cx, key) {
                 bytes += versions.size();
-                copies.push((key, versions.clone()));
+                copies.push((key, versions));
             }
             if bytes >= BATCH_BYTES {
                 break;

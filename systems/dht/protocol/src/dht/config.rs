@@ -46,6 +46,12 @@ pub struct Config {
     /// `None` is unlimited.
     #[doc(alias = "rate_limit")]
     pub intake: Option<u64>,
+    /// The bytes of records that a node keeps in memory; it reads the others from its disk. `None` keeps all, which the
+    /// properties need.
+    pub cache_bytes: Option<usize>,
+    /// The bytes of values beyond which a node refuses writes. It still accepts repairs and handoffs, which protect
+    /// acknowledged data.
+    pub quota: Option<u64>,
     /// What attackers do, if there are any.
     pub attack: Option<Attack>,
     /// Peers with this number and higher ones are attackers.
@@ -94,6 +100,8 @@ impl Config {
             leave_within: span(parameters, "leave_within", Duration::from_secs(30))?,
             load: load::Config::from_parameters(parameters)?,
             intake: Some(count(parameters, "intake", 0, 0, usize::MAX)? as u64).filter(|bytes| *bytes > 0),
+            cache_bytes: None,
+            quota: None,
             attack: attack(parameters)?,
             attackers: ring::share_from(parameters, "attackers")?,
             flaw: flaw(parameters)?,

@@ -2,7 +2,7 @@
 
 mod quorum;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rumormill_core::{Context, Instant, PeerId, Protocol as _};
@@ -22,6 +22,8 @@ pub const CALLS_MAX: usize = 4096;
 pub(super) struct Calls {
     open: BTreeMap<u64, Call>,
     next: u64,
+    /// The nodes that have refused a write because of their quota.
+    full: BTreeSet<PeerId>,
 }
 
 /// A call under way.

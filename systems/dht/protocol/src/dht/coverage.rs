@@ -20,6 +20,8 @@ const KEY: &[u8] = b"coverage";
 #[derive(Clone, Debug, Default, Serialize)]
 pub(super) struct Coverage {
     record: Record,
+    /// The arc that the node has synchronized since its start.
+    synchronized: Record,
     /// After a restart: the nodes that its ring must have before this one takes calls.
     awaited: usize,
     /// Since when it has owned keys that it does not cover.
@@ -67,6 +69,7 @@ impl Dht {
             _ => Record { me, after: (self.is_member() || was_member).then_some(me), quorum: 1 },
         };
         self.coverage.awaited = record.quorum;
+        self.coverage.synchronized.me = me;
         self.set_coverage(cx, record);
     }
 
@@ -93,6 +96,12 @@ impl Dht {
         Some(if arc.contains(range) { range } else { Range { after: arc.after, ..range } })
     }
 
+    /// Whether this node has received a key's range since its start. That still holds while the range changes owners, which
+    /// can take as long as copying it.
+    pub(super) fn was_synchronized(&self, cx: &Context<'_, Self>, key: Id) -> bool {
+        self.tracks_coverage(cx) && self.coverage.synchronized.arc().is_some_and(|arc| arc.has(key))
+    }
+
     /// Whether this node has restarted and has not yet met enough others for a read quorum.
     pub(super) fn is_isolated(&self) -> bool {
         self.coverage.awaited > self.known_nodes()
@@ -116,6 +125,7 @@ impl Dht {
     pub(super) fn extend_coverage(&mut self, cx: &mut Context<'_, Self>, ranges: &[Range], reach: Option<Range>) {
         let mut record = self.coverage.record;
         while ranges.iter().any(|&range| record.extend(range)) {}
+        while ranges.iter().any(|&range| self.coverage.synchronized.extend(range)) {}
         if let Some(reach) = reach.filter(|&reach| record.arc().is_some_and(|arc| arc.contains(reach))) {
             record.after = Some(reach.after);
         }

@@ -68,7 +68,7 @@ impl Dht {
 
     /// The number of keys that await handoff.
     pub(super) fn handoff_count(&self, now: Instant, patience: Duration) -> usize {
-        self.shelf.iter().filter(|(key, _)| !self.is_responsible(now, patience, *key)).count()
+        self.shelf.keys().filter(|key| !self.is_responsible(now, patience, *key)).count()
     }
 
     /// Looks for keys to hand off, and looks up their preference list.
@@ -85,6 +85,7 @@ impl Dht {
                 let Some((key, _)) = first else { return self.depart(cx) };
                 key
             }
+            None if self.collection.is_some() => return,
             // Owners need some time to say what this node is in charge of.
             None if self.member_since.is_none_or(|since| cx.now.since(since) < patience) => return,
             None => {
@@ -149,7 +150,7 @@ impl Dht {
             if is_done {
                 leaving.left = leaving.left.filter(|left| left.has(range.upto)).and_then(|left| left.rest(range.upto));
             }
-        } else if is_done {
+        } else if is_done && self.collection.is_none() {
             let patience = cx.config.sync_every * LEASE_ROUNDS;
             let strays = self.shelf.fingerprints(range).map(|(key, _)| key);
             let strays: Vec<Id> = strays.filter(|key| !self.is_responsible(cx.now, patience, *key)).collect();
@@ -188,7 +189,7 @@ impl Dht {
         if let (true, Some(heir), Some(range)) = (is_complete, heir, self.covered(cx)) {
             cx.send(heir, Message::Charge { range, whole: true });
         }
-        let handed: Vec<Id> = self.shelf.iter().map(|(key, _)| key).collect();
+        let handed: Vec<Id> = self.shelf.keys().collect();
         for key in handed.into_iter().filter(|&key| left.is_none_or(|left| !left.has(key))) {
             self.shelf.drop(cx, key);
         }

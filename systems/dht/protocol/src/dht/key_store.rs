@@ -1,16 +1,16 @@
-//! The key store: a node's versions and tombstones, in memory and on disk.
+//! The key store: a node's versions and tombstones on disk, with an index and a cache in memory.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, VecDeque};
 use std::time::Duration;
 
-use rumormill_core::Context;
+use rumormill_core::{Context, Instant};
 use serde::{Deserialize, Serialize};
 
 use super::range::Range;
 use super::range_digest::fingerprint;
 use super::signed::may_lie;
 use super::version_vector::{Actor, Crowded};
-use super::{Dht, Versions, Write};
+use super::{Dht, Value, Versions, Write};
 use crate::ring::Id;
 
 /// The print of what is not compared any more.
@@ -25,21 +25,40 @@ const EPOCH: &[u8] = b"epoch";
 /// The keys that a node stores, with their versions.
 #[derive(Clone, Debug, Default, Serialize)]
 pub struct KeyStore {
-    held: BTreeMap<Id, Held>,
+    index: BTreeMap<Id, Summary>,
+    /// The records in memory: all of them, unless the cache is limited. One that is not yet durable is always here.
+    held: BTreeMap<Id, Record>,
+    /// With a limited cache: the cached keys, oldest first, and the size of their records.
+    eviction_order: VecDeque<Id>,
+    cached_bytes: usize,
+    /// The roots of the content that each key refers to.
+    roots: BTreeMap<Id, Vec<Id>>,
     /// Of all values.
     bytes: u64,
     /// Mixed into every actor, and drawn anew after a rollback: the lost writes have used the old actors' next dots.
     epoch: u64,
 }
 
-/// What a node holds of a key.
+/// What a node stores of a key.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-struct Held {
+struct Record {
     versions: Versions,
-    /// As whom it counts its writes of the key.
+    /// The actor of this node's writes of the key.
     actor: Actor,
-    /// To compare it with others'.
+    /// The fingerprint of the versions.
     print: u128,
+}
+
+/// What anti-entropy, expiry and garbage collection need to know of a key without reading it.
+#[derive(Clone, Copy, Debug, Serialize)]
+struct Summary {
+    print: u128,
+    /// When its first value expires, or [`Instant::MAX`].
+    expires: Instant,
+    /// Since when it has been only a tombstone, or [`Instant::MAX`].
+    deleted: Instant,
+    bytes: u32,
+    has_block: bool,
 }
 
 impl KeyStore {
@@ -48,11 +67,13 @@ impl KeyStore {
         let (mut store, mut unreadable) = (Self::default(), Vec::new());
         cx.scan(KEY, |name, value| {
             let key = <[u8; 32]>::try_from(&name[KEY.len()..]).map(Id::from_bytes);
-            if let (Ok(key), Ok(held)) = (key, postcard::from_bytes::<Held>(value))
-                && held.versions.is_sound()
+            if let (Ok(key), Ok(record)) = (key, postcard::from_bytes::<Record>(value))
+                && record.versions.is_sound()
             {
-                store.bytes += held.versions.bytes();
-                store.held.insert(key, held);
+                store.summarize(key, &record.versions, record.print);
+                if cx.config.cache_bytes.is_none() {
+                    store.held.insert(key, record);
+                }
             } else {
                 unreadable.push(name.to_vec());
             }
@@ -80,13 +101,13 @@ impl KeyStore {
     /// How many keys, also deleted ones that are remembered.
     #[must_use]
     pub fn len(&self) -> usize {
-        self.held.len()
+        self.index.len()
     }
 
     /// Is there none?
     #[must_use]
     pub fn is_empty(&self) -> bool {
-        self.held.is_empty()
+        self.index.is_empty()
     }
 
     /// Bytes of all values.
@@ -95,91 +116,190 @@ impl KeyStore {
         self.bytes
     }
 
-    /// All keys and what is held of them, in the order of the circle.
+    /// The keys in memory with their versions, in ring order. These are all keys unless
+    /// [`Config::cache_bytes`](super::Config::cache_bytes) is set.
     pub fn iter(&self) -> impl Iterator<Item = (Id, &Versions)> {
-        self.held.iter().map(|(key, held)| (*key, &held.versions))
+        self.held.iter().map(|(key, record)| (*key, &record.versions))
+    }
+
+    /// The versions of a key, if they are in memory: see [`KeyStore::iter`].
+    #[must_use]
+    pub fn get(&self, key: Id) -> Option<&Versions> {
+        self.held.get(&key).map(|record| &record.versions)
+    }
+
+    /// All keys, in ring order.
+    pub fn keys(&self) -> impl Iterator<Item = Id> {
+        self.index.keys().copied()
+    }
+
+    /// The hashes of all blocks, in ring order.
+    pub fn blocks(&self) -> impl Iterator<Item = Id> {
+        self.index.iter().filter(|(_, summary)| summary.has_block).map(|(key, _)| *key)
+    }
+
+    /// Each key that refers to content, with the content's root.
+    pub(super) fn roots(&self) -> impl Iterator<Item = (Id, Id)> {
+        self.roots.iter().flat_map(|(key, roots)| roots.iter().map(|root| (*key, *root)))
     }
 
     /// The keys of a range with their fingerprints, in ring order.
     pub(super) fn fingerprints(&self, range: Range) -> impl Iterator<Item = (Id, u128)> {
-        let held = range.stretches().flat_map(|stretch| self.held.range(stretch));
-        held.filter(|(_, held)| held.print != HIDDEN).map(|(key, held)| (*key, held.print))
+        let keys = range.stretches().flat_map(|stretch| self.index.range(stretch));
+        keys.filter(|(_, summary)| summary.print != HIDDEN).map(|(key, summary)| (*key, summary.print))
     }
 
-    /// Lets go of a key.
+    /// Whether `bytes` in place of the key's values stay within the quota. What needs no more room always does, and so does
+    /// a value that becomes a block, which adds a byte.
+    pub(super) fn has_room(&self, quota: Option<u64>, key: Id, bytes: u64) -> bool {
+        quota.is_none_or(|quota| {
+            let before = self.index.get(&key).map_or(0, |summary| summary.bytes.into());
+            bytes <= before + u64::from(before > 0) || self.bytes - before + bytes <= quota
+        })
+    }
+
+    /// The versions of a key, from memory or from disk.
+    pub(super) fn read(&self, cx: &mut Context<'_, Dht>, key: Id) -> Option<Versions> {
+        self.record(cx, key).map(|record| record.versions)
+    }
+
+    fn record(&self, cx: &mut Context<'_, Dht>, key: Id) -> Option<Record> {
+        let cached = self.held.get(&key).cloned();
+        if cached.is_some() || !self.index.contains_key(&key) {
+            return cached;
+        }
+        let record = cx.stored(&name(key)).and_then(|bytes| postcard::from_bytes(&bytes).ok());
+        if record.is_none() {
+            cx.halt(format_args!("the key {key} can no longer be read from the disk; start the node again"));
+        }
+        record
+    }
+
+    /// Removes a key.
     pub(super) fn drop(&mut self, cx: &mut Context<'_, Dht>, key: Id) {
-        if let Some(held) = self.held.remove(&key) {
-            self.bytes -= held.versions.bytes();
+        if let Some(summary) = self.index.remove(&key) {
+            self.bytes -= u64::from(summary.bytes);
+            self.roots.remove(&key);
+            self.uncache(key);
             cx.write(name(key), None);
         }
     }
 
-    /// What is held of a key.
-    #[must_use]
-    pub fn get(&self, key: Id) -> Option<&Versions> {
-        self.held.get(&key).map(|held| &held.versions)
-    }
-
     /// Writes a value that replaces what the writer has seen, or deletes that.
     pub(super) fn write(&mut self, cx: &mut Context<'_, Dht>, key: Id, write: Write) -> Result<(), Crowded> {
-        let now = cx.now;
-        self.change(cx, key, |versions, actor| versions.write(actor, write, now).map(|()| true)).map(drop)
+        let (now, record) = (cx.now, self.record(cx, key));
+        self.change(cx, key, record, |versions, actor| versions.write(actor, write, now).map(|()| true)).map(drop)
     }
 
-    /// Takes over what another node has, if it may lie under this key. True when that was news.
+    /// Merges another node's versions, if they are valid under this key. Returns whether they had anything new.
     pub(super) fn merge(&mut self, cx: &mut Context<'_, Dht>, key: Id, theirs: &Versions) -> bool {
-        if !may_lie(cx, key, theirs, self.get(key)) {
-            return false;
-        }
-        let now = cx.now;
-        self.change(cx, key, |versions, _| Ok(versions.merge(theirs, now))).unwrap_or_default()
+        let (now, record) = (cx.now, self.record(cx, key));
+        may_lie(cx, key, theirs, record.as_ref().map(|record| &record.versions))
+            && self.change(cx, key, record, |versions, _| Ok(versions.merge(theirs, now))).unwrap_or_default()
     }
 
-    /// Lets go of what is over: of values at their time, and of deleted keys after twice as long as they are remembered.
-    /// From half of that on they are not compared with others, so that nobody gets them back who has let go before.
+    /// Removes the block with this hash, and returns whether there was one.
+    pub(super) fn remove_block(&mut self, cx: &mut Context<'_, Dht>, hash: Id) -> bool {
+        let record = self.record(cx, hash);
+        record.is_some() && self.change(cx, hash, record, |versions, _| Ok(versions.remove_block())) == Ok(true)
+    }
+
+    /// Removes expired values, and tombstones after twice their retention. During the second half a tombstone is left out of
+    /// anti-entropy, so that it does not return to a node that has already removed it.
     pub(super) fn sweep(&mut self, cx: &mut Context<'_, Dht>, remember: Duration) {
         let now = cx.now;
-        let due = |(key, held): (&Id, &Held)| held.versions.is_due(now).then_some(*key);
-        for key in self.held.iter().filter_map(due).collect::<Vec<_>>() {
-            let _ = self.change(cx, key, |versions, _| Ok(versions.expire(now)));
+        let due = |(key, summary): (&Id, &Summary)| (summary.expires <= now).then_some(*key);
+        for key in self.index.iter().filter_map(due).collect::<Vec<_>>() {
+            let record = self.record(cx, key);
+            let _ = self.change(cx, key, record, |versions, _| Ok(versions.expire(now)));
         }
         let mut gone = Vec::new();
-        for (key, held) in &mut self.held {
-            let Some(since) = held.versions.deleted().filter(|_| held.versions.block().is_none()) else { continue };
-            if now.since(since) > remember {
-                held.print = HIDDEN;
+        for (key, summary) in &mut self.index {
+            if now.since(summary.deleted) > remember {
+                summary.print = HIDDEN;
             }
-            if now.since(since) > remember * 2 {
+            if now.since(summary.deleted) > remember * 2 {
                 gone.push(*key);
             }
         }
         gone.into_iter().for_each(|key| self.drop(cx, key));
+        self.evict(cx);
     }
 
-    /// Changes what is held of a key, and writes that to disk if `change` says that it did.
+    /// Changes a key's record and writes it if it differs. `change` returns whether the replicas must learn of the change.
     fn change(
         &mut self,
         cx: &mut Context<'_, Dht>,
         key: Id,
+        record: Option<Record>,
         change: impl FnOnce(&mut Versions, Actor) -> Result<bool, Crowded>,
     ) -> Result<bool, Crowded> {
-        let held = self.held.entry(key).or_insert_with(|| {
+        let mut record = record.unwrap_or_else(|| {
             // Never one that it had before: see `Actor`.
             let actor = Actor::holder(cx.rng.next_u64() ^ cx.now.as_nanos());
-            Held { versions: Versions::default(), actor, print: 0 }
+            Record { versions: Versions::default(), actor, print: 0 }
         });
-        let before = held.versions.bytes();
-        let changed = change(&mut held.versions, Actor::holder(held.actor.0 ^ self.epoch));
-        self.bytes = self.bytes - before + held.versions.bytes();
-        let is_empty = held.versions.is_empty();
-        if changed == Ok(true) {
-            held.print = fingerprint(key, &held.versions);
-            cx.write(name(key), if is_empty { None } else { postcard::to_stdvec(held).ok() });
+        let before = record.versions.clone();
+        let is_news = change(&mut record.versions, Actor::holder(record.actor.0 ^ self.epoch));
+        if record.versions.is_empty() {
+            self.drop(cx, key);
+        } else if record.versions != before {
+            record.print = fingerprint(key, &record.versions);
+            self.summarize(key, &record.versions, record.print);
+            cx.write(name(key), postcard::to_stdvec(&record).ok());
+            if !self.uncache(key) && cx.config.cache_bytes.is_some() {
+                self.eviction_order.push_back(key);
+            }
+            self.cached_bytes += record.size();
+            self.held.insert(key, record);
+            self.evict(cx);
         }
-        if is_empty {
-            self.held.remove(&key);
+        is_news
+    }
+
+    /// Updates the index.
+    fn summarize(&mut self, key: Id, versions: &Versions, print: u128) {
+        let has_block = versions.block().is_some();
+        let expires = versions.expires().unwrap_or(Instant::MAX);
+        let deleted = versions.deleted().filter(|_| !has_block).unwrap_or(Instant::MAX);
+        let summary = Summary { print, expires, deleted, bytes: versions.bytes() as u32, has_block };
+        self.bytes += u64::from(summary.bytes);
+        self.bytes -= self.index.insert(key, summary).map_or(0, |before| before.bytes.into());
+        let root = |value| if let Value::Content { root, .. } = value { Some(root) } else { None };
+        let roots: Vec<Id> = versions.values(Instant::ZERO).into_iter().filter_map(root).collect();
+        _ = if roots.is_empty() { self.roots.remove(&key) } else { self.roots.insert(key, roots) };
+    }
+
+    /// Removes a record from memory, and returns whether it was there.
+    fn uncache(&mut self, key: Id) -> bool {
+        let record = self.held.remove(&key);
+        self.cached_bytes = self.cached_bytes.saturating_sub(record.as_ref().map_or(0, Record::size));
+        record.is_some()
+    }
+
+    /// Evicts the oldest records while the cache is too large. Reads see only durable writes, so it stops at a record that
+    /// the disk does not yet return.
+    fn evict(&mut self, cx: &Context<'_, Dht>) {
+        let Some(limit) = cx.config.cache_bytes else { return };
+        while let Some(&key) = self.eviction_order.front() {
+            let record = self.held.get(&key);
+            if record.is_some() && self.cached_bytes <= limit {
+                return;
+            }
+            if record.is_some_and(|record| cx.stored(&name(key)) != postcard::to_stdvec(record).ok()) {
+                // A key that is written all the time must not hold up the others.
+                return self.eviction_order.rotate_left(1);
+            }
+            self.eviction_order.pop_front();
+            self.uncache(key);
         }
-        changed
+    }
+}
+
+impl Record {
+    /// Its approximate size in memory.
+    fn size(&self) -> usize {
+        size_of::<Self>() + self.versions.size()
     }
 }
 

@@ -9,6 +9,9 @@ use super::range_digest::{Compared, RangeDigest};
 use super::{VersionVector, Versions, Write};
 use crate::ring::{self, Id};
 
+/// Marks the ticket of a [`Message::Crowded`] that is about the quota. A new variant would break exhaustive matches.
+pub(super) const OVER_QUOTA: u64 = 1 << 63;
+
 /// What nodes say to each other. `ticket` is the number of a call at whoever was asked for it; answers have it, too.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
@@ -75,10 +78,10 @@ pub enum Message {
         /// What the writer has seen now, when nothing else stands beside what it wrote.
         seen: Option<VersionVector>,
     },
-    /// Sibling limit reached: the key has too many values that the writer has not seen.
+    /// Write refusal: the key has too many values that the writer has not seen, or the sender has reached its quota.
     #[doc(alias = "too_many_siblings")]
     Crowded {
-        /// Which call.
+        /// Which call. The highest bit, which no call's number has, is set for the quota.
         ticket: u64,
     },
     /// Owned range announcement: the sender owns this range and the receiver is one of its replicas. Sent back to the

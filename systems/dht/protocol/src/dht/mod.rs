@@ -12,6 +12,7 @@
 mod admission;
 mod anti_entropy;
 mod attack;
+mod collection;
 mod config;
 mod coordinator;
 mod coverage;
@@ -40,6 +41,7 @@ use serde::Serialize;
 
 pub use crate::deprecated::dht::*;
 pub use attack::Attack;
+pub use collection::Roots;
 pub use config::{Config, InjectedBug, REPLICATION_FACTOR_MAX};
 pub use coordinator::CALLS_MAX;
 pub use key_store::KeyStore;
@@ -75,6 +77,7 @@ pub struct Dht {
     sessions: anti_entropy::Sessions,
     strays: hinted_handoff::HintedHandoff,
     allowances: admission::RateLimits,
+    collection: Option<collection::Collection>,
     load: load::Load,
     /// A sum of who holds copies of what it owns, as last said.
     shown: u64,
@@ -254,6 +257,7 @@ impl Launch for Dht {
             sessions: anti_entropy::Sessions::default(),
             strays: hinted_handoff::HintedHandoff::default(),
             allowances: admission::RateLimits::default(),
+            collection: None,
             load: load::Load::default(),
             shown: 0,
         }
@@ -356,7 +360,7 @@ impl Protocol for Dht {
                 self.call(cx, Caller::Above(call), key, Operation::Locate, &Options::default());
             }
             Request::Held { call, after } => {
-                let held = self.held(cx.now, after);
+                let held = self.held(cx, after);
                 cx.indicate(Indication::Held { call, held });
             }
             Request::Status => cx.indicate(Indication::Status(Box::new(self.status(cx.config, cx.now)))),

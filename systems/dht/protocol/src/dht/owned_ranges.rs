@@ -72,6 +72,8 @@ impl Dht {
         let is_fresh = |charge: &&ReplicatedRange| cx.now.since(charge.heard) < cx.config.sync_every * LEASE_ROUNDS;
         let mut kept = self.charges.owners.values().filter(is_fresh);
         let is_synced = self.charges.whole.iter().any(has) || kept.any(|charge| charge.whole.iter().any(has));
+        let lease = cx.config.sync_every * LEASE_ROUNDS;
+        let is_synced = is_synced || (self.was_synchronized(cx, key) && self.is_responsible(cx.now, lease, key));
         is_synced && self.covered(cx).is_some_and(|arc| arc.has(key)) && !self.is_leaving()
     }
 
@@ -85,8 +87,13 @@ impl Dht {
         cx.set_timer(pause, Timer::Sync(since));
         self.charges.owners.retain(|_, charge| cx.now.since(charge.heard) < every * LEASE_ROUNDS);
         self.update_coverage(cx, Vec::new());
+        self.expire_collection(cx.now);
         self.shelf.sweep(cx, cx.config.remember_deleted);
         cx.measure("kept_bytes", self.shelf.bytes());
+        // A long round must not let the replicas' leases expire.
+        for &(peer, range) in self.charges.round.iter().flat_map(|round| &round.with) {
+            cx.send(peer, Message::Charge { range, whole: false });
+        }
         self.moved(cx);
         self.start_handoff(cx);
     }
@@ -189,6 +196,7 @@ impl Dht {
             if let Some(round) = &mut self.charges.round
                 && round.with.iter().any(|&(peer, own)| peer == from && own.contains(range))
                 && round.vouched.len() < round.with.len()
+                && !round.vouched.contains(&range)
             {
                 round.vouched.push(range);
             }

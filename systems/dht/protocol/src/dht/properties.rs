@@ -87,9 +87,6 @@ fn judge(Mine { acknowledged, tried, unknown }: &Mine, found: &[Value]) -> Resul
         let is = |write: &Option<Value>| write.as_ref() == Some(*value);
         acknowledged.is_some_and(is) || tried.iter().chain(unknown).any(is)
     };
-    if let Some(old) = found.iter().find(|value| !may_be(value)) {
-        return Err(format!("{old:?} is there again"));
-    }
     match acknowledged {
         // One of those after it may have replaced it.
         Some(Some(value)) if tried.is_empty() && !found.contains(value) => {
@@ -98,6 +95,6 @@ fn judge(Mine { acknowledged, tried, unknown }: &Mine, found: &[Value]) -> Resul
         Some(Some(value)) if found.is_empty() && !tried.contains(&None) => {
             Err(format!("{value:?} was acknowledged and is lost, with all after it"))
         }
-        _ => Ok(()),
+        _ => found.iter().find(|value| !may_be(value)).map_or(Ok(()), |old| Err(format!("{old:?} is there again"))),
     }
 }

@@ -1,10 +1,10 @@
 //! The replica's side of an operation: serves reads, applies writes and stores replicated versions.
 
-use rumormill_core::{Context, Instant, PeerId};
+use rumormill_core::{Context, PeerId};
 
-use super::message::{ReplicaState, Route};
+use super::message::{OVER_QUOTA, ReplicaState, Route};
 use super::preference_list::{PreferenceList, view};
-use super::{Dht, HELD_MAX, Held, Message, Versions, Write};
+use super::{Dht, HELD_MAX, Held, Message, Write};
 use crate::ring::Id;
 
 impl Dht {
@@ -45,11 +45,14 @@ impl Dht {
         others: &[PeerId],
     ) {
         let is_delete = write.value.is_none();
+        if !self.shelf.has_room(cx.config.quota, key, write.value.as_ref().map_or(0, |(value, _)| value.len() as u64)) {
+            return self.tell(cx, from, Message::Crowded { ticket: ticket | OVER_QUOTA });
+        }
         if self.shelf.write(cx, key, write).is_err() {
             return self.tell(cx, from, Message::Crowded { ticket });
         }
         self.replicate(cx, (from, ticket), key, others);
-        let versions = self.shelf.get(key);
+        let versions = self.shelf.read(cx, key);
         // What stands beside it the writer has not seen, and must not be taken to have.
         let alone = versions.filter(|versions| versions.siblings().count() == usize::from(!is_delete));
         let seen = alone.map(|versions| versions.seen().clone());
@@ -73,23 +76,25 @@ impl Dht {
         copy: ReplicaState,
     ) {
         let versions = copy.received(cx.now);
+        if !self.shelf.has_room(cx.config.quota, key, versions.bytes()) {
+            return self.tell(cx, peer, Message::Crowded { ticket: ticket | OVER_QUOTA });
+        }
+        self.protect(key, &versions);
         self.shelf.merge(cx, key, &versions);
         self.tell(cx, peer, Message::Kept { ticket, seen: None });
     }
 
     /// What this node holds after a key.
-    pub(super) fn held(&self, now: Instant, after: Option<Id>) -> Vec<Held> {
-        let held = |(key, versions): (Id, &Versions)| Held {
-            key,
-            values: versions.values(now),
-            block: versions.block().map(|block| block.len()),
+    pub(super) fn held(&self, cx: &mut Context<'_, Self>, after: Option<Id>) -> Vec<Held> {
+        let held = |key| {
+            let versions = self.shelf.read(cx, key)?;
+            Some(Held { key, values: versions.values(cx.now), block: versions.block().map(|block| block.len()) })
         };
-        let is_next = |(key, _): &(Id, &Versions)| after.is_none_or(|after| *key > after);
-        self.shelf.iter().filter(is_next).take(HELD_MAX).map(held).collect()
+        self.shelf.keys().filter(|key| after.is_none_or(|after| *key > after)).take(HELD_MAX).filter_map(held).collect()
     }
 
     /// What this node has of a key.
-    fn copy(&self, cx: &Context<'_, Self>, key: Id) -> ReplicaState {
-        ReplicaState { versions: self.shelf.get(key).cloned().unwrap_or_default(), now: cx.now }
+    fn copy(&self, cx: &mut Context<'_, Self>, key: Id) -> ReplicaState {
+        ReplicaState { versions: self.shelf.read(cx, key).unwrap_or_default(), now: cx.now }
     }
 }

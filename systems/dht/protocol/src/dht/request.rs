@@ -250,6 +250,9 @@ pub enum Failure {
         "the nodes that store this key cannot be reached; start them, or, if they are gone for good, found the ring anew"
     )]
     Unavailable,
+    /// A replica has reached its [quota](super::Config::quota). Other replicas may have stored the write.
+    #[error("a node has reached its storage quota; delete keys and collect garbage, raise the quota, or add nodes")]
+    Quota,
 }
 
 /// How a node is, for people.

@@ -5,6 +5,8 @@ use std::time::Duration;
 
 use rumormill_core::testing::{Effect, EffectOf, TestPeer};
 
+mod space;
+
 use super::*;
 use crate::content::{Builder, Kind, Reader};
 
@@ -110,7 +112,7 @@ fn values(content: Content) -> Vec<String> {
 #[test]
 fn whoever_is_asked_finds_what_anybody_wrote() {
     for peers in [1, 2, 3, 9] {
-        let mut table = Table::new(peers);
+        let mut table = Table::new(peers).synchronized();
         for peer in 1..=u64::from(peers) {
             table.put(peer, &format!("key {peer}"), &format!("value {peer}"), None).unwrap();
         }
@@ -124,6 +126,13 @@ fn whoever_is_asked_finds_what_anybody_wrote() {
     }
 }
 
+#[test]
+fn a_blind_write_waits_for_a_node_that_would_know_the_key() {
+    let put = || Dht::request("put key value").unwrap();
+    assert_eq!(Table::new(5).ask(1, put()), []);
+    assert!(matches!(Table::new(5).synchronized().ask(1, put())[..], [Indication::Done { result: Ok(_), .. }]));
+}
+
 /// One that has just joined a ring of one does not know yet who is before it.
 #[test]
 fn what_a_newcomer_writes_is_at_both_or_waits() {
@@ -134,7 +143,8 @@ fn what_a_newcomer_writes_is_at_both_or_waits() {
     assert_eq!(table.nodes[1].state.ring().neighbors().predecessor(), None);
     let mut done = 0;
     for key in 0..20 {
-        let put = Dht::request(&format!("put key{key} value")).unwrap();
+        let options = Options { seen: Some(VersionVector::default()), ..Options::default() };
+        let put = Request::Put { call: 0, key: Id::of(format!("key{key}").as_bytes()), value: "value".into(), options };
         done += table.ask(2, put).len();
     }
     assert!((1..20).contains(&done), "of some keys it knows who holds them, of others it does not: {done}");
@@ -145,7 +155,7 @@ fn what_a_newcomer_writes_is_at_both_or_waits() {
         table.deliver(peer, looks);
     }
     table.heard.clear();
-    (0..20).for_each(|key| _ = table.put(2, &format!("later {key}"), "value", None).unwrap());
+    (0..20).for_each(|key| _ = table.put(2, &format!("later {key}"), "value", Some(VersionVector::default())).unwrap());
     assert_eq!([0, 1].map(|node| table.nodes[node].state.key_store().len()), [done + 20; 2]);
 }
 
@@ -183,7 +193,7 @@ fn missing_empty_and_deleted_are_three_answers() {
 
 #[test]
 fn who_did_not_know_of_each_other_stand_side_by_side_until_somebody_does() {
-    let mut table = Table::new(5);
+    let mut table = Table::new(5).synchronized();
     let seen = table.put(1, "key", "old", None).unwrap();
     assert!(seen.is_some());
     table.put(2, "key", "one", seen.clone()).unwrap();
@@ -197,7 +207,7 @@ fn who_did_not_know_of_each_other_stand_side_by_side_until_somebody_does() {
 
 #[test]
 fn where_an_author_signs_nobody_else_writes() {
-    let mut table = Table::new(5);
+    let mut table = Table::new(5).synchronized();
     let sign = |table: &mut Table, peer: u64, value: Option<&str>| {
         let (name, value) = (Id::of(b"page"), value.map(Value::from));
         let request = Request::Sign { call: 1, name, value, options: Options::default() };
@@ -236,7 +246,7 @@ fn where_an_author_signs_nobody_else_writes() {
 
 #[test]
 fn a_node_that_boots_again_has_what_its_disk_held() {
-    let mut table = Table::new(3);
+    let mut table = Table::new(3).synchronized();
     table.put(1, "key", "value", None).unwrap();
     for node in &mut table.nodes {
         let before = node.state.key_store().clone();

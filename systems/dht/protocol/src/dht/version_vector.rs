@@ -382,6 +382,18 @@ impl Versions {
         self.siblings.iter().any(|sibling| sibling.until.is_some_and(|until| until <= now))
     }
 
+    /// When the first value expires.
+    pub(super) fn expires(&self) -> Option<Instant> {
+        self.siblings.iter().filter_map(|sibling| sibling.until).min()
+    }
+
+    /// Removes the block, and returns whether there was one.
+    pub(super) fn remove_block(&mut self) -> bool {
+        let had_one = self.block().is_some();
+        self.siblings.retain(|sibling| sibling.dot.actor != BLOCKS);
+        had_one
+    }
+
     /// Lets go of values whose time is over. True when there were any.
     pub fn expire(&mut self, now: Instant) -> bool {
         let before = self.siblings.len();

@@ -147,7 +147,8 @@ impl StorageNode {
         }
     }
 
-    fn drive_table(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Dht, &mut Context<'_, Dht>)) {
+    /// Activates the hash table.
+    pub fn drive_table(&mut self, cx: &mut Context<'_, Self>, activate: impl FnOnce(&mut Dht, &mut Context<'_, Dht>)) {
         for heard in cx.embed(|cx| activate(&mut self.table, cx)) {
             match heard {
                 dht::Indication::Located { call, result, .. } if call >= OWN_CALLS => self.greet(cx, call, result),

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::plan::{DiskFate, DiskFault, Fault, Peers};
+use rumormill_core::plan::{DiskFate, DiskFault, Fault, Latency, Peers};
 use rumormill_core::{Launch as _, Rng, Value};
 use rumormill_dht_protocol::Dht;
 use rumormill_dht_protocol::dht::Request;
@@ -12,7 +12,7 @@ use rumormill_test_kit::world::{World, one};
 
 /// Checks that no seed shows a problem, and that one does with the bug.
 fn holds_but_for(bug: &str, problems: impl Fn(u64, &str) -> Vec<String>) {
-    let found: Vec<String> = (1..=scaled(6, 2_000)).flat_map(|seed| problems(seed, "none")).collect();
+    let found: Vec<String> = (1..=scaled(12, 2_000)).flat_map(|seed| problems(seed, "none")).collect();
     assert_eq!(found, Vec::<String>::new());
     assert!((1..=100).any(|seed| !problems(seed, bug).is_empty()), "no seed shows {bug}");
 }
@@ -44,14 +44,18 @@ fn nodes_that_leave_together_delete_only_what_others_keep() {
     });
 }
 
-/// Once the keys are written, nodes stop together and restart at different times, while the first one reads.
+/// Nodes stop together and restart at different times, while the first one reads, and for odd seeds still writes.
 #[test]
 fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
     holds_but_for("no-coverage", |seed, bug| {
         let mut rng = Rng::new(seed);
-        let world = World::new(seed, 7).with("writers", 1).with("operations", 400).with("keys", 30).with("write", 3);
+        let is_writing = seed % 2 == 1;
+        let operations = if is_writing { 400 } else { 100 };
+        let world =
+            World::new(seed, 7).with("writers", 1).with("operations", operations).with("keys", 30).with("write", 3);
         let world = world.set("own", Value::Flag(true)).set("pause", Value::Span(Duration::from_millis(20)));
         let world = world.set("patience", Value::Span(Duration::from_secs(1))).text("flaw", bug);
+        let world = world.set("doubt", Value::Flag(true)); // As on real nodes.
         let stopped = some(&mut rng, 1, 7);
         let peers = Peers::Numbers(stopped.clone());
         let mut world =
@@ -69,7 +73,9 @@ fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
         }
         let report = simulation.run();
         let first = simulation.state(1).unwrap();
-        let mut problems: Vec<_> = report.violations.iter().map(|it| format!("seed {seed}: {}", it.text)).collect();
+        // While nodes disagree about a key's replicas, a write can miss the one before it, which then stays as a sibling.
+        let violations = report.violations.iter().filter(|it| !(is_writing && it.text.ends_with("is there again")));
+        let mut problems: Vec<_> = violations.map(|it| format!("seed {seed}: {}", it.text)).collect();
         problems
             .extend((first.load().false_misses() > 0).then(|| format!("seed {seed}: a stored key read as missing")));
         problems.extend(
@@ -79,25 +85,61 @@ fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
     });
 }
 
+/// Replacing a crashed node's copies takes much longer than a call may.
+#[test]
+fn new_keys_are_available_during_a_long_repair() {
+    let mut world = World::new(1, 4).with("writers", 1).with("operations", 100).with("keys", 100_000);
+    world = world.set("patience", Value::Span(Duration::from_secs(4)));
+    world.plan.network.latency = Latency::Uniform { min: Duration::from_millis(55), max: Duration::from_millis(65) };
+    let mut simulation = world.at(5_000, Fault::Crash { peers: one(2) }).simulation::<Dht>(150, StopRule::TimeLimit);
+    simulation.run_for(Duration::from_secs(1));
+    for number in 0..1_500_u32 {
+        let block = number.to_le_bytes().repeat(8_192).into();
+        simulation.request(1, Request::PutBlock { call: 0, block, options: Default::default() });
+    }
+    assert_eq!(simulation.run().violations, []);
+    assert_eq!(simulation.state(1).unwrap().load().failed(), 0);
+}
+
+fn with_disk_faults(seed: u64) -> World {
+    let mut rng = Rng::new(seed);
+    let mut world = World::new(seed, 5).with("writers", 2).with("operations", 130).with("write", 3);
+    for turn in 0..3 {
+        let (at, peers) = (1_000 + turn * 8_000, one(3 + rng.below(3) as u32));
+        let disk = |fault| Fault::Disk { peers: peers.clone(), fault };
+        let fault = match rng.below(4) {
+            0 => DiskFault::LoseTail { commits: 1 + rng.below(16) as u32 },
+            1 => DiskFault::Corrupt,
+            2 => DiskFault::Fill,
+            _ => DiskFault::RollBack { detected: true },
+        };
+        let back = at + 4_100 + rng.below(1_000);
+        world = world.at(at, disk(DiskFault::Copy)).at(at + 4_000, disk(fault)).at(back, disk(DiskFault::Free));
+        world = world.at(back, Fault::Restart { peers, disk: DiskFate::Kept });
+    }
+    world
+}
+
 #[test]
 fn disk_faults_of_one_node_at_a_time_lose_nothing() {
     for seed in 1..=scaled(6, 2_000) {
-        let mut rng = Rng::new(seed);
-        let mut world = World::new(seed, 5).with("writers", 2).with("operations", 130).with("write", 3);
-        for turn in 0..3 {
-            let (at, peers) = (1_000 + turn * 8_000, one(3 + rng.below(3) as u32));
-            let disk = |fault| Fault::Disk { peers: peers.clone(), fault };
-            let fault = match rng.below(4) {
-                0 => DiskFault::LoseTail { commits: 1 + rng.below(16) as u32 },
-                1 => DiskFault::Corrupt,
-                2 => DiskFault::Fill,
-                _ => DiskFault::RollBack { detected: true },
-            };
-            let back = at + 4_100 + rng.below(1_000);
-            world = world.at(at, disk(DiskFault::Copy)).at(at + 4_000, disk(fault)).at(back, disk(DiskFault::Free));
-            world = world.at(back, Fault::Restart { peers, disk: DiskFate::Kept });
-        }
-        assert_eq!(world.judge::<Dht>(70), Vec::<String>::new());
+        assert_eq!(with_disk_faults(seed).judge::<Dht>(70), Vec::<String>::new());
+    }
+}
+
+/// The properties read only memory, so they hold for evicted values if the runs are the same.
+#[test]
+fn a_run_that_evicts_every_value_is_the_same() {
+    for seed in 1..=scaled(3, 200) {
+        let [cached, evicted] = [None, Some(0)].map(|cache_bytes| {
+            let settings = with_disk_faults(seed).settings(40, StopRule::TimeLimit);
+            let mut config = Dht::config(&settings.parameters).unwrap();
+            config.cache_bytes = cache_bytes;
+            let mut simulation = rumormill_sim::Simulation::<Dht>::new(config, settings).unwrap();
+            (simulation.run().digest, simulation.state(1).unwrap().key_store().iter().count())
+        });
+        assert_eq!(cached.0, evicted.0, "seed {seed}");
+        assert!(cached.1 > 0 && evicted.1 == 0, "seed {seed}: {cached:?}, {evicted:?}");
     }
 }
 

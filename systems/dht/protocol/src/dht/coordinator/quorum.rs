@@ -6,13 +6,13 @@ use rumormill_core::{Context, Instant, PeerId};
 use smallvec::SmallVec;
 
 use super::{Call, Operation, Outcome, Stage};
-use crate::dht::message::{ReplicaState, Route};
+use crate::dht::message::{OVER_QUOTA, ReplicaState, Route};
 use crate::dht::preference_list::{Nodes, view};
 use crate::dht::range_digest::fingerprint;
 use crate::dht::signed::{Signed, may_lie};
 use crate::dht::version_vector::{CallId, Write};
 use crate::dht::{Config, Content, Dht, Failure, Indication, InjectedBug, Message, Timer, VersionVector, Versions};
-use crate::ring::Id;
+use crate::ring::{Id, Node};
 
 impl Dht {
     /// Begins to ask holders.
@@ -21,6 +21,11 @@ impl Dht {
         (call.stage, call.asked, call.whole) = (stage, 0, 0);
         call.answered.clear();
         call.prints.clear();
+        // A replica that may be full writes first: what the others had stored, anti-entropy would copy to it.
+        let is_full = |node: &Node| self.calls.full.contains(&node.peer());
+        if let (Stage::Writing, Some(full)) = (stage, call.nodes.iter().take(cx.config.copies).position(is_full)) {
+            call.nodes.swap(0, full);
+        }
         self.go_on(cx, ticket);
     }
 
@@ -164,7 +169,7 @@ impl Dht {
         call.prints.push(fingerprint(call.key, versions));
         call.whole += usize::from(whole);
         let needed = call.needed(cx.config);
-        let (under_way, holders) = (call.asked - call.answered.len(), cx.config.copies.min(call.nodes.len()));
+        let (under_way, holders) = (call.pending(), cx.config.copies.min(call.nodes.len()));
         if call.whole >= needed || call.answered.len() >= holders {
             self.have_read(cx, ticket);
         } else if call.whole + under_way < needed && call.asked < holders {
@@ -176,7 +181,7 @@ impl Dht {
     fn handle_block(&mut self, cx: &mut Context<'_, Self>, ticket: u64, versions: &Versions) {
         let Some(call) = self.calls.open.get(&ticket) else { return };
         let block = versions.block().filter(|block| Id::of(block) == call.key).cloned();
-        let under_way = call.asked - call.answered.len();
+        let under_way = call.pending();
         let is_last = under_way == 0 && call.asked >= call.nodes.len();
         if is_last && block.is_none() && !call.is_fresh {
             // Who was remembered as its holder may be none any more.
@@ -243,10 +248,15 @@ impl Dht {
 
     /// A holder refuses to write.
     pub(in crate::dht) fn handle_crowded(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64) {
+        let failure = if ticket & OVER_QUOTA == 0 { Failure::Crowded } else { Failure::Quota };
+        let ticket = ticket & !OVER_QUOTA;
         let was_asked =
             |call: &&Call| call.stage == Stage::Writing && call.nodes.iter().any(|node| node.peer() == from);
         if self.calls.open.get(&ticket).filter(was_asked).is_some() {
-            self.finish(cx, ticket, |_| Err(Failure::Crowded));
+            if failure == Failure::Quota {
+                self.calls.full.insert(from);
+            }
+            self.finish(cx, ticket, |_| Err(failure));
         }
     }
 }
@@ -268,14 +278,20 @@ impl Call {
         quorum.unwrap_or(usual).clamp(1, config.copies).min(self.nodes.len().max(1))
     }
 
-    /// Whether this is a read that has found nothing, and has heard from no node that would know.
+    /// Whether the read has found nothing, and has heard from no node that would know. A blind write that went on would not
+    /// replace the key's value, which would later return beside it.
     fn proves_nothing(&self) -> bool {
-        matches!(self.deed, Operation::Get) && self.whole == 0 && self.found.is_empty()
+        matches!(self.deed, Operation::Get | Operation::Write(_, None)) && self.whole == 0 && self.found.is_empty()
     }
 
     /// Is nobody left to ask? A block may be at any of them, so those who are silent are asked again.
     fn has_asked_all(&self) -> bool {
         self.asked >= self.nodes.len() && !matches!(self.deed, Operation::GetBlock)
+    }
+
+    /// The number of nodes that were asked and have not answered. Others may have answered an earlier attempt.
+    fn pending(&self) -> usize {
+        self.nodes.iter().take(self.asked).filter(|node| !self.answered.contains(&node.peer())).count()
     }
 
     /// Those who can still be asked.

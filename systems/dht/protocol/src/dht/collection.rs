@@ -1,0 +1,117 @@
+//! A node's part in mark-and-sweep garbage collection of blocks, which runs while the ring takes writes.
+//!
+//! A collection has an id, and each step must be complete on all nodes before the next begins:
+//!
+//! 1. [`Dht::begin_collection`]. From now on the node records the blocks that are written to it, and hands off no keys,
+//!    so that a new block stays on a node that knows it to be new.
+//! 2. [`Dht::roots`], once all uploads that began earlier have ended. If the nodes' ranges make up the circle, these are
+//!    all roots, and everything that is reachable from them is marked.
+//! 3. [`Dht::sweep_blocks`] of the unmarked blocks. It keeps the new ones, and anti-entropy does not restore the others.
+//! 4. [`Dht::end_collection`].
+
+use std::collections::BTreeSet;
+use std::time::Duration;
+
+use rumormill_core::{Context, Instant};
+use serde::{Deserialize, Serialize};
+
+use super::{Dht, PreferenceList, Range, Versions};
+use crate::ring::Id;
+
+/// A collection that has not ended by then is abandoned.
+const TIMEOUT: Duration = Duration::from_secs(60 * 60);
+
+/// A collection in progress. A restart abandons it.
+#[derive(Clone, Debug, Serialize)]
+pub(super) struct Collection {
+    id: u64,
+    since: Instant,
+    written: BTreeSet<Id>,
+    swept: BTreeSet<Id>,
+}
+
+/// The content that one node's keys refer to.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Roots {
+    /// The ranges that the node owns and has all keys of.
+    pub ranges: Vec<Range>,
+    /// Each key with the root of its content, from all ranges.
+    pub keys: Vec<(Id, Id)>,
+}
+
+impl Roots {
+    /// Adds another node's.
+    pub fn extend(&mut self, other: Self) {
+        self.ranges.extend(other.ranges);
+        self.keys.extend(other.keys);
+    }
+
+    /// Whether the ranges make up the whole circle, so that no root is missing.
+    #[must_use]
+    pub fn is_complete(&self) -> bool {
+        let ends: BTreeSet<Id> = self.ranges.iter().map(|range| range.upto).collect();
+        !ends.is_empty() && self.ranges.iter().all(|range| ends.contains(&range.after))
+    }
+}
+
+impl Dht {
+    /// Joins a collection, and abandons any other.
+    pub fn begin_collection(&mut self, now: Instant, id: u64) {
+        if !self.is_collecting(id) {
+            self.collection = Some(Collection { id, since: now, written: BTreeSet::new(), swept: BTreeSet::new() });
+        }
+    }
+
+    /// This node's roots, unless it is not in this collection.
+    #[must_use]
+    pub fn roots(&self, cx: &Context<'_, Self>, id: u64) -> Option<Roots> {
+        let is_complete =
+            |range: &Range| self.is_whole(cx, range.upto) && self.covered_part(cx, *range) == Some(*range);
+        let owned = PreferenceList::all(&self.ring).map(|own| own.range).filter(|_| !self.is_isolated());
+        let ranges = owned.filter(is_complete).collect();
+        self.is_collecting(id).then(|| Roots { ranges, keys: self.shelf.roots().collect() })
+    }
+
+    /// Removes those of the blocks that were not written during this collection. Returns their number and bytes, unless the
+    /// node is not in this collection.
+    pub fn sweep_blocks(&mut self, cx: &mut Context<'_, Self>, id: u64, blocks: &[Id]) -> Option<(u64, u64)> {
+        let collection = self.collection.as_mut().filter(|collection| collection.id == id)?;
+        let (mut count, before) = (0, self.shelf.bytes());
+        for &hash in blocks {
+            if !collection.written.contains(&hash) && self.shelf.remove_block(cx, hash) {
+                collection.swept.insert(hash);
+                count += 1;
+            }
+        }
+        Some((count, before - self.shelf.bytes()))
+    }
+
+    /// Leaves a collection.
+    pub fn end_collection(&mut self, id: u64) {
+        self.collection.take_if(|collection| collection.id == id);
+    }
+
+    fn is_collecting(&self, id: u64) -> bool {
+        self.collection.as_ref().is_some_and(|collection| collection.id == id)
+    }
+
+    pub(super) fn expire_collection(&mut self, now: Instant) {
+        self.collection.take_if(|collection| now.since(collection.since) > TIMEOUT);
+    }
+
+    /// Keeps a block that a client writes from being swept.
+    pub(super) fn protect(&mut self, key: Id, versions: &Versions) {
+        if let Some(collection) = self.collection.as_mut().filter(|_| versions.block().is_some()) {
+            collection.written.insert(key);
+        }
+    }
+
+    /// Merges versions from anti-entropy, without a block that was just swept. Returns whether they had anything new.
+    pub(super) fn repair(&mut self, cx: &mut Context<'_, Self>, key: Id, mut versions: Versions) -> bool {
+        if self.collection.as_ref().is_some_and(|collection| collection.swept.contains(&key)) {
+            versions.remove_block();
+        }
+        self.shelf.merge(cx, key, &versions)
+    }
+}
