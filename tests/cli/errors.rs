@@ -3,9 +3,8 @@
 
 use std::fs;
 use std::net::TcpListener;
-use std::path::Path;
-use std::process::Command;
 
+use crate::support::disk::SmallDisk;
 use crate::support::{Said, folder, run};
 
 /// Runs flood with these arguments; nothing may be written into the folder.
@@ -136,29 +135,10 @@ fn a_run_that_is_not_there_is_named() {
     run(folder().path(), ["new", "2bad"]).expect(2).complains(&["2bad"]);
 }
 
-/// A file system of one megabyte, as long as the value lives.
-struct SmallDisk<'a>(&'a Path);
-
-impl<'a> SmallDisk<'a> {
-    fn mount(folder: &'a Path) -> Option<Self> {
-        let mounted = Command::new("mount").args(["-t", "tmpfs", "-o", "size=1m", "none"]).arg(folder).output();
-        mounted.is_ok_and(|output| output.status.success()).then_some(Self(folder))
-    }
-}
-
-impl Drop for SmallDisk<'_> {
-    fn drop(&mut self) {
-        let _ = Command::new("umount").arg("--lazy").arg(self.0).status(); // nothing else could be done
-    }
-}
-
 #[test]
 fn a_full_disk_ends_the_recording_and_says_so() {
     let folder = folder();
-    let Some(disk) = SmallDisk::mount(folder.path()) else {
-        rumormill_test_kit::skip("mounting a small file system needs root with the right to mount");
-        return;
-    };
+    let Some(disk) = SmallDisk::mount(folder.path(), "1m") else { return };
     fs::write(disk.0.join("ballast"), vec![7; 960_000]).unwrap();
     let arguments = ["run", "flood", "--peers", "60", "--messages", "5", "--record", "runs", "--json"];
     let said = run(disk.0, arguments).expect(1);

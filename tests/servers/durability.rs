@@ -12,6 +12,8 @@ use rumormill_test_kit::scaled;
 
 use crate::resp::Client;
 use crate::store::Store;
+use crate::support::disk::SmallDisk;
+use crate::support::processes::alive;
 use crate::support::{eventually, folder, run};
 
 const TIMEOUT: Duration = Duration::from_secs(60);
@@ -111,6 +113,28 @@ fn an_unreadable_database_is_set_aside_unless_it_is_the_only_copy() {
 
     fs::write(folder.path().join("one/replica-1/format"), "9\n").unwrap();
     run(folder.path(), ["store", "up", "--dir", "one"]).complains(&["has format 9", "upgrade"]);
+}
+
+#[test]
+fn a_full_disk_loses_no_acknowledged_write() {
+    let folder = folder();
+    let Some(disk) = SmallDisk::mount(folder.path(), "16m") else { return };
+    let up = || Store::up(disk.0, &["--dir", "store", "--ack", "f+1"]);
+    let (mut ledger, mut store) = (Ledger::default(), up());
+    ledger.write(&store);
+    let (mut client, replica) = (Client::to(&store.redis(0)), store.process_of(1));
+    let member = disk.while_full(|| {
+        let member = "m".repeat(50_000);
+        client.send(&["SADD", "ledger", &member]).unwrap();
+        assert!(eventually(TIMEOUT, || (!alive(replica)).then_some(())).is_some(), "a replica continues");
+        store.kill();
+        member
+    });
+    let store = up();
+    // It was not acknowledged, so it may be there or not.
+    ledger.write(&store);
+    Client::to(&store.redis(0)).ask(&["SREM", "ledger", &member]);
+    ledger.check(disk.0, &store, "after the disk was full");
 }
 
 #[test]

@@ -1,6 +1,7 @@
 //! Shared helpers for tests of the real binary: starting it, reading its output and terminating it.
 #![allow(dead_code, reason = "each test binary uses a part of this")]
 
+pub mod disk;
 pub mod http;
 pub mod lab;
 pub mod processes;

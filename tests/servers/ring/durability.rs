@@ -1,21 +1,27 @@
 //! Real nodes against a ledger of acknowledged writes: stops, leaves, damaged disks and backups.
 
 use std::fs;
+use std::io::{BufRead as _, BufReader};
 use std::path::Path;
 use std::time::Duration;
 
+use rumormill_core::{Launch as _, Parameters, Value};
+use rumormill_dht_protocol::storage_node::StorageNode;
+use rumormill_dht_service::ring::Contact;
+use rumormill_net::{Member, NodeSettings};
 use rumormill_test_kit::is_full;
 use serde_json::json;
 
 use super::Node;
+use crate::support::disk::SmallDisk;
 use crate::support::http::request;
 use crate::support::processes::signal;
 use crate::support::{eventually, finish, folder, rumormill, run};
 
 const KEYS: usize = 40;
-const TIMEOUT: Duration = Duration::from_secs(90);
+pub(super) const TIMEOUT: Duration = Duration::from_secs(90);
 
-fn restart(folder: &Path, number: usize) -> Node {
+pub(super) fn restart(folder: &Path, number: usize) -> Node {
     Node::spawn(folder, &["--dir", &number.to_string()])
 }
 
@@ -32,7 +38,7 @@ fn filled(folder: &Path, count: usize) -> Vec<Node> {
     nodes
 }
 
-fn await_ring(nodes: &[Node]) {
+pub(super) fn await_ring(nodes: &[Node]) {
     let knows_all = |node: &Node| {
         let about = request(node.address(), "", "GET", "/v1/ring", None).json();
         about["successors"].as_array().unwrap().len() == nodes.len() - 1
@@ -100,4 +106,53 @@ fn nodes_that_leave_together_hand_everything_to_the_last_whose_backup_restores()
     run(folder.path(), ["store", "restore", "backup", "--dir", "9"]).expect(2).complains(&["a backup of a ring"]);
     run(folder.path(), ["ring", "restore", "backup", "--dir", "9"]).expect(0);
     check(&restart(folder.path(), 9).ready(), "from the backup");
+}
+
+/// A node whose standard error the test reads.
+fn logging(folder: &Path, number: usize) -> Node {
+    let arguments = ["ring", "node", "--json", "--listen", "127.0.0.1:0", "--dir", &number.to_string()];
+    Node { child: rumormill(folder).args(arguments).spawn().unwrap(), line: json!(null) }.ready()
+}
+
+#[test]
+fn a_full_disk_stops_a_node_with_advice_and_loses_nothing() {
+    let folder = folder();
+    let Some(disk) = SmallDisk::mount(folder.path(), "8m") else { return };
+    drop(filled(disk.0, 1));
+    fs::write(disk.0.join("file"), vec![7; 100_000]).unwrap();
+    let mut node = logging(disk.0, 0);
+    disk.while_full(|| {
+        run(disk.0, ["ring", "put", "file", "--server", node.http()]).expect(1);
+        let log = std::io::read_to_string(node.child.stderr.take().unwrap()).unwrap();
+        assert!(!node.child.wait().unwrap().success() && log.contains("acknowledged data is safe"), "{log}");
+    });
+    check(&restart(disk.0, 0).ready(), "after the disk was full");
+}
+
+#[test]
+fn a_node_of_a_newer_version_is_refused_with_advice() {
+    let folder = folder();
+    let mut node = logging(folder.path(), 0);
+    let contact: Contact = node.line["contact"].as_str().unwrap().parse().unwrap();
+    let mut settings = NodeSettings::new("ring 2", folder.path().join("newer"), 1, ([127, 0, 0, 1], 0).into());
+    settings.version = 9;
+    settings.members.push(Member { number: 2, key: contact.key, addresses: vec![contact.address] });
+    let config = StorageNode::config(&Parameters([("peers".into(), Value::Count(1))].into())).unwrap();
+    let runtime = tokio::runtime::Builder::new_current_thread().build().unwrap();
+    let _newer = runtime.block_on(rumormill_net::Node::<StorageNode>::start_on_thread(settings, config)).unwrap();
+    let mut log = BufReader::new(node.child.stderr.take().unwrap()).lines();
+    assert!(log.any(|line| line.unwrap().contains("a newer version of this protocol; upgrade")));
+}
+
+#[test]
+fn get_warns_of_values_that_were_written_in_separate_rings() {
+    let folder = folder();
+    let put = |node: &Node, value: u64| request(node.address(), "", "PUT", "/v1/keys/key", Some(&json!(value))).status;
+    let one = restart(folder.path(), 0).ready();
+    assert_eq!([put(&one, 1), put(&restart(folder.path(), 1).ready(), 2)], [200, 200]);
+    let _two = Node::start(folder.path(), &["--dir", "1", "--join", one.address()]);
+    let get = |nth: &str| run(folder.path(), ["ring", "get", "key", "--nth", nth, "--server", one.http()]);
+    assert!(eventually(TIMEOUT, || get("0").err.contains("2 conflicting values").then_some(())).is_some());
+    assert_eq!([get("0").out, get("1").out], ["1", "2"]);
+    assert_eq!((put(&one, 3), get("0").expect(0).err.contains("conflicting")), (200, false));
 }

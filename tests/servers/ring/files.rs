@@ -40,6 +40,22 @@ fn get_keeps_what_kind_of_file_its_output_is() {
 }
 
 #[test]
+fn get_writes_into_a_device() {
+    let folder = folder();
+    let null = folder.path().join("null");
+    if !Command::new("cp").args(["-R", "/dev/null"]).arg(&null).status().unwrap().success()
+        || fs::write(&null, "").is_err()
+    {
+        return rumormill_test_kit::skip("creating a device needs root");
+    }
+    let node = Node::start(folder.path(), &[]);
+    fs::write(folder.path().join("in"), "value").unwrap();
+    run(folder.path(), ["ring", "put", "in", "--key", "key", "--server", node.http()]).expect(0);
+    run(folder.path(), ["ring", "get", "key", "-o", "null", "--server", node.http()]).expect(0);
+    assert!(null.metadata().unwrap().file_type().is_char_device());
+}
+
+#[test]
 fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
     let folder = folder();
     let path = |name: &str| folder.path().join(name);

@@ -5,6 +5,7 @@ mod files;
 mod netns;
 mod prompt;
 mod sharing;
+mod space;
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};
@@ -210,7 +211,7 @@ fn folders_go_to_one_node_and_come_from_another_that_was_killed_and_came_back() 
     let same = std::process::Command::new("diff").args(["-r", "photos", "copy"]).current_dir(folder.path()).status();
     assert!(same.unwrap().success());
 
-    // A second time nothing is sent to disks, and nothing comes that is there.
+    // A second put finds the blocks, and a second get keeps the files.
     let again = here(&two, &["put", "photos"]).expect(0).json();
     assert_eq!(again["hash"], put["hash"]);
     assert!(again["found"].as_u64() > Some(30), "{again}");

@@ -1,4 +1,4 @@
-//! `rumormill ring leave`, `backup` and `restore`.
+//! `rumormill ring leave`, `gc`, `backup` and `restore`.
 
 use std::fs::File;
 use std::io::{self, BufReader};
@@ -9,7 +9,7 @@ use rumormill_net::OfflineDisk;
 use rumormill_service::backup;
 use serde_json::json;
 
-use super::args::{AskArgs, BackupArgs, RestoreArgs};
+use super::args::{AskArgs, BackupArgs, GcArgs, RestoreArgs};
 use super::client::Client;
 use crate::ring::{BACKUP_KIND, FORMAT};
 
@@ -30,6 +30,18 @@ pub(super) fn leave(args: &AskArgs) -> CommandResult {
     Ok(if left.kept == 0 { Exit::Success } else { Exit::Failed })
 }
 
+/// Removes unreferenced content from all nodes.
+pub(super) fn gc(args: &GcArgs) -> CommandResult {
+    let collected = Client::find(args.ask.server.as_deref())?.collect_garbage(args.forget_absent)?;
+    if args.ask.json.json {
+        output::json(&collected);
+    } else {
+        let (blocks, bytes) = (output::plural(collected.blocks, "block"), output::bytes(collected.bytes));
+        output::line(&format!("removed {blocks}, {bytes}, counting all copies"));
+    }
+    Ok(Exit::Success)
+}
+
 /// Downloads a node's backup and verifies it before it replaces the file.
 pub(super) fn backup(args: &BackupArgs) -> CommandResult {
     let source = Client::find(args.ask.server.as_deref())?.backup()?;
@@ -47,7 +59,7 @@ pub(super) fn backup(args: &BackupArgs) -> CommandResult {
 /// Creates a node's folder with a backup's data.
 pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
     let restored = backup::restore_into(&args.dir, |folder| {
-        let (disk, mut batch) = (OfflineDisk::open(folder, FORMAT)?, Vec::new());
+        let (disk, mut batch) = (OfflineDisk::open(folder, FORMAT)?.with_large_values(), Vec::new());
         let read = File::open(&args.file).and_then(|file| {
             backup::read(BACKUP_KIND, BufReader::new(file), |key, value| {
                 batch.push((key, value));

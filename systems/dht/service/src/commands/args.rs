@@ -6,6 +6,7 @@ use std::path::PathBuf;
 use std::time::Duration;
 
 use crate::ring::{Contact, ContactError, Id, Invitation, InvitationError};
+use bytesize::ByteSize;
 use clap::{Args, Subcommand, ValueEnum};
 use rumormill_net::PeerKey;
 
@@ -50,8 +51,7 @@ Examples:
     Restore(RestoreArgs),
     /// Put a file, a folder or standard input on the ring; what it prints gets it back
     #[command(after_help = "\
-The hash verifies everything, whoever keeps it. Put again what was interrupted: what is there
-already is not written again.
+The hash verifies everything, whichever node stores it. Equal content is stored once.
 
 Examples:
   rumormill ring put holiday.jpg
@@ -92,9 +92,16 @@ Examples:
     Unshare(UnshareArgs),
     /// Delete what is under a key
     #[command(after_help = "\
+`rumormill ring gc` then frees the space of files and folders.
 Examples:
   rumormill ring delete greeting")]
     Delete(KeyArgs),
+    /// Free the space of content that no key refers to, on all nodes
+    #[command(after_help = "\
+It is safe while the ring is in use, and removes nothing if some keys cannot be read.
+Examples:
+  rumormill ring gc")]
+    Gc(GcArgs),
     /// Who has a key
     #[command(after_help = "\
 Examples:
@@ -166,6 +173,16 @@ pub(crate) enum JoinTarget {
     },
 }
 
+/// `rumormill ring gc`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct GcArgs {
+    /// Count former nodes that are not on the ring as gone for good, and remove the content of their keys
+    #[arg(long)]
+    pub(crate) forget_absent: bool,
+    #[command(flatten)]
+    pub(crate) ask: AskArgs,
+}
+
 /// `rumormill ring node`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct NodeArgs {
@@ -211,6 +228,9 @@ pub(crate) struct NodeArgs {
     /// The most KiB a second that it sends of what it shares [default: as fast as it can]
     #[arg(long, value_name = "KIB")]
     pub(crate) upload_limit: Option<NonZeroU32>,
+    /// Refuse writes beyond this size of values, such as 10GB; 0 is unlimited [default: as before in --dir, or 0]
+    #[arg(long, value_name = "SIZE")]
+    pub(crate) quota: Option<ByteSize>,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
     /// End with this process

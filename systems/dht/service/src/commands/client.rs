@@ -4,8 +4,8 @@ use std::io::Read;
 use std::time::Duration;
 
 use crate::ring::{
-    About, AllShared, HASH, Held, Id, InvitationRequest, Invited, KIND, Left, Member, Owners, Peers, Revocation,
-    Sharing, VALUES, Written,
+    About, AllShared, Collected, HASH, Held, Id, InvitationRequest, Invited, KIND, Left, Member, Owners, Peers,
+    Revocation, Sharing, VALUES, Written,
 };
 use rumormill_dht_protocol::content::Kind;
 use ureq::http::HeaderMap;
@@ -37,6 +37,8 @@ pub(super) enum Under<'a> {
     Name(&'a str),
     /// Nowhere on the ring: its own hash, on the node that is asked.
     Here,
+    /// No key: it is part of a folder.
+    Nothing,
 }
 
 /// What is read.
@@ -114,6 +116,7 @@ impl Client {
         let answer = match under {
             Under::Hash => self.0.agent.post(format!("{}/v1/keys{kind}", self.0.url)).send(body),
             Under::Key(key) => self.0.agent.put(format!("{}/v1/keys/{}{kind}", self.0.url, escaped(key))).send(body),
+            Under::Nothing => self.0.agent.post(format!("{}/v1/content{kind}", self.0.url)).send(body),
             Under::Here => self.0.agent.post(format!("{}/v1/shared{kind}", self.0.url)).send(body),
             Under::Name(name) => self.0.agent.put(format!("{}/v1/own/{}{kind}", self.0.url, escaped(name))).send(body),
         };
@@ -144,6 +147,18 @@ impl Client {
     /// Has the node leave its ring for good.
     pub(super) fn leave(&self) -> Result<Left, ClientError> {
         self.0.parsed(self.0.answered(self.0.agent.post(format!("{}/v1/leave", self.0.url)).send_empty())?)
+    }
+
+    /// Holds off garbage collection until the result is dropped.
+    pub(super) fn begin_upload(&self) -> Result<Body, ClientError> {
+        Ok(self.0.answered(self.0.agent.post(format!("{}/v1/uploads", self.0.url)).send_empty())?.into_body())
+    }
+
+    /// Collects garbage, however long that takes.
+    pub(super) fn collect_garbage(&self, forgets_absent: bool) -> Result<Collected, ClientError> {
+        let request = self.0.agent.post(format!("{}/v1/gc?forget_absent={forgets_absent}", self.0.url));
+        let request = request.config().timeout_recv_response(None).timeout_per_read(None).build();
+        self.0.parsed(self.0.answered(request.send_empty())?)
     }
 
     /// Begins to read a backup of the node.

@@ -36,6 +36,9 @@ async fn run(args: &NodeArgs) -> CommandResult {
         let why = "BitDrizzle's wire knows no --closed, --allow, --mdns, --seeds and --advertise: whoever reaches a node is in";
         return Err(Failure::Input(anyhow!(why)));
     }
+    if args.quota.is_some() {
+        return Err(Failure::Input(anyhow!("BitDrizzle's wire has no --quota: a node keeps up to 256 MiB in memory")));
+    }
     let join = match &args.join[..] {
         [] => None,
         [JoinTarget::At { host, port }] => Some((host, *port)),

@@ -91,6 +91,8 @@ impl<'a> Mover<'a> {
             self.send(under, Kind::File, io::stdin().lock())?
         } else {
             self.total = local::size(source, 0)?;
+            let has_parts = source.is_dir() && !matches!(under, Under::Here);
+            let _upload = has_parts.then(|| self.client.begin_upload()).transpose()?;
             self.put_path(source, under)?
         };
         self.moved.key = if let Under::Key(key) = under { key.into() } else { written.key.to_string() };
@@ -163,7 +165,7 @@ impl<'a> Mover<'a> {
         let local::Entries { stored, skipped } = local::entries(source)?;
         self.moved.skipped.extend(skipped.iter().map(|path| path.display().to_string()));
         for (name, path) in stored {
-            let within = if matches!(under, Under::Here) { Under::Here } else { Under::Hash };
+            let within = if matches!(under, Under::Here) { Under::Here } else { Under::Nothing };
             let written = self.put_path(&path, within)?;
             let mode = fs::metadata(&path).map_or(0, |about| about.permissions().mode());
             let kind = match (path.is_dir(), mode & 0o111) {

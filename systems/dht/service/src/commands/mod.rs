@@ -61,6 +61,7 @@ fn ring(command: Option<&RingCommand>) -> CommandResult {
         Some(RingCommand::Shared(args)) => share::shared(args),
         Some(RingCommand::Unshare(args)) => share::unshare(args),
         Some(RingCommand::Delete(args)) => one::delete(args),
+        Some(RingCommand::Gc(args)) => admin::gc(args),
         Some(RingCommand::Lookup(args)) => one::lookup(args),
         Some(RingCommand::Peers(args)) => one::peers(args),
         Some(RingCommand::Size(args)) => one::size(args),

@@ -42,6 +42,7 @@ const RESPONSE_GRACE: Duration = Duration::from_millis(300);
 struct LastStart {
     listen: SocketAddr,
     copies: usize,
+    quota: Option<NonZeroU64>,
 }
 
 impl LastStart {
@@ -59,6 +60,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     settings.found = args.found;
     let before = LastStart::read(folder.path());
     settings.copies = args.copies.map(usize::from).or(before.map(|before| before.copies)).unwrap_or(settings.copies);
+    settings.quota = args.quota.map_or(before.and_then(|before| before.quota), |size| NonZeroU64::new(size.as_u64()));
     settings.upload_limit = args.upload_limit.and_then(|kib| NonZeroU64::new(u64::from(kib.get()) << 10));
     runtime()?.block_on(run(args, settings))
 }
@@ -158,8 +160,8 @@ async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> R
     let port = if listen.port() == 0 { listener.local_addr().map_err(taken(local))?.port() } else { listen.port() };
     let mut settings = settings.clone();
     settings.listen = SocketAddr::new(listen.ip(), port);
-    let (path, start) =
-        (settings.folder.join(LAST_START), LastStart { listen: settings.listen, copies: settings.copies });
+    let path = settings.folder.join(LAST_START);
+    let start = LastStart { listen: settings.listen, copies: settings.copies, quota: settings.quota };
     let node = Node::start(settings).await?;
     if let Err(error) = rumormill_fs::replace(&path, serde_json::to_vec(&start).unwrap_or_default()) {
         tracing::warn!("{}: {error}; name the address with --listen at the next start", path.display());

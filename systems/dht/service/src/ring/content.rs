@@ -9,7 +9,7 @@ use rumormill_dht_protocol::content::{Builder, Built, Kind, Reader};
 use rumormill_dht_protocol::ring::Id;
 use tokio::task::{JoinHandle, JoinSet};
 
-use super::{Node, RingError};
+use super::{Node, RingError, Upload};
 
 /// Blocks of one content that are on their way at once, in either direction.
 const AT_ONCE: usize = 16;
@@ -27,8 +27,7 @@ pub struct Stored {
     pub found: u64,
 }
 
-/// Content on its way to the ring. What was begun and not finished stays there in part, and is not sent again when the
-/// same content comes again.
+/// Content on its way to the ring. The blocks of unfinished content stay until garbage is collected.
 pub struct Writing {
     node: Node,
     builder: Builder,
@@ -42,13 +41,17 @@ pub struct Writing {
 struct Resumes {
     yes: AtomicBool,
     found: AtomicU64,
+    /// Keeps garbage collection waiting.
+    _upload: Upload,
 }
 
 impl Node {
-    /// Begins to write content. Its blocks stay for ever: nobody knows who else counts on them.
+    /// Begins to write content. Its blocks stay until [`Node::collect_garbage`] finds that no key refers to them: see
+    /// [`Node::begin_upload`].
     #[must_use]
     pub fn writing(&self, kind: Kind) -> Writing {
-        let resumes = Arc::new(Resumes { yes: AtomicBool::new(true), found: AtomicU64::new(0) });
+        let resumes =
+            Arc::new(Resumes { yes: AtomicBool::new(true), found: AtomicU64::new(0), _upload: self.begin_upload() });
         Writing { resumes: Some(resumes), ..Writing::here(self.clone(), kind) }
     }
 
@@ -115,14 +118,14 @@ impl Writing {
     }
 }
 
-/// Has the ring keep a block, unless it does.
+/// Writes a block, also one that the ring has: that copy may be the only one, or about to be collected.
 async fn keep(node: Node, block: Built, resumes: Arc<Resumes>) -> Result<(), RingError> {
     if resumes.yes.load(Ordering::Relaxed) {
         if let Ok(Some(_)) = node.block(block.hash).await {
             resumes.found.fetch_add(1, Ordering::Relaxed);
-            return Ok(());
+        } else {
+            resumes.yes.store(false, Ordering::Relaxed);
         }
-        resumes.yes.store(false, Ordering::Relaxed);
     }
     node.put_block(block.bytes).await
 }

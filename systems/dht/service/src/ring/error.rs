@@ -54,6 +54,9 @@ pub enum RingError {
     /// The ring has more nodes than are counted.
     #[error("the ring has more than {0} nodes; so many are not listed")]
     Large(usize),
+    /// Garbage collection is not safe now, or was interrupted.
+    #[error("cannot collect garbage: {0}")]
+    Collection(String),
     /// The node could not go on.
     #[error("{0}")]
     Ended(Arc<NodeError>),

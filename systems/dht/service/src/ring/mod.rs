@@ -26,11 +26,13 @@ mod api;
 mod calls;
 mod content;
 mod error;
+mod gc;
 pub mod lan;
 mod node;
 mod revoked;
 mod settings;
 mod sharing;
+mod uploads;
 
 pub use access::{Access, Invitation, InvitationError};
 pub use api::{
@@ -40,6 +42,7 @@ pub use api::{
 pub(crate) use api::{BACKUP_KIND, Left, VALUES};
 pub use content::{Reading, Stored, Writing};
 pub use error::RingError;
+pub use gc::Collected;
 pub(crate) use node::{FORMAT, KNOWN};
 pub use node::{Node, PEERS_MAX, Place};
 pub use rumormill_dht_protocol::dht::{Content, Status, Value};
@@ -47,6 +50,7 @@ pub use rumormill_dht_protocol::ring::Id;
 pub use rumormill_net::{Contact, ContactError};
 pub use settings::Settings;
 pub use sharing::Shared;
+pub use uploads::Upload;
 
 /// The former name of [`InvitationRequest`].
 #[deprecated(note = "renamed to `InvitationRequest`")]

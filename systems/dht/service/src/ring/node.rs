@@ -17,8 +17,10 @@ use rumormill_net::{
 use tokio::time::{Instant, sleep, timeout};
 
 use super::calls::{Calls, Phase};
+use super::settings::CACHE_BYTES;
 use super::sharing::Shares;
-use super::{Access, Contact, Invitation, RingError, Settings, access, revoked};
+use super::uploads::Uploads;
+use super::{Access, Contact, Invitation, RingError, Settings, Upload, access, gc, revoked};
 use rumormill_service::{known, node};
 
 /// The name by which nodes know each other's protocol. The number is of the wire.
@@ -82,6 +84,7 @@ struct Inner {
     net: NodeHandle<StorageNode>,
     calls: Arc<Calls>,
     shares: Arc<Shares>,
+    uploads: Uploads,
     folder: PathBuf,
     copies: usize,
     advertise: Option<SocketAddr>,
@@ -117,6 +120,7 @@ impl Node {
         let contacts = node.members.len();
         let has_replicas = contacts > 0 && settings.copies > 1;
         (node.version, node.format, node.accepts_lost_commits) = (VERSION, FORMAT, has_replicas);
+        (node.cache_bytes, node.has_large_values) = (CACHE_BYTES, true);
         let start = || rumormill_net::Node::<StorageNode>::start_on_thread(node.clone(), config.clone());
         let (net, indications) = match start().await {
             Err(error @ NodeError::Damaged { .. }) if has_replicas => {
@@ -130,9 +134,14 @@ impl Node {
         let (copies, advertise, folder, known) =
             (settings.copies, settings.advertise, settings.folder, Mutex::new(known));
         let (calls, shares) = (Arc::new(Calls::new()), Arc::new(Shares::default()));
-        let inner = Inner { net, calls, shares, folder, copies, advertise, admission, known };
+        let inner =
+            Inner { net, calls, shares, uploads: Uploads::default(), folder, copies, advertise, admission, known };
         let node = Self(Arc::new(inner));
         tokio::spawn(hear(Arc::downgrade(&node.0), (node.0.calls.clone(), node.0.shares.clone()), indications));
+        // This returns once the node has read its disk, which must not count against the time to join.
+        if let Ok(calls) = node.0.net.calls().await {
+            tokio::spawn(gc::serve(WeakNode(Arc::downgrade(&node.0)), calls));
+        }
         let mut phase = node.0.calls.phase();
         let joined = tokio::select! {
             joined = timeout(JOIN_WITHIN, phase.wait_for(|phase| *phase == Phase::Member)) => joined.is_ok(),
@@ -154,6 +163,33 @@ impl Node {
             self.0.net.admit(node::member(ADDED + nth, contact)).await?;
         }
         Ok(())
+    }
+
+    /// Protects the blocks that are written through this node from garbage collection, until the result is dropped. Hold it
+    /// from the first block of some content until a key refers to that.
+    #[must_use]
+    pub fn begin_upload(&self) -> Upload {
+        self.0.uploads.begin()
+    }
+
+    pub(super) fn uploads(&self) -> &Uploads {
+        &self.0.uploads
+    }
+
+    pub(super) fn net(&self) -> &NodeHandle<StorageNode> {
+        &self.0.net
+    }
+
+    /// The nodes that have been its neighbors.
+    pub(super) fn known(&self) -> Vec<Contact> {
+        self.0.known.lock().unwrap_or_else(PoisonError::into_inner).clone()
+    }
+
+    /// Forgets the former neighbors that are not among `peers`.
+    pub(super) fn forget_all_but(&self, peers: &[PeerId]) -> std::io::Result<()> {
+        let mut known = self.0.known.lock().unwrap_or_else(PoisonError::into_inner);
+        known.retain(|contact| peers.contains(&contact.key.id()));
+        known::save(&self.0.folder, KNOWN, &known)
     }
 
     /// A reader of its disk.

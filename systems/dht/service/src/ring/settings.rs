@@ -17,6 +17,9 @@ const REPLICATION_FACTOR: usize = 3;
 /// Bytes a second that a node keeps for each other one, when nothing else is said: more than a disk takes in the long run.
 const INTAKE: usize = 64 << 20;
 
+/// The bytes of the hash table's cache, of the database's cache, and of its write buffer.
+pub(super) const CACHE_BYTES: usize = 8 << 20;
+
 /// What a node is started with.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
@@ -41,6 +44,8 @@ pub struct Settings {
     pub copies: usize,
     /// The most bytes a second that it sends of what it shares; none: as fast as it can.
     pub upload_limit: Option<NonZeroU64>,
+    /// The bytes of values beyond which the node refuses writes. Shared content does not count.
+    pub quota: Option<NonZeroU64>,
 }
 
 impl Settings {
@@ -56,6 +61,7 @@ impl Settings {
             access: Access::Open,
             copies: REPLICATION_FACTOR,
             upload_limit: None,
+            quota: None,
         }
     }
 
@@ -70,6 +76,8 @@ impl Settings {
         let mut config = <StorageNode as Launch>::config(&Parameters(parameters.into()))?;
         config.swarm.upload_limit = self.upload_limit;
         config.table.ring.doubt = true;
+        config.table.cache_bytes = Some(CACHE_BYTES);
+        config.table.quota = self.quota.map(NonZeroU64::get);
         Ok(config)
     }
 }

@@ -89,7 +89,11 @@ pub(super) async fn revoke(
 /// Auth middleware: on a closed ring, a client on another machine must send an invitation as a bearer token (RFC 6750).
 pub(super) async fn authorize(State(ApiState { node, .. }): State<ApiState>, request: Request, next: Next) -> Response {
     let needs = match *request.method() {
-        _ if matches!(request.uri().path(), "/v1/invitations" | "/v1/revocations" | "/v1/leave" | "/v1/backup") => {
+        _ if matches!(
+            request.uri().path(),
+            "/v1/invitations" | "/v1/revocations" | "/v1/leave" | "/v1/backup" | "/v1/gc"
+        ) =>
+        {
             Right::Admin
         }
         Method::GET | Method::HEAD => Right::Read,

@@ -11,7 +11,11 @@ rumormill_service::error_responses! {
         503: "The node is not a member of a ring, is overloaded, or cannot reach the nodes that store the key.",
         504: "Too few nodes responded in time. A write may still have taken effect.",
     }
-    pub(super) BadUpload { 400: "The body is truncated.", 408: "The body stalled for more than 30 s." }
+    pub(super) BadUpload {
+        400: "The body is truncated.",
+        408: "The body stalled for more than 30 s.",
+        507: "A node has reached its storage quota.",
+    }
     pub(super) Immutable { 409: "The key is the hash of other content, or has too many concurrent values." }
     pub(super) BadHash { 400: "The parameter is not 64 hexadecimal digits." }
     pub(super) Absent { 404: "The key has no value.", 410: "The value was deleted." }
@@ -34,6 +38,7 @@ impl From<RingError> for Problem {
             RingError::Failed(Failure::Crowded) => StatusCode::CONFLICT,
             RingError::Pass(_) | RingError::Failed(Failure::Authors) => StatusCode::FORBIDDEN,
             RingError::IsOpen => StatusCode::CONFLICT,
+            RingError::Failed(Failure::Quota) => StatusCode::INSUFFICIENT_STORAGE,
             RingError::Failed(Failure::Large) => StatusCode::PAYLOAD_TOO_LARGE,
             RingError::Failed(Failure::TooFew { .. } | Failure::NotLocated)
             | RingError::Late(_)

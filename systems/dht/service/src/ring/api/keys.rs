@@ -3,7 +3,7 @@
 use std::io;
 
 use axum::Json;
-use axum::body::{Body, Bytes};
+use axum::body::{Body, BodyDataStream, Bytes};
 use axum::extract::rejection::QueryRejection;
 use axum::extract::{Path, Query as Address, State};
 use axum::http::header::{CONTENT_LENGTH, CONTENT_TYPE, X_CONTENT_TYPE_OPTIONS};
@@ -294,9 +294,29 @@ pub(super) async fn add(
     keep(&node, Under::Hash, options, body).await
 }
 
+/// Write content under no key, as part of a folder.
+///
+/// It is garbage unless a key comes to refer to it: see `/v1/uploads`.
+#[utoipa::path(
+    post, path = "/v1/content", tag = "keys",
+    params(UploadOptions),
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses(
+        (status = 200, description = "The content is on the disks of all its replicas.", body = Written),
+        BadUpload, Unavailable,
+    ),
+)]
+pub(super) async fn add_content(
+    State(ApiState { node, .. }): State<ApiState>,
+    options: Result<Address<UploadOptions>, QueryRejection>,
+    body: Body,
+) -> Result<Json<Written>, Problem> {
+    keep(&node, Under::Nothing, options, body).await
+}
+
 /// Delete a value.
 ///
-/// Its content remains under `/v1/content`, because folders and other values may share it.
+/// Its content remains under `/v1/content` until garbage is collected, and while a folder or another value shares it.
 #[utoipa::path(
     delete, path = "/v1/keys/{key}", tag = "keys", params(("key" = String, Path, description = KEY_PARAMETER)),
     responses((status = 204, description = "Deleted."), Absent, Unavailable),
@@ -315,6 +335,9 @@ pub(super) async fn delete(
             node.delete(key_of(&name)).await?;
         }
         Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted before"))),
+        Content::Missing if name.parse::<Id>().is_ok() && node.block(key_of(&name)).await?.is_some() => {
+            node.delete(key_of(&name)).await?;
+        }
         Content::Missing => return Err(Problem::not_found(format!("nothing is under {name}"))),
     }
     Ok(StatusCode::NO_CONTENT)
@@ -328,6 +351,8 @@ enum Under {
     Hash,
     /// The node's own of a name with this hash, where nobody else can write.
     Name(Id),
+    /// No key.
+    Nothing,
 }
 
 async fn keep(
@@ -338,19 +363,29 @@ async fn keep(
 ) -> Result<Json<Written>, Problem> {
     let Address(options) = options.map_err(|error| Problem::address(&error))?;
     let mut body = body.into_data_stream();
+    let written = store(node, under, options.kind(), &mut body).await;
+    if written.as_ref().is_err_and(|problem| problem.status().is_server_error()) {
+        // Most clients read the response only when they have sent everything.
+        _ = timeout(BODY_WITHIN, async { while let Some(Ok(_)) = body.next().await {} }).await;
+    }
+    written.map(Json)
+}
+
+async fn store(node: &Node, under: Under, kind: Kind, body: &mut BodyDataStream) -> Result<Written, Problem> {
+    let _upload = node.begin_upload();
     let mut first = Vec::new();
     while first.len() <= VALUE_MAX
-        && let Some(bytes) = next(&mut body).await?
+        && let Some(bytes) = next(body).await?
     {
         first.extend_from_slice(&bytes);
     }
-    let (value, stored) = if first.len() <= VALUE_MAX && options.kind() == Kind::File {
+    let (value, stored) = if first.len() <= VALUE_MAX && kind == Kind::File && !matches!(under, Under::Nothing) {
         let stored = Stored { root: root_of(&first), length: first.len() as u64, blocks: 1, found: 0 };
         (Value::Bytes(first.into()), stored)
     } else {
-        let mut writing = node.writing(options.kind());
+        let mut writing = node.writing(kind);
         writing.push(&first).await?;
-        while let Some(bytes) = next(&mut body).await? {
+        while let Some(bytes) = next(body).await? {
             writing.push(&bytes).await?;
         }
         let stored = writing.finish().await?;
@@ -360,15 +395,21 @@ async fn keep(
     let key = match under {
         Under::Name(name) => node.sign(name, Some(value)).await?,
         Under::Key { key, may_be_hash } => {
-            if may_be_hash && key != hash && addressed_by(key, node.get(key).await?).is_some() {
+            if may_be_hash && key != hash && is_hash(node, key).await? {
                 let why = format!("{key} is the hash of other content, which cannot be changed; choose another key");
                 return Err(Problem::new(StatusCode::CONFLICT, why));
             }
             node.put(key, value).await.map(|()| key)?
         }
         Under::Hash => node.put(hash, value).await.map(|()| hash)?,
+        Under::Nothing => hash,
     };
-    Ok(Json(Written { key, ..Written::of(stored) }))
+    Ok(Written { key, ..Written::of(stored) })
+}
+
+/// Whether a key is the hash of some content on the ring.
+async fn is_hash(node: &Node, key: Id) -> Result<bool, RingError> {
+    Ok(addressed_by(key, node.get(key).await?).is_some() || node.block(key).await?.is_some())
 }
 
 /// The next bytes of a body, which must not be long in coming.

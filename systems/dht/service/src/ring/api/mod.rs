@@ -4,6 +4,7 @@ mod about;
 mod access;
 mod admin;
 mod errors;
+mod gc;
 mod keys;
 mod shared;
 
@@ -77,7 +78,10 @@ fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(about::held))
         .routes(routes!(admin::leave))
         .routes(routes!(admin::backup))
+        .routes(routes!(gc::collect))
+        .routes(routes!(gc::upload))
         .routes(routes!(keys::content))
+        .routes(routes!(keys::add_content))
         .routes(routes!(keys::add))
         .routes(routes!(keys::read, keys::write, keys::delete))
         .routes(routes!(keys::sign, keys::unsign))
@@ -116,6 +120,9 @@ mod tests {
             ("/v1/held", "get"),
             ("/v1/leave", "post"),
             ("/v1/backup", "get"),
+            ("/v1/gc", "post"),
+            ("/v1/uploads", "post"),
+            ("/v1/content", "post"),
             ("/v1/content/{hash}", "get"),
             ("/v1/keys", "post"),
             ("/v1/keys/{key}", "get put delete"),

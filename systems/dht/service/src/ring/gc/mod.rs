@@ -1,0 +1,220 @@
+//! Garbage collection: one node leads all nodes through the steps of a mark and sweep (see [`Dht::begin_collection`]).
+//!
+//! Each node fetches the roots and marks for itself, and sweeps only its own disk. So no peer can name blocks to delete.
+
+mod mark;
+
+use std::collections::BTreeSet;
+use std::io;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::future::join_all;
+use rumormill_core::{Context, PeerId};
+use rumormill_dht_protocol::dht::{self, Dht, Roots};
+use rumormill_dht_protocol::storage_node::Message;
+use rumormill_net::Call;
+use serde::{Deserialize, Serialize};
+use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
+use tokio::sync::{Mutex, mpsc};
+use tokio::time::{Instant, sleep, timeout};
+use utoipa::ToSchema;
+
+use super::node::WeakNode;
+use super::{Id, Node, RingError};
+
+/// How long a collection waits for the uploads that began before it.
+const UPLOADS_TIMEOUT: Duration = Duration::from_secs(60);
+
+/// How long a call tries to reach a node.
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
+
+/// The interval of the messages that open a link and keep it open during a call.
+const KEEPALIVE: Duration = Duration::from_secs(2);
+
+/// The most bytes of one node's roots: four million keys with large values.
+const MAX_RESPONSE_BYTES: u64 = 256 << 20;
+
+/// The blocks that are removed in one activation.
+const BATCH: usize = 256;
+
+/// What a garbage collection removed, counting every copy.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
+#[non_exhaustive]
+pub struct Collected {
+    /// The number of blocks.
+    pub blocks: u64,
+    /// Their total size.
+    pub bytes: u64,
+}
+
+#[derive(Clone, Copy, Serialize, Deserialize)]
+enum Step {
+    Begin,
+    Roots,
+    Mark { forgets_absent: bool },
+    Sweep,
+    End,
+}
+
+/// The responses of one or all nodes to a step, which sets only some of the fields.
+#[derive(Default, Serialize, Deserialize)]
+struct Response {
+    roots: Roots,
+    /// Present and former neighbors.
+    known: BTreeSet<PeerId>,
+    collected: Collected,
+}
+
+/// A collection's id, and the blocks that this node has found unreachable in it.
+type Garbage = Mutex<Option<(u64, Vec<Id>)>>;
+
+impl Node {
+    /// Removes the blocks that no key refers to, from all nodes of the ring. With `forgets_absent`, former nodes that are not
+    /// on the ring now count as gone for good, with their keys.
+    ///
+    /// # Errors
+    /// When some keys or content cannot be read, so that it is unknown what they refer to.
+    pub async fn collect_garbage(&self, forgets_absent: bool) -> Result<Collected, RingError> {
+        let peers = peers(self).await?;
+        let id = self.net().activate(|_, cx| cx.rng.next_u64()).await?;
+        let steps = async {
+            call_all(self, &peers, id, Step::Begin).await?;
+            call_all(self, &peers, id, Step::Mark { forgets_absent }).await?;
+            call_all(self, &peers, id, Step::Sweep).await
+        };
+        let swept = steps.await;
+        // A node that misses this step ends the collection by its timeout.
+        _ = call_all(self, &peers, id, Step::End).await;
+        Ok(swept?.collected)
+    }
+
+    /// Runs a function on the hash table, as an activation.
+    async fn with_table<T: Send + 'static>(
+        &self,
+        run: impl FnOnce(&mut Dht, &mut Context<'_, Dht>) -> T + Send + 'static,
+    ) -> Result<T, RingError> {
+        let result = self.net().activate(|node, cx| {
+            let mut result = None;
+            node.drive_table(cx, |table, cx| result = Some(run(table, cx)));
+            result
+        });
+        result.await?.ok_or(RingError::Stopped)
+    }
+}
+
+async fn peers(node: &Node) -> Result<Vec<PeerId>, RingError> {
+    Ok(node.peers().await?.iter().map(|place| place.peer).collect())
+}
+
+/// Has all peers perform a step, and combines their responses.
+async fn call_all(node: &Node, peers: &[PeerId], id: u64, step: Step) -> Result<Response, RingError> {
+    let request = postcard::to_stdvec(&(id, step)).unwrap_or_default();
+    let mut all = Response::default();
+    for response in join_all(peers.iter().map(|&peer| call(node, peer, &request))).await {
+        let response = response.map_err(RingError::Collection)?;
+        all.roots.extend(response.roots);
+        all.known.extend(response.known);
+        all.collected.blocks = all.collected.blocks.saturating_add(response.collected.blocks);
+        all.collected.bytes = all.collected.bytes.saturating_add(response.collected.bytes);
+    }
+    Ok(all)
+}
+
+async fn call(node: &Node, peer: PeerId, request: &[u8]) -> Result<Response, String> {
+    let deadline = Instant::now() + CONNECT_TIMEOUT;
+    let exchange = async {
+        loop {
+            match exchange(node, peer, request).await {
+                Ok(response) => return response,
+                Err(error) if Instant::now() > deadline => return Err(format!("node {peer}: {error}; try again")),
+                Err(_) => sleep(KEEPALIVE / 20).await,
+            }
+        }
+    };
+    // A response to no request, which the peer ignores.
+    let ping = || Message::Table(dht::Message::Taken { ticket: 0 });
+    let keepalive = async {
+        while peer == node.net().me() || node.net().activate(move |_, cx| cx.send(peer, ping())).await.is_ok() {
+            sleep(KEEPALIVE).await;
+        }
+    };
+    tokio::select! {
+        response = exchange => response,
+        () = keepalive => Err(RingError::Stopped.to_string()),
+    }
+}
+
+async fn exchange(node: &Node, peer: PeerId, request: &[u8]) -> io::Result<Result<Response, String>> {
+    let mut bytes = Vec::new();
+    node.net().call(peer, request).await?.take(MAX_RESPONSE_BYTES).read_to_end(&mut bytes).await?;
+    postcard::from_bytes(&bytes).map_err(|_| io::Error::other("it gave no valid response"))
+}
+
+/// Performs the steps that peers ask for, while the node runs.
+pub(super) async fn serve(node: WeakNode, mut calls: mpsc::Receiver<Call>) {
+    let garbage = Arc::new(Garbage::default());
+    while let Some(mut call) = calls.recv().await {
+        let (Some(node), Ok((id, step))) = (node.get(), postcard::from_bytes(&call.request)) else { continue };
+        let garbage = Arc::clone(&garbage);
+        tokio::spawn(async move {
+            let response = perform(&node, &garbage, id, step).await.map_err(|error| match error {
+                RingError::Collection(why) => why,
+                other => other.to_string(),
+            });
+            // A caller that is gone has given up.
+            _ = call.response.write_all(&postcard::to_stdvec(&response).unwrap_or_default()).await;
+        });
+    }
+}
+
+async fn perform(node: &Node, garbage: &Garbage, id: u64, step: Step) -> Result<Response, RingError> {
+    let refused = |why: &str| RingError::Collection(why.into());
+    let interrupted = || refused("a node has joined or restarted, or another collection has begun; try again");
+    let mut response = Response::default();
+    match step {
+        Step::Begin => node.with_table(move |table, cx| table.begin_collection(cx.now, id)).await?,
+        Step::Roots => {
+            let drained = timeout(UPLOADS_TIMEOUT, node.uploads().drain()).await;
+            drained.map_err(|_| refused("an upload is in progress; try again when it has ended"))?;
+            response.roots = node.with_table(move |table, cx| table.roots(cx, id)).await?.ok_or_else(interrupted)?;
+            response.known = node.known().iter().map(|contact| contact.key.id()).collect();
+        }
+        Step::Mark { forgets_absent } => {
+            let mut garbage = garbage.lock().await;
+            let blocks = node.with_table(|table, _| table.key_store().blocks().collect()).await?;
+            let roots = all_roots(node, id, forgets_absent).await?;
+            *garbage = Some((id, mark::unreachable(node, roots.keys, blocks).await?));
+        }
+        Step::Sweep => {
+            let (_, blocks) = garbage.lock().await.take_if(|(marked, _)| *marked == id).ok_or_else(interrupted)?;
+            for batch in blocks.chunks(BATCH).map(<[Id]>::to_vec) {
+                let swept = node.with_table(move |table, cx| table.sweep_blocks(cx, id, &batch)).await?;
+                let (blocks, bytes) = swept.ok_or_else(interrupted)?;
+                response.collected.blocks += blocks;
+                response.collected.bytes += bytes;
+            }
+        }
+        Step::End => node.with_table(move |table, _| table.end_collection(id)).await?,
+    }
+    Ok(response)
+}
+
+/// The roots of the whole ring. Fails if a key may exist only on nodes that are down.
+async fn all_roots(node: &Node, id: u64, forgets_absent: bool) -> Result<Roots, RingError> {
+    let peers = peers(node).await?;
+    let Response { roots, known, .. } = call_all(node, &peers, id, Step::Roots).await?;
+    let absent = known.iter().filter(|peer| !peers.contains(peer)).count();
+    if forgets_absent {
+        node.forget_all_but(&peers).map_err(|error| RingError::Collection(error.to_string()))?;
+    } else if absent >= node.copies() {
+        return Err(RingError::Collection(format!(
+            "the ring lacks {absent} of its former nodes, which may have the only copies of some keys; start them, or use \
+             --forget-absent if they are gone for good"
+        )));
+    }
+    if !roots.is_complete() {
+        return Err(RingError::Collection("some keys are unavailable or still being replicated; try again".into()));
+    }
+    Ok(roots)
+}

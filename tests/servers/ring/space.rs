@@ -1,0 +1,147 @@
+//! Values on disk: memory, garbage collection and quotas.
+
+use std::fs::{self, File};
+use std::io::{BufWriter, Write as _};
+use std::path::Path;
+use std::process::Command;
+use std::time::Duration;
+
+use rumormill_core::Rng;
+use rumormill_dht_protocol::content::Kind;
+use rumormill_dht_service::ring::{self, Settings, Value, key_of};
+use rumormill_test_kit::{is_full, scaled};
+
+use super::Node;
+use super::durability::{TIMEOUT, await_ring, restart};
+use crate::support::{Said, eventually, folder, run};
+
+fn ring(folder: &Path, node: &Node, arguments: &[&str]) -> Said {
+    run(folder, [&["ring"], arguments, &["--server", node.http()]].concat())
+}
+
+fn write_random(path: &Path, seed: u64, bytes: u64) {
+    fs::create_dir_all(path.parent().unwrap()).unwrap();
+    let (mut file, mut rng) = (BufWriter::new(File::create(path).unwrap()), Rng::new(seed));
+    (0..bytes / 8).for_each(|_| file.write_all(&rng.next_u64().to_le_bytes()).unwrap());
+}
+
+fn are_equal(folder: &Path, names: [&str; 2]) -> bool {
+    Command::new("diff").arg("-r").args(names).current_dir(folder).status().unwrap().success()
+}
+
+/// Collects garbage once the ring has settled, and returns the bytes that were removed.
+fn collect(folder: &Path, node: &Node, options: &[&str]) -> u64 {
+    let attempt = || {
+        let said = ring(folder, node, &[&["gc", "--json"], options].concat());
+        assert!(said.code == Some(0) || said.err.contains("try again"), "{said:?}");
+        (said.code == Some(0)).then(|| said.json()["bytes"].as_u64().unwrap())
+    };
+    eventually(TIMEOUT, attempt).unwrap()
+}
+
+#[test]
+fn values_stay_on_disk_and_their_space_is_reclaimed() {
+    let folder = folder();
+    let (path, size) = (folder.path(), scaled(12_000_000, 1_000_000_000));
+    let node = restart(path, 0).ready();
+    for (seed, name) in [(1, "one"), (2, "two")] {
+        write_random(&path.join(name), seed, size);
+        ring(path, &node, &["put", name, "--key", name]).expect(0);
+    }
+    ring(path, &node, &["get", "one", "-o", "copy"]).expect(0);
+    assert!(are_equal(path, ["one", "copy"]));
+
+    ring(path, &node, &["delete", "one"]).expect(0);
+    assert!((size..size + size / 100).contains(&collect(path, &node, &[])));
+    let kilobytes = |text: &str| text.split_whitespace().next().unwrap().parse::<u64>().unwrap() * 1024;
+    let used = || {
+        let du = Command::new("du").args(["-sk", "0/disk/keyspaces"]).current_dir(path).output().unwrap();
+        kilobytes(&String::from_utf8(du.stdout).unwrap())
+    };
+    assert!(eventually(TIMEOUT, || (used() < size * 3 / 2).then_some(())).is_some(), "{} bytes remain", used());
+    if is_full() {
+        let status = fs::read_to_string(format!("/proc/{}/status", node.child.id())).unwrap();
+        let peak = kilobytes(status.split_once("VmHWM:").unwrap().1);
+        println!("peak memory {peak}, disk {}", used());
+        assert!(peak < 200_000_000);
+    }
+
+    drop(node);
+    ring(path, &restart(path, 0).ready(), &["get", "two", "-o", "copy"]).expect(0);
+    assert!(are_equal(path, ["two", "copy"]));
+}
+
+#[test]
+fn collection_keeps_what_a_key_refers_to_even_on_absent_nodes() {
+    let folder = folder();
+    let path = folder.path();
+    let mut nodes = vec![Node::start(path, &["--dir", "0", "--copies", "2"])];
+    for number in ["1", "2", "3"] {
+        nodes.push(Node::start(path, &["--dir", number, "--copies", "2", "--join", nodes[0].address()]));
+    }
+    await_ring(&nodes);
+    for (name, seed, bytes) in
+        [("a/shared", 1, 80_000), ("a/sub/own", 2, 80_000), ("a/short", 3, 8), ("b/sub/shared", 1, 80_000)]
+    {
+        write_random(&path.join(name), seed, bytes);
+    }
+    // Its listing takes several blocks.
+    (0..120).for_each(|nth| write_random(&path.join(format!("b/{nth:0250}")), 3 + nth % 3, 8));
+    ring(path, &nodes[0], &["put", "a", "--key", "a"]).expect(0);
+    let b = ring(path, &nodes[1], &["put", "b", "--sign", "b", "--json"]).expect(0).json();
+    assert_eq!(collect(path, &nodes[2], &[]), 0);
+
+    ring(path, &nodes[0], &["delete", "a"]).expect(0);
+    let removed = collect(path, &nodes[2], &[]);
+    assert!((2 * 80_000..3 * 81_000).contains(&removed), "{removed} bytes, and not the copies of a/sub/own");
+    ring(path, &nodes[3], &["get", b["key"].as_str().unwrap(), "-o", "copy"]).expect(0);
+    assert!(are_equal(path, ["b", "copy"]));
+
+    nodes.truncate(2);
+    await_ring(&nodes);
+    let refused = || ring(path, &nodes[0], &["gc"]).expect(1).err.contains("lacks 2 of its former nodes").then_some(());
+    assert!(eventually(TIMEOUT, refused).is_some());
+}
+
+#[test]
+fn collection_waits_for_an_upload_that_has_no_key_yet() {
+    let folder = folder();
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    runtime.block_on(async {
+        let node = ring::Node::start(Settings::new(folder.path(), ([127, 0, 0, 1], 0).into())).await.unwrap();
+        let write = async |byte: u8| {
+            let mut writing = node.writing(Kind::File);
+            writing.push(&[byte; 10_000]).await.unwrap();
+            writing.finish().await.unwrap().root
+        };
+        let (garbage, upload) = (write(1).await, node.begin_upload());
+        let root = write(2).await;
+        let finish = async {
+            tokio::time::sleep(Duration::from_millis(500)).await;
+            node.put(key_of("key"), Value::Content { root, length: 10_000 }).await.unwrap();
+            drop(upload);
+        };
+        assert_eq!(tokio::join!(node.collect_garbage(false), finish).0.unwrap().blocks, 1);
+        assert!(node.reading(root, 0).await.unwrap().is_some() && node.reading(garbage, 0).await.unwrap().is_none());
+    });
+}
+
+#[test]
+fn a_quota_refuses_writes_until_there_is_room() {
+    let folder = folder();
+    let path = folder.path();
+    run(path, ["ring", "node", "--quota", "much"]).expect(2).complains(&["--quota", "much"]);
+    drop(Node::start(path, &["--dir", "0", "--quota", "1MB"]));
+    let node = restart(path, 0).ready();
+    for (name, seed, bytes) in [("one", 1, 600_000), ("two", 2, 600_000), ("huge", 3, 20_000_000)] {
+        write_random(&path.join(name), seed, bytes);
+    }
+    ring(path, &node, &["put", "one", "--key", "one"]).expect(0);
+    for name in ["huge", "two"] {
+        ring(path, &node, &["put", name]).expect(1).complains(&["reached its storage quota"]);
+    }
+    ring(path, &node, &["get", "one", "-o", "copy"]).expect(0);
+    ring(path, &node, &["delete", "one"]).expect(0);
+    assert!(collect(path, &node, &[]) > 950_000);
+    ring(path, &node, &["put", "two"]).expect(0);
+}

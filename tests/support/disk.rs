@@ -1,0 +1,35 @@
+//! A small file system that a test can fill.
+
+use std::path::Path;
+use std::process::Command;
+
+/// A file system that is mounted until this is dropped.
+pub struct SmallDisk<'a>(pub &'a Path);
+
+impl<'a> SmallDisk<'a> {
+    /// Mounts one of a size such as `1m`, or marks the test as skipped.
+    pub fn mount(folder: &'a Path, size: &str) -> Option<Self> {
+        let mounted =
+            Command::new("mount").args(["-t", "tmpfs", "-o", &format!("size={size}"), "none"]).arg(folder).output();
+        if !mounted.is_ok_and(|output| output.status.success()) {
+            rumormill_test_kit::skip("mounting a small file system needs root with the right to mount");
+            return None;
+        }
+        Some(Self(folder))
+    }
+
+    /// Runs `meanwhile` with no space left.
+    pub fn while_full<T>(&self, meanwhile: impl FnOnce() -> T) -> T {
+        let ballast = self.0.join("ballast");
+        std::io::copy(&mut std::io::repeat(1), &mut std::fs::File::create(&ballast).unwrap()).unwrap_err();
+        let result = meanwhile();
+        std::fs::remove_file(ballast).unwrap();
+        result
+    }
+}
+
+impl Drop for SmallDisk<'_> {
+    fn drop(&mut self) {
+        let _ = Command::new("umount").arg("--lazy").arg(self.0).status(); // nothing else could be done
+    }
+}
