@@ -28,7 +28,7 @@ test   Runs every test, prints the time of each step, and ends with `N passed, N
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
 package
        The check before a release. Installs the last commit outside the checkout, from git and from verified
-       packages, then opens the lab, runs flood and tests a new crate. Takes over an hour on two cores.
+       packages, then opens the lab, runs flood and tests a new crate. Takes about an hour on two cores.
 
 Options of test:
       --full        add seeds, repeats, soak time, screenshots (sets RUMORMILL_FULL=1), and the

@@ -3,6 +3,7 @@
 use std::collections::BTreeMap;
 use std::fs;
 use std::num::NonZero;
+use std::path::Path;
 use std::process::Command;
 
 use anyhow::{Context, Result, ensure};
@@ -77,7 +78,9 @@ fn run_tests(
     tally: &mut Tally,
     mut on_line: impl FnMut(&str),
 ) -> Result<bool> {
-    let report = target().join("skipped-tests.tsv");
+    // Named after the program, because nextest and the doctests run at the same time.
+    let program = Path::new(command.get_program()).file_name().unwrap_or_default().display();
+    let report = target().join(format!("skipped-{program}.tsv"));
     fs::write(&report, "").with_context(|| format!("cannot write {}", report.display()))?;
     let passed = runner.read(command.env("RUMORMILL_SKIPPED", &report), |line| {
         tally.read(line);

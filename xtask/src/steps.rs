@@ -78,9 +78,14 @@ impl Step {
         }
     }
 
-    /// Whether the step runs concurrently with the build.
-    fn is_background(self) -> bool {
-        matches!(self, Self::Install | Self::Page | Self::Dist)
+    /// The step during which this one runs, if both are planned. Its output follows that step's.
+    fn host(self) -> Option<Self> {
+        match self {
+            Self::Install | Self::Page | Self::Dist => Some(Self::Build),
+            // The first Rust tests mostly wait for their processes.
+            Self::Doctests => Some(Self::Rust),
+            _ => None,
+        }
     }
 }
 
@@ -115,26 +120,23 @@ impl Plan {
     /// Runs the steps, continuing after failures, and prints the summary. Returns whether all passed.
     pub fn run(&self) -> bool {
         let start = Instant::now();
-        let builds = self.steps.contains(&Step::Build);
-        let (background, tests): (Vec<Step>, Vec<Step>) =
-            self.steps.iter().filter(|step| **step != Step::Build).partition(|step| step.is_background());
-        let mut outcomes = Vec::new();
-        std::thread::scope(|scope| {
-            let others = scope.spawn(|| background.iter().map(|&step| self.run_step(step, builds)).collect::<Vec<_>>());
-            if builds {
-                outcomes.push(self.run_step(Step::Build, false));
-                println!("\nSteps that ran during the build print their output when they have all finished.");
-            }
-            outcomes.extend(others.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
-        });
-        outcomes.iter().filter_map(|outcome| outcome.runner.buffer.as_ref()).for_each(|output| print!("{output}"));
-        let build_failed = builds && outcomes[0].tally.failed > 0;
-        for step in tests {
+        let mut outcomes: Vec<Outcome> = Vec::new();
+        let is_planned = |step: &Step| self.steps.contains(step);
+        for &step in self.steps.iter().filter(|step| !step.host().is_some_and(|host| is_planned(&host))) {
+            let build_failed = outcomes.iter().any(|outcome| outcome.step == Step::Build && outcome.tally.failed > 0);
             if build_failed && step.prerequisites().contains(&Step::Build) {
                 println!("\n== {}: not run, because the build failed", step.name());
-            } else {
-                outcomes.push(self.run_step(step, false));
+                continue;
             }
+            let guests = self.steps.iter().filter(|guest| guest.host() == Some(step));
+            std::thread::scope(|scope| {
+                let guests = scope.spawn(|| guests.map(|&guest| self.run_step(guest, true)).collect::<Vec<_>>());
+                outcomes.push(self.run_step(step, false));
+                for guest in guests.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)) {
+                    print!("{}", guest.runner.buffer.as_deref().unwrap_or_default());
+                    outcomes.push(guest);
+                }
+            });
         }
         summarize(&outcomes, start.elapsed())
     }
@@ -186,7 +188,7 @@ fn summarize(outcomes: &[Outcome], wall: Duration) -> bool {
     println!("\n{:<9} {:>7} {:>7} {:>7} {:>8} {:>8}", "step", "passed", "failed", "skipped", "wall s", "CPU s");
     for Outcome { step, tally, wall, runner } in outcomes {
         let note = match step {
-            _ if runner.buffer.is_some() => "  (during the build)",
+            _ if runner.buffer.is_some() => "  (concurrent)",
             // Chromium does not wait for all its subprocesses, so their time is not attributed to it.
             Step::Browser => "  (CPU time omits most of Chromium's)",
             _ => "",

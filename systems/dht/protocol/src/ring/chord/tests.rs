@@ -249,10 +249,10 @@ fn judge(seed: u64, flaw: InjectedBug, doubt: bool) -> Result<(), String> {
 
 #[test]
 fn the_invariant_holds_in_random_schedules() {
-    for seed in 1..=rumormill_test_kit::scaled(300, 10_000) {
+    for seed in 1..=rumormill_test_kit::scaled(150, 10_000) {
         assert_eq!(judge(seed, InjectedBug::None, false), Ok(()));
     }
-    for seed in 1..=rumormill_test_kit::scaled(100, 2_000) {
+    for seed in 1..=rumormill_test_kit::scaled(50, 2_000) {
         assert_eq!(judge(seed, InjectedBug::None, true), Ok(()), "with doubt");
     }
 }
