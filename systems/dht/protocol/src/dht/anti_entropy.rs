@@ -200,7 +200,9 @@ impl Dht {
     /// Another leads a session, and has copies for this node.
     pub(super) fn take(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, copies: ReplicaBatch) {
         for (key, versions) in copies.received(cx.now) {
-            self.repair(cx, key, versions);
+            if self.repair(cx, key, versions) {
+                self.note_handoff();
+            }
         }
         cx.send(from, Message::Taken { ticket });
     }

@@ -10,6 +10,7 @@
 use rumormill_core::{Context, Instant};
 use serde::{Deserialize, Serialize};
 
+use super::owned_ranges::LEASE_ROUNDS;
 use super::{Dht, InjectedBug, Range};
 use crate::ring::Id;
 
@@ -26,6 +27,8 @@ pub(super) struct Coverage {
     awaited: usize,
     /// Since when it has owned keys that it does not cover.
     gap_since: Option<Instant>,
+    /// On a new node: its own range, as long as that has only shrunk. So it has taken over from no failed node.
+    joined_range: Option<Range>,
 }
 
 /// The durable part.
@@ -70,6 +73,8 @@ impl Dht {
         };
         self.coverage.awaited = record.quorum;
         self.coverage.synchronized.me = me;
+        self.coverage.joined_range =
+            record.after.is_none().then_some(Range { after: me, upto: me }).filter(|_| !was_member);
         self.set_coverage(cx, record);
     }
 
@@ -144,14 +149,26 @@ impl Dht {
         }
     }
 
-    /// Whether to accept that the keys of an owned range are lost. Replicas that are away for longer than tombstones last
-    /// cannot return with their data.
+    /// Keys are still being handed to this node.
+    pub(super) fn note_handoff(&mut self) {
+        if self.coverage.joined_range.is_some() {
+            self.coverage.gap_since = None;
+        }
+    }
+
+    /// Whether to stop waiting for the keys of an owned range. Replicas that are away for longer than tombstones last cannot
+    /// return with their data. A new node waits only for handoffs: if several joined side by side, no replica covers its range.
     pub(super) fn gives_up_on(&mut self, cx: &mut Context<'_, Self>, own: Range) -> bool {
+        self.coverage.joined_range = self.coverage.joined_range.filter(|joined| joined.contains(own)).map(|_| own);
         if self.covered_part(cx, own) == Some(own) {
             self.coverage.gap_since = None;
             return false;
         }
-        let gives_up = cx.now.since(*self.coverage.gap_since.get_or_insert(cx.now)) > cx.config.remember_deleted;
+        let waited = cx.now.since(*self.coverage.gap_since.get_or_insert(cx.now));
+        if self.coverage.joined_range.is_some() {
+            return waited > cx.config.sync_every * LEASE_ROUNDS * 3;
+        }
+        let gives_up = waited > cx.config.remember_deleted;
         if gives_up {
             cx.warn("no replica of some keys has come back; from now on they read as missing");
         }

@@ -73,7 +73,7 @@ fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
         }
         let report = simulation.run();
         let first = simulation.state(1).unwrap();
-        // While nodes disagree about a key's replicas, a write can miss the one before it, which then stays as a sibling.
+        // A sloppy quorum's write can miss the one before it, which then stays as a sibling.
         let violations = report.violations.iter().filter(|it| !(is_writing && it.text.ends_with("is there again")));
         let mut problems: Vec<_> = violations.map(|it| format!("seed {seed}: {}", it.text)).collect();
         problems
@@ -99,6 +99,22 @@ fn new_keys_are_available_during_a_long_repair() {
     }
     assert_eq!(simulation.run().violations, []);
     assert_eq!(simulation.state(1).unwrap().load().failed(), 0);
+}
+
+/// When more nodes than there are copies join side by side, none of them meets the node that covered their ranges.
+#[test]
+fn missing_keys_become_available_after_many_nodes_join_at_once() {
+    for seed in 1..=scaled(2, 20) {
+        let world = World::new(seed, 24).with("founders", 1).set("join_every", Value::Span(Duration::from_millis(1)));
+        let world = world.with("writers", 1).with("operations", 400).with("keys", 100_000);
+        let world = world.set("patience", Value::Span(Duration::from_secs(1)));
+        let mut simulation = world.simulation::<Dht>(100, StopRule::TimeLimit);
+        let failed = [60, 20].map(|seconds| {
+            simulation.run_for(Duration::from_secs(seconds));
+            simulation.state(1).unwrap().load().failed()
+        });
+        assert_eq!(failed[0], failed[1], "seed {seed}");
+    }
 }
 
 fn with_disk_faults(seed: u64) -> World {

@@ -278,10 +278,9 @@ impl Call {
         quorum.unwrap_or(usual).clamp(1, config.copies).min(self.nodes.len().max(1))
     }
 
-    /// Whether the read has found nothing, and has heard from no node that would know. A blind write that went on would not
-    /// replace the key's value, which would later return beside it.
+    /// Whether this is a read that has found nothing, and has heard from no node that would know.
     fn proves_nothing(&self) -> bool {
-        matches!(self.deed, Operation::Get | Operation::Write(_, None)) && self.whole == 0 && self.found.is_empty()
+        matches!(self.deed, Operation::Get) && self.whole == 0 && self.found.is_empty()
     }
 
     /// Is nobody left to ask? A block may be at any of them, so those who are silent are asked again.
