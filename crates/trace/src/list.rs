@@ -3,6 +3,7 @@
 use std::fs;
 use std::io;
 use std::path::{Path, PathBuf};
+use std::time::SystemTime;
 
 use crate::run::read_file;
 use crate::{RunFile, lock, name};
@@ -40,14 +41,15 @@ pub fn folders(runs: &Path) -> Vec<(String, PathBuf)> {
     let folders = entries.filter(|entry| is_run(&entry.path()));
     let mut folders: Vec<(String, PathBuf)> =
         folders.map(|entry| (entry.file_name().to_string_lossy().into_owned(), entry.path())).collect();
-    // Names begin with the time; of one second's runs, the one with the larger number came later.
-    folders.sort_by(|(left, _), (right, _)| by_age(right).cmp(&by_age(left)));
+    folders.sort_by_cached_key(|(name, folder)| std::cmp::Reverse(by_age(name, folder)));
     folders
 }
 
-/// A run's name as (what it says without the number that sets equal names apart, length, all of it).
-fn by_age(name: &str) -> (&str, usize, &str) {
-    (name.get(..20).unwrap_or(name), name.len(), name)
+/// Orders runs by the second with which their names begin, then by the creation time of their folders, if the file system
+/// records it, and then by the number that sets equal names apart.
+fn by_age(name: &str, folder: &Path) -> (String, Option<SystemTime>, usize, String) {
+    let created = folder.metadata().and_then(|about| about.created()).ok();
+    (name.get(..20).unwrap_or(name).into(), created, name.len(), name.into())
 }
 
 /// Why a run cannot be deleted.
