@@ -36,9 +36,13 @@ const BANNED: [(&str, &str); 29] = [
     ("as *const", "addresses differ from run to run"),
 ];
 
-/// The exceptions, whose threads end with the call that started them: (file, what it may say nevertheless).
-const ALLOWED: [(&str, &str); 2] =
-    [("crates/sim/src/engine/threads.rs", "std::thread"), ("crates/sim/src/explore.rs", "std::thread")];
+/// The exceptions, which cannot affect a run: (file, what it may say nevertheless).
+const ALLOWED: [(&str, &str); 4] = [
+    ("crates/sim/src/engine/threads.rs", "std::thread"),
+    ("crates/sim/src/explore.rs", "std::thread"),
+    ("crates/sim/src/panics.rs", "thread_local!"),
+    ("crates/sim/src/panics.rs", "std::env::var"),
+];
 
 /// The places in a Rust file that break a ban, as `line: why`.
 fn violations(text: &str) -> Vec<(usize, &'static str, &'static str)> {

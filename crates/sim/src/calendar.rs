@@ -51,6 +51,8 @@ pub(crate) struct Calendar<E> {
     /// Pushed into the open bucket since it was opened: by time, source and count of pushes.
     late: BTreeMap<(u64, u32, u32), E>,
     late_count: u32,
+    /// The number of entries.
+    len: usize,
 }
 
 /// Where the next entry is.
@@ -88,6 +90,7 @@ impl<E: Entry> Calendar<E> {
             sorted: Sorted::default(),
             late: BTreeMap::new(),
             late_count: 0,
+            len: 0,
         }
     }
 
@@ -96,6 +99,7 @@ impl<E: Entry> Calendar<E> {
     pub(crate) fn push(&mut self, time: u64, entry: E) {
         let (bucket, epoch) = (time >> BUCKET_BITS, time >> EPOCH_BITS);
         let offset = (time & OFFSET_MASK) as u32;
+        self.len += 1;
         if bucket < self.next {
             debug_assert_eq!(self.open, Some(bucket), "an entry in the past");
             self.late_count += 1;
@@ -162,6 +166,11 @@ impl<E: Entry> Calendar<E> {
         sorted.map(|(within, place)| (base + within, Next::Sorted(place)))
     }
 
+    /// The number of entries.
+    pub(crate) fn len(&self) -> usize {
+        self.len
+    }
+
     fn source_at(&self, place: Place) -> u32 {
         self.pool.get(place).map_or(0, |(_, entry)| entry.source())
     }
@@ -169,6 +178,7 @@ impl<E: Entry> Calendar<E> {
     /// Takes out the entry that was peeked at.
     #[inline]
     pub(crate) fn take(&mut self, next: Next) -> Option<E> {
+        self.len -= 1;
         match next {
             Next::Sorted(place) => {
                 self.sorted.advance();

@@ -187,7 +187,11 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
     }
 
     fn count_only(&mut self) {
-        self.shards.iter_mut().for_each(|shard| shard.recorder.count_only());
+        for shard in &mut self.shards {
+            shard.recorder.count_only();
+            // It may retrace a run that ended with a panic.
+            shard.catches_panics = true;
+        }
     }
 
     fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError> {
@@ -267,6 +271,7 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
             up: tally.up,
             done: tally.done,
             digest: tally.digest,
+            faults: self.shards[0].faults,
             violations: self.violations(),
             well_at: self.shards[0].monitor.as_ref().and_then(|monitor| monitor.well_at()),
         }

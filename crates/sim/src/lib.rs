@@ -24,6 +24,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod calendar;
+pub mod determinism;
 mod digest;
 mod engine;
 mod event;
@@ -34,6 +35,7 @@ pub mod limits;
 mod machine;
 mod monitor;
 mod network;
+mod panics;
 mod peers;
 mod recording;
 mod report;
@@ -49,6 +51,7 @@ pub use explore::{Exploration, Explored, Verdict, explore};
 pub use inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
 pub use monitor::{Checks, EXACT_PEERS, LOOK_PEERS};
 pub use network::LATENCY_MIN;
+pub use panics::catch_panic;
 pub use report::{Messages, Report, Status, TargetReport};
 pub use retrace::{Found, Retrace};
 pub use settings::{Settings, SettingsError, StopRule};

@@ -23,3 +23,14 @@ pub const TRACE_TEXT: usize = 240;
 
 /// The maximum number of threads of one run. More is a settings error.
 pub const THREADS: u32 = 256;
+
+/// The maximum number of timers of less than a microsecond that one peer sets within a millisecond of virtual time. More
+/// end the run: a checked one with a violation of `no_livelock`.
+pub const SHORT_TIMERS_PER_MILLISECOND: u32 = 1 << 17;
+
+/// The maximum number of pending messages and timers on one thread of a checked run, or [`PENDING_EVENTS_PER_PEER`] for
+/// each peer if that is more. More violate `no_storm`.
+pub const PENDING_EVENTS: u64 = 1 << 21;
+
+/// See [`PENDING_EVENTS`].
+pub const PENDING_EVENTS_PER_PEER: u64 = 1 << 10;

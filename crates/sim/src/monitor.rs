@@ -11,6 +11,7 @@ use rumormill_core::property::{Monitor, Peer, Peers, Property, Rule, Violation, 
 use rumormill_core::trace::{Event as TraceEvent, EventId, Kind};
 use rumormill_core::{Instant, PeerId, Protocol, Seat};
 
+use crate::catch_panic;
 use crate::event::Form;
 use crate::machine::Simulable;
 use crate::peers::{Cell, UP};
@@ -120,8 +121,13 @@ impl<P: Protocol> InvariantMonitor<P> {
         (self.every > 1 && self.violations.iter().any(over_all)).then_some(self.well_at)
     }
 
+    /// Whether a violation was found.
+    pub(crate) fn has_found(&self) -> bool {
+        self.found_at.is_some()
+    }
+
     /// What is found goes among what is recorded: behind the event that showed it, which has its time.
-    fn note(&mut self, time: u64, event: Option<EventId>, peer: u32, property: &'static str, text: String) {
+    pub(crate) fn note(&mut self, time: u64, event: Option<EventId>, peer: u32, property: &'static str, text: String) {
         let id = event.unwrap_or_default();
         let mut found = TraceEvent::new(id, Instant::from_nanos(time), PeerId(0), Kind::Violated);
         found.other = Some(PeerId(peer.into()));
@@ -146,7 +152,7 @@ impl<P: Protocol> InvariantMonitor<P> {
                 return Some(Violation { property, time: event.time, event: event.cause, peer, text });
             }
             for (property, trace_monitor) in &mut self.trace_monitors {
-                if let Err(text) = trace_monitor.event(event) {
+                if let Err(text) = checked(|| trace_monitor.event(event)) {
                     let (property, peer) = ((*property).to_string(), event.peer.0 as u32);
                     return Some(Violation { property, time: event.time, event: Some(event.id), peer, text });
                 }
@@ -167,13 +173,13 @@ impl<P: Protocol> InvariantMonitor<P> {
         };
         for property in &self.properties {
             if let Rule::Always(check) | Rule::Eventually(check) = &property.rule
-                && let Err(text) = check(world)
+                && let Err(text) = checked(|| check(world))
             {
                 wrong(property.name, text);
             }
         }
         for (property, trace_monitor) in &mut self.trace_monitors {
-            if let Err(text) = trace_monitor.end() {
+            if let Err(text) = checked(|| trace_monitor.end()) {
                 wrong(property, text);
             }
         }
@@ -209,12 +215,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         let cells = Cells(&self.cells);
         let world = World::new(time, self.shared.seed, &*self.config, &cells);
         for property in &monitor.properties {
-            let checked = match &property.rule {
-                Rule::Each(check) => check(&peer),
-                Rule::Always(check) if is_due => check(&world),
+            let result = match &property.rule {
+                Rule::Each(check) => checked(|| check(&peer)),
+                Rule::Always(check) if is_due => checked(|| check(&world)),
                 _ => Ok(()),
             };
-            if let Err(text) = checked {
+            if let Err(text) = result {
                 return Some((property.name, text));
             }
         }
@@ -257,6 +263,11 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         });
         self.recorder.take()
     }
+}
+
+/// Runs a check. One that panics has failed.
+fn checked(check: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
+    catch_panic(check).unwrap_or_else(|why| Err(format!("the property {why}")))
 }
 
 /// The peers of a run of one shard.

@@ -31,6 +31,9 @@ pub struct Report {
     pub done: u32,
     /// The digest of the run.
     pub digest: Digest,
+    /// The number of planned or injected faults that were applied. A run that ends early does not reach its later ones.
+    #[serde(default)]
+    pub faults: u64,
     /// The violation that ended the run, or all violations found at its end.
     pub violations: Vec<Violation>,
     /// If a global invariant that is only checked periodically ([`EXACT_PEERS`](crate::EXACT_PEERS)) was violated: the

@@ -28,6 +28,7 @@ pub(crate) mod buffer;
 mod churn;
 mod effects;
 mod faults;
+mod guards;
 mod input;
 mod lifecycle;
 pub(crate) mod probe;
@@ -81,6 +82,11 @@ pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     pub(crate) tally: Tally,
     /// Why the run cannot go on.
     pub(crate) failure: Option<String>,
+    /// Whether a handler's panic ends the run instead of unwinding.
+    pub(crate) catches_panics: bool,
+    /// The short timers that each peer has set in one millisecond, and that millisecond.
+    short_timers: Sparse<u32>,
+    short_timers_at: u64,
     /// Who looks at this run.
     pub(crate) probe: Option<Box<Probe<P>>>,
     /// What looks after its properties.
@@ -155,6 +161,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             recorder: F::Recorder::new(first, count, settings.community),
             tally: Tally { expected: count, ..Tally::default() },
             failure: None,
+            catches_panics: false,
+            short_timers: Sparse::default(),
+            short_timers_at: 0,
             probe: None,
             monitor: None,
             parameters: settings.parameters.clone(),
@@ -204,6 +213,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             recorder: self.recorder.clone(),
             tally: self.tally,
             failure: self.failure.clone(),
+            catches_panics: self.catches_panics && self.monitor.is_none(),
+            short_timers: self.short_timers.clone(),
+            short_timers_at: self.short_timers_at,
             probe: None,
             monitor: None,
         }

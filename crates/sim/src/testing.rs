@@ -2,23 +2,24 @@
 
 use std::fmt;
 use std::ops::RangeInclusive;
-use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::sync::atomic::AtomicBool;
 use std::sync::{Mutex, PoisonError};
 
 use rumormill_core::dynamic::{Config, Dynamic};
 use rumormill_core::{Instant, Outcome, ParameterError, Parameters, Value};
 
+use crate::determinism::{self, RERUN_EVERY};
 use crate::explore::available_threads;
 use crate::machine::{self, Control};
 use crate::settings::protocol::Validators;
-use crate::{Checks, Report, Settings, Simulate, Verdict, explore};
+use crate::{Checks, Report, Settings, Simulate, Verdict, catch_panic, explore};
 
 /// Simulates `P` once for each seed and checks all of its [`properties`](rumormill_core::Launch::properties).
 ///
 /// `settings` describes the run of a seed. Its `seed` field is always set to that seed, and the protocol's
 /// configuration is built from its `parameters`, to which `peers` is added if it is missing. Seeds run in parallel. A
-/// run passes if every property holds and it ends as [`Outcome::Completed`].
+/// run passes if every property holds, every message survives its codec, and it ends as [`Outcome::Completed`]. Some seeds
+/// run twice, to detect [nondeterminism](crate::determinism).
 ///
 /// ```no_run
 /// use rumormill_core::Duration;
@@ -92,7 +93,7 @@ pub enum Failure {
     /// The protocol has no properties.
     #[error("nothing was checked: the protocol has no properties; return at least one from Launch::properties")]
     NoProperties,
-    /// A run violated a property, did not complete, panicked or could not start.
+    /// A run violated a property, did not complete, panicked, was nondeterministic or could not start.
     #[error("seed {seed} failed: {reason}\nTo rerun only this seed, pass {seed}..={seed} to check_seeds.")]
     Seed {
         /// The lowest seed that failed.
@@ -127,13 +128,12 @@ fn check_erased(
     }
     let properties = checks.properties.iter().map(|property| property.name).collect();
     let summary = Mutex::new(Summary { properties, ..Summary::default() });
-    let run = |seed| {
-        // A run that panicked is dropped, so its state is never observed.
-        let run = AssertUnwindSafe(|| check_run(Settings { seed, ..settings(seed) }, configure, checks, &summary));
-        let result = catch_unwind(run).unwrap_or_else(|panic| {
-            let text = panic.downcast_ref::<&str>().copied().or_else(|| Some(panic.downcast_ref::<String>()?));
-            Err(format!("the run panicked: {}", text.unwrap_or("no message")))
-        });
+    let first = *seeds.start();
+    let run = |seed: u64| {
+        let is_sampled = (seed - first).is_multiple_of(RERUN_EVERY);
+        let result =
+            catch_panic(|| check_run(Settings { seed, ..settings(seed) }, configure, checks, is_sampled, &summary));
+        let result = result.unwrap_or_else(|why| Err(format!("the run {why}")));
         result.map_or_else(Verdict::Fails, |()| Verdict::Holds)
     };
     match explore(seeds, available_threads(), run, |_| {}, &AtomicBool::new(false)).failing {
@@ -147,16 +147,30 @@ fn check_run(
     mut settings: Settings,
     configure: Configure,
     checks: &Checks<Dynamic>,
+    is_sampled: bool,
     summary: &Mutex<Summary>,
 ) -> Result<(), String> {
+    settings.check_codec = true;
     settings.parameters.0.entry("peers".into()).or_insert(Value::Count(settings.peers.into()));
     let config = configure(&settings.parameters).map_err(|error| format!("invalid Settings::parameters: {error}"))?;
     Validators::with::<Dynamic, _>(&config, |protocol| settings.validate_with(protocol))
         .map_err(|error| format!("invalid settings: {error}"))?;
     let planned = settings.plan.faults.len() as u64;
-    let machine: &mut dyn Control = &mut *machine::checked(config, settings, checks, false);
-    while machine.advance(Instant::MAX, &mut |_| {}).is_none() {}
-    let (report, faults) = (machine.report(), machine.fault_counts());
+    let start =
+        |record| Some(machine::checked(configure(&settings.parameters).ok()?, settings.clone(), checks, record));
+    let finish = |machine: &mut dyn Control| {
+        while machine.advance(Instant::MAX, &mut |_| {}).is_none() {}
+        machine.report()
+    };
+    let mut machine = machine::checked(config, settings.clone(), checks, false);
+    let (report, faults) = (finish(&mut *machine), machine.fault_counts());
+    let is_repeated = is_sampled || report.outcome != Outcome::Completed;
+    if is_repeated && start(false).is_some_and(|mut again| finish(&mut *again).digest != report.digest) {
+        return Err(determinism::describe(&|| {
+            let mut run = start(true)?;
+            Some(Box::new(move |until, events| run.advance(until, &mut |event| events.push(event.clone())).is_some()))
+        }));
+    }
     if report.outcome != Outcome::Completed {
         return Err(reason(&report, machine.status().expected));
     }

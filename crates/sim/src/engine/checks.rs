@@ -17,6 +17,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         let peers = self.settings.peers;
         for shard in &mut self.shards {
             shard.monitor = Some(Box::new(InvariantMonitor::new(checks, peers, shard.leads())));
+            shard.catches_panics = true;
         }
     }
 

@@ -5,6 +5,7 @@ use rumormill_core::{Activation, Context, Instant, PeerId, Rng};
 
 use super::buffer::{Effect, EffectBuffer, ShardHost};
 use super::{CauseOf, Shard};
+use crate::catch_panic;
 use crate::digest::Entry;
 use crate::event::{Event, Form, Hold, Input};
 use crate::machine::Simulable;
@@ -50,7 +51,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         let wrote = if F::Recorder::ON {
             let mut buffer =
                 EffectBuffer::<P, true> { effects: &mut self.effects, targets: &mut self.targets, wrote: false };
-            run(&mut cell.state, &mut Context::new(parts, &mut buffer));
+            let handle = || run(&mut cell.state, &mut Context::new(parts, &mut buffer));
+            if !self.catches_panics {
+                handle();
+            } else if let Err(why) = catch_panic(handle) {
+                return self.panicked(&trigger, why);
+            }
             buffer.wrote
         } else {
             let mut buffer =

@@ -7,6 +7,7 @@ use rumormill_core::{PeerId, Wire, time::nanos};
 
 use super::activate::Trigger;
 use super::buffer::Effect;
+use super::guards::SHORT_TIMER;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::{Event, Form, Hold, Input};
@@ -21,6 +22,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     #[inline]
     pub(super) fn apply_effect(&mut self, trigger: &Trigger<CauseOf<P, F>>, effect: Effect<P>) {
         match effect {
+            Effect::Send { message, .. } if self.is_flooded(trigger, &message) => {}
+            Effect::SetTimer { timer, .. } if self.is_flooded(trigger, &timer) => {}
+            Effect::SetTimer { after, timer } if nanos(after) < SHORT_TIMER && self.is_livelocked(trigger, &timer) => {}
             Effect::Send { to, message } => self.send(trigger, to, message),
             Effect::SetTimer { after, timer } => self.set_timer(trigger, nanos(after), timer),
             Effect::Progress { target, current, goal } => self.progress(trigger, target, current, goal),
@@ -60,7 +64,8 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         } else {
             self.network.fate(Packet { time, from, to: to.0 as u32, sequence, bytes: measure.bytes })
         };
-        let message = if self.shared.check_codec { self.through_codec(message) } else { message };
+        let is_checked = self.shared.check_codec && !matches!(fate, Fate::Lost(_));
+        let message = if is_checked { self.through_codec(message) } else { message };
         match fate {
             Fate::Arrives(at) => self.dispatch(at, to.0 as u32, from, cause, message),
             Fate::Doubled(at, again) => {

@@ -13,7 +13,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// [`Outcome::Violated`](rumormill_core::Outcome::Violated) soon after a violation
     /// ([`Report::violations`](crate::Report::violations)); until then the run and its digest are the same as without
     /// checks. A global invariant restricts the run to one thread. A [snapshot](Self::snapshot) of the run is not
-    /// checked.
+    /// checked. A panic in a handler violates `no_panic`; see also [`limits`](crate::limits).
     ///
     /// # Errors
     /// When the settings are invalid; the error names the field.

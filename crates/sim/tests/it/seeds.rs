@@ -1,5 +1,6 @@
 //! `check_seeds` passes a correct protocol and explains every way of not passing.
 
+use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Peers, Plan};
@@ -10,6 +11,9 @@ use rumormill_sim::testing::{Failure, check_seeds};
 use serde::{Deserialize, Serialize};
 
 use crate::beacon::Beacon;
+
+/// Stands in for the wall clock.
+static TICKS: AtomicU64 = AtomicU64::new(0);
 
 /// Peer 1 starts a rumor, and every peer that has heard it repeats it. The parameter `bug` injects a bug.
 struct Rumor {
@@ -36,6 +40,11 @@ impl Protocol for Rumor {
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, Tell: Tell) {
         assert!(cx.config != "panic", "injected panic");
+        match cx.config.as_str() {
+            "storm" => return (0..10).for_each(|_| cx.send_all(cx.neighbors.iter().copied(), &Tell)),
+            "clock" => cx.set_timer(Duration::from_nanos(TICKS.fetch_add(1, Ordering::Relaxed) % 99_991 + 1_000), ()),
+            _ => {}
+        }
         if self.heard == 0 || cx.config == "no deduplication" {
             self.heard += 1;
             self.on_timer(cx, ());
@@ -47,7 +56,9 @@ impl Protocol for Rumor {
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
         cx.send_all(cx.neighbors.iter().copied(), &Tell);
-        if cx.config != "no retry" {
+        if cx.config == "loop" {
+            (0..2).for_each(|_| cx.set_timer(Duration::ZERO, ()));
+        } else if cx.config != "no retry" {
             cx.set_timer(ms(200), ());
         }
     }
@@ -124,11 +135,27 @@ fn a_liveness_violation_is_found_and_its_seed_reproduces_it() {
 fn a_run_that_does_not_complete_fails() {
     let fails_with = |text: String, expected: &str| assert!(text.contains(expected), "{text}");
     fails_with(failure(|seed| settings(seed, "never done")), "time limit of 3s was reached with 0 of 20 peers done");
-    fails_with(failure(|seed| settings(seed, "panic")), "seed 5 failed: the run panicked: injected panic");
+    fails_with(failure(|seed| settings(seed, "panic")), "no_panic was violated at 0ns on peer 1: panicked at ");
     fails_with(failure(|seed| Settings::new(seed, 20)), "invalid Settings::parameters: bug: ");
     let with_plan = |plan: Plan| failure(|seed| Settings { plan: plan.clone(), ..settings(seed, "none") });
     fails_with(with_plan(Plan::default().with_loss(2.0)), "invalid settings: plan.network.conditions.loss");
     fails_with(with_plan(Plan::default().with_fault(ms(1), Fault::Crash { peers: Peers::All })), "no peer is left");
+}
+
+#[test]
+fn a_timer_loop_and_a_message_storm_are_violations() {
+    for (bug, expected) in [("loop", "no_livelock was violated at 0ns on peer 1"), ("storm", "no_storm was violated")] {
+        let settings = |seed| Settings { peers: 4, plan: Plan::default(), ..settings(seed, bug) };
+        let text = check_seeds::<Rumor>(1..=1, settings).unwrap_err().to_string();
+        assert!(text.contains(expected), "{text}");
+    }
+}
+
+#[test]
+fn nondeterminism_is_reported_with_the_first_differing_event() {
+    let text =
+        check_seeds::<Rumor>(1..=1, |seed| Settings { time_limit: ms(1), ..settings(seed, "clock") }).unwrap_err();
+    assert!(text.to_string().contains("nondeterministic") && text.to_string().contains("on peer 1: Timer"), "{text}");
 }
 
 #[test]

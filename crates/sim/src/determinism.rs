@@ -1,0 +1,55 @@
+//! Detects a nondeterministic protocol: two runs of one seed must be the same.
+
+use rumormill_core::trace::Event;
+use rumormill_core::{Duration, Instant};
+
+/// A search runs its first seed twice, then one in this many, and every seed that fails.
+pub const RERUN_EVERY: u64 = 16;
+
+/// The pairs of runs in which a difference is looked for. Two runs of a nondeterministic protocol can be equal by chance.
+const PAIRS: usize = 8;
+
+/// A recorded run: advances to a time, appends the events, and returns whether it has ended.
+pub type Stepper<'a> = Box<dyn FnMut(Instant, &mut Vec<Event>) -> bool + 'a>;
+
+/// Describes why two runs of one seed had different digests, with the first differing event of the runs that `start` makes.
+pub fn describe<'a>(start: &dyn Fn() -> Option<Stepper<'a>>) -> String {
+    let difference = (0..PAIRS).find_map(|_| first_difference([start()?, start()?]));
+    let difference =
+        difference.unwrap_or_else(|| "their traces agree, so they may differ in what they write to disk".into());
+    format!(
+        "the protocol is nondeterministic: two runs of this seed differ; {difference}\nLook for iteration over a HashMap or \
+         HashSet, the wall clock, unseeded randomness, and global state."
+    )
+}
+
+/// Advances both runs in short steps, so that neither trace is kept.
+fn first_difference(mut runs: [Stepper<'_>; 2]) -> Option<String> {
+    let (mut until, mut step) = (Instant::ZERO, Duration::from_millis(10));
+    loop {
+        until = until + step;
+        let [(one, one_ended), (other, other_ended)] = runs.each_mut().map(|run| {
+            let mut events = Vec::new();
+            let has_ended = run(until, &mut events);
+            (events, has_ended)
+        });
+        if let Some(place) = (0..one.len().max(other.len())).find(|&place| one.get(place) != other.get(place)) {
+            return Some(format!(
+                "the first differing event is\n    {}\n or {}",
+                line(one.get(place)),
+                line(other.get(place))
+            ));
+        }
+        if one_ended || other_ended {
+            return None;
+        }
+        step = if one.is_empty() { step.saturating_mul(2) } else { Duration::from_millis(10) };
+    }
+}
+
+fn line(event: Option<&Event>) -> String {
+    let Some(Event { time, peer, kind, other, name, text, value, .. }) = event else { return "none".into() };
+    let other = other.map(|other| format!(", peer {}", other.0)).unwrap_or_default();
+    let what = if text.is_empty() { format!("{name} {value}") } else { text.clone() };
+    format!("at {:?} on peer {}: {kind:?} {what}{other}", time.since(Instant::ZERO), peer.0)
+}

@@ -1,0 +1,43 @@
+//! Catches the panics of a protocol, with their location and without printing them.
+
+use std::cell::{Cell, RefCell};
+use std::panic::{self, AssertUnwindSafe};
+use std::sync::Once;
+
+thread_local! {
+    static IS_CATCHING: Cell<bool> = const { Cell::new(false) };
+    static LOCATION: RefCell<Option<String>> = const { RefCell::new(None) };
+}
+
+/// Runs `run`, and describes its panic if there is one. The caller must not rely on what `run` was changing.
+///
+/// A search repeats a panic many times, so the previous panic hook sees it only if `RUST_BACKTRACE` asks for backtraces.
+///
+/// # Errors
+/// The location and message of the panic.
+pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
+    install_hook();
+    let was_catching = IS_CATCHING.replace(true);
+    let result = panic::catch_unwind(AssertUnwindSafe(run));
+    IS_CATCHING.set(was_catching);
+    result.map_err(|panic| {
+        let text = panic.downcast_ref::<&str>().copied().or_else(|| Some(panic.downcast_ref::<String>()?));
+        let location = LOCATION.take().map(|location| format!(" at {location}")).unwrap_or_default();
+        format!("panicked{location}: {}", text.unwrap_or("no message"))
+    })
+}
+
+fn install_hook() {
+    static INSTALLED: Once = Once::new();
+    INSTALLED.call_once(|| {
+        let previous = panic::take_hook();
+        panic::set_hook(Box::new(move |info| {
+            if IS_CATCHING.get() {
+                LOCATION.set(info.location().map(ToString::to_string));
+            }
+            if !IS_CATCHING.get() || std::env::var_os("RUST_BACKTRACE").is_some_and(|value| value != "0") {
+                previous(info);
+            }
+        }));
+    });
+}

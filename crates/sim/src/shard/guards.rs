@@ -1,0 +1,74 @@
+//! Ends a run whose protocol panics, keeps virtual time from advancing, or sends messages without bound.
+//!
+//! The run ends with its current window. Until then the peer is crashed, or its further timers or messages are discarded.
+
+use super::activate::Trigger;
+use super::{CauseOf, Shard};
+use crate::event::Form;
+use crate::limits::{PENDING_EVENTS, PENDING_EVENTS_PER_PEER, SHORT_TIMERS_PER_MILLISECOND};
+use crate::machine::Simulable;
+use crate::recording::{Recording, text_of};
+
+/// A timer of fewer nanoseconds is short.
+pub(super) const SHORT_TIMER: u64 = 1_000;
+
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
+    /// Crashes a peer whose handler has panicked, without the handler's effects.
+    #[cold]
+    pub(super) fn panicked(&mut self, trigger: &Trigger<CauseOf<P, F>>, why: String) {
+        self.effects.clear();
+        self.crash(trigger.time, trigger.index, &why);
+        self.abort(trigger, "no_panic", || why);
+    }
+
+    /// Counts a short timer, and returns whether the peer has set too many.
+    pub(super) fn is_livelocked(&mut self, trigger: &Trigger<CauseOf<P, F>>, timer: &P::Timer) -> bool {
+        let now = trigger.time / 1_000_000;
+        if std::mem::replace(&mut self.short_timers_at, now) != now {
+            self.short_timers.clear();
+        }
+        let count = self.short_timers.entry(trigger.index as u64).or_default();
+        *count += 1;
+        let is_livelocked = *count > SHORT_TIMERS_PER_MILLISECOND;
+        if is_livelocked {
+            self.abort(trigger, "no_livelock", || {
+                let (limit, timer) = (SHORT_TIMERS_PER_MILLISECOND, text_of(timer));
+                format!(
+                    "it set more than {limit} timers with almost no delay, the last being {timer}; give that a delay"
+                )
+            });
+        }
+        is_livelocked
+    }
+
+    /// Returns whether a checked run has too many pending messages and timers to add another.
+    #[inline]
+    pub(super) fn is_flooded(&mut self, trigger: &Trigger<CauseOf<P, F>>, last: &dyn std::fmt::Debug) -> bool {
+        if !F::Recorder::ON || self.monitor.is_none() {
+            return false;
+        }
+        let limit = PENDING_EVENTS.max(PENDING_EVENTS_PER_PEER * u64::from(self.shared.peers));
+        let pending = self.calendar.len() + self.outgoing.iter().map(Vec::len).sum::<usize>();
+        let is_flooded = pending as u64 >= limit;
+        if is_flooded {
+            self.abort(trigger, "no_storm", || {
+                format!(
+                    "{limit} messages and timers are pending, and it adds {}; does each cause several more?",
+                    text_of(last)
+                )
+            });
+        }
+        is_flooded
+    }
+
+    /// Ends a checked run with a violation of this built-in property, and any other run as failed.
+    #[cold]
+    fn abort(&mut self, trigger: &Trigger<CauseOf<P, F>>, property: &'static str, why: impl FnOnce() -> String) {
+        let peer = self.first + trigger.index as u32;
+        match &mut self.monitor {
+            Some(monitor) if monitor.has_found() => {}
+            Some(monitor) => monitor.note(trigger.time, F::Recorder::id(trigger.cause), peer, property, why()),
+            None => _ = self.failure.get_or_insert_with(|| format!("peer {peer}: {}", why())),
+        }
+    }
+}
