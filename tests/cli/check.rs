@@ -63,7 +63,7 @@ fn a_property_that_does_not_exist_is_refused() {
     let arguments = ["run", "flood", "--check", "evryone_has_all", "--no-record"];
     run(folder().path(), arguments).expect(2).complains(&["evryone_has_all", "did you mean everyone_has_all?"]);
     let file = folder();
-    let text = rumormill_test_kit::FLOOD_EXPERIMENTS[0].1.replace("    stop =", "    check = [\"unity\"],\n    stop =");
+    let text = rumormill_test_kit::FLOOD_EXPERIMENTS[0].1.replace("check = []", "check = [\"unity\"]");
     std::fs::write(file.path().join("mine.star"), text).unwrap();
     run(file.path(), ["run", "mine.star"]).expect(2).complains(&["mine.star", "there is no property \"unity\""]);
 }

@@ -13,6 +13,24 @@ fn many_seeds_hold() {
 }
 
 #[test]
+fn the_summary_says_what_was_checked() {
+    let explore = |options: &[&str]| {
+        run(folder().path(), [&["explore", "flood", "--seeds", "1..2"], options].concat()).expect(0).out
+    };
+    assert_eq!(explore(&[]), "2 seeds completed\nno property was checked; add --check all\n");
+    assert!(explore(&["--check", "all"]).contains("checked: "));
+}
+
+#[test]
+fn latest_is_the_last_run_even_within_one_second() {
+    let folder = folder();
+    for seed in ["30", "2", "1"] {
+        run(folder.path(), ["run", "flood", "--peers", "2", "--seed", seed]).expect(0);
+        assert_eq!(run(folder.path(), ["show", "latest", "--json"]).expect(0).json()["run"]["seed"].to_string(), seed);
+    }
+}
+
+#[test]
 fn a_planted_bug_is_found_shrunk_and_replayed() {
     let folder = folder();
     let arguments = ["explore", "flood-faults", "--seeds", "1..20", "--set", "anti_entropy=false"];

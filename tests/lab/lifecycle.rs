@@ -105,7 +105,7 @@ async fn a_protocol_that_panics_fails_its_run_and_nothing_else() {
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir(folder.path().join("experiments")).unwrap();
     let experiment = "experiment(title = \"Broken\", about = \"\", protocol = \"broken\", \
-        parameters = [count(\"peers\", 3, min = 1, help = \"\")], stop = targets_met(within = \"5s\"))\n";
+        parameters = [count(\"peers\", 3, min = 1, help = \"\")], stop = targets_met(within = \"5s\"), check = [])\n";
     std::fs::write(folder.path().join("experiments/broken.star"), experiment).unwrap();
     let mut options = options(&folder);
     options.workbench.registry = options.workbench.registry.protocol::<Broken>("broken");

@@ -3,7 +3,7 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::Command;
-use rumormill_run::{Search, Step, TRIES_MAX, Workbench};
+use rumormill_run::{Found, Search, Step, TRIES_MAX, Workbench};
 
 use super::args::ExploreArgs;
 use super::bar::Bar;
@@ -43,18 +43,37 @@ pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command
             output::plural(found.held, "seed")
         ));
         failure.violation.iter().for_each(check::violation);
+        failure.error.iter().for_each(|error| output::line(error));
         let minimal = if failure.minimal { "nothing smaller fails" } else { "a smaller one may fail too" };
         let (peers, faults) =
             (output::plural(failure.peers.into(), "peer"), output::plural(failure.faults as u64, "fault"));
         let tries = failure.tries;
         output::line(&format!("the smallest run found has {peers} and {faults} ({tries} tried; {minimal})"));
         output::line(&format!("it is kept; run it with\n\n    rumormill run {} --seed {seed}", failure.file.display()));
+    } else if let Some(found) = &found.nondeterminism {
+        output::line(&format!("seed {}: {}", output::strong(&found.seed.to_string()), found.text));
     } else {
-        output::line(&format!("{} completed", output::plural(found.held, "seed")));
+        summary(&found);
     }
     match found.failure {
         _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
         Some(_) => Ok(Exit::Failed),
+        None if found.nondeterminism.is_some() => Ok(Exit::Failed),
         None => Ok(Exit::Success),
+    }
+}
+
+/// Says what a search without a failure has shown, and what not.
+fn summary(found: &Found) {
+    output::line(&format!("{} completed", output::plural(found.held, "seed")));
+    if found.checked.is_empty() {
+        output::line("no property was checked; add --check all");
+    } else {
+        output::line(&format!("checked: {}", found.checked.join(", ")));
+    }
+    let (planned, missed) = (found.faults_planned, found.faults_planned.saturating_sub(found.faults_applied));
+    if missed > 0 {
+        let (missed, planned) = (output::count(missed), output::plural(planned, "planned fault"));
+        output::line(&format!("{missed} of {planned} never happened, because the runs ended first"));
     }
 }

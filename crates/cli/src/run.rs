@@ -190,7 +190,11 @@ fn properties(file: &RunFile) -> String {
     let checked = file.checks.len() as u64;
     let violated = file.violations.iter().map(|violation| &violation.property);
     let violated = violated.collect::<std::collections::BTreeSet<_>>().len();
-    let hold = if violated == 0 { "all hold".to_string() } else { format!("{violated} violated") };
+    let hold = match (violated, file.outcome) {
+        (0, Some(Outcome::Completed | Outcome::TimeLimit)) => "all hold".to_string(),
+        (0, _) => "undecided, because the run did not finish".to_string(),
+        _ => format!("{violated} violated"),
+    };
     format!("{} checked, {hold}", output::count(checked))
 }
 

@@ -64,7 +64,7 @@ impl Experiment {
         );
         if self.check == [crate::ALL_PROPERTIES] {
             field("check", "all_properties()");
-        } else if !self.check.is_empty() {
+        } else {
             field("check", &format!("[{}]", self.check.iter().map(|name| quote(name)).collect::<Vec<_>>().join(", ")));
         }
         field(

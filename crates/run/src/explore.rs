@@ -1,6 +1,6 @@
 //! Explores many seeds of an experiment, shrinks the first failure, and saves it as an experiment file.
 
-use std::collections::BTreeSet;
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicBool, Ordering};
@@ -8,6 +8,7 @@ use std::sync::{Mutex, PoisonError};
 
 use rumormill_core::Outcome;
 use rumormill_sim::Verdict;
+use rumormill_sim::determinism::RERUN_EVERY;
 use rumormill_trace::Violation;
 use serde::Serialize;
 
@@ -40,6 +41,33 @@ pub struct Found {
     pub cancelled: bool,
     /// The lowest seed that failed.
     pub failure: Option<Failure>,
+    /// In its place: the lowest seed whose runs differ from each other. It is not shrunk.
+    pub nondeterminism: Option<Nondeterminism>,
+    /// The names of the properties that were checked.
+    pub checked: Vec<String>,
+    /// The faults in the plans of the seeds that were run and completed.
+    pub faults_planned: u64,
+    /// How many of them were applied. A run that completes early does not reach its later faults.
+    pub faults_applied: u64,
+}
+
+/// A seed whose runs differ from each other.
+#[derive(Clone, Debug, PartialEq, Serialize)]
+#[non_exhaustive]
+pub struct Nondeterminism {
+    /// The seed.
+    pub seed: u64,
+    /// A description, with the first differing event.
+    pub text: String,
+}
+
+/// The results of the seeds so far.
+#[derive(Default)]
+struct Tally {
+    completed: u64,
+    faults_applied: u64,
+    /// The seeds that failed, and whether each was nondeterministic.
+    failing: BTreeMap<u64, bool>,
 }
 
 /// A seed that failed, and the smallest run found that fails likewise.
@@ -52,6 +80,8 @@ pub struct Failure {
     pub outcome: Outcome,
     /// The property that did not hold in the small run, when that is why it failed.
     pub violation: Option<Violation>,
+    /// Why the small run could not continue, when its outcome is `failed`.
+    pub error: Option<String>,
     /// The small run, as an experiment file.
     pub file: PathBuf,
     /// Its number of peers.
@@ -93,8 +123,8 @@ pub enum Step {
 }
 
 impl Workbench {
-    /// Runs an order with every seed of a range. The lowest seed whose run does not complete is made
-    /// smaller and kept. `progress` is called after each run, from any thread.
+    /// Runs an order with every seed of a range, and some seeds twice. The lowest seed whose run does not complete is
+    /// shrunk and saved. `progress` is called after each run, from any thread.
     ///
     /// # Errors
     /// When the order cannot run, or the file cannot be written.
@@ -109,26 +139,46 @@ impl Workbench {
             return Err(Problem::field("as", "only simulations can be explored").into());
         }
         let resolved = self.resolve(Order { threads: 1, ..order.clone() })?;
-        let failing = Mutex::new(BTreeSet::new());
-        let of_seed = |seed| {
-            let Some(trial) = self.trial(&resolved, &resolved.setup, seed, cancel) else { return Verdict::Holds };
-            progress(Step::Tried { seed, outcome: trial.outcome });
-            if trial.outcome == Outcome::Completed {
+        let properties = self.registry.properties(&resolved.experiment.protocol);
+        let (checked, first) = (resolved.checks(&properties)?, *search.seeds.start());
+        let tally = Mutex::new(Tally::default());
+        let of_seed = |seed: u64| {
+            let run = || self.trial(&resolved, &resolved.setup, seed, cancel);
+            let Some(trial) = run() else { return Verdict::Holds };
+            let is_repeated = trial.outcome != Outcome::Completed || (seed - first).is_multiple_of(RERUN_EVERY);
+            let differs = is_repeated && run().is_some_and(|again| again.digest != trial.digest);
+            let outcome = if differs { Outcome::Failed } else { trial.outcome };
+            progress(Step::Tried { seed, outcome });
+            let mut tally = tally.lock().unwrap_or_else(PoisonError::into_inner);
+            if outcome == Outcome::Completed {
+                tally.completed += 1;
+                tally.faults_applied += trial.faults;
                 return Verdict::Holds;
             }
-            failing.lock().unwrap_or_else(PoisonError::into_inner).insert(seed);
-            if search.all { Verdict::Holds } else { Verdict::Fails(trial.outcome.name().into()) }
+            tally.failing.insert(seed, differs);
+            if search.all { Verdict::Holds } else { Verdict::Fails(outcome.name().into()) }
         };
-        let found = rumormill_sim::explore(search.seeds.clone(), search.threads.max(1), of_seed, |_| {}, cancel);
-        let failing = failing.into_inner().unwrap_or_else(PoisonError::into_inner);
-        let held = if search.all { found.held - failing.len() as u64 } else { found.held };
-        let failure = match failing.first() {
-            Some(&seed) if !(search.all && found.cancelled) => {
-                self.shrink(&resolved, seed, search.folder, &progress, cancel)?
+        let explored = rumormill_sim::explore(search.seeds.clone(), search.threads.max(1), of_seed, |_| {}, cancel);
+        let Tally { completed, faults_applied, failing } = tally.into_inner().unwrap_or_else(PoisonError::into_inner);
+        let (mut failure, mut nondeterminism) = (None, None);
+        match failing.first_key_value() {
+            Some((&seed, true)) => {
+                nondeterminism = Some(Nondeterminism { seed, text: self.describe_nondeterminism(&resolved, seed) });
             }
-            _ => None,
-        };
-        Ok(Found { held, cancelled: found.cancelled || cancel.load(Ordering::Relaxed), failure })
+            Some((&seed, false)) if !(search.all && explored.cancelled) => {
+                failure = self.shrink(&resolved, seed, search.folder, &progress, cancel)?;
+            }
+            _ => {}
+        }
+        Ok(Found {
+            held: if explored.failing.is_some() { explored.held } else { completed },
+            cancelled: explored.cancelled || cancel.load(Ordering::Relaxed),
+            failure,
+            nondeterminism,
+            checked,
+            faults_planned: completed * resolved.setup.plan.faults.len() as u64,
+            faults_applied,
+        })
     }
 }
 
@@ -144,3 +194,6 @@ impl Symptom {
         Self { outcome: trial.outcome, property: trial.property().map(str::to_string) }
     }
 }
+
+#[cfg(test)]
+mod tests;

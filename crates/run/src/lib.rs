@@ -39,7 +39,7 @@ use rumormill_trace::{RunFile, State};
 
 pub use branch::{Branched, Change};
 pub use deprecated::*;
-pub use explore::{Failure, Found, Search, Size, Step, TRIES_MAX};
+pub use explore::{Failure, Found, Nondeterminism, Search, Size, Step, TRIES_MAX};
 pub use handle::{InjectError, MANUAL_FAULTS_MAX, RunController, RunHandle};
 pub use limits::{PROCESSES_MAX, REAL_PEERS_MAX};
 pub use memory::peak_memory_bytes;

@@ -80,6 +80,7 @@ impl Workbench {
         Ok(Some(Failure {
             seed,
             outcome: symptom.outcome,
+            error: best.error,
             violation: best.violations.into_iter().next(),
             file,
             peers: now.peers,

@@ -59,8 +59,7 @@ impl Running {
             let status = simulation.status();
             self.publish(status.now, self.progress(&status));
             if let Some(outcome) = ended {
-                let error = (outcome == Outcome::Failed).then(|| "no peer is left that could go on".to_string());
-                return (outcome, error);
+                return (outcome, simulation.report().failure.filter(|_| outcome == Outcome::Failed));
             }
             if let Some(error) = limits::out_of_memory() {
                 return (Outcome::Failed, Some(error));

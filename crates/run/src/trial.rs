@@ -2,12 +2,13 @@
 
 use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
+use std::sync::mpsc;
 use std::time::{Duration, Instant as Wall};
 
-use crate::Checked;
-use rumormill_core::trace::Sink;
+use crate::{Checked, Simulated};
+use rumormill_core::trace::{Event, Sink};
 use rumormill_core::{Instant, Outcome};
-use rumormill_sim::Report;
+use rumormill_sim::{Digest, Report, catch_panic, determinism};
 use rumormill_trace::{Messages, RunFile, Target, Violation};
 
 use super::gauges::Gauges;
@@ -25,6 +26,12 @@ const TICK: Duration = Duration::from_millis(20);
 #[derive(Clone, Debug)]
 pub(crate) struct Trial {
     pub(crate) outcome: Outcome,
+    /// Why it could not continue, if it failed.
+    pub(crate) error: Option<String>,
+    /// The digest of a simulation that did not unwind.
+    pub(crate) digest: Option<Digest>,
+    /// The faults that a simulation applied.
+    pub(crate) faults: u64,
     /// Seconds on the run's clock.
     pub(crate) virtual_seconds: f64,
     /// Seconds on the person's clock.
@@ -56,19 +63,39 @@ impl Workbench {
         let order = Order { seed, record: None, ..resolved.order.clone() };
         let resolved = Resolved { order, experiment: resolved.experiment.clone(), setup: setup.clone() };
         match resolved.order.mode {
-            Mode::Sim => self.simulate_alone(&resolved, cancel, gauges),
+            Mode::Sim => catch_panic(|| self.simulate_alone(&resolved, cancel, gauges)).unwrap_or_else(|why| {
+                Some(Trial::of_file(&RunFile { error: Some(format!("the run {why}")), ..RunFile::default() }))
+            }),
             _ => self.wait_for(resolved, cancel).map(|file| Trial::of_file(&file)),
         }
     }
 
-    fn simulate_alone(&self, resolved: &Resolved, cancel: &AtomicBool, gauges: Option<Gauges>) -> Option<Trial> {
-        let began = Wall::now();
+    fn simulation(&self, resolved: &Resolved, sink: Option<Box<dyn Sink + Send>>) -> Option<Box<dyn Simulated>> {
         let protocol = self.registry.get(&resolved.experiment.protocol)?;
         let names = resolved.checks(&protocol.properties()).ok()?;
         let checked = Checked { names: &names, exactly_from: None };
-        let parameters = &resolved.setup.parameters;
+        protocol.simulate_checked(&resolved.setup.parameters, resolved.settings(), sink, checked).ok()
+    }
+
+    /// Describes how runs of this seed differ.
+    pub(super) fn describe_nondeterminism(&self, resolved: &Resolved, seed: u64) -> String {
+        let resolved = Resolved { order: Order { seed, ..resolved.order.clone() }, ..resolved.clone() };
+        let start = || -> Option<determinism::Stepper<'_>> {
+            let (sender, recorded) = mpsc::channel();
+            let mut simulation = self.simulation(&resolved, Some(Box::new(Forward(sender))))?;
+            Some(Box::new(move |until, events| {
+                let has_ended = !matches!(catch_panic(|| simulation.run_until(until)), Ok(None));
+                events.extend(recorded.try_iter());
+                has_ended
+            }))
+        };
+        determinism::describe(&start)
+    }
+
+    fn simulate_alone(&self, resolved: &Resolved, cancel: &AtomicBool, gauges: Option<Gauges>) -> Option<Trial> {
+        let began = Wall::now();
         let sink = gauges.clone().map(|gauges| Box::new(gauges) as Box<dyn Sink + Send>);
-        let mut simulation = protocol.simulate_checked(parameters, resolved.settings(), sink, checked).ok()?;
+        let mut simulation = self.simulation(resolved, sink)?;
         let mut until = Instant::ZERO;
         loop {
             until = until + SLICE;
@@ -98,6 +125,15 @@ impl Workbench {
     }
 }
 
+/// Passes events to a channel.
+struct Forward(mpsc::Sender<Event>);
+
+impl Sink for Forward {
+    fn event(&mut self, event: &Event) {
+        _ = self.0.send(event.clone());
+    }
+}
+
 impl Trial {
     fn of_report(report: &Report, wall: Duration) -> Self {
         let rumormill_sim::Messages { sent, delivered, dropped, bytes, .. } = report.messages;
@@ -105,6 +141,9 @@ impl Trial {
             |target: &rumormill_sim::TargetReport| Target { met: target.met.into(), peers: target.peers.into() };
         Self {
             outcome: report.outcome,
+            error: report.failure.clone(),
+            digest: Some(report.digest),
+            faults: report.faults,
             virtual_seconds: report.virtual_time.as_secs_f64(),
             wall_seconds: wall.as_secs_f64(),
             events: report.events,
@@ -118,6 +157,9 @@ impl Trial {
     fn of_file(file: &RunFile) -> Self {
         Self {
             outcome: file.outcome.unwrap_or(Outcome::Failed),
+            error: file.error.clone(),
+            digest: None,
+            faults: 0,
             virtual_seconds: file.virtual_seconds,
             wall_seconds: file.wall_seconds,
             events: file.events,

@@ -61,7 +61,10 @@ pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
             protocol: text("protocol"),
             parameters: read::parameters(field(&said, "parameters"))?,
             modes: list("modes")?,
-            check: list("check")?,
+            check: match field(&said, "check").filter(|check| !check.is_none()) {
+                Some(_) => list("check")?,
+                None => vec![crate::ALL_PROPERTIES.into()],
+            },
         })
     })
 }

@@ -75,7 +75,7 @@ impl Exploring {
         if let Some(failure) = found.failure {
             self.show(job, workbench, &failure, places);
         }
-        Ok(())
+        found.nondeterminism.map_or(Ok(()), |found| Err(format!("seed {}: {}", found.seed, found.text)))
     }
 
     fn hear(&self, step: Step) {

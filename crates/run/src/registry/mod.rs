@@ -262,7 +262,7 @@ impl<P: Simulate + Clone + Serialize> Runnable for Entry<P> {
             return self.simulate(parameters, settings, sink);
         }
         let config = P::config(parameters)?;
-        let settings = Settings { community: self.name, parameters: parameters.clone(), ..settings };
+        let settings = Settings { community: self.name, parameters: parameters.clone(), check_codec: true, ..settings };
         let checks = checks::checks::<P>(checked);
         Ok(match sink {
             None => Box::new(Simulation::<P>::checked_only(config, settings, &checks)?),

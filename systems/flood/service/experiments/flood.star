@@ -19,4 +19,5 @@ experiment(
     network = lambda p: latency(uniform = ("5ms", "50ms")) + loss(p.loss),
     topology = lambda p: random_graph(p.degree),
     stop = targets_met(within = "60s"),
+    check = [],  # Checks would slow a run of a million peers; --check all turns them on.
 )

@@ -22,4 +22,5 @@ experiment(
     network = latency(uniform = ("5ms", "50ms")),
     topology = full(),
     stop = time_limit("30s"),
+    check = [],
 )

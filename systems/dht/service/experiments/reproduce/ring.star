@@ -44,4 +44,5 @@ experiment(
     faults = lambda p: [at("1s", crash(share(0, p.fail)))] if p.fail > 0 else [],
     churn = lambda p: churn(up = str(int(p.peers / p.rate)) + "s", down = "1m", until = "24h") if p.rate > 0 else None,
     stop = time_limit("60s"),
+    check = [],
 )

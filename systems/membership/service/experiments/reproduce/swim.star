@@ -45,4 +45,5 @@ experiment(
     topology = full(),
     stop = time_limit("300s"),
     faults = faults,
+    check = [],
 )

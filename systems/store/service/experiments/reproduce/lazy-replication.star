@@ -20,4 +20,5 @@ experiment(
     network = latency(uniform = ("1ms", "5ms")),
     topology = full(),
     stop = time_limit("62s"),
+    check = [],
 )

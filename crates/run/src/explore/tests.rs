@@ -1,0 +1,156 @@
+//! Every way in which a protocol can misbehave is a failure with its seed.
+
+use std::collections::HashSet;
+use std::time::Duration;
+
+use rumormill_core::property::{Peer, Property};
+use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
+use rumormill_experiment::Gallery;
+use serde::Deserialize;
+
+use super::*;
+use crate::{PeerCommand, Registry};
+
+/// Every peer greets all others. The configuration names a bug.
+#[derive(Clone, Serialize)]
+struct Greeter(u32);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Greeting {
+    Plain(u32),
+    Tagged(Tagged),
+}
+
+/// The wire format is not self-describing, so it cannot decode this.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(tag = "type")]
+enum Tagged {
+    Hello,
+}
+
+impl Wire for Greeting {}
+
+impl Protocol for Greeter {
+    type Config = String;
+    type Message = Greeting;
+    type Timer = ();
+    type Request = Never;
+    type Indication = Never;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        match cx.config.as_str() {
+            "codec" => cx.send_all(cx.neighbors.iter().copied(), &Greeting::Tagged(Tagged::Hello)),
+            "hash" => {
+                (0..20).collect::<HashSet<_>>().into_iter().for_each(|number| cx.send(cx.me, Greeting::Plain(number)))
+            }
+            _ => cx.send_all(cx.neighbors.iter().copied(), &Greeting::Plain(0)),
+        }
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, _: PeerId, _: Greeting) {
+        self.0 += 1;
+        if cx.me == PeerId(2) {
+            assert!(cx.config != "panic", "no greetings");
+            self.on_timer(cx, ());
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
+        if cx.config == "loop" {
+            cx.set_timer(Duration::ZERO, ());
+        }
+    }
+
+    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
+        match request {}
+    }
+}
+
+impl Launch for Greeter {
+    fn config(parameters: &Parameters) -> Result<String, ParameterError> {
+        parameters.text("bug").map(String::from)
+    }
+
+    fn peer(_: &String, _: Seat) -> Self {
+        Self(0)
+    }
+
+    fn properties() -> Vec<Property<Self>> {
+        vec![Property::always_each("calm", "no peer is greeted", |peer: &Peer<'_, Self>| {
+            assert!(peer.config != "property", "cannot tell");
+            peer.config != "violation" || peer.state.0 == 0
+        })]
+    }
+}
+
+/// Explores seeds 5 to 7, and checks that a saved failure happens again when it is run.
+fn explore(bug: &str, check: &str) -> Found {
+    let folder = tempfile::tempdir().unwrap();
+    let file = folder.path().join("greeter.star");
+    let source = format!(
+        r#"experiment(title = "Greeter", about = "", protocol = "greeter", topology = full(), stop = time_limit("1s"), {check}
+            parameters = [count("peers", 3, min = 1, help = ""), choice("bug", "{bug}", choices = ["{bug}"], help = "")],
+            faults = [at("500ms", heal()), at("2s", heal())])"#
+    );
+    std::fs::write(&file, source).unwrap();
+    let peer = PeerCommand { binary: "/nonexistent".into(), args: Vec::new() };
+    let registry = Registry::new().protocol::<Greeter>("greeter");
+    let workbench = Workbench { gallery: Gallery::new(), registry, peer };
+    let search = Search { seeds: 5..=7, threads: 2, folder: folder.path(), all: false };
+    let cancel = AtomicBool::new(false);
+    let found = workbench.explore(&Order::new(file.to_str().unwrap()), &search, |_| {}, &cancel).unwrap();
+    if let Some(failure) = &found.failure {
+        let order = Order { seed: failure.seed, ..Order::new(failure.file.to_str().unwrap()) };
+        let again = workbench.wait_for(workbench.resolve(order).unwrap(), &cancel).unwrap();
+        assert_eq!((again.outcome, again.violations.first()), (Some(failure.outcome), failure.violation.as_ref()));
+    }
+    found
+}
+
+/// The property, peer and text of the violation in the shrunk run, and that run's peers.
+fn violation(bug: &str) -> ((String, u32, u32), String) {
+    let failure = explore(bug, "").failure.unwrap();
+    let violation = failure.violation.unwrap();
+    assert!(failure.seed == 5 && violation.event.is_some(), "{violation:?}");
+    ((violation.property, violation.peer, failure.peers), violation.text)
+}
+
+#[test]
+fn properties_are_checked_unless_the_experiment_opts_out() {
+    assert_eq!(violation("violation").0.0, "calm");
+    let unchecked = explore("violation", "check = [],");
+    assert_eq!((unchecked.held, unchecked.failure, unchecked.checked.len()), (3, None, 0));
+    let found = explore("none", "");
+    assert_eq!((found.held, found.checked[0].as_str(), found.faults_applied, found.faults_planned), (3, "calm", 3, 6));
+}
+
+#[test]
+fn a_panic_is_shrunk_and_names_its_peer_and_location() {
+    let (what, text) = violation("panic");
+    assert_eq!(what, ("no_panic".into(), 2, 2));
+    assert!(text.starts_with(concat!("panicked at ", file!())) && text.ends_with("no greetings"), "{text}");
+    let (what, text) = violation("property");
+    assert!(what.0 == "calm" && text.starts_with("the property panicked") && text.ends_with("cannot tell"), "{text}");
+    let unchecked = explore("panic", "check = [],").failure.unwrap();
+    assert!(unchecked.seed == 5 && unchecked.error.unwrap().ends_with("no greetings"));
+}
+
+#[test]
+fn a_timer_loop_ends_also_an_unchecked_run() {
+    let failure = explore("loop", "check = [],").failure.unwrap();
+    assert!(failure.error.unwrap().starts_with("peer 2: it set more than 131072 timers"));
+}
+
+#[test]
+fn a_message_that_cannot_be_decoded_fails_in_simulation() {
+    assert!(
+        explore("codec", "").failure.unwrap().error.unwrap().starts_with("Tagged(Hello) does not survive its codec")
+    );
+}
+
+#[test]
+fn nondeterminism_is_reported_with_its_first_event_and_not_shrunk() {
+    let Found { failure, nondeterminism, .. } = explore("hash", "");
+    let Nondeterminism { seed, text } = nondeterminism.unwrap();
+    assert_eq!((failure, seed, text.matches("at 0ns on peer 1: Sent Plain(").count()), (None, 5, 2), "{text}");
+}
