@@ -56,6 +56,8 @@ struct Call {
     found: Versions,
     /// Whether a read has found nothing, at nodes that may lack the key.
     is_unsure: bool,
+    /// Whether a node that has just joined has answered.
+    has_new_replica: bool,
     /// Was a holder asked to write?
     is_written: bool,
     /// What the writer has seen now, if one holder could tell.
@@ -149,6 +151,7 @@ impl Dht {
             prints: SmallVec::new(),
             found: Versions::default(),
             is_unsure: false,
+            has_new_replica: false,
             is_written: false,
             seen: None,
         };

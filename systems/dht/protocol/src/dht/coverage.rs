@@ -27,8 +27,8 @@ pub(super) struct Coverage {
     awaited: usize,
     /// Since when it has owned keys that it does not cover.
     gap_since: Option<Instant>,
-    /// On a new node: its own range, as long as that has only shrunk. So it has taken over from no failed node.
-    joined_range: Option<Range>,
+    /// Whether the node has joined for the first time, and does not yet cover its own range.
+    is_new: bool,
 }
 
 /// The durable part.
@@ -73,8 +73,7 @@ impl Dht {
         };
         self.coverage.awaited = record.quorum;
         self.coverage.synchronized.me = me;
-        self.coverage.joined_range =
-            record.after.is_none().then_some(Range { after: me, upto: me }).filter(|_| !was_member);
+        self.coverage.is_new = record.after.is_none() && !was_member;
         self.set_coverage(cx, record);
     }
 
@@ -149,9 +148,13 @@ impl Dht {
         }
     }
 
+    pub(super) const fn is_new(&self) -> bool {
+        self.coverage.is_new
+    }
+
     /// Keys are still being handed to this node.
     pub(super) fn note_handoff(&mut self) {
-        if self.coverage.joined_range.is_some() {
+        if self.coverage.is_new {
             self.coverage.gap_since = None;
         }
     }
@@ -159,13 +162,12 @@ impl Dht {
     /// Whether to stop waiting for the keys of an owned range. Replicas that are away for longer than tombstones last cannot
     /// return with their data. A new node waits only for handoffs: if several joined side by side, no replica covers its range.
     pub(super) fn gives_up_on(&mut self, cx: &mut Context<'_, Self>, own: Range) -> bool {
-        self.coverage.joined_range = self.coverage.joined_range.filter(|joined| joined.contains(own)).map(|_| own);
         if self.covered_part(cx, own) == Some(own) {
-            self.coverage.gap_since = None;
+            (self.coverage.gap_since, self.coverage.is_new) = (None, false);
             return false;
         }
         let waited = cx.now.since(*self.coverage.gap_since.get_or_insert(cx.now));
-        if self.coverage.joined_range.is_some() {
+        if self.coverage.is_new {
             return waited > cx.config.sync_every * LEASE_ROUNDS * 3;
         }
         let gives_up = waited > cx.config.remember_deleted;

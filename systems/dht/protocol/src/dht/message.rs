@@ -12,6 +12,9 @@ use crate::ring::{self, Id};
 /// Marks the ticket of a [`Message::Crowded`] that is about the quota. A new variant would break exhaustive matches.
 pub(super) const OVER_QUOTA: u64 = 1 << 63;
 
+/// Marks the ticket of a [`Message::Have`] from a node that lacks keys because it is new, and not because others are down.
+pub(super) const IS_NEW: u64 = 1 << 63;
+
 /// What nodes say to each other. `ticket` is the number of a call at whoever was asked for it; answers have it, too.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Message {
@@ -30,7 +33,7 @@ pub enum Message {
     /// Read response: the replica's versions of the key.
     #[doc(alias = "read_response")]
     Have {
-        /// Which call.
+        /// Which call. The highest bit is set by a node that has just joined for the first time.
         ticket: u64,
         /// What the sender has.
         copy: ReplicaState,

@@ -2,7 +2,7 @@
 
 use rumormill_core::{Context, PeerId};
 
-use super::message::{OVER_QUOTA, ReplicaState, Route};
+use super::message::{IS_NEW, OVER_QUOTA, ReplicaState, Route};
 use super::preference_list::{PreferenceList, view};
 use super::{Dht, HELD_MAX, Held, Message, Write};
 use crate::ring::Id;
@@ -23,6 +23,7 @@ impl Dht {
     ) {
         let (copy, whole) = (self.copy(cx, key), self.is_whole(cx, key));
         let route = theirs.map_or(Route::Right, |theirs| self.correct(cx, key, theirs));
+        let ticket = if self.is_new() { ticket | IS_NEW } else { ticket };
         self.tell(cx, from, Message::Have { ticket, copy, whole, route });
     }
 

@@ -126,6 +126,13 @@ fn whoever_is_asked_finds_what_anybody_wrote() {
     }
 }
 
+#[test]
+fn a_blind_write_waits_for_a_node_that_would_know_the_key() {
+    let put = || Dht::request("put key value").unwrap();
+    assert_eq!(Table::new(5).ask(1, put()), []);
+    assert!(matches!(Table::new(5).synchronized().ask(1, put())[..], [Indication::Done { result: Ok(_), .. }]));
+}
+
 /// One that has just joined a ring of one does not know yet who is before it.
 #[test]
 fn what_a_newcomer_writes_is_at_both_or_waits() {

@@ -114,6 +114,8 @@ fn missing_keys_become_available_after_many_nodes_join_at_once() {
             simulation.state(1).unwrap().load().failed()
         });
         assert_eq!(failed[0], failed[1], "seed {seed}");
+        let refused = simulation.state(1).unwrap().load().mine().values().filter(|key| key.acknowledged.is_none());
+        assert!(refused.count() <= 3, "seed {seed}: writes wait for the new nodes");
     }
 }
 

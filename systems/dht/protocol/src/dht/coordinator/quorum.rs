@@ -6,7 +6,7 @@ use rumormill_core::{Context, Instant, PeerId};
 use smallvec::SmallVec;
 
 use super::{Call, Operation, Outcome, Stage};
-use crate::dht::message::{OVER_QUOTA, ReplicaState, Route};
+use crate::dht::message::{IS_NEW, OVER_QUOTA, ReplicaState, Route};
 use crate::dht::preference_list::{Nodes, view};
 use crate::dht::range_digest::fingerprint;
 use crate::dht::signed::{Signed, may_lie};
@@ -138,7 +138,9 @@ impl Dht {
         whole: bool,
         route: Route,
     ) {
+        let (is_new, ticket) = (ticket & IS_NEW != 0, ticket & !IS_NEW);
         let Some(call) = self.calls.open.get_mut(&ticket).filter(|call| call.stage == Stage::Reading) else { return };
+        call.has_new_replica |= is_new;
         if !call.hear(from) {
             return;
         }
@@ -278,9 +280,11 @@ impl Call {
         quorum.unwrap_or(usual).clamp(1, config.copies).min(self.nodes.len().max(1))
     }
 
-    /// Whether this is a read that has found nothing, and has heard from no node that would know.
+    /// Whether the read has found nothing, and has heard from no node that would know. A blind write that went on would not
+    /// replace the key's value, but it does not wait for new replicas: a growing ring must take writes.
     fn proves_nothing(&self) -> bool {
-        matches!(self.deed, Operation::Get) && self.whole == 0 && self.found.is_empty()
+        let is_blind_write = matches!(self.deed, Operation::Write(_, None)) && !self.has_new_replica;
+        (matches!(self.deed, Operation::Get) || is_blind_write) && self.whole == 0 && self.found.is_empty()
     }
 
     /// Is nobody left to ask? A block may be at any of them, so those who are silent are asked again.
