@@ -111,7 +111,7 @@ impl Dht {
             session.given = given;
             Message::Take { ticket, copies }
         } else if let Some(&range) = session.ranges.last() {
-            Message::Compare { ticket, range, sum: self.shelf.digest(range) }
+            Message::Compare { ticket, range, sum: self.key_store.digest(range) }
         } else {
             return self.session_over(cx, &session, End::Through { news: session.news });
         };
@@ -150,7 +150,7 @@ impl Dht {
     /// The other says how much of a range is the same.
     pub(super) fn handle_compared(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ticket: u64, answer: Compared) {
         let Some(mut session) = self.answered(from, ticket) else { return };
-        let difference = session.ranges.pop().and_then(|range| self.shelf.differ(range, answer));
+        let difference = session.ranges.pop().and_then(|range| self.key_store.differ(range, answer));
         let Some(difference) = difference.filter(|it| session.ranges.len() + it.ranges.len() <= RANGES_MAX) else {
             cx.indicate(Indication::Misbehaved { peer: from, why: "an answer that compares nothing" });
             return self.session_over(cx, &session, End::Silent);
@@ -212,7 +212,7 @@ impl Dht {
         let (mut copies, mut bytes, mut count) = (Vec::new(), 0, 0);
         for key in keys {
             count += 1;
-            if let Some(versions) = self.shelf.read(cx, key) {
+            if let Some(versions) = self.key_store.read(cx, key) {
                 bytes += versions.size();
                 copies.push((key, versions));
             }

@@ -38,7 +38,7 @@ impl Dht {
                 cx.send(*peer, Message::Kept { ticket: *ticket, seen: None });
             }
             Message::Read { ticket, key, .. } => {
-                let mut versions = self.shelf.get(*key).cloned().unwrap_or_default();
+                let mut versions = self.key_store.get(*key).cloned().unwrap_or_default();
                 if attack == Attack::Drop {
                     versions = Default::default();
                 } else {

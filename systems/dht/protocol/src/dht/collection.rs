@@ -70,21 +70,21 @@ impl Dht {
             |range: &Range| self.is_whole(cx, range.upto) && self.covered_part(cx, *range) == Some(*range);
         let owned = PreferenceList::all(&self.ring).map(|own| own.range).filter(|_| !self.is_isolated());
         let ranges = owned.filter(is_complete).collect();
-        self.is_collecting(id).then(|| Roots { ranges, keys: self.shelf.roots().collect() })
+        self.is_collecting(id).then(|| Roots { ranges, keys: self.key_store.roots().collect() })
     }
 
     /// Removes those of the blocks that were not written during this collection. Returns their number and bytes, unless the
     /// node is not in this collection.
     pub fn sweep_blocks(&mut self, cx: &mut Context<'_, Self>, id: u64, blocks: &[Id]) -> Option<(u64, u64)> {
         let collection = self.collection.as_mut().filter(|collection| collection.id == id)?;
-        let (mut count, before) = (0, self.shelf.bytes());
+        let (mut count, before) = (0, self.key_store.bytes());
         for &hash in blocks {
-            if !collection.written.contains(&hash) && self.shelf.remove_block(cx, hash) {
+            if !collection.written.contains(&hash) && self.key_store.remove_block(cx, hash) {
                 collection.swept.insert(hash);
                 count += 1;
             }
         }
-        Some((count, before - self.shelf.bytes()))
+        Some((count, before - self.key_store.bytes()))
     }
 
     /// Leaves a collection.
@@ -112,6 +112,6 @@ impl Dht {
         if self.collection.as_ref().is_some_and(|collection| collection.swept.contains(&key)) {
             versions.remove_block();
         }
-        self.shelf.merge(cx, key, &versions)
+        self.key_store.merge(cx, key, &versions)
     }
 }

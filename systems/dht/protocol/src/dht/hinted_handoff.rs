@@ -68,7 +68,7 @@ impl Dht {
 
     /// The number of keys that await handoff.
     pub(super) fn handoff_count(&self, now: Instant, patience: Duration) -> usize {
-        self.shelf.keys().filter(|key| !self.is_responsible(now, patience, *key)).count()
+        self.key_store.keys().filter(|key| !self.is_responsible(now, patience, *key)).count()
     }
 
     /// Looks for keys to hand off, and looks up their preference list.
@@ -81,7 +81,7 @@ impl Dht {
         let stray = match self.strays.leaving {
             Some(leaving) if cx.now >= leaving.until => return self.depart(cx),
             Some(leaving) => {
-                let first = leaving.left.and_then(|left| self.shelf.fingerprints(left).next());
+                let first = leaving.left.and_then(|left| self.key_store.fingerprints(left).next());
                 let Some((key, _)) = first else { return self.depart(cx) };
                 key
             }
@@ -90,7 +90,7 @@ impl Dht {
             None if self.member_since.is_none_or(|since| cx.now.since(since) < patience) => return,
             None => {
                 let all = Range { after: before(self.strays.next), upto: before(self.strays.next) };
-                let some: Vec<Id> = self.shelf.fingerprints(all).map(|(key, _)| key).take(LOOK_AT).collect();
+                let some: Vec<Id> = self.key_store.fingerprints(all).map(|(key, _)| key).take(LOOK_AT).collect();
                 let Some(&last) = some.last() else { return };
                 let stray = some.into_iter().find(|&key| !self.is_responsible(cx.now, patience, key));
                 self.strays.next = next(stray.unwrap_or(last));
@@ -126,7 +126,7 @@ impl Dht {
             return;
         }
         job.open = holders.len();
-        job.range = Some((range, self.shelf.digest(range)));
+        job.range = Some((range, self.key_store.digest(range)));
         for peer in holders {
             self.start_session(cx, peer, Purpose::HandOver, range);
         }
@@ -145,19 +145,19 @@ impl Dht {
         }
         let Some(Job { range: Some((range, sum)), silent, .. }) = self.strays.job.take() else { return };
         // What has changed in the meantime, some may not have.
-        let is_done = !silent && self.shelf.digest(range) == sum;
+        let is_done = !silent && self.key_store.digest(range) == sum;
         if let Some(leaving) = &mut self.strays.leaving {
             if is_done {
                 leaving.left = leaving.left.filter(|left| left.has(range.upto)).and_then(|left| left.rest(range.upto));
             }
         } else if is_done && self.collection.is_none() {
             let patience = cx.config.sync_every * LEASE_ROUNDS;
-            let strays = self.shelf.fingerprints(range).map(|(key, _)| key);
+            let strays = self.key_store.fingerprints(range).map(|(key, _)| key);
             let strays: Vec<Id> = strays.filter(|key| !self.is_responsible(cx.now, patience, *key)).collect();
             if let Some(&last) = strays.last() {
                 self.uncover(cx, Some(last));
             }
-            strays.into_iter().for_each(|key| self.shelf.drop(cx, key));
+            strays.into_iter().for_each(|key| self.key_store.drop(cx, key));
             self.strays.next = next(range.upto);
         }
         self.start_handoff(cx);
@@ -183,15 +183,15 @@ impl Dht {
             return;
         };
         self.sessions.stop(Purpose::HandOver);
-        let is_complete = left.is_none_or(|left| self.shelf.fingerprints(left).next().is_none());
+        let is_complete = left.is_none_or(|left| self.key_store.fingerprints(left).next().is_none());
         let heir =
             self.ring.neighbors().successors().iter().map(|node| node.peer()).find(|peer| !skipped.contains(peer));
         if let (true, Some(heir), Some(range)) = (is_complete, heir, self.covered(cx)) {
             cx.send(heir, Message::Charge { range, whole: true });
         }
-        let handed: Vec<Id> = self.shelf.keys().collect();
+        let handed: Vec<Id> = self.key_store.keys().collect();
         for key in handed.into_iter().filter(|&key| left.is_none_or(|left| !left.has(key))) {
-            self.shelf.drop(cx, key);
+            self.key_store.drop(cx, key);
         }
         self.drive(cx, |ring, cx| ring.on_request(cx, ring::Request::Leave));
     }

@@ -69,7 +69,8 @@ pub struct Dht {
     ring: Ring,
     /// Since when it has been a member.
     member_since: Option<Instant>,
-    shelf: KeyStore,
+    #[serde(rename = "shelf")] // The released name in JSON.
+    key_store: KeyStore,
     routes: preference_list::Routes,
     calls: coordinator::Calls,
     charges: owned_ranges::OwnedRanges,
@@ -113,7 +114,7 @@ impl Dht {
     /// The keys that this node stores.
     #[must_use]
     pub const fn key_store(&self) -> &KeyStore {
-        &self.shelf
+        &self.key_store
     }
 
     /// What it did by itself.
@@ -137,9 +138,9 @@ impl Dht {
             is_member: self.is_member(),
             predecessor: surroundings.predecessor(),
             successors: surroundings.successors().to_vec(),
-            keys: self.shelf.len(),
+            keys: self.key_store.len(),
             strays: self.handoff_count(now, config.sync_every * owned_ranges::LEASE_ROUNDS),
-            bytes: self.shelf.bytes(),
+            bytes: self.key_store.bytes(),
             calls: self.calls.len(),
         }
     }
@@ -164,7 +165,7 @@ impl Dht {
                     self.forget_owned_ranges();
                     self.uncover(cx, None);
                     self.show_replicas(cx);
-                    cx.indicate(Indication::Left { behind: self.shelf.len() });
+                    cx.indicate(Indication::Left { behind: self.key_store.len() });
                 }
                 ring::Indication::Moved => {
                     self.show_replicas(cx);
@@ -212,7 +213,7 @@ impl Dht {
             Message::Crowded { ticket } => self.handle_crowded(cx, from, ticket),
             Message::Charge { range, whole } => self.handle_replica_assignment(cx, from, range, whole),
             Message::Compare { ticket, range, sum } => {
-                cx.send(from, Message::Compared { ticket, answer: self.shelf.compare(range, sum) });
+                cx.send(from, Message::Compared { ticket, answer: self.key_store.compare(range, sum) });
             }
             Message::Compared { ticket, answer } => self.handle_compared(cx, from, ticket, answer),
             Message::Fetch { ticket, keys } => self.fetch(cx, from, ticket, keys),
@@ -249,7 +250,7 @@ impl Launch for Dht {
             seat,
             ring: Ring::peer(&config.ring, seat),
             member_since: None,
-            shelf: KeyStore::default(),
+            key_store: KeyStore::default(),
             routes: preference_list::Routes::default(),
             calls: coordinator::Calls::default(),
             charges: owned_ranges::OwnedRanges::default(),
@@ -300,7 +301,7 @@ impl Protocol for Dht {
     type Indication = Indication;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        self.shelf = KeyStore::load(cx);
+        self.key_store = KeyStore::load(cx);
         self.load = load::Load::restored(cx);
         self.calls.begin_at(cx.rng.next_u64() >> 8);
         self.sessions.begin_at(cx.rng.next_u64() >> 8);

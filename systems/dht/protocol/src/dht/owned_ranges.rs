@@ -88,8 +88,8 @@ impl Dht {
         self.charges.owners.retain(|_, charge| cx.now.since(charge.heard) < every * LEASE_ROUNDS);
         self.update_coverage(cx, Vec::new());
         self.expire_collection(cx.now);
-        self.shelf.sweep(cx, cx.config.remember_deleted);
-        cx.measure("kept_bytes", self.shelf.bytes());
+        self.key_store.sweep(cx, cx.config.remember_deleted);
+        cx.measure("kept_bytes", self.key_store.bytes());
         // A long round must not let the replicas' leases expire.
         for &(peer, range) in self.charges.round.iter().flat_map(|round| &round.with) {
             cx.send(peer, Message::Charge { range, whole: false });

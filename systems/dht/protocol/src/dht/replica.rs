@@ -46,14 +46,18 @@ impl Dht {
         others: &[PeerId],
     ) {
         let is_delete = write.value.is_none();
-        if !self.shelf.has_room(cx.config.quota, key, write.value.as_ref().map_or(0, |(value, _)| value.len() as u64)) {
+        if !self.key_store.has_room(
+            cx.config.quota,
+            key,
+            write.value.as_ref().map_or(0, |(value, _)| value.len() as u64),
+        ) {
             return self.tell(cx, from, Message::Crowded { ticket: ticket | OVER_QUOTA });
         }
-        if self.shelf.write(cx, key, write).is_err() {
+        if self.key_store.write(cx, key, write).is_err() {
             return self.tell(cx, from, Message::Crowded { ticket });
         }
         self.replicate(cx, (from, ticket), key, others);
-        let versions = self.shelf.read(cx, key);
+        let versions = self.key_store.read(cx, key);
         // What stands beside it the writer has not seen, and must not be taken to have.
         let alone = versions.filter(|versions| versions.siblings().count() == usize::from(!is_delete));
         let seen = alone.map(|versions| versions.seen().clone());
@@ -77,25 +81,30 @@ impl Dht {
         copy: ReplicaState,
     ) {
         let versions = copy.received(cx.now);
-        if !self.shelf.has_room(cx.config.quota, key, versions.bytes()) {
+        if !self.key_store.has_room(cx.config.quota, key, versions.bytes()) {
             return self.tell(cx, peer, Message::Crowded { ticket: ticket | OVER_QUOTA });
         }
         self.protect(key, &versions);
-        self.shelf.merge(cx, key, &versions);
+        self.key_store.merge(cx, key, &versions);
         self.tell(cx, peer, Message::Kept { ticket, seen: None });
     }
 
     /// What this node holds after a key.
     pub(super) fn held(&self, cx: &mut Context<'_, Self>, after: Option<Id>) -> Vec<Held> {
         let held = |key| {
-            let versions = self.shelf.read(cx, key)?;
+            let versions = self.key_store.read(cx, key)?;
             Some(Held { key, values: versions.values(cx.now), block: versions.block().map(|block| block.len()) })
         };
-        self.shelf.keys().filter(|key| after.is_none_or(|after| *key > after)).take(HELD_MAX).filter_map(held).collect()
+        self.key_store
+            .keys()
+            .filter(|key| after.is_none_or(|after| *key > after))
+            .take(HELD_MAX)
+            .filter_map(held)
+            .collect()
     }
 
     /// What this node has of a key.
     fn copy(&self, cx: &mut Context<'_, Self>, key: Id) -> ReplicaState {
-        ReplicaState { versions: self.shelf.read(cx, key).unwrap_or_default(), now: cx.now }
+        ReplicaState { versions: self.key_store.read(cx, key).unwrap_or_default(), now: cx.now }
     }
 }

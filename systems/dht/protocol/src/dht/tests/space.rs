@@ -43,7 +43,7 @@ fn a_block_that_is_written_again_without_expiry_is_permanent_after_a_restart() {
     let mut table = Table::new(1).synchronized();
     table.put_block("block", Some(Duration::from_secs(1)));
     let hash = table.put_block("block", None);
-    table.nodes[0].activate(|node, cx| node.shelf = KeyStore::load(cx));
+    table.nodes[0].activate(|node, cx| node.key_store = KeyStore::load(cx));
     assert_eq!(table.nodes[0].state.key_store().get(hash).unwrap().expires(), None);
 }
 
