@@ -7,7 +7,7 @@ use super::chord::{Neighbors, first_power};
 use super::config::Overlay;
 use super::pending_lookups::Purpose;
 use super::rpc::RpcPurpose;
-use super::{BITS, Id, Node, Ring};
+use super::{BITS, Id, Message, Node, Ring};
 
 /// A node attempts partition recovery once in this many rounds.
 const PARTITION_RECOVERY_ROUNDS: u64 = 16;
@@ -35,11 +35,14 @@ impl Ring {
         self.start_lookup_from(cx, me.id(), Purpose::Around(place), (None, [Node::new(peer, 0)]));
     }
 
-    /// Who owns one of its places, as others see it: it does itself, or there is somebody whom it did not know.
+    /// Handles the owner that another peer found for a virtual node's id. A node of another ring is either a better
+    /// successor or, if the current one is closer, lacks this node as its predecessor. Both cases start a merge.
     pub(super) fn meet(&mut self, cx: &mut Context<'_, Self>, place: u16, owners: &[Node]) {
-        let is_better = |node: Node| self.places.get(place).is_some_and(|place| place.is_better(node));
-        if let Some(&owner) = owners.first().filter(|&&owner| is_better(owner)) {
+        let (Some(neighbors), Some(&owner)) = (self.places.get(place), owners.first()) else { return };
+        if neighbors.is_better(owner) {
             self.ask(cx, owner, RpcPurpose::Candidate(place));
+        } else if cx.config.overlay == Overlay::Chord && owner.peer() != cx.me && neighbors.first() != Some(owner) {
+            cx.send(owner.peer(), Message::Before { place, to: owner.place() });
         }
     }
 

@@ -129,6 +129,18 @@ fn an_errand_is_taken_and_answered_to_who_began_it() {
 }
 
 #[test]
+fn partition_recovery_notifies_a_foreign_owner_beyond_the_successor() {
+    let mut founder = peer(1, 3);
+    let (me, neighbors) = (founder.state.node(), founder.state.neighbors().clone());
+    let foreign = (4..).map(|peer| Node::new(PeerId(peer), 0)).find(|&node| !neighbors.is_better(node)).unwrap();
+    let mut probes = (0..1_000).flat_map(|_| sent(&founder.timer(Timer::Stabilize)));
+    let probe = probes.find(|(_, message)| matches!(message, Message::Find { key, .. } if *key == me.id()));
+    let Some((asked, Message::Find { ticket, .. })) = probe else { panic!("no partition recovery") };
+    let found = Message::Found { ticket, place: 0, step: Step::Owners(vec![foreign]) };
+    assert_eq!(sent(&founder.message(asked, found)), [(foreign.peer(), Message::Before { place: 0, to: 0 })]);
+}
+
+#[test]
 fn typed_requests_are_understood() {
     let key = Id::of(b"key");
     assert_eq!(Ring::request("lookup key"), Some(Request::Lookup(key)));
