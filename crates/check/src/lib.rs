@@ -3,7 +3,8 @@
 //! A protocol declares its own properties ([`rumormill_core::property`]). The properties here forbid what no protocol
 //! may do, such as receiving a message that was never sent or acting while crashed. They read only the trace, so they
 //! can be checked in every mode and on any recorded run. [`history`] checks the guarantees of a replicated store
-//! against what its clients observed, and [`workload`] gives a protocol such clients.
+//! against what its clients observed, and [`workload`] gives a protocol such clients. [`jepsen`] reads and checks
+//! histories in Jepsen's format.
 
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
@@ -13,6 +14,7 @@ mod done;
 mod down;
 mod general;
 pub mod history;
+pub mod jepsen;
 #[cfg(test)]
 mod tests;
 pub mod workload;

@@ -26,7 +26,8 @@ use rumormill_core::Instant;
 pub use self::keys::{Cell, Keys};
 pub use self::model::{Counter, CounterOperation, Model, Register, RegisterOperation};
 pub use self::search::REMEMBERED_MAX;
-use self::search::{Found, search};
+use self::search::search;
+pub(crate) use self::search::{Found, search_within};
 use super::{History, Kind, Operation, OperationId, Order, Value, Verdict};
 
 /// An operation on a model, with its invocation and response times.

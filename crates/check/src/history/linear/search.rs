@@ -1,6 +1,6 @@
 //! The search for a linearization.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::BTreeMap;
 
 use rumormill_core::Instant;
 
@@ -16,7 +16,7 @@ const ATTEMPT_WORDS: usize = 12;
 
 /// What a search came to.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub(super) enum Found {
+pub(crate) enum Found {
     /// This order, as places in the list of operations, explains all answers.
     Order(Vec<usize>),
     /// There is none.
@@ -32,21 +32,24 @@ enum Event {
     Answered(usize),
 }
 
-/// What was tried: which operations were taken, and the state after them.
+/// What was tried: which answered operations were taken, and the state after them.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Attempt<S> {
     /// So many of the answered ones are taken, all up to there.
     upto: usize,
     /// Those taken after that, a bit each.
     further: Vec<u64>,
-    /// Those taken that were never answered.
-    open: Vec<usize>,
     state: S,
 }
 
 /// Looks for an order of the operations in which the model gives all their answers.
 pub(super) fn search<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> Found {
-    Search::new(model, operations).run()
+    search_within(model, operations, REMEMBERED_MAX)
+}
+
+/// Like [`search`], with a memory limit in words.
+pub(crate) fn search_within<M: Model>(model: &M, operations: &[Timed<&M::Operation>], limit: usize) -> Found {
+    Search::new(model, operations).run(limit)
 }
 
 struct Search<'s, M: Model> {
@@ -65,7 +68,8 @@ struct Search<'s, M: Model> {
     /// The first answered one that is not taken.
     upto: usize,
     open: Vec<usize>,
-    tried: BTreeSet<Attempt<M::State>>,
+    /// For each attempt, the sets of unanswered operations that it was made with.
+    tried: BTreeMap<Attempt<M::State>, Vec<Vec<usize>>>,
     remembered: usize,
 }
 
@@ -87,28 +91,35 @@ impl<'s, M: Model> Search<'s, M> {
             taken: vec![false; operations.len()],
             upto: 0,
             open: Vec::new(),
-            tried: BTreeSet::new(),
+            tried: BTreeMap::new(),
             remembered: 0,
             given: places,
             operations,
         }
     }
 
-    fn run(mut self) -> Found {
+    fn run(mut self, limit: usize) -> Found {
         let mut order: Vec<(usize, M::State)> = Vec::new();
         let mut state = self.model.start();
-        let mut at = self.events.first();
+        // Unanswered operations are tried in a second pass, so that attempts with fewer of them come first.
+        let (mut at, mut is_second_pass) = (self.events.first(), false);
         while self.upto < self.answered {
             if let Some(Event::Asked(operation)) = self.events.event(at) {
-                if let Some(next) = self.take(operation, &state) {
-                    if self.remembered > REMEMBERED_MAX {
+                if is_second_pass == (operation >= self.answered)
+                    && let Some(next) = self.take(operation, &state)
+                {
+                    if self.remembered > limit {
                         return Found::TooMuch;
                     }
                     order.push((operation, std::mem::replace(&mut state, next)));
-                    at = self.events.first();
+                    (at, is_second_pass) = (self.events.first(), false);
                 } else {
                     at = self.events.next(at);
                 }
+                continue;
+            }
+            if !is_second_pass && self.answered < self.operations.len() {
+                (at, is_second_pass) = (self.events.first(), true);
                 continue;
             }
             // Somebody was answered who is not in the order yet: it was begun wrongly.
@@ -120,7 +131,7 @@ impl<'s, M: Model> Search<'s, M> {
                 // later does not help.
                 let timed = self.operations[operation];
                 if timed.returned.is_none() || !self.model.is_read(timed.operation) {
-                    at = self.events.next(self.events.asked[operation]);
+                    (at, is_second_pass) = (self.events.next(self.events.asked[operation]), operation >= self.answered);
                     break;
                 }
             }
@@ -130,18 +141,21 @@ impl<'s, M: Model> Search<'s, M> {
 
     /// Takes the operation as the next one, if that is possible and new; the state after it.
     fn take(&mut self, operation: usize, state: &M::State) -> Option<M::State> {
+        let timed = self.operations[operation];
+        let next = self.model.step(state, timed.operation, timed.returned.is_some())?;
         if !self.is_possible(operation) || self.stands_back(operation, state) {
             return None;
         }
-        let timed = self.operations[operation];
-        let next = self.model.step(state, timed.operation, timed.returned.is_some())?;
         self.mark(operation, true);
         let attempt = self.attempt(next.clone());
-        let words = ATTEMPT_WORDS + attempt.further.len() + attempt.open.len();
-        if !self.tried.insert(attempt) {
+        let words = ATTEMPT_WORDS + attempt.further.len() + self.open.len();
+        // The same attempt with fewer unanswered operations had every choice that this one has.
+        let earlier = self.tried.entry(attempt).or_default();
+        if earlier.iter().any(|open| open.iter().all(|&other| self.taken[other])) {
             self.mark(operation, false);
             return None;
         }
+        earlier.push(self.open.clone());
         self.remembered += words;
         self.events.lift(operation);
         Some(next)
@@ -203,7 +217,7 @@ impl<'s, M: Model> Search<'s, M> {
                 further[(place - self.upto) / 64] |= 1 << ((place - self.upto) % 64);
             }
         }
-        Attempt { upto: self.upto, further, open: self.open.clone(), state }
+        Attempt { upto: self.upto, further, state }
     }
 }
 

@@ -1,0 +1,86 @@
+//! The counter and the bank: reads whose sums must be within bounds.
+
+use super::{Analysis, BadInput, Checker, Datum, Entry, Outcome};
+
+/// A read must include every addition that completed before it began, and may include those that overlap it.
+pub(super) fn counter(entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
+    let (mut invoked, mut completed, mut reads) = (Vec::new(), Vec::new(), Vec::new());
+    for entry in entries {
+        let integer = |value: &Datum| value.int().map(i128::from).ok_or_else(|| entry.expected("an integer"));
+        match (&*entry.operation.f, entry.operation.acknowledged()) {
+            ("add", _) if entry.operation.outcome == Outcome::Fail => {}
+            ("add", acknowledged) => {
+                let delta = integer(entry.argument)?;
+                invoked.push((entry.operation.invoked, delta));
+                completed.extend(acknowledged.map(|at| (at, delta)));
+            }
+            ("read", Some(at)) if *entry.result == Datum::Nil => reads.push((entry, at, 0)),
+            ("read", Some(at)) => reads.push((entry, at, integer(entry.result)?)),
+            ("read", None) => {}
+            _ => return Err(entry.expected("add or read")),
+        }
+    }
+    let (invoked, completed) = (Sums::new(invoked), Sums::new(completed));
+    for (entry, end, value) in reads {
+        let (possible, certain) = (invoked.before(end), completed.before(entry.operation.invoked));
+        let (least, most) = (certain.increments + possible.decrements, possible.increments + certain.decrements);
+        analysis.checked += 1;
+        if !(least..=most).contains(&value) {
+            analysis.report("out-of-bounds", [entry.index], || format!("the additions allow only {least} to {most}"));
+        }
+    }
+    Ok(())
+}
+
+#[derive(Clone, Copy, Default)]
+struct Sum {
+    increments: i128,
+    decrements: i128,
+}
+
+/// The running sums after each event.
+struct Sums(Vec<(usize, Sum)>);
+
+impl Sums {
+    fn new(mut deltas: Vec<(usize, i128)>) -> Self {
+        deltas.sort_unstable();
+        let sums = deltas.into_iter().scan(Sum::default(), |sum, (at, delta)| {
+            *if delta < 0 { &mut sum.decrements } else { &mut sum.increments } += delta;
+            Some((at, *sum))
+        });
+        Self(sums.collect())
+    }
+
+    fn before(&self, event: usize) -> Sum {
+        self.0[..self.0.partition_point(|(at, _)| *at < event)].last().map(|(_, sum)| *sum).unwrap_or_default()
+    }
+}
+
+/// Transfers keep the total, so every read must see it.
+pub(super) fn bank(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
+    let mut expected = checker.total.map(|total| (i128::from(total), None));
+    for entry in entries {
+        match &*entry.operation.f {
+            "read" if entry.is_ok() => analysis.checked += 1,
+            "read" | "transfer" => continue,
+            _ => return Err(entry.expected("read or transfer")),
+        }
+        let mut total = 0;
+        for (account, balance) in entry.result.entries().ok_or_else(|| entry.expected("a map of balances"))? {
+            let mut report = |name| analysis.report(name, [entry.index], || format!("account {account} has {balance}"));
+            match balance {
+                Datum::Nil => report("nil-balance"),
+                Datum::Int(..0) if !checker.allows_negative_balances => report("negative-value"),
+                Datum::Int(_) => {}
+                _ => return Err(entry.expected("integer balances")),
+            }
+            total += i128::from(balance.int().unwrap_or(0));
+        }
+        let (expected, first) = *expected.get_or_insert((total, Some(entry.index)));
+        if total != expected {
+            let witness = first.into_iter().chain([entry.index]);
+            analysis.report("wrong-total", witness, || format!("the balances add up to {total}, not {expected}"));
+        }
+    }
+    Ok(())
+}

@@ -1,0 +1,157 @@
+//! A history: invocations paired with their completions.
+
+use std::collections::BTreeMap;
+use std::fmt;
+
+use serde::{Deserialize, Serialize};
+
+use super::Datum;
+
+/// How an operation ended.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "lowercase")]
+pub enum Outcome {
+    /// It took effect.
+    Ok,
+    /// It did not take effect.
+    Fail,
+    /// It may have taken effect, or may do so later.
+    Info,
+}
+
+impl Outcome {
+    /// Returns the name of the completion's type.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Ok => "ok",
+            Self::Fail => "fail",
+            Self::Info => "info",
+        }
+    }
+}
+
+/// An invocation and its completion.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[non_exhaustive]
+pub struct Operation {
+    /// The client, which has one operation in flight at a time.
+    pub process: i64,
+    /// The function, such as `read`.
+    pub f: String,
+    /// The field `key`, if there is one.
+    pub key: Option<Datum>,
+    /// The invocation's value.
+    pub argument: Datum,
+    /// The completion's value.
+    pub result: Datum,
+    /// The completion's type. It is `Info` without a completion.
+    pub outcome: Outcome,
+    /// The index of the invocation among all events. It identifies the operation in explanations.
+    pub invoked: usize,
+    /// The index of the completion, if there is one.
+    pub completed: Option<usize>,
+    /// The times of both events in nanoseconds, or 0.
+    pub times: [u64; 2],
+    /// The line of the invocation in its file, or 0.
+    pub line: usize,
+}
+
+impl Operation {
+    /// Returns the index of the event from which on the operation has certainly taken effect.
+    #[must_use]
+    pub fn acknowledged(&self) -> Option<usize> {
+        self.completed.filter(|_| self.outcome == Outcome::Ok)
+    }
+
+    /// Describes the function and its value: `read 5`.
+    #[must_use]
+    pub fn label(&self) -> String {
+        let is_filled_in = self.outcome == Outcome::Ok && self.result != Datum::Nil;
+        let value = if is_filled_in { &self.result } else { &self.argument };
+        let key = self.key.as_ref().map(|key| key.brief() + " ").unwrap_or_default();
+        format!("{} {key}{}", self.f.escape_debug(), value.brief())
+    }
+}
+
+impl fmt::Display for Operation {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let line = if self.line > 0 { format!("line {}, ", self.line) } else { String::new() };
+        write!(f, "op {} ({line}process {}): {} {}", self.invoked, self.process, self.outcome.name(), self.label())
+    }
+}
+
+/// Why a history cannot be checked.
+#[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
+#[error("{}{text}", if *.line > 0 { format!("line {}: ", .line) } else { String::new() })]
+pub struct BadInput {
+    pub(super) line: usize,
+    pub(super) text: String,
+}
+
+/// The operations of all clients.
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+pub struct History {
+    /// The operations in the order of their invocations.
+    pub operations: Vec<Operation>,
+    /// The number of events, including those of the nemesis.
+    pub(super) events: usize,
+    /// The operation in flight of each process.
+    pending: BTreeMap<i64, usize>,
+    /// Whether the file had completions only, so that the real-time order is unknown.
+    pub(super) is_unordered: bool,
+}
+
+impl History {
+    /// Appends an invocation. An operation that the process still has in flight keeps its unknown outcome.
+    pub fn invoke(&mut self, process: i64, f: &str, argument: Datum, time: u64) -> &mut Operation {
+        let index = self.operations.len();
+        self.pending.insert(process, index);
+        self.operations.push(Operation {
+            process,
+            f: f.into(),
+            key: None,
+            argument,
+            result: Datum::Nil,
+            outcome: Outcome::Info,
+            invoked: self.events,
+            completed: None,
+            times: [time; 2],
+            line: 0,
+        });
+        self.events += 1;
+        &mut self.operations[index]
+    }
+
+    /// Returns the operation that a process has in flight.
+    #[must_use]
+    pub fn in_flight(&self, process: i64) -> Option<&Operation> {
+        self.pending.get(&process).map(|&index| &self.operations[index])
+    }
+
+    /// Appends the completion of the operation that the process has in flight, if there is one.
+    pub fn complete(&mut self, process: i64, outcome: Outcome, result: Datum, time: u64) {
+        if let Some(index) = self.pending.remove(&process) {
+            let operation = &mut self.operations[index];
+            (operation.outcome, operation.result, operation.times[1]) = (outcome, result, time);
+            operation.completed = Some(self.events);
+            self.events += 1;
+        }
+    }
+
+    /// Formats the history as EDN, one event on each line.
+    #[must_use]
+    pub fn to_edn(&self) -> String {
+        let mut lines = BTreeMap::new();
+        for Operation { process, f, key, argument, result, outcome, invoked, completed, times, .. } in &self.operations
+        {
+            let key = key.as_ref().map(|key| format!(", :key {key}")).unwrap_or_default();
+            let completion = completed.map(|index| (index, outcome.name(), result, times[1]));
+            for (index, kind, value, time) in [(*invoked, "invoke", argument, times[0])].into_iter().chain(completion) {
+                let head = format!(":index {index}, :time {time}, :process {process}");
+                lines.insert(index, format!("{{{head}, :type :{kind}, :f :{f}{key}, :value {value}}}\n"));
+            }
+        }
+        lines.into_values().collect()
+    }
+}

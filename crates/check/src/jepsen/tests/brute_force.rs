@@ -1,0 +1,101 @@
+//! The checkers against a search through all orders, on small random histories.
+
+use rumormill_core::Rng;
+
+use super::super::*;
+
+type State = BTreeMap<Datum, Datum>;
+
+/// Executes an operation on a single copy. Returns its result, or `None` if it cannot succeed.
+fn execute(model: Model, state: &mut State, f: &str, argument: &Datum) -> Option<Datum> {
+    if f == "txn" {
+        let step = |step: &Datum| {
+            let [f, key, value] = step.items().unwrap() else { unreachable!() };
+            let stored = state.entry(key.clone()).or_default();
+            match f.text().unwrap() {
+                "r" => return Datum::list([f.clone(), key.clone(), stored.clone()]),
+                "w" => *stored = value.clone(),
+                _ => *stored = Datum::list(stored.items().unwrap().iter().chain([value]).cloned()),
+            }
+            step.clone()
+        };
+        return Some(Datum::list(argument.items().unwrap().iter().map(step)));
+    }
+    let (key, value) = if model == Model::Kv { argument.pair().unwrap() } else { (&Datum::Nil, argument) };
+    let stored = state.entry(key.clone()).or_default();
+    let (from, to) = match f {
+        "read" | "get" => return Some(stored.clone()),
+        "write" | "put" => (stored.clone(), value.clone()),
+        "append" => (stored.clone(), (stored.text().unwrap_or("").to_string() + value.text().unwrap()).as_str().into()),
+        "cas" => value.pair().map(|(from, to)| (from.clone(), to.clone())).unwrap(),
+        "acquire" => (Datum::Nil, 1.into()),
+        _ => (1.into(), Datum::Nil),
+    };
+    (*stored == from).then(|| *stored = to)?;
+    Some(argument.clone())
+}
+
+/// Three clients of a store that sometimes works on an old state, loses a reply, or reports a failure wrongly.
+fn random_history(name: &str, seed: u64) -> History {
+    let (workload, model) = (name.parse::<Workload>().unwrap(), name.parse().unwrap());
+    let (mut rng, mut history, mut states) = (Rng::new(seed), History::default(), vec![State::new()]);
+    let mut results = BTreeMap::new();
+    for id in 0..22 {
+        let process = rng.below(3) as i64;
+        if let Some(result) = results.remove(&process) {
+            let outcome = match (&result, rng.below(20)) {
+                (_, 0 | 1) => Outcome::Info,
+                (None, _) | (_, 2) => Outcome::Fail,
+                _ => Outcome::Ok,
+            };
+            history.complete(process, outcome, result.unwrap_or_default(), 0);
+        } else if let Some(operation) = history.in_flight(process) {
+            let mut state = if rng.chance(0.3) { rng.choose(&states) } else { states.last() }.unwrap().clone();
+            results.insert(process, execute(model, &mut state, &operation.f, &operation.argument));
+            states.push(state);
+        } else {
+            let call: Datum = serde_json::from_str(workload.draw(&mut rng, id).split_once(' ').unwrap().1).unwrap();
+            history.invoke(process, call.get("f").unwrap().text().unwrap(), call.get("value").unwrap().clone(), 0);
+        }
+    }
+    history
+}
+
+/// Whether some order of the operations that succeeded, and of any with an unknown outcome, explains all results.
+fn has_order(model: Model, state: &State, rest: &[&Operation], is_real_time: bool) -> bool {
+    let can_be_next = |index: usize| {
+        let (next, mut state, mut rest) = (rest[index], state.clone(), rest.to_vec());
+        rest.remove(index);
+        let is_overtaking = rest.iter().any(|other| other.acknowledged().is_some_and(|end| end < next.invoked));
+        let result = execute(model, &mut state, &next.f, &next.argument);
+        !(is_real_time && is_overtaking)
+            && result.is_some_and(|result| next.outcome == Outcome::Info || result == next.result)
+            && has_order(model, &state, &rest, is_real_time)
+    };
+    rest.iter().all(|operation| operation.outcome == Outcome::Info) || (0..rest.len()).any(can_be_next)
+}
+
+#[test]
+fn the_checkers_agree_with_brute_force() {
+    let (strict, seeds) = ("strict-serializable", rumormill_test_kit::scaled(1_500, 100_000));
+    let linear = ["cas-register", "kv", "mutex"].map(|name| (name, strict));
+    let txns = [strict, "serializable"].into_iter().flat_map(|level| [("list-append", level), ("rw-register", level)]);
+    for (name, level) in linear.into_iter().chain(txns) {
+        let checker = Checker { consistency: vec![level.parse().unwrap()], ..Checker::new(name.parse().unwrap()) };
+        let is_valid = |history: &History| {
+            let operations: Vec<_> = history.operations.iter().filter(|it| it.outcome != Outcome::Fail).collect();
+            has_order(checker.model, &State::new(), &operations, level == strict)
+        };
+        let mut invalid = 0;
+        for seed in 0..seeds {
+            let history = random_history(name, seed);
+            let analysis = checker.check(&history).unwrap();
+            let (is_reported, exists) = (!analysis.anomalies.is_empty(), !is_valid(&history));
+            // Registers do not reveal their whole version order, so that checker is sound but not complete.
+            let agrees = is_reported == exists || exists && checker.model == Model::RwRegister;
+            assert!(agrees, "{name} {level}, seed {seed}: {analysis:?}\n{}", history.to_edn());
+            invalid += u64::from(is_reported);
+        }
+        assert!((seeds / 100..seeds * 9 / 10).contains(&invalid), "{name} {level}: {invalid} of {seeds} are invalid");
+    }
+}

@@ -1,0 +1,157 @@
+//! Transactions, checked as Elle does (Kingsbury and Alvaro, "Elle: Inferring Isolation Anomalies from Experimental
+//! Observations", VLDB 14(3), 2020): infer Adya's dependencies from the values, and search them for cycles.
+
+mod append;
+mod consistency;
+mod cycles;
+mod register;
+
+use std::collections::BTreeMap;
+
+use super::{Analysis, BadInput, Checker, Datum, Entry, Model, Outcome};
+pub use consistency::Consistency;
+use cycles::Graph;
+
+/// A micro-operation.
+#[derive(Clone, Copy)]
+struct Step<'a> {
+    key: u32,
+    is_write: bool,
+    value: &'a Datum,
+}
+
+/// The transaction that wrote a value.
+#[derive(Clone, Copy)]
+struct Writer {
+    txn: u32,
+    /// The number of its earlier writes to the key.
+    rank: u32,
+    /// Whether this is its last write to the key.
+    is_final: bool,
+}
+
+/// Transactions, numbered like `entries`, and what is inferred about them.
+struct Txns<'a> {
+    entries: &'a [Entry<'a>],
+    /// The steps of each transaction. Only one that succeeded has reads.
+    steps: Vec<Vec<Step<'a>>>,
+    keys: Vec<&'a Datum>,
+    /// For each key, by value.
+    writers: Vec<BTreeMap<&'a Datum, Writer>>,
+    /// Whether each transaction succeeded, or has an unknown outcome and a write that was read.
+    is_committed: Vec<bool>,
+    graph: Graph,
+    /// All anomalies, whether or not the consistency models allow them.
+    found: Analysis,
+}
+
+pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
+    let mut txns = Txns::new(checker.model, entries)?;
+    if checker.model == Model::ListAppend {
+        append::infer(&mut txns)
+    } else {
+        register::infer(&mut txns)
+    }
+    let Txns { keys, mut graph, found, .. } = txns;
+    for anomaly in found.anomalies {
+        if checker.consistency.iter().any(|model| model.forbids(&anomaly.name)) {
+            analysis.report(&anomaly.name, anomaly.operations, || anomaly.text);
+        }
+    }
+    analysis.notes.extend(found.notes);
+    analysis.checked += entries.iter().filter(|entry| entry.is_ok()).count();
+    if graph.is_full() {
+        analysis.undecided = Some("there are too many dependencies; use more keys, with fewer writes to each".into());
+    }
+    graph.add_client_orders(entries);
+    graph.report_cycles(&checker.consistency, entries, &keys, analysis);
+    Ok(())
+}
+
+impl<'a> Txns<'a> {
+    fn new(model: Model, entries: &'a [Entry<'a>]) -> Result<Self, BadInput> {
+        let write = if model == Model::ListAppend { "append" } else { "w" };
+        let (mut numbers, mut keys, mut writers, mut all) = (BTreeMap::new(), Vec::new(), Vec::new(), Vec::new());
+        for (entry, txn) in entries.iter().zip(0..) {
+            let malformed = || entry.expected(&format!("a list of [:r key value] and [:{write} key value]"));
+            let mut steps = Vec::new();
+            let listed = if entry.is_ok() { entry.result } else { entry.argument };
+            for step in listed.items().ok_or_else(malformed)? {
+                let Some([f, key, value]) = step.items() else { return Err(malformed()) };
+                let is_write = match f.text().map(|f| f.trim_start_matches(':')) {
+                    Some("r") if model == Model::RwRegister || value.items().is_some() => false,
+                    Some(f) if f == write && *value != Datum::Nil => true,
+                    _ => return Err(malformed()),
+                };
+                let key = *numbers.entry(key).or_insert_with(|| {
+                    keys.push(key);
+                    writers.push(BTreeMap::new());
+                    keys.len() as u32 - 1
+                });
+                steps.extend((is_write || entry.is_ok()).then_some(Step { key, is_write, value }));
+            }
+            // By key, and in their order within each.
+            steps.sort_by_key(|step| step.key);
+            for of_key in steps.chunk_by(|one, next| one.key == next.key) {
+                let writes = of_key.iter().filter(|step| step.is_write);
+                let count = writes.clone().count() as u32;
+                for (step, rank) in writes.zip(0..) {
+                    let writer = Writer { txn, rank, is_final: rank + 1 == count };
+                    if writers[step.key as usize].insert(step.value, writer).is_some() {
+                        let (value, key) = (step.value.brief(), keys[step.key as usize].brief());
+                        return Err(
+                            entry.expected(&format!("unique writes, but {value} was written to key {key} before"))
+                        );
+                    }
+                }
+            }
+            all.push(steps);
+        }
+        let is_committed = entries.iter().map(Entry::is_ok).collect();
+        let (graph, found) = (Graph::new(entries.len()), Analysis::default());
+        Ok(Self { entries, steps: all, keys, writers, is_committed, graph, found })
+    }
+
+    /// Removes the steps, so that they can be read while the rest changes.
+    fn take_steps(&mut self) -> Vec<Vec<Step<'a>>> {
+        std::mem::take(&mut self.steps)
+    }
+
+    fn report(&mut self, name: &str, key: u32, txns: &[u32], text: impl FnOnce() -> String) {
+        let witness = txns.iter().map(|&txn| self.entries[txn as usize].index);
+        self.found.report(name, witness, || format!("key {}: {}", self.keys[key as usize].brief(), text()));
+    }
+
+    /// Notes that `reader` saw a value, and returns its writer unless there is none or it aborted.
+    fn observe(&mut self, reader: u32, key: u32, value: &Datum) -> Option<Writer> {
+        let writer = *self.writers[key as usize].get(value)?;
+        if self.entries[writer.txn as usize].operation.outcome == Outcome::Fail {
+            let text = || format!("{} was read, but its transaction aborted", value.brief());
+            self.report("G1a", key, &[writer.txn, reader], text);
+            return None;
+        }
+        self.is_committed[writer.txn as usize] = true;
+        Some(writer)
+    }
+
+    /// Adds the dependency of a read on the write of the version that it saw.
+    fn read_from(&mut self, reader: u32, key: u32, value: &Datum, writer: Writer) {
+        if writer.txn == reader {
+            self.report("future-read", key, &[reader], || format!("{} was read before it was written", value.brief()));
+        } else if !writer.is_final {
+            let text = || format!("{} was read, but is not its transaction's last write", value.brief());
+            self.report("G1b", key, &[writer.txn, reader], text);
+        }
+        self.graph.add(writer.txn, reader, cycles::WR, key);
+    }
+
+    fn internal(&mut self, txn: u32, key: u32, read: &Datum) {
+        self.report("internal", key, &[txn], || {
+            format!("{} contradicts the transaction's earlier steps", read.brief())
+        });
+    }
+
+    fn lost_update(&mut self, key: u32, txns: [u32; 2]) {
+        self.report("lost-update", key, &txns, || "both transactions read the same version, and both wrote".into());
+    }
+}

@@ -1,0 +1,81 @@
+//! Consistency models of transactions, and the anomalies that each forbids.
+
+use super::cycles::{PROCESS, REALTIME, Shape};
+
+/// An isolation level, and the order that clients must observe.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub struct Consistency {
+    isolation: Isolation,
+    /// The kinds of edges that count besides the data dependencies.
+    pub(super) orders: u8,
+}
+
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
+enum Isolation {
+    ReadUncommitted,
+    ReadCommitted,
+    CursorStability,
+    RepeatableRead,
+    Snapshot,
+    Serializable,
+}
+
+const LEVELS: [(&str, Isolation); 6] = [
+    ("read-uncommitted", Isolation::ReadUncommitted),
+    ("read-committed", Isolation::ReadCommitted),
+    ("cursor-stability", Isolation::CursorStability),
+    ("repeatable-read", Isolation::RepeatableRead),
+    ("snapshot-isolation", Isolation::Snapshot),
+    ("serializable", Isolation::Serializable),
+];
+
+const PREFIXES: [(&str, u8); 4] =
+    [("strong-session-", PROCESS), ("strong-", PROCESS | REALTIME), ("strict-", PROCESS | REALTIME), ("", 0)];
+
+impl Consistency {
+    /// The strongest model.
+    pub const STRICT_SERIALIZABLE: Self = Self { isolation: Isolation::Serializable, orders: PROCESS | REALTIME };
+
+    pub(in crate::jepsen) fn is_real_time(self) -> bool {
+        self.orders & REALTIME != 0
+    }
+
+    /// Whether it forbids an anomaly that is no cycle.
+    pub(super) fn forbids(self, anomaly: &str) -> bool {
+        self.isolation
+            >= match anomaly {
+                "G1a" | "G1b" => Isolation::ReadCommitted,
+                "lost-update" => Isolation::CursorStability,
+                "internal" => Isolation::Snapshot,
+                _ => Isolation::ReadUncommitted,
+            }
+    }
+
+    /// The cycles that it forbids, the most specific first.
+    pub(super) fn cycles(self) -> &'static [Shape] {
+        let all = &[Shape::G0, Shape::G1c, Shape::Single, Shape::Nonadjacent, Shape::G2];
+        match self.isolation {
+            Isolation::ReadUncommitted => &all[..1],
+            Isolation::ReadCommitted | Isolation::CursorStability => &all[..2],
+            Isolation::Snapshot => &all[..4],
+            Isolation::RepeatableRead | Isolation::Serializable => all,
+        }
+    }
+}
+
+impl std::str::FromStr for Consistency {
+    type Err = String;
+
+    fn from_str(name: &str) -> Result<Self, String> {
+        let found = PREFIXES.iter().find_map(|&(prefix, orders)| {
+            let level = name.trim().strip_prefix(prefix)?;
+            LEVELS.iter().find(|(known, _)| *known == level).map(|&(_, isolation)| Self { isolation, orders })
+        });
+        found.ok_or_else(|| {
+            let levels = LEVELS.map(|(name, _)| name).join(", ");
+            format!(
+                "unknown consistency model {name:?}; choose {levels}, or one of them after strong-session- or strict-"
+            )
+        })
+    }
+}

@@ -1,0 +1,151 @@
+//! Jepsen's models as workloads of a simulation.
+
+use rumormill_core::plan::words::REQUEST;
+use rumormill_core::property::{Monitor, Property};
+use rumormill_core::trace::{COMPLETED, Event, Kind};
+use rumormill_core::{Protocol, Rng};
+use serde::Deserialize;
+
+use super::{Checker, Datum, History, Model, Outcome};
+
+/// Random operations of a model, and the property that checks their history.
+///
+/// The text of a call is `#7 {"f":"write","value":7}`. Its [result](rumormill_core::Context::complete) is
+/// `{"type":"ok","value":7}` or `{"type":"fail"}`.
+#[derive(Clone, Debug)]
+pub struct Workload {
+    checker: Checker,
+    has_cas: bool,
+}
+
+/// Parses a model's name or `register`, followed by consistency models: `list-append snapshot-isolation`.
+impl std::str::FromStr for Workload {
+    type Err = String;
+
+    fn from_str(text: &str) -> Result<Self, String> {
+        let mut words = text.split_whitespace();
+        let name = words.next().unwrap_or_default();
+        let model = if name == "register" { Ok(Model::CasRegister) } else { name.parse::<Model>() };
+        let mut checker = Checker::new(model.map_err(|why| why + ", register")?);
+        let consistency = words.map(str::parse).collect::<Result<Vec<_>, _>>()?;
+        if !consistency.is_empty() {
+            checker.consistency = consistency;
+        }
+        Ok(Self { checker, has_cas: name != "register" })
+    }
+}
+
+impl Workload {
+    /// Draws the text of a call: see [`Launch::operation`](rumormill_core::Launch::operation).
+    #[must_use]
+    pub fn draw(&self, rng: &mut Rng, id: u64) -> String {
+        let (unique, is_read) = (Datum::Int(id as i64), rng.chance(0.5));
+        let mut below = |bound| rng.below(bound) as i64;
+        let (f, value) = match self.checker.model {
+            Model::CasRegister if !is_read && !self.has_cas => ("write", unique),
+            Model::CasRegister if !is_read && below(2) == 0 => ("write", below(5).into()),
+            Model::CasRegister if !is_read => ("cas", Datum::list([below(5), below(5)])),
+            Model::Kv => {
+                let text = Datum::Text(format!("{id};").into());
+                let (f, value) =
+                    if is_read { ("get", Datum::Nil) } else { (["put", "append"][below(2) as usize], text) };
+                (f, Datum::list([below(3).into(), value]))
+            }
+            Model::Mutex => (if is_read { "acquire" } else { "release" }, Datum::Nil),
+            Model::RwRegister | Model::ListAppend => {
+                let write = if self.checker.model == Model::ListAppend { "append" } else { "w" };
+                let steps = (0..=below(4)).map(|step| {
+                    let key = Datum::Int(id as i64 / 16 + below(3));
+                    let (f, value) =
+                        if below(2) == 0 { ("r", Datum::Nil) } else { (write, (id as i64 * 4 + step).into()) };
+                    Datum::list([f.into(), key, value])
+                });
+                ("txn", Datum::list(steps))
+            }
+            _ if is_read => ("read", Datum::Nil),
+            Model::Counter => ("add", (1 + below(5)).into()),
+            Model::Bank => {
+                let (from, distance, amount) = (below(4), 1 + below(3), 1 + below(5));
+                let fields = [("from", from), ("to", (from + distance) % 4), ("amount", amount)];
+                ("transfer", Datum::map(fields.map(|(name, value)| (name, value.into()))))
+            }
+            _ => ("add", unique),
+        };
+        format!("#{id} {}", serde_json::json!({ "f": f, "value": value }))
+    }
+
+    /// The property that the history is valid. Its name is `linearizable` or `valid_history`, depending on the model.
+    #[must_use]
+    pub fn property<P: Protocol>(&self) -> Property<P> {
+        let checker = self.checker.clone();
+        let (name, about) = match checker.model {
+            Model::CasRegister | Model::Kv | Model::Mutex => {
+                ("linearizable", "every operation appears to take effect at one instant between its call and its reply")
+            }
+            _ => ("valid_history", "the clients' history has no anomaly of its model"),
+        };
+        Property::on_trace(name, about, move || Recorder { checker: checker.clone(), history: History::default() })
+    }
+}
+
+/// Builds a history from the trace. Each call is a process of its own, numbered by its id.
+#[derive(Clone)]
+struct Recorder {
+    checker: Checker,
+    history: History,
+}
+
+#[derive(Deserialize)]
+struct Invocation {
+    f: String,
+    #[serde(default)]
+    value: Datum,
+}
+
+#[derive(Deserialize)]
+struct Completion {
+    r#type: Outcome,
+    #[serde(default)]
+    value: Datum,
+}
+
+impl Monitor for Recorder {
+    fn event(&mut self, event: &Event) -> Result<(), String> {
+        let time = event.time.as_nanos();
+        if event.kind == Kind::Note && event.name == COMPLETED {
+            let unreadable = |error| format!("the reply to #{} is unreadable: {error}", event.value);
+            let Completion { r#type, value } = serde_json::from_str(&event.text).map_err(unreadable)?;
+            self.history.complete(event.value as i64, r#type, value, time);
+        } else if event.kind == Kind::Fault
+            && let Some((_, call)) = event.text.split_once(REQUEST)
+            && let Some((id, call)) = call.strip_prefix('#').and_then(|call| call.split_once(' '))
+            && let (Ok(id), Ok(Invocation { f, value })) = (id.parse(), serde_json::from_str(call))
+        {
+            self.history.invoke(id, &f, value, time);
+        }
+        Ok(())
+    }
+
+    fn end(&mut self) -> Result<(), String> {
+        let analysis = self.checker.check(&self.history).map_err(|error| error.to_string())?;
+        if let Some(anomaly) = analysis.anomalies.first() {
+            let operations = anomaly.operations.iter().map(|&index| &self.history.operations[index]);
+            let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.process, it.label())).collect();
+            return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
+        }
+        // A short run may read nothing, which is no failure. A search that gave up is one.
+        let is_set = matches!(self.checker.model, Model::Set | Model::SetFull);
+        analysis
+            .undecided
+            .filter(|_| analysis.checked > 0 && !is_set)
+            .map_or(Ok(()), |why| Err(format!("undecided: {why}")))
+    }
+
+    fn reads(&self, kind: Kind) -> bool {
+        matches!(kind, Kind::Note | Kind::Fault)
+    }
+
+    fn fork(&self) -> Option<Box<dyn Monitor + Send>> {
+        Some(Box::new(self.clone()))
+    }
+}
