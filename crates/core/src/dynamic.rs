@@ -13,7 +13,10 @@ use std::fmt::{self, Debug};
 
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-use crate::{Context, Init, Launch, Link, Measure, ParameterError, Parameters, PeerId, Protocol, Rng, Wire, WireError};
+use crate::{
+    Announcement, Context, Init, Launch, Link, Measure, ParameterError, Parameters, PeerId, Protocol, Rng, Wire,
+    WireError,
+};
 
 mod adapter;
 mod checks;
@@ -52,6 +55,12 @@ pub trait Hosted: Protocol {
 
     /// See [`Wire::MAX_BYTES`].
     fn max_message_bytes(config: &Self::Config) -> usize;
+
+    /// Whether the protocol wants to know activations ahead of time.
+    fn takes_announcements(config: &Self::Config) -> bool;
+
+    /// Tells a peer its next activation.
+    fn announce_next(&mut self, config: &Self::Config, next: Announcement<'_, Self>);
 }
 
 impl<P: Launch> Hosted for P {
@@ -64,12 +73,12 @@ impl<P: Launch> Hosted for P {
         P::operation(config, rng, id)
     }
 
-    fn reconfigure(_: &P::Config, parameters: &Parameters) -> Result<P::Config, ParameterError> {
-        P::config(parameters)
+    fn reconfigure(config: &P::Config, parameters: &Parameters) -> Result<P::Config, ParameterError> {
+        P::config_after(config, parameters)
     }
 
-    fn parse_request(_: &P::Config, text: &str) -> Option<P::Request> {
-        P::request(text)
+    fn parse_request(config: &P::Config, text: &str) -> Option<P::Request> {
+        P::request_with(config, text)
     }
 
     #[inline]
@@ -80,6 +89,15 @@ impl<P: Launch> Hosted for P {
     #[inline]
     fn max_message_bytes(_: &P::Config) -> usize {
         P::Message::MAX_BYTES
+    }
+
+    #[inline]
+    fn takes_announcements(config: &P::Config) -> bool {
+        P::batches(config)
+    }
+
+    fn announce_next(&mut self, config: &P::Config, next: Announcement<'_, Self>) {
+        self.announce(config, next);
     }
 }
 
@@ -247,6 +265,14 @@ impl<T: Threading> Hosted for Dynamic<T> {
 
     fn max_message_bytes(config: &Config<T>) -> usize {
         config.0.max_message_bytes()
+    }
+
+    fn takes_announcements(config: &Config<T>) -> bool {
+        config.0.batches()
+    }
+
+    fn announce_next(&mut self, config: &Config<T>, next: Announcement<'_, Self>) {
+        AnyState::announce(&mut *self.0, config, next);
     }
 }
 

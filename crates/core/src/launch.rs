@@ -62,6 +62,52 @@ pub trait Launch: Protocol {
     fn coverage() -> Vec<Coverage<Self>> {
         Vec::new()
     }
+
+    // The rest is for a protocol in another process, which only its configuration can reach.
+
+    /// Like [`Launch::config`], when the parameters of a run change.
+    #[doc(hidden)]
+    fn config_after(old: &Self::Config, parameters: &Parameters) -> Result<Self::Config, ParameterError> {
+        let _ = old;
+        Self::config(parameters)
+    }
+
+    /// Like [`Launch::request`]. Runtimes call only this.
+    #[doc(hidden)]
+    fn request_with(config: &Self::Config, text: &str) -> Option<Self::Request> {
+        let _ = config;
+        Self::request(text)
+    }
+
+    /// Whether the simulator should call [`Launch::announce`].
+    #[doc(hidden)]
+    #[inline]
+    fn batches(config: &Self::Config) -> bool {
+        let _ = config;
+        false
+    }
+
+    /// Tells a peer its next activation ahead of time, so that it can be computed in a batch with those of others.
+    #[doc(hidden)]
+    fn announce(&mut self, config: &Self::Config, next: Announcement<'_, Self>) {
+        let _ = (config, next);
+    }
+}
+
+/// An activation that is certain to be a peer's next.
+#[doc(hidden)]
+pub struct Announcement<'a, P: Protocol> {
+    pub now: crate::Instant,
+    pub rng: Rng,
+    pub input: Announced<'a, P>,
+}
+
+/// The input of an [`Announcement`].
+#[doc(hidden)]
+pub enum Announced<'a, P: Protocol> {
+    Start { neighbors: &'a [PeerId] },
+    Message(PeerId, &'a P::Message),
+    Timer(&'a P::Timer),
 }
 
 /// What a peer knows when it is created.

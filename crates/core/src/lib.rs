@@ -39,7 +39,7 @@ pub use bytes::Bytes;
 pub use context::{Activation, Context, SET_ASIDE};
 pub use effects::{Effects, Host, Observation, Signature};
 pub use id::PeerId;
-pub use launch::{Init, Launch, MAX_PEERS, ParameterError, Parameters, Seat, Value};
+pub use launch::{Announced, Announcement, Init, Launch, MAX_PEERS, ParameterError, Parameters, Seat, Value};
 pub use outcome::Outcome;
 pub use protocol::{Link, Never, Protocol};
 pub use rng::Rng;

@@ -75,15 +75,26 @@ pub enum PeerError {
 /// # Errors
 /// When the peers cannot be set up, or the supervisor is lost.
 pub fn peer_main<P: Launch + 'static>(assignment: Assignment) -> Result<(), PeerError> {
-    run_process(assignment, |parameters| P::config(parameters).map(Config::new::<P>))
+    run_process(assignment, &|parameters| P::config(parameters).map(Config::new::<P>))
+}
+
+/// Like [`peer_main`], with a replacement for [`Launch::config`].
+///
+/// # Errors
+/// As [`peer_main`].
+pub fn peer_main_with<P: Launch + 'static>(
+    assignment: Assignment,
+    configure: impl Fn(&Parameters) -> Result<P::Config, ParameterError>,
+) -> Result<(), PeerError> {
+    run_process(assignment, &|parameters| configure(parameters).map(Config::new::<P>))
 }
 
 /// Builds the erased configuration, which identifies the protocol.
-type Configure = fn(&Parameters) -> Result<Config<Local>, ParameterError>;
+type Configure<'a> = &'a dyn Fn(&Parameters) -> Result<Config<Local>, ParameterError>;
 
 /// Not generic and out of line, so that the runtime is compiled once for all protocols.
 #[inline(never)]
-fn run_process(assignment: Assignment, configure: Configure) -> Result<(), PeerError> {
+fn run_process(assignment: Assignment, configure: Configure<'_>) -> Result<(), PeerError> {
     tie_to_parent(assignment.parent)?;
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().max_blocking_threads(8).build()?;
     let result = LocalSet::new().block_on(&runtime, Process::run(assignment, configure));
@@ -116,7 +127,7 @@ struct Running {
 }
 
 impl Process {
-    async fn run(assignment: Assignment, configure: Configure) -> Result<(), PeerError> {
+    async fn run(assignment: Assignment, configure: Configure<'_>) -> Result<(), PeerError> {
         let stream = TcpStream::connect(assignment.control.address).await?;
         stream.set_nodelay(true)?;
         let (mut orders, mut control) = stream.into_split();
@@ -150,7 +161,7 @@ impl Process {
 
     fn new(
         assignment: Assignment,
-        configure: Configure,
+        configure: Configure<'_>,
         outbox: Rc<RefCell<Outbox>>,
         reports: mpsc::Sender<Up>,
     ) -> Result<Self, PeerError> {

@@ -194,6 +194,12 @@ impl<E: Entry> Calendar<E> {
         self.sorted.ahead(count).filter_map(|place| self.pool.get(place).map(|(_, entry)| entry))
     }
 
+    /// The next entries of the open bucket in their order and with their times, unless one was pushed since it opened.
+    pub(crate) fn upcoming(&self) -> impl Iterator<Item = (u64, &E)> {
+        let base = self.open.filter(|_| self.late.is_empty()).map(|bucket| bucket << BUCKET_BITS);
+        self.sorted.rest().map_while(move |(within, place)| Some((base? + within, self.pool.get(place)?.1)))
+    }
+
     /// Is a bucket open?
     pub(crate) fn is_open(&self) -> bool {
         self.open.is_some()

@@ -19,7 +19,7 @@ pub fn describe<'a>(start: &dyn Fn() -> Option<Stepper<'a>>) -> String {
         difference.unwrap_or_else(|| "their traces agree, so they may differ in what they write to disk".into());
     format!(
         "the protocol is nondeterministic: two runs of this seed differ; {difference}\nLook for iteration over a HashMap or \
-         HashSet, the wall clock, unseeded randomness, and state that is global or shared between clones."
+         HashSet, the wall clock, randomness that is not the context's, and state that is global or shared between clones."
     )
 }
 

@@ -33,6 +33,7 @@ mod explore;
 mod faults;
 mod inspection;
 pub mod limits;
+pub mod lock_step;
 mod machine;
 mod monitor;
 mod network;
@@ -47,6 +48,7 @@ mod shard;
 mod shrink;
 mod simulation;
 pub mod testing;
+pub mod tree;
 
 pub use digest::{Digest, DigestError};
 pub use explore::{Exploration, Explored, Verdict, explore};

@@ -22,8 +22,9 @@ pub fn catch_panic<T>(run: impl FnOnce() -> T) -> Result<T, String> {
     IS_CATCHING.set(was_catching);
     result.map_err(|panic| {
         let text = panic.downcast_ref::<&str>().copied().or_else(|| Some(panic.downcast_ref::<String>()?));
-        let location = LOCATION.take().map(|location| format!(" at {location}")).unwrap_or_default();
-        format!("panicked{location}: {}", text.unwrap_or("no message"))
+        let text = text.unwrap_or("no message");
+        // `resume_unwind` has no location. It carries the failure of a protocol in another process, fully described.
+        LOCATION.take().map_or_else(|| text.into(), |location| format!("panicked at {location}: {text}"))
     })
 }
 

@@ -49,7 +49,7 @@ impl<P: Simulate + Clone> Retrace<P> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
-        settings.validate_for::<P>()?;
+        settings.validate_against::<P>(&config)?;
         let machine = machine::recorded(Config::new::<P>(config), settings);
         let mut retrace = Self { machine, watched: 0, clone: Dynamic::clone_as::<P>, protocol: PhantomData };
         retrace.machine.count_only();

@@ -38,6 +38,7 @@ mod subject;
 pub(crate) use case::Case;
 pub use minimize::SHRINK_TRIES_MAX;
 pub use subject::Subject;
+pub(crate) use subject::test_line;
 
 /// Returns settings with fewer peers or operations than the given ones, smallest first.
 type Smaller<'a> = dyn Fn(&Settings) -> Vec<Settings> + Sync + 'a;

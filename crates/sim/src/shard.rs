@@ -25,6 +25,7 @@ use crate::report::Messages;
 use crate::{Settings, shard::buffer::Effect, shard::probe::Probe};
 
 pub(crate) mod activate;
+mod announce;
 pub(crate) mod buffer;
 mod churn;
 pub(crate) mod coverage;
@@ -298,7 +299,13 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                 return false;
             }
             if touched == 0 {
-                touched = if self.cells.len() > CACHED_PEERS { self.prefetch() } else { usize::MAX };
+                touched = if P::takes_announcements(&self.config) {
+                    self.announce(time_max)
+                } else if self.cells.len() > CACHED_PEERS {
+                    self.prefetch()
+                } else {
+                    usize::MAX
+                };
             }
             touched -= 1;
             if let Some(event) = self.calendar.take(next) {

@@ -58,7 +58,7 @@ impl<P: Simulate> Simulation<P> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
-        settings.validate_for::<P>()?;
+        settings.validate_against::<P>(&config)?;
         Ok(Self { backend: Backend::Erased(machine::unrecorded(Config::new::<P>(config), settings)), sink: Unrecorded })
     }
 
@@ -73,7 +73,7 @@ impl<P: Simulate> Simulation<P> {
         if settings.plan.is_adaptive() {
             return Self::new(config, settings);
         }
-        settings.validate_for::<P>()?;
+        settings.validate_against::<P>(&config)?;
         let machine = machine::monomorphized::<P, Silent>(config, settings);
         Ok(Self { backend: Backend::Monomorphized(machine), sink: Unrecorded })
     }
@@ -98,7 +98,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
-        settings.validate_for::<P>()?;
+        settings.validate_against::<P>(&config)?;
         Ok(Self { backend: Backend::Erased(machine::recorded(Config::new::<P>(config), settings)), sink })
     }
 
@@ -108,7 +108,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn monomorphized_recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
-        settings.validate_for::<P>()?;
+        settings.validate_against::<P>(&config)?;
         Ok(Self { backend: Backend::Monomorphized(machine::monomorphized::<P, Tracing>(config, settings)), sink })
     }
 

@@ -85,6 +85,19 @@ impl Recorder {
     /// # Errors
     /// When a folder or file cannot be made; then nothing stays of it.
     pub fn create(runs: &Path, file: RunFile) -> Result<Self, RecordError> {
+        let waits = file.mode == Mode::Sim;
+        Self::create_with(runs, file, waits)
+    }
+
+    /// Like [`Recorder::create`], but in any mode the run waits for the recorder, so that no event is dropped.
+    ///
+    /// # Errors
+    /// As [`Recorder::create`].
+    pub fn lossless(runs: &Path, file: RunFile) -> Result<Self, RecordError> {
+        Self::create_with(runs, file, true)
+    }
+
+    fn create_with(runs: &Path, file: RunFile, waits: bool) -> Result<Self, RecordError> {
         let started = name::rfc3339(SystemTime::now());
         let wish = name::name(&started, &file.experiment, file.seed);
         let failed = |source| RecordError::Folder { path: runs.into(), source: Arc::new(source) };
@@ -99,17 +112,17 @@ impl Recorder {
             host: Machine::this(),
             ..file
         };
-        Self::begin(&folder, file).inspect_err(|_| {
+        Self::begin(&folder, file, waits).inspect_err(|_| {
             // The folder is ours, and without a run.json it is nothing.
             let _ = std::fs::remove_dir_all(&folder);
         })
     }
 
-    fn begin(folder: &Path, file: RunFile) -> Result<Self, RecordError> {
+    fn begin(folder: &Path, file: RunFile, waits: bool) -> Result<Self, RecordError> {
         let failed = |source| RecordError::Write { path: folder.into(), source: Arc::new(source) };
         let lock = Lock::take(folder).map_err(failed)?;
         write_run_file(folder, &file)?;
-        let queue = Arc::new(EventQueue::new(file.mode == Mode::Sim));
+        let queue = Arc::new(EventQueue::new(waits));
         let thread = std::thread::Builder::new().name("recorder".into());
         let with_bodies = file.mode == Mode::Processes;
         let writer = thread.spawn({

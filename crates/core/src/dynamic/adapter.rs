@@ -8,8 +8,8 @@ use std::time::Duration;
 
 use super::{Config, Dynamic, Message, Request, Timer};
 use crate::{
-    Context, Effects, Init, Launch, Link, Measure, Observation, ParameterError, Parameters, PeerId, Protocol, Rng,
-    Wire, WireError,
+    Announced, Announcement, Context, Effects, Init, Launch, Link, Measure, Observation, ParameterError, Parameters,
+    PeerId, Protocol, Rng, Wire, WireError,
 };
 
 /// Selects the trait objects of a [`Dynamic`] protocol: [`Sendable`] or [`Local`].
@@ -110,6 +110,7 @@ pub enum Input {
 pub trait AnyState<T: Threading> {
     fn as_any(&self) -> &dyn Any;
     fn activate(&mut self, cx: &mut Context<'_, Dynamic<T>>, input: Input);
+    fn announce(&mut self, config: &Config<T>, next: Announcement<'_, Dynamic<T>>);
 }
 
 /// A configuration, and the static items of its protocol: see [`Hosted`](super::Hosted).
@@ -121,6 +122,7 @@ pub trait AnyConfig<T: Threading> {
     fn parse_request(&self, text: &str) -> Option<Request>;
     fn decode_message(&self, bytes: &[u8]) -> Result<Message<T>, WireError>;
     fn max_message_bytes(&self) -> usize;
+    fn batches(&self) -> bool;
 }
 
 /// A message: see [`Wire`].
@@ -189,6 +191,15 @@ impl<P: Launch + 'static, T: Erase<P>> AnyState<T> for P {
         }
         outer.rng = cx.rng.clone();
     }
+
+    fn announce(&mut self, config: &Config<T>, Announcement { now, rng, input }: Announcement<'_, Dynamic<T>>) {
+        let input = match input {
+            Announced::Start { neighbors } => Announced::Start { neighbors },
+            Announced::Message(from, message) => Announced::Message(from, message.downcast_ref::<P>()),
+            Announced::Timer(timer) => Announced::Timer(timer.downcast_ref::<P>()),
+        };
+        Launch::announce(self, config.downcast_ref::<P>(), Announcement { now, rng, input });
+    }
 }
 
 impl<P: Launch + 'static, T: Erase<P>> AnyConfig<T> for TypedConfig<P> {
@@ -205,11 +216,11 @@ impl<P: Launch + 'static, T: Erase<P>> AnyConfig<T> for TypedConfig<P> {
     }
 
     fn reconfigure(&self, parameters: &Parameters) -> Result<Config<T>, ParameterError> {
-        Ok(Config::new::<P>(P::config(parameters)?))
+        Ok(Config::new::<P>(P::config_after(&self.0, parameters)?))
     }
 
     fn parse_request(&self, text: &str) -> Option<Request> {
-        Some(Request::new(P::request(text)?))
+        Some(Request::new(P::request_with(&self.0, text)?))
     }
 
     fn decode_message(&self, bytes: &[u8]) -> Result<Message<T>, WireError> {
@@ -218,6 +229,10 @@ impl<P: Launch + 'static, T: Erase<P>> AnyConfig<T> for TypedConfig<P> {
 
     fn max_message_bytes(&self) -> usize {
         P::Message::MAX_BYTES
+    }
+
+    fn batches(&self) -> bool {
+        P::batches(&self.0)
     }
 }
 

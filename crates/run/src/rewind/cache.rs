@@ -5,10 +5,10 @@ use std::marker::PhantomData;
 
 use rumormill_core::trace::{Event, EventId};
 use rumormill_core::{Instant, Outcome};
+use rumormill_sim::tree::tree;
 use rumormill_sim::{Body, Found, Retrace, Settings, SettingsError, Simulate};
 use serde::Serialize;
 
-use super::encode::tree;
 use super::{At, Rewind, RewindError, Seen, Tree};
 
 /// The most clones of one run.
@@ -78,6 +78,12 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
             here: None,
         };
         Ok(Self { cache, protocol: PhantomData })
+    }
+
+    /// Replaces the way in which a state becomes a tree.
+    pub(crate) fn showing(mut self, tree: fn(&dyn Any) -> Option<Tree>) -> Self {
+        self.cache.tree = tree;
+        self
     }
 
     /// The number of checkpoints.

@@ -4,17 +4,15 @@
 //! along the way. Any time is a short replay from the nearest checkpoint.
 
 mod cache;
-mod encode;
 mod seen;
-mod tree;
 
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, EventId};
 use rumormill_sim::Body;
 
 pub use cache::Rewinder;
+pub use rumormill_sim::tree::Tree;
 pub use seen::Seen;
-pub use tree::Tree;
 
 /// A moment of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]

@@ -2,11 +2,9 @@
 
 use rumormill_core::Instant;
 use rumormill_core::trace::EventId;
+use rumormill_sim::tree::{Tree, bytes_text};
 use rumormill_sim::{DiskView, Inspection, Listed, PeerStatus, Pending, What};
 use serde::Serialize;
-
-use super::encode::bytes_text;
-use super::tree::Tree;
 
 /// A peer at a moment.
 #[derive(Clone, Debug, PartialEq, Serialize)]

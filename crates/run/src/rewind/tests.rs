@@ -11,8 +11,8 @@ use rumormill_sim::{Settings, Simulation};
 use serde::Serialize;
 use serde_json::json;
 
-use super::encode::tree;
 use super::*;
+use rumormill_sim::tree::tree;
 
 /// A flood in which messages are lost, halves are apart, and some crash and come back.
 fn flood(peers: u32, messages: u64, seed: u64) -> (Parameters, Settings) {

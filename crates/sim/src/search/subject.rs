@@ -9,14 +9,13 @@ use rumormill_core::trace::Event;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Value};
 
 use crate::machine::{self, CheckedEngine, Control};
-use crate::settings::protocol::Validators;
 use crate::shard::coverage::CoverageRecorder;
 use crate::{Checks, Report, Settings, Simulate, catch_panic, determinism};
 
 /// A protocol and what to check of it.
 pub struct Subject {
     pub(super) type_name: &'static str,
-    configure: fn(&Parameters) -> Result<Config, ParameterError>,
+    configure: Box<Configure>,
     pub(super) clone: Option<fn(&Dynamic) -> Dynamic>,
     checks: Checks<Dynamic>,
     /// The checks of a repeated run.
@@ -25,6 +24,8 @@ pub struct Subject {
     pub(super) unchecked: Vec<&'static str>,
     pub(super) coverage: Arc<[Coverage<Dynamic>]>,
 }
+
+type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync;
 
 /// What a run is for.
 #[derive(Clone, Copy, PartialEq, Eq)]
@@ -47,13 +48,27 @@ impl Subject {
         let is_unchecked = |name: &&str| checks.properties.iter().all(|property| property.name != *name);
         Self {
             type_name: std::any::type_name::<P>(),
-            configure: |parameters| P::config(parameters).map(Config::new::<P>),
+            configure: Box::new(|parameters| P::config(parameters).map(Config::new::<P>)),
             clone: None,
             unchecked: P::properties().iter().map(|property| property.name).filter(is_unchecked).collect(),
             audit: Checks::new(checks.properties.clone()),
             checks,
             coverage: P::coverage().into_iter().map(dynamic::coverage).collect(),
         }
+    }
+
+    /// Replaces [`Launch::config`](rumormill_core::Launch::config), and the list of the protocol's properties. `P` must be
+    /// the subject's protocol.
+    #[must_use]
+    pub fn configured_by<P: Simulate>(
+        self,
+        configure: impl Fn(&Parameters) -> Result<P::Config, ParameterError> + Send + Sync + 'static,
+        properties: &[Property<P>],
+    ) -> Self {
+        let checked = self.names();
+        let unchecked =
+            properties.iter().map(|property| property.name).filter(|name| !checked.contains(name)).collect();
+        Self { configure: Box::new(move |parameters| configure(parameters).map(Config::new::<P>)), unchecked, ..self }
     }
 
     /// Lets a search branch from snapshots. `P` must be the subject's protocol.
@@ -72,10 +87,7 @@ impl Subject {
     /// The line of Rust that replays a saved counterexample as a test. `file` is relative to the crate's folder.
     #[must_use]
     pub fn test_line(&self, file: &std::path::Path) -> String {
-        // Without module paths, also in type arguments.
-        let words = self.type_name.split_inclusive(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter));
-        let name: String = words.filter_map(|word| word.rsplit("::").next()).collect();
-        format!("#[test] fn regression() {{ rumormill::sim::testing::replay::<{name}>({file:?}).unwrap(); }}")
+        test_line(self.type_name, file)
     }
 
     pub(crate) fn names(&self) -> Vec<&'static str> {
@@ -100,8 +112,7 @@ impl Subject {
         settings.parameters.0.entry("peers".into()).or_insert(Value::Count(settings.peers.into()));
         let config =
             (self.configure)(&settings.parameters).map_err(|error| format!("invalid Settings::parameters: {error}"))?;
-        Validators::with::<Dynamic, _>(&config, |protocol| settings.validate_with(protocol))
-            .map_err(|error| format!("invalid settings: {error}"))?;
+        settings.validate_against::<Dynamic>(&config).map_err(|error| format!("invalid settings: {error}"))?;
         let checks = if matches!(purpose, Purpose::Audit | Purpose::Record) { &self.audit } else { &self.checks };
         let mut engine = machine::checked(config, settings, checks, purpose == Purpose::Record);
         let shard = &mut engine.shards[0];
@@ -120,6 +131,13 @@ impl Subject {
             Some(Box::new(move |until, events| run.advance(until, &mut |event| events.push(event.clone())).is_some()))
         })
     }
+}
+
+pub(crate) fn test_line(type_name: &str, file: &std::path::Path) -> String {
+    // Without module paths, also in type arguments.
+    let words = type_name.split_inclusive(|letter: char| !letter.is_alphanumeric() && !"_:".contains(letter));
+    let name: String = words.filter_map(|word| word.rsplit("::").next()).collect();
+    format!("#[test] fn regression() {{ rumormill::sim::testing::replay::<{name}>({file:?}).unwrap(); }}")
 }
 
 /// Advances a run to `until`, or to its end if that comes first. Returns `None` if it was interrupted.

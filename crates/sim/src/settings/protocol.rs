@@ -20,6 +20,14 @@ impl Settings {
         })
     }
 
+    /// Like [`Settings::validate_for`], with the run's configuration at hand.
+    ///
+    /// # Errors
+    /// The first invalid value, with the path of its field.
+    pub fn validate_against<P: Hosted>(&self, config: &P::Config) -> Result<(), SettingsError> {
+        Validators::with::<P, _>(config, |protocol| self.validate_with(protocol))
+    }
+
     pub(crate) fn validate_with(&self, protocol: Validators<'_>) -> Result<(), SettingsError> {
         self.validate()?;
         let mut timeline: Vec<_> = self.plan.faults.iter().enumerate().collect();

@@ -6,6 +6,7 @@ use rumormill_core::rng::mix;
 use rumormill_core::trace::Kind;
 
 use super::activate::Trigger;
+use super::announce::BATCH;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
 use crate::event::Form;
@@ -18,6 +19,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// The first boot of all peers that are there from the start.
     pub(super) fn begin(&mut self, time: u64) {
         for index in 0..self.cells.len() {
+            if index % BATCH == 0 && P::takes_announcements(&self.config) {
+                self.announce_starts(time, index);
+            }
             if !self.cells[index].book.is(UP | CRASHED) && !self.joins_later(index) {
                 self.boot(time, index, Kind::Started);
             }

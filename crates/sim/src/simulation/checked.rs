@@ -18,7 +18,7 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn checked(config: P::Config, settings: Settings, checks: &Checks<P>, sink: S) -> Result<Self, SettingsError> {
-        settings.validate_for::<P>()?;
+        settings.validate_against::<P>(&config)?;
         let machine = machine::checked_machine(Config::new::<P>(config), settings, &checks.erase(), true);
         Ok(Self { backend: Backend::Erased(machine), sink })
     }
@@ -30,7 +30,7 @@ impl<P: Simulate> Simulation<P> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn checked_only(config: P::Config, settings: Settings, checks: &Checks<P>) -> Result<Self, SettingsError> {
-        settings.validate_for::<P>()?;
+        settings.validate_against::<P>(&config)?;
         let machine = machine::checked_machine(Config::new::<P>(config), settings, &checks.erase(), false);
         Ok(Self { backend: Backend::Erased(machine), sink: Unrecorded })
     }

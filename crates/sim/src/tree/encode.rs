@@ -2,7 +2,7 @@
 
 use serde::ser::{self, Serialize};
 
-use super::tree::Tree;
+use super::Tree;
 
 /// Items of one list or map that are shown.
 const ITEMS_MAX: usize = 100;
@@ -29,7 +29,7 @@ pub fn tree<T: Serialize + ?Sized>(value: &T) -> Tree {
 /// Why a value could not be encoded.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-pub struct Wrong(String);
+struct Wrong(String);
 
 impl ser::Error for Wrong {
     fn custom<T: std::fmt::Display>(message: T) -> Self {
@@ -138,7 +138,8 @@ impl Gather<'_> {
 }
 
 /// Bytes as a person reads them: as text where they are, in hexadecimal otherwise.
-pub(super) fn bytes_text(bytes: &[u8]) -> String {
+#[must_use]
+pub fn bytes_text(bytes: &[u8]) -> String {
     let is_plain = |letter: char| !letter.is_control() || letter == '\n' || letter == '\t';
     match std::str::from_utf8(bytes) {
         Ok(text) if text.chars().all(is_plain) && !text.is_empty() => quoted(text),

@@ -1,9 +1,13 @@
 //! A state as a tree for display, and the differences between two trees.
 
-use serde::Serialize;
+mod encode;
+
+use serde::{Deserialize, Serialize};
+
+pub use encode::{bytes_text, tree};
 
 /// A value, field by field. Long lists, maps and texts are cut.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Tree {
     /// Named fields, also those of an enum's variant; of a tuple by number.

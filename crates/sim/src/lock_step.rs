@@ -1,0 +1,13 @@
+//! The lock-step protocol, by which `rumormill` drives a protocol in a child process.
+//!
+//! [`serve`] is the child's side for a Rust protocol, and [`wire`] defines the lines that both sides exchange.
+//! `docs/lock-step.md` specifies them for other languages.
+
+#[cfg(unix)]
+mod effects;
+#[cfg(unix)]
+mod server;
+pub mod wire;
+
+#[cfg(unix)]
+pub use server::serve;

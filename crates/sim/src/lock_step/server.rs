@@ -1,0 +1,254 @@
+//! The child's side of the lock-step protocol, for a Rust protocol.
+
+use std::cell::RefCell;
+use std::collections::BTreeMap;
+use std::io::{self, BufRead, BufReader, Write};
+use std::os::fd::AsFd;
+use std::os::unix::net::UnixStream;
+
+use rumormill_core::property::{Invariant, Monitor, Peer, Peers, Property, Rule, World};
+use rumormill_core::trace::{Event, Kind};
+use rumormill_core::{Activation, Context, Init, Instant, Launch, Link, PeerId, Rng, Seat, Wire};
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+use serde_json::value::RawValue;
+
+use super::effects::{Collector, QueryHost, Timers};
+use super::wire::{Check, Command, Handle, Hello, Octets, PropertyInfo, Query, Reply, Scope, VERSION};
+use crate::catch_panic;
+
+/// Serves a protocol to the `rumormill` that started this program, until that one is done with it. Call it from `main`,
+/// and name the program in an experiment: `protocol = lock_step(["cargo", "run", "--release"])`.
+///
+/// A run has the same digest as in this process. A search is slower, and is not guided by coverage.
+///
+/// # Errors
+/// When `rumormill` did not start this program.
+pub fn serve<P: Launch + Clone + Serialize>() -> Result<(), String> {
+    let socket = io::stdin().as_fd().try_clone_to_owned().map(UnixStream::from);
+    let socket = socket.ok().filter(|socket| socket.local_addr().is_ok());
+    let socket = socket.ok_or("this program is started by an experiment; run `rumormill` in its folder instead")?;
+    let channel = Channel(RefCell::new(BufReader::new(socket)));
+    let mut server = Server::<P> {
+        properties: P::properties(),
+        configs: BTreeMap::new(),
+        peers: BTreeMap::new(),
+        invariants: BTreeMap::new(),
+        monitors: BTreeMap::new(),
+        error: None,
+    };
+    channel.write(&server.hello())?;
+    while let Some(command) = channel.read()? {
+        let expects_reply = !matches!(
+            command,
+            Command::New { .. } | Command::Environment { .. } | Command::Copy(..) | Command::Drop(_)
+        );
+        let result = catch_panic(|| server.execute(command, &channel)).flatten();
+        if expects_reply {
+            channel.write(&server.error.take().map_or(result, Err).unwrap_or_else(Reply::Error))?;
+        } else {
+            server.error = server.error.or(result.err());
+        }
+    }
+    Ok(())
+}
+
+struct Channel(RefCell<BufReader<UnixStream>>);
+
+impl Channel {
+    fn read(&self) -> Result<Option<Command<'static>>, String> {
+        let mut line = String::new();
+        if self.0.borrow_mut().read_line(&mut line).unwrap_or(0) == 0 {
+            return Ok(None);
+        }
+        serde_json::from_str(&line).map(Some).map_err(|error| format!("rumormill sent an unknown command: {error}"))
+    }
+
+    fn write(&self, value: &impl Serialize) -> Result<(), String> {
+        let line = serde_json::to_string(value).map_err(|error| error.to_string())? + "\n";
+        self.0.borrow_mut().get_mut().write_all(line.as_bytes()).map_err(|error| error.to_string())
+    }
+
+    fn ask(&self, query: Query) -> Vec<Octets> {
+        match self.write(&Reply::Query(query)).and_then(|()| self.read()) {
+            Ok(Some(Command::Answer(answer))) => answer,
+            _ => panic!("rumormill did not answer a query"),
+        }
+    }
+}
+
+#[derive(Clone)]
+struct HostedPeer<P: Launch> {
+    state: P,
+    seat: Seat,
+    config: Handle,
+    neighbors: Vec<PeerId>,
+    timers: Timers<P::Timer>,
+}
+
+struct Server<P: Launch> {
+    properties: Vec<Property<P>>,
+    /// Each with its number of peers.
+    configs: BTreeMap<Handle, (P::Config, u32)>,
+    peers: BTreeMap<Handle, HostedPeer<P>>,
+    invariants: BTreeMap<Handle, Box<dyn Invariant<P>>>,
+    monitors: BTreeMap<Handle, Box<dyn Monitor + Send>>,
+    /// The failure of a command that has no reply. The next reply reports it.
+    error: Option<String>,
+}
+
+const UNKNOWN: &str = "an earlier failure left this peer without a state";
+
+fn parse<T: DeserializeOwned>(body: &RawValue) -> Result<T, String> {
+    serde_json::from_str(body.get()).map_err(|error| error.to_string())
+}
+
+impl<P: Launch + Clone + Serialize> Server<P> {
+    fn hello(&self) -> Hello {
+        let describe = |property: &Property<P>| {
+            let (scope, monitor) = match &property.rule {
+                Rule::Each(_) => (Scope::Each, None),
+                Rule::Always(_) => (Scope::Always, None),
+                Rule::Incremental(_) => (Scope::Incremental, None),
+                Rule::Trace(monitor) => (Scope::Trace, Some(monitor())),
+                _ => (Scope::Eventually, None),
+            };
+            let reads =
+                Kind::ALL.into_iter().filter(|&kind| monitor.as_ref().is_some_and(|it| it.reads(kind))).collect();
+            PropertyInfo { name: property.name.into(), about: property.about.into(), scope, reads }
+        };
+        Hello {
+            lock_step: VERSION,
+            properties: self.properties.iter().map(describe).collect(),
+            draws_operations: true,
+            test: crate::search::test_line(std::any::type_name::<P>(), "{file}.json".as_ref()),
+            ..Hello::default()
+        }
+    }
+
+    fn execute(&mut self, command: Command<'_>, channel: &Channel) -> Result<Reply, String> {
+        match command {
+            Command::Configure(handle, parameters) => {
+                let config = P::config(&parameters).and_then(|config| Ok((config, parameters.peers()?)));
+                self.configs.insert(handle, config.map_err(|error| error.to_string())?);
+            }
+            Command::New { peer, config, number, random } => {
+                let (configured, peers) = self.configs.get(&config).ok_or(UNKNOWN)?;
+                let seat = Seat { peerid: number, peers: *peers };
+                let mut init = Init::new(seat, PeerId(number.into()), 0, 0);
+                init.rng = random;
+                let state = P::init(configured, init);
+                self.peers
+                    .insert(peer, HostedPeer { state, seat, config, neighbors: Vec::new(), timers: Timers::new() });
+            }
+            Command::Environment { peer, config, neighbors } => {
+                let peer = self.peers.get_mut(&peer).ok_or(UNKNOWN)?;
+                (peer.config, peer.neighbors) = (config, neighbors.into_iter().map(|id| PeerId(id.into())).collect());
+            }
+            Command::Copy(from, to) => {
+                self.peers.extend(self.peers.get(&from).cloned().map(|peer| (to, peer)));
+                self.invariants.extend(self.invariants.get(&from).map(|invariant| (to, invariant.fork())));
+            }
+            Command::Drop(handle) => {
+                drop((self.peers.remove(&handle), self.configs.remove(&handle)));
+                drop((self.invariants.remove(&handle), self.monitors.remove(&handle)));
+            }
+            Command::Accepts(text) => return Ok(Reply::Ok(P::request(&text).is_some())),
+            Command::Operation { config, mut random, id } => {
+                let text = P::operation(&self.configs.get(&config).ok_or(UNKNOWN)?.0, &mut random, id);
+                return Ok(Reply::Operation(text, Some(random)));
+            }
+            Command::Check(check) => self.check(&check)?,
+            Command::Event { property, memory, event } => self.monitor(property, memory, event.as_deref())?,
+            Command::State(peer) => {
+                return Ok(Reply::Tree(crate::tree::tree(&self.peers.get(&peer).ok_or(UNKNOWN)?.state)));
+            }
+            activation => return self.dispatch(activation, channel),
+        }
+        Ok(Reply::Ok(true))
+    }
+
+    fn dispatch(&mut self, command: Command<'_>, channel: &Channel) -> Result<Reply, String> {
+        let mut host = QueryHost { ask: &|query| channel.ask(query), peers: 0, is_rolled_back: false };
+        match command {
+            Command::Start(peer, now, rng, disk) => {
+                host.is_rolled_back = disk.rolled_back;
+                self.activate((peer, now, rng), host, P::on_start)
+            }
+            Command::Message(peer, now, rng, from, body) => {
+                let message = P::Message::decode(&parse::<Octets>(&body)?.0);
+                let message = message.map_err(|error| format!("a message does not survive its codec: {error}"))?;
+                self.activate((peer, now, rng), host, |state, cx| state.on_message(cx, PeerId(from.into()), message))
+            }
+            Command::Timer(peer, now, rng, body) => {
+                let timer = self.peers.get_mut(&peer).ok_or(UNKNOWN)?.timers.remove(&parse(&body)?).ok_or(UNKNOWN)?;
+                self.activate((peer, now, rng), host, |state, cx| state.on_timer(cx, timer))
+            }
+            Command::Request(peer, now, rng, text) => {
+                let request = P::request(&text).ok_or("the protocol has no such request")?;
+                self.activate((peer, now, rng), host, |state, cx| state.on_request(cx, request))
+            }
+            Command::Link(peer, now, rng, other, is_up) => {
+                let link = if is_up { Link::Up } else { Link::Down };
+                self.activate((peer, now, rng), host, |state, cx| state.on_link(cx, PeerId(other.into()), link))
+            }
+            Command::Stop(peer, now, rng) => self.activate((peer, now, rng), host, P::on_stop),
+            _ => Err("rumormill sent an answer without a query".into()),
+        }
+    }
+
+    fn activate(
+        &mut self,
+        (peer, now, rng): (Handle, u64, Rng),
+        host: QueryHost<'_>,
+        handler: impl FnOnce(&mut P, &mut Context<'_, P>),
+    ) -> Result<Reply, String> {
+        let HostedPeer { state, seat, config, neighbors, timers } = self.peers.get_mut(&peer).ok_or(UNKNOWN)?;
+        let (config, host) = (&self.configs.get(config).ok_or(UNKNOWN)?.0, &QueryHost { peers: seat.peers, ..host });
+        let parts =
+            Activation { me: PeerId(seat.peerid.into()), now: Instant::from_nanos(now), neighbors, rng, config, host };
+        let mut collector = Collector::<P> { effects: Vec::new(), timers };
+        handler(state, &mut Context::new(parts, &mut collector));
+        Ok(Reply::Effects(collector.effects))
+    }
+
+    fn check(&mut self, check: &Check) -> Result<(), String> {
+        let (config, time) = (&self.configs.get(&check.config).ok_or(UNKNOWN)?.0, Instant::from_nanos(check.now));
+        let states = check.world.iter().map(|(peer, is_up)| Some((&self.peers.get(peer)?.state, *is_up)));
+        let states = States(states.collect::<Option<_>>().ok_or(UNKNOWN)?);
+        let world = World::new(time, check.seed, config, &states);
+        let peer = check.peer.and_then(|peer| self.peers.get(&peer)).ok_or(UNKNOWN);
+        let peer = peer.map(|peer| Peer { seat: peer.seat, is_up: true, state: &peer.state, config, time });
+        match &self.properties.get(check.property).ok_or(UNKNOWN)?.rule {
+            Rule::Each(holds) => holds(&peer?),
+            Rule::Always(holds) | Rule::Eventually(holds) => holds(&world),
+            Rule::Incremental(new) => {
+                self.invariants.entry(check.memory).or_insert_with(|| new.fork()).check(&peer?, &world)
+            }
+            _ => Err("this property reads the trace".into()),
+        }
+    }
+
+    fn monitor(&mut self, property: usize, memory: Handle, event: Option<&Event>) -> Result<(), String> {
+        let Some(Rule::Trace(new)) = self.properties.get(property).map(|property| &property.rule) else {
+            return Err("this property does not read the trace".into());
+        };
+        let monitor = self.monitors.entry(memory).or_insert_with(|| new());
+        match event {
+            Some(event) => monitor.event(event),
+            None => monitor.end(),
+        }
+    }
+}
+
+struct States<'a, P>(Vec<(&'a P, bool)>);
+
+impl<P: Launch> Peers<P> for States<'_, P> {
+    fn count(&self) -> u32 {
+        self.0.len() as u32
+    }
+
+    fn peer(&self, peerid: u32) -> (&P, bool) {
+        self.0[peerid as usize - 1]
+    }
+}

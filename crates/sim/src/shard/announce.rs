@@ -1,0 +1,61 @@
+//! Announces activations ahead of time to a protocol in another process, which then needs one round trip for many.
+//!
+//! No message arrives in the bucket in which it was sent. So until the next fault, only a peer's own events can affect
+//! it, and its first event in the rest of the bucket is certain.
+
+use std::collections::BTreeSet;
+
+use rumormill_core::{Announced, Announcement, Instant, PeerId, Rng};
+
+use super::Shard;
+use crate::event::{Form, Hold, Input};
+use crate::machine::Simulable;
+use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
+
+/// The most activations in one batch.
+pub(super) const BATCH: usize = 256;
+
+impl<P: Simulable, F: Form<P>> Shard<P, F> {
+    /// Announces the next messages and timers. Returns for how many events that suffices, at least 1.
+    pub(super) fn announce(&mut self, time_max: u64) -> usize {
+        // A director may cause a fault after any activation.
+        if self.director.is_some() {
+            return usize::MAX;
+        }
+        let (mut seen, mut count) = (BTreeSet::new(), 0);
+        for (time, event) in self.calendar.upcoming().take(BATCH).take_while(|(time, _)| *time <= time_max) {
+            let input = match &event.input {
+                Input::Message(message) => Some(Announced::Message(PeerId(event.from.into()), message.value())),
+                Input::Timer(timer) => Some(Announced::Timer(timer.value())),
+                Input::Flush | Input::Wake | Input::Leave | Input::Return(_) => None,
+                Input::Begin | Input::Fault(_) | Input::Direct => break,
+            };
+            count += 1;
+            let cell = &mut self.cells[(event.to - self.first) as usize];
+            let is_stale = matches!(input, Some(Announced::Timer(_))) && u32::from(cell.book.incarnation) != event.from;
+            let is_healthy = cell.book.flags & (UP | BACKLOGGED | INTERCEPTED | SKEWED) == UP;
+            if seen.insert(event.to)
+                && let Some(input) = input.filter(|_| is_healthy && !is_stale)
+            {
+                let rng = Rng::for_activation(self.shared.seed, PeerId(event.to.into()), cell.book.activations.into());
+                cell.state.announce_next(&self.config, Announcement { now: Instant::from_nanos(time), rng, input });
+            }
+        }
+        count.max(1)
+    }
+
+    /// Announces the first starts of a batch of peers, whose disks are empty.
+    pub(super) fn announce_starts(&mut self, time: u64, first: usize) {
+        for index in (first..self.cells.len()).take(BATCH) {
+            let book = self.cells[index].book;
+            let is_fresh = !book.is(UP | CRASHED | SKEWED) && !self.disks.contains_key(&(index as u64));
+            if self.director.is_none() && is_fresh && !self.joins_later(index) {
+                let me = PeerId(u64::from(self.first) + index as u64);
+                let rng = Rng::for_activation(self.shared.seed, me, book.activations.into());
+                let input = Announced::Start { neighbors: self.neighbors.of(index, book) };
+                let next = Announcement { now: Instant::from_nanos(time), rng, input };
+                self.cells[index].state.announce_next(&self.config, next);
+            }
+        }
+    }
+}
