@@ -23,6 +23,8 @@ pub struct Needs {
     pub rust: bool,
     /// Anything that uses the page's npm packages.
     pub node: bool,
+    /// The checks and tests of the Python package.
+    pub python: bool,
     /// The browser tests.
     pub browser: bool,
 }
@@ -35,6 +37,9 @@ pub fn all(runner: &mut Runner, needs: Needs) -> bool {
         if let Err(error) = miros(runner) {
             runner.print(&format!("warning: tests that need miros will be skipped: {error:#}"));
         }
+    }
+    if needs.python {
+        results.push(crate::python::install(runner));
     }
     if needs.node {
         results.push(node_packages(runner));
@@ -81,11 +86,17 @@ pub fn miros_python() -> PathBuf {
     target().join("miros/bin/python")
 }
 
-fn miros(runner: &mut Runner) -> Result<()> {
-    let python = miros_python();
+/// Creates a virtual environment in the target directory if it is missing, and returns its interpreter.
+pub fn virtual_environment(runner: &mut Runner, name: &str) -> Result<PathBuf> {
+    let python = target().join(name).join("bin/python");
     if !python_runs(&python, "import pip") {
-        runner.run(Command::new("python3").args(["-m", "venv", "--clear"]).arg(target().join("miros")))?;
+        runner.run(Command::new("python3").args(["-m", "venv", "--clear"]).arg(target().join(name)))?;
     }
+    Ok(python)
+}
+
+fn miros(runner: &mut Runner) -> Result<()> {
+    let python = virtual_environment(runner, "miros")?;
     for (module, packages) in MIROS {
         if !python_runs(&python, &format!("import {module}")) {
             runner.run(Command::new(&python).args(["-m", "pip", "install", "--quiet"]).args(packages))?;
@@ -121,7 +132,7 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
         ("redis-tools", needs.rust && (lacks("redis-cli") || lacks("redis-benchmark"))),
         ("rabbitmq-server", needs.rust && !Path::new("/usr/lib/rabbitmq/bin/rabbitmq-server").exists()),
         ("iproute2", needs.rust && cfg!(target_os = "linux") && lacks("ip")),
-        ("python3-venv", needs.rust && !python_runs("python3", "import ensurepip")),
+        ("python3-venv", (needs.rust || needs.python || needs.browser) && !python_runs("python3", "import ensurepip")),
         ("python3-dev", needs.rust && !python_runs("python3", HAS_HEADERS)),
     ]
     .into_iter()

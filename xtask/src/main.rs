@@ -4,6 +4,7 @@ mod command;
 mod install;
 mod package;
 mod page;
+mod python;
 mod rust;
 mod steps;
 mod tally;
@@ -24,7 +25,7 @@ Usage: cargo xtask test [OPTIONS]
 
 test   Runs every test, prints the time of each step, and ends with `N passed, N failed, N skipped`.
        Missing dependencies (cargo-nextest, Node.js, Chromium, Redis tools, RabbitMQ, iproute2, miros,
-       npm packages) are installed while Rust compiles.
+       npm packages, ruff, mypy, pytest) are installed while Rust compiles.
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
 package
        The check before a release. Installs the last commit outside the checkout, from git and from verified

@@ -60,11 +60,7 @@ fn from_registry(runner: &mut Runner, scratch: &Path) -> Result<()> {
         "--root=.",
         "rumormill",
     ]))?;
-    try_binary(runner, scratch, &format!("rumormill = {{ version = \"{}\"", env!("CARGO_PKG_VERSION")))?;
-
-    let gossip = scratch.join("gossip");
-    runner.run(cargo_in(&gossip).args(["run", "--features=lab", "--", "run", "gossip"]))?;
-    open_lab(&gossip.join("target/debug/gossip"), &gossip)
+    try_binary(runner, scratch, &format!("rumormill = {{ version = \"{}\"", env!("CARGO_PKG_VERSION")))
 }
 
 /// Cargo in a directory outside the checkout.
@@ -89,7 +85,9 @@ fn try_binary(runner: &mut Runner, scratch: &Path, dependency: &str) -> Result<(
         simulated |= line.contains("100 seeds passed");
     })?;
     ensure!(passed && simulated, "the new crate's tests did not pass");
-    Ok(())
+    runner.run(Command::new(&binary).args(["run", "gossip"]).current_dir(&gossip))?;
+    runner.run(Command::new(&binary).args(["new", "snake", "--python"]).current_dir(scratch))?;
+    runner.run(Command::new(&binary).args(["run", "snake"]).current_dir(scratch.join("snake")))
 }
 
 /// Starts the lab on a free port and fetches its page.

@@ -8,7 +8,7 @@ use anyhow::{Context, Result};
 use crate::command::Runner;
 use crate::install::{self, Needs};
 use crate::tally::Tally;
-use crate::{page, rust};
+use crate::{page, python, rust};
 
 /// One part of the test suite; [`Step::about`] describes each.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -19,6 +19,7 @@ pub enum Step {
     Dist,
     Rust,
     Doctests,
+    Python,
     Digests,
     Benches,
     Browser,
@@ -26,13 +27,14 @@ pub enum Step {
 
 impl Step {
     /// Every step, in the order of the summary.
-    pub const ALL: [Self; 9] = [
+    pub const ALL: [Self; 10] = [
         Self::Build,
         Self::Install,
         Self::Page,
         Self::Dist,
         Self::Rust,
         Self::Doctests,
+        Self::Python,
         Self::Digests,
         Self::Benches,
         Self::Browser,
@@ -52,6 +54,7 @@ impl Step {
             Self::Dist => "builds the page and compares it with the committed crates/lab/dist",
             Self::Rust => "runs the Rust unit and integration tests with nextest",
             Self::Doctests => "runs the examples in Rust doc comments",
+            Self::Python => "checks the Python code with ruff and mypy, and runs its tests with pytest",
             Self::Digests => "checks the pinned digests in an unoptimized build (part of --full)",
             Self::Benches => "lints the benchmarks, which no other step compiles (part of --full)",
             Self::Browser => "drives real labs in Chromium; --full leaves screenshots in target/screenshots",
@@ -74,7 +77,7 @@ impl Step {
             Self::Build | Self::Install | Self::Digests | Self::Benches => &[],
             Self::Page | Self::Dist => &[Self::Install],
             Self::Doctests => &[Self::Build],
-            Self::Rust | Self::Browser => &[Self::Build, Self::Install],
+            Self::Rust | Self::Python | Self::Browser => &[Self::Build, Self::Install],
         }
     }
 
@@ -83,7 +86,7 @@ impl Step {
         match self {
             Self::Install | Self::Page | Self::Dist => Some(Self::Build),
             // The first Rust tests mostly wait for their processes.
-            Self::Doctests => Some(Self::Rust),
+            Self::Doctests | Self::Python => Some(Self::Rust),
             _ => None,
         }
     }
@@ -153,6 +156,7 @@ impl Plan {
             Step::Dist => page::rebuild(&mut runner, &mut tally),
             Step::Rust => rust::tests(&mut runner, &mut tally, self.full),
             Step::Doctests => rust::doctests(&mut runner, &mut tally, self.full),
+            Step::Python => python::check(&mut runner, &mut tally),
             Step::Digests => rust::digests(&mut runner, &mut tally, self.full),
             Step::Benches => rust::lint_benches(&mut runner),
             Step::Browser => page::browser(&mut runner, &mut tally, self.full),
@@ -171,7 +175,12 @@ impl Plan {
     fn needs(&self) -> Needs {
         let has = |step| self.steps.contains(&step) || self.steps == [Step::Install];
         let browser = has(Step::Browser);
-        Needs { rust: has(Step::Rust), node: browser || has(Step::Page) || has(Step::Dist), browser }
+        Needs {
+            rust: has(Step::Rust),
+            python: has(Step::Python),
+            node: browser || has(Step::Page) || has(Step::Dist),
+            browser,
+        }
     }
 }
 

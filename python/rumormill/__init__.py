@@ -1,0 +1,258 @@
+"""Deterministic distributed protocols for Rumormill.
+
+Subclass `Protocol`, and name the file in an experiment: `protocol = python("mine.py")`.
+A handler must take its time, randomness and storage from the `Context`, and keep its state in `self`.
+"""
+
+from __future__ import annotations
+
+import json
+from collections.abc import Callable, Iterable, Mapping
+from dataclasses import dataclass
+from random import Random
+from typing import Any, ClassVar
+
+__all__ = ["Call", "Context", "Property", "Protocol", "always", "always_each", "eventually", "eventually_each"]
+
+_encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False).encode
+
+
+@dataclass(frozen=True)
+class Call:
+    """A client's operation, such as `Call(7, "write", 3)`. A request that a user typed has no id."""
+
+    id: int | None
+    f: str
+    value: Any = None
+
+
+class Protocol:
+    """The state of one peer, and its handlers. A restart creates a new object; only the disk survives."""
+
+    workload: ClassVar[str | None] = None
+    """What clients call and how their history is checked: "register", or a model of `rumormill check`."""
+
+    def on_start(self, cx: Context) -> None:
+        """Called first, and after each restart."""
+
+    def on_message(self, cx: Context, sender: int, message: Any) -> None:
+        """Called with a message, after its trip through JSON: tuples have become lists, and keys strings."""
+        raise NotImplementedError("define on_message(self, cx, sender, message)")
+
+    def on_timer(self, cx: Context, timer: Any) -> None:
+        """Called when a timer fires that the peer set since it last started."""
+        raise NotImplementedError("define on_timer(self, cx, timer)")
+
+    def on_request(self, cx: Context, call: Call) -> None:
+        """Called with a client's operation. Reply with `cx.complete` or `cx.fail`, now or later."""
+        raise NotImplementedError("define on_request(self, cx, call)")
+
+    def on_link(self, cx: Context, peer: int, is_up: bool) -> None:
+        """Called when a real link goes up or down. The simulator never calls it."""
+
+    def on_stop(self, cx: Context) -> None:
+        """Called before a graceful shutdown, never before a crash."""
+
+    @staticmethod
+    def operation(random: Random, unique: int) -> tuple[str, Any]:
+        """Draws a call's `f` and `value`. Define it to replace the workload's own operations."""
+        raise NotImplementedError
+
+
+@dataclass(slots=True)
+class _Peer:
+    state: Protocol | None
+    number: int
+    config: Mapping[str, Any]
+    neighbors: tuple[int, ...] = ()
+    disk: dict[str, str] | None = None
+
+
+class Context:
+    """The inputs and effects of one call of a handler. Do not keep it.
+
+    Effects happen in order. Those of a handler that writes to the disk wait until the write is durable.
+    """
+
+    __slots__ = ("_effects", "_nanos", "_peer", "_random", "_seed")
+
+    def __init__(self, peer: _Peer, nanos: int, seed: int) -> None:
+        self._peer = peer
+        self._nanos = nanos
+        self._seed = seed
+        self._random: Random | None = None
+        self._effects: list[str] = []
+
+    def __deepcopy__(self, memo: object) -> Context:
+        raise TypeError("a Context is valid only during its handler; do not store it in self")
+
+    @property
+    def me(self) -> int:
+        """This peer's number, from 1."""
+        return self._peer.number
+
+    @property
+    def peers(self) -> range:
+        """The numbers of all peers, including this one."""
+        return range(1, self._peer.config["peers"] + 1)
+
+    @property
+    def neighbors(self) -> tuple[int, ...]:
+        """This peer's neighbors in the experiment's topology."""
+        return self._peer.neighbors
+
+    @property
+    def config(self) -> Mapping[str, Any]:
+        """The experiment's parameters. A span is in seconds, and an expression is a dict by peer number."""
+        return self._peer.config
+
+    @property
+    def now(self) -> float:
+        """The seconds on this peer's clock."""
+        return self._nanos / 1e9
+
+    @property
+    def random(self) -> Random:
+        """Random numbers that follow from the run's seed."""
+        if self._random is None:
+            self._random = Random(self._seed)
+        return self._random
+
+    def send(self, to: int, message: Any) -> None:
+        """Sends any JSON value. Its kind in the trace is its "type", its first item, or the string itself."""
+        if not isinstance(to, int):
+            raise TypeError(f"expected a peer's number, not {to!r}")
+        self.send_all((to,), message)
+
+    def send_all(self, peers: Iterable[int], message: Any) -> None:
+        """Sends a copy of the message to each of the peers."""
+        kind = message
+        if isinstance(message, dict):
+            kind = message.get("type")
+        elif isinstance(message, (list, tuple)) and message:
+            kind = message[0]
+        if not (isinstance(kind, str) and len(kind) <= 40 and kind.replace("-", "_").isidentifier()):
+            kind = "message"
+        numbers = ",".join(map(int.__repr__, peers))
+        if "-" in numbers:
+            raise ValueError(f"peers are numbered from 1, not {numbers}")
+        self._effects.append(f'{{"send":[[{numbers}],"{kind}",{_encode(message)}]}}')
+
+    def set_timer(self, seconds: float, timer: Any = None) -> None:
+        """Calls `on_timer` once, with any JSON value. A timer cannot be cancelled, except by a crash."""
+        if not 0 <= seconds < 1e9:
+            raise ValueError(f"a timer needs between 0 and 1e9 seconds, not {seconds!r}")
+        self._effects.append(f'{{"timer":[{round(seconds * 1e9)},{_encode(timer)}]}}')
+
+    def persist(self, key: str, value: Any, *, wait: bool = True) -> None:
+        """Writes any JSON value to the disk. Without `wait`, other effects may overtake the write."""
+        self._write(key, _encode(value), wait)
+
+    def forget(self, key: str) -> None:
+        """Removes a key from the disk."""
+        self._write(key, None, True)
+
+    def stored(self, key: str, default: Any = None) -> Any:
+        """Returns the value that was last written and not lost in a crash."""
+        text = (self._peer.disk or {}).get(key)
+        return default if text is None else json.loads(text)
+
+    def stored_keys(self) -> list[str]:
+        """Returns the keys on the disk in order."""
+        return sorted(self._peer.disk or ())
+
+    def _write(self, key: str, text: str | None, wait: bool) -> None:
+        self._effect("write", [key.encode().decode("latin-1"), text, bool(wait)])
+        disk = self._peer.disk = self._peer.disk or {}
+        if text is None:
+            disk.pop(key, None)
+        else:
+            disk[key] = text
+
+    def complete(self, call: Call, value: Any = None) -> None:
+        """Replies that the operation took effect. A read passes its result."""
+        self._reply(call, {"type": "ok", "value": value})
+
+    def fail(self, call: Call) -> None:
+        """Replies that the operation did not take effect and never will. If in doubt, do not reply."""
+        self._reply(call, {"type": "fail"})
+
+    def _reply(self, call: Call, result: dict[str, Any]) -> None:
+        if call.id is None:
+            self._effect("indicate", f"{call.f}: {_encode(result)}")
+        else:
+            self._effect("complete", [call.id, _encode(result)])
+
+    def progress(self, target: str, current: int, goal: int) -> None:
+        """Reports progress towards a target, which is met when `current >= goal`."""
+        self._effects.append(f'{{"progress":[{_encode(str(target))},{_natural(current)},{_natural(goal)}]}}')
+
+    def done(self) -> None:
+        """Marks this peer as done. It keeps serving; the run completes when all peers are done."""
+        self._effects.append('"done"')
+
+    def note(self, text: object) -> None:
+        """Adds a note to the trace. So does `print`."""
+        self._effect("note", _printable(str(text)))
+
+    def enter(self, role: str) -> None:
+        """Records the peer's role, such as "leader", at which a fault can be aimed."""
+        self._effect("enter", str(role))
+
+    def exit(self, role: str) -> None:
+        """Records that the peer has left a role."""
+        self._effect("exit", str(role))
+
+    def reach(self, point: str) -> None:
+        """Marks a named point, at which a fault can be aimed."""
+        self._effect("reach", str(point))
+
+    def measure(self, name: str, value: int) -> None:
+        """Records the current value of a metric, which the lab plots."""
+        self._effect("measure", [str(name), int(_natural(value))])
+
+    def relate(self, name: str, peers: Iterable[int]) -> None:
+        """Records all peers to which this one now has a relation, which the lab draws as links."""
+        self._effect("relate", [str(name), [int(_natural(peer)) for peer in peers]])
+
+    def _effect(self, name: str, fields: object) -> None:
+        self._effects.append(f'{{"{name}":{_encode(fields)}}}')
+
+
+def _natural(number: int) -> str:
+    if isinstance(number, int) and 0 <= number < 1 << 64:
+        return f"{number:d}"
+    raise ValueError(f"expected an integer from 0, not {number!r}")
+
+
+def _printable(text: str) -> str:
+    return text.encode(errors="replace").decode()
+
+
+@dataclass(frozen=True)
+class Property:
+    """A condition that must hold in every run. Its check returns a bool, or raises to explain a violation."""
+
+    check: Callable[[Any], bool]
+    at_end: bool
+    of_each: bool
+
+
+def always_each(check: Callable[[Any], bool]) -> Property:
+    """Declares a method `(self)` that must be true after each handler."""
+    return Property(check, at_end=False, of_each=True)
+
+
+def eventually_each(check: Callable[[Any], bool]) -> Property:
+    """Declares a method `(self)` that must be true of every running peer at the end."""
+    return Property(check, at_end=True, of_each=True)
+
+
+def always(check: Callable[[Any], bool]) -> Property:
+    """Declares a static method `(peers)` that must be true after each handler. It gets running peers by number."""
+    return Property(check, at_end=False, of_each=False)
+
+
+def eventually(check: Callable[[Any], bool]) -> Property:
+    """Like `always`, at the end of the run."""
+    return Property(check, at_end=True, of_each=False)

@@ -1,0 +1,51 @@
+"""The pytest helper, with the project that `rumormill new --python` writes."""
+
+import os
+import subprocess
+import sys
+from pathlib import Path
+
+import pytest
+
+import rumormill.testing
+
+ABD = Path(__file__).parents[2] / "examples/python/abd.star"
+
+
+@pytest.fixture(autouse=True)
+def scratch(tmp_path, monkeypatch):
+    monkeypatch.chdir(tmp_path)
+
+
+def test_a_new_project_passes_and_catches_a_bug():
+    subprocess.run([os.environ["RUMORMILL"], "new", "hear-say", "--python"], check=True)
+
+    def run_tests():
+        return subprocess.run([sys.executable, "-m", "pytest"], cwd="hear-say", capture_output=True, text=True).stdout
+
+    assert "1 passed" in run_tests()
+    protocol = Path("hear-say/protocol.py")
+    source = protocol.read_text()
+    protocol.write_text(source.replace('cx.set_timer(0.2, "round")', ""))
+    output = run_tests()
+    assert "everyone_hears was violated" in output
+    regression = output.split("To keep it as a test: ")[1].splitlines()[0]
+    Path("hear-say/test_protocol.py").write_text(f"import rumormill.testing\n{regression}\n")
+    assert "1 failed" in run_tests()
+    protocol.write_text(source)
+    assert "1 passed" in run_tests()
+
+
+def test_options_are_parameters():
+    assert rumormill.testing.explore(ABD, range(1, 4), write_back=True, peers=5)["held"] == 3
+    assert rumormill.testing.run(ABD, seed=7, peers=5)["peers"] == 5
+
+
+def test_a_search_that_checks_nothing_fails():
+    with pytest.raises(AssertionError, match="nothing was checked"):
+        rumormill.testing.explore(ABD, range(1, 2), check="none")
+
+
+def test_wrong_usage_is_an_error_and_no_failure():
+    with pytest.raises(RuntimeError, match="no such parameter"):
+        rumormill.testing.run(ABD, write_bak=False)
