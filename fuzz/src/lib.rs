@@ -31,8 +31,8 @@ pub struct Target {
 /// Every target: messages from peers, lines from nodes to their tracker, what a store's front ends and replicas are told and keep,
 /// parts of a store's state, what Redis and HTTP clients, nodes of BitDrizzle and statecharts send, statecharts that were written
 /// down and their structures, the cluster file, what stores tell labs and clients, frames of links, records of the line protocol,
-/// expressions and files of experiments, the files of recorded runs, and searches in them.
-pub const TARGETS: [Target; 28] = [
+/// histories, lines of lock-step children and Maelstrom nodes, expressions and files of experiments, the files of recorded runs, and searches in them.
+pub const TARGETS: [Target; 31] = [
     Target { name: "wire", run: wire::wire },
     Target { name: "raft", run: raft::raft },
     Target { name: "swim", run: swim::swim },
@@ -57,6 +57,9 @@ pub const TARGETS: [Target; 28] = [
     Target { name: "answer", run: rumormill_store_service::fuzz_answer },
     Target { name: "frame", run: rumormill_net::fuzz_frame },
     Target { name: "reporter", run: rumormill_lab_server::reporter::fuzz_reporter },
+    Target { name: "history", run: rumormill::check::jepsen::fuzz },
+    Target { name: "lockstep", run: rumormill_programs::lock_step::fuzz },
+    Target { name: "maelstrom", run: rumormill_programs::maelstrom::fuzz },
     Target { name: "expression", run: rumormill_experiment::fuzz_expression },
     Target { name: "experiment", run: rumormill_experiment::fuzz_experiment },
     Target { name: "run", run: rumormill_trace::fuzz_read },

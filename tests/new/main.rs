@@ -8,16 +8,19 @@ use std::fs;
 use std::path::Path;
 use std::process::Command;
 
-use support::{folder, root, run};
+use support::{finish, folder, root, rumormill, run};
+
+/// Shares one target directory between runs, so that only the first one compiles the SDK.
+fn with_cargo(mut command: Command) -> Command {
+    command.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join("new"));
+    command.env_remove("RUSTC_WORKSPACE_WRAPPER").env("CARGO_PROFILE_DEV_DEBUG", "false");
+    command
+}
 
 /// Runs `cargo test` as a user would; whether it passed, and all that it printed.
 fn cargo_test(folder: &Path) -> (bool, String) {
-    let mut cargo = Command::new(env!("CARGO"));
-    cargo.current_dir(folder).args(["test", "--offline", "--", "--nocapture"]);
-    // Kept between runs, so that only the first one compiles the SDK.
-    cargo.env("CARGO_TARGET_DIR", Path::new(env!("CARGO_TARGET_TMPDIR")).join("new"));
-    cargo.env_remove("RUSTC_WORKSPACE_WRAPPER").env("CARGO_PROFILE_DEV_DEBUG", "false");
-    let output = cargo.output().unwrap();
+    let mut cargo = with_cargo(Command::new(env!("CARGO")));
+    let output = cargo.current_dir(folder).args(["test", "--offline", "--", "--nocapture"]).output().unwrap();
     (output.status.success(), String::from_utf8_lossy(&[output.stdout, output.stderr].concat()).into_owned())
 }
 
@@ -28,17 +31,30 @@ fn cargo_test_of_a_new_crate_passes_and_catches_a_bug() {
     let new = folder.path().join("hear-say");
     // The versions that are already downloaded.
     fs::copy(root().join("Cargo.lock"), new.join("Cargo.lock")).unwrap();
-    assert!(fs::read_to_string(new.join("src/main.rs")).unwrap().contains("<hear_say::Gossip>(\"hear-say\")"));
+    assert!(fs::read_to_string(new.join("src/main.rs")).unwrap().contains("<hear_say::Gossip>"));
 
     let (passed, printed) = cargo_test(&new);
     assert!(passed && printed.contains("100 seeds passed"), "{printed}");
     assert!(!printed.contains("warning"), "{printed}");
+
+    // The installed binary builds and starts the crate. A release build would compile the SDK again.
+    let experiment = new.join("experiments/hear-say.star");
+    fs::write(&experiment, fs::read_to_string(&experiment).unwrap().replace("--release", "--offline")).unwrap();
+    let explore = || {
+        finish(with_cargo(rumormill(&new)).args(["explore", "hear-say", "--peers=5", "--seeds=1..20"]).spawn().unwrap())
+    };
+    explore().expect(0);
 
     // Without retransmission the rumor never reaches a restarted peer.
     let source = fs::read_to_string(new.join("src/lib.rs")).unwrap();
     fs::write(new.join("src/lib.rs"), source.replace("cx.set_timer(Duration::from_millis(200), ());", "")).unwrap();
     let (passed, printed) = cargo_test(&new);
     assert!(!passed && printed.contains("property everyone_hears was violated"), "{printed}");
+
+    let printed = explore().expect(1).out;
+    let test = printed.lines().find(|line| line.contains("#[test]")).unwrap();
+    fs::write(new.join("src/lib.rs"), fs::read_to_string(new.join("src/lib.rs")).unwrap() + test).unwrap();
+    assert!(cargo_test(&new).1.contains("test regression ... FAILED"), "{printed}");
 
     follow_the_guide(&new);
 }

@@ -9,7 +9,7 @@ use serde_json::Value;
 use crate::code::root;
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 11] = [
+const WORKBENCH: [(&str, &[&str]); 12] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core"]),
@@ -18,9 +18,10 @@ const WORKBENCH: [(&str, &[&str]); 11] = [
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),
     ("experiment", &["core", "trace"]),
-    ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment"]),
-    ("lab", &["core", "check", "sim", "fs", "trace", "net", "experiment", "run"]),
-    ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "run", "lab"]),
+    ("programs", &["core", "check", "sim"]),
+    ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs"]),
+    ("lab", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),
+    ("cli", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run", "lab"]),
 ];
 
 const SDK: [&str; 3] = ["core", "check", "sim"];

@@ -91,14 +91,26 @@ The exit code is 0 when everything happened again as it did, 1 when not.
 Examples:
   rumormill replay 2026-11-20T03-31-07Z-flood-42")]
     Replay(ReplayArgs),
-    /// Check a recorded run's trace for what must hold of it
+    /// Check the properties of a recorded run's trace, or a Jepsen history against a model
     #[command(after_help = "\
-The exit code is 0 when all of it holds, 1 when something does not, 2 when it cannot be checked.
+The exit code is 0 when all of it holds, 1 when something does not, 2 for bad input, and 3 when a
+history is undecided.
 
 Examples:
   rumormill check 2026-11-20T03-31-07Z-flood-42
-  rumormill check 2026-11-20T03-31-07Z-flood-42 --property delivered_was_sent --json")]
+  rumormill check 2026-11-20T03-31-07Z-flood-42 --property delivered_was_sent --json
+  rumormill check --model cas-register history.edn
+  rumormill check --model list-append --consistency-models snapshot-isolation history.json")]
     Check(CheckArgs),
+    /// Test a node that was written for Maelstrom
+    #[command(
+        subcommand,
+        after_help = "\
+Examples:
+  rumormill maelstrom test -w echo --bin echo.py --node-count 1 --time-limit 10
+  rumormill maelstrom serve"
+    )]
+    Maelstrom(super::maelstrom::Maelstrom),
     /// Go on from a moment of a recorded simulation as a new run, with something done to it there
     #[command(after_help = "\
 The new run is the same up to the moment, and remembers where it came from. With nothing done, it has the
@@ -133,11 +145,12 @@ Examples:
   rumormill export 2026-11-20T03-31-07Z-flood-42 --format perfetto --output trace.json
   rumormill export 2026-11-20T03-31-07Z-flood-42 --format dot | dot -Tsvg > flood.svg")]
     Export(ExportArgs),
-    /// Write a new crate with a protocol of your own, to begin with
+    /// Write a new Rust crate or Python project with a protocol and its tests
     #[command(after_help = "\
 Examples:
   rumormill new gossip
-  cd gossip && cargo test")]
+  cd gossip && cargo test
+  rumormill new gossip --python")]
     New(NewArgs),
     /// Write completions for a shell
     #[command(after_help = "\
@@ -217,9 +230,9 @@ pub(crate) struct RunArgs {
     /// Decides every random draw: the same seed gives the same run [default: the experiment's, or 1]
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
-    /// How to run it
-    #[arg(long = "as", value_name = "MODE", value_enum, default_value_t = ModeArg::Sim)]
-    pub(crate) mode: ModeArg,
+    /// How to run it [default: sim, if the experiment allows it]
+    #[arg(long = "as", value_name = "MODE", value_enum)]
+    pub(crate) mode: Option<ModeArg>,
     /// How fast a simulation goes: max, 1 for real time, or a factor
     #[arg(long, default_value = "max")]
     pub(crate) speed: String,
@@ -338,13 +351,16 @@ pub(crate) struct BranchArgs {
 /// `rumormill check`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct CheckArgs {
-    /// The run's name, or a path to its folder
+    /// The run's name or a path to its folder; with --model, a history's file or - for standard input
+    #[arg(value_name = "RUN|FILE")]
     pub(crate) run: String,
     /// Check this property; as often as needed [default: all that are about a trace]
-    #[arg(long)]
+    #[arg(long, conflicts_with = "model")]
     pub(crate) property: Vec<String>,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
+    #[command(flatten)]
+    pub(crate) history: super::history::HistoryArgs,
 }
 
 /// `rumormill compare`.
@@ -373,8 +389,11 @@ pub(crate) struct ExportArgs {
 /// `rumormill new`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct NewArgs {
-    /// The crate's name, which is also the protocol's and the experiment's
+    /// The project's name, which is also the protocol's and the experiment's
     pub(crate) name: String,
+    /// Write the protocol in Python, with nothing to compile
+    #[arg(long, conflicts_with_all = ["path", "git"])]
+    pub(crate) python: bool,
     /// The folder in which its own folder is made
     #[arg(long = "in", value_name = "DIR", default_value = ".")]
     pub(crate) parent: PathBuf,

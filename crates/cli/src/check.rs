@@ -8,6 +8,10 @@ use super::{CommandResult, Exit, Failure, output};
 
 /// Checks a recorded run.
 pub(crate) fn check(args: &CheckArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
+    if std::path::Path::new(&args.run).extension().is_some_and(|end| ["edn", "log", "txt"].iter().any(|it| end == *it))
+    {
+        return Err(Failure::input(anyhow::anyhow!("{} looks like a history; name its model with --model", args.run)));
+    }
     let run = Run::open(&args.run, &folders.runs).map_err(Failure::input)?;
     let checked = workbench.check_recorded(&run, &args.property)?;
     if args.json.json {

@@ -81,7 +81,9 @@ fn counterexample(failure: &Failure, held: u64) {
     let program = std::env::args_os().next().unwrap_or_else(|| "rumormill".into());
     let (program, file) = (shell_word(&program.to_string_lossy()), shell_word(&failure.file.to_string_lossy()));
     output::line(&format!("\nrun it again with\n\n    {program} run {file}\n"));
-    output::line(&format!("or keep it as a test:\n\n    {}", failure.test));
+    if !failure.test.is_empty() {
+        output::line(&format!("or keep it as a test:\n\n    {}", failure.test));
+    }
 }
 
 fn shell_word(text: &str) -> String {

@@ -31,9 +31,11 @@ pub mod client;
 mod command;
 mod compare;
 mod explore;
+mod history;
 pub mod interrupt;
 mod lab;
 mod list;
+mod maelstrom;
 pub mod new;
 pub mod node;
 mod options;
@@ -86,6 +88,8 @@ pub enum Exit {
     Failed,
     /// Exit code 130: the user interrupted it.
     Interrupted,
+    /// A code of the command's own.
+    Code(u8),
 }
 
 /// The error of a command, classified by exit code.
@@ -131,8 +135,14 @@ pub(crate) fn main(lab: Lab, arguments: impl IntoIterator<Item = OsString>) -> E
         return exit(lab.registry.peer().map(|()| Exit::Success).map_err(Failure::run));
     }
     let table = table(arguments.first());
-    let matches = match table.clone().try_get_matches_from(options::rewrite(arguments, &table)) {
+    let is_maelstrom = arguments.get(1).is_some_and(|argument| argument == "maelstrom");
+    let arguments = if is_maelstrom { arguments } else { options::rewrite(arguments, &table) };
+    let matches = match table.clone().try_get_matches_from(arguments) {
         Ok(matches) => matches,
+        Err(error) if is_maelstrom && error.use_stderr() => {
+            _ = error.print();
+            return ExitCode::from(maelstrom::BAD_ARGUMENTS);
+        }
         Err(error) => error.exit(),
     };
     let log = tracing_subscriber::EnvFilter::try_from_env("RUMORMILL_LOG");
@@ -157,6 +167,8 @@ fn dispatch(lab: Lab, matches: &clap::ArgMatches, mut table: clap::Command) -> C
         Builtin::Run(args) => run::run(&args, context.workbench()?, folders, &table),
         Builtin::Explore(args) => explore::explore(&args, &context.workbench()?, &table),
         Builtin::Show(args) => recorded::show(&args, folders),
+        Builtin::Check(args) if args.history.model.is_some() => history::check(&args),
+        Builtin::Maelstrom(command) => maelstrom::command(command, &context),
         Builtin::Check(args) => check::check(&args, &context.workbench()?, folders),
         Builtin::Replay(args) => recorded::replay(&args, &context.workbench()?, folders),
         Builtin::Branch(args) => branch::branch(&args, &context.workbench()?, folders),
@@ -202,6 +214,7 @@ fn exit(done: CommandResult) -> ExitCode {
     match done {
         Ok(Exit::Success) => ExitCode::SUCCESS,
         Ok(Exit::Failed) => ExitCode::from(1),
+        Ok(Exit::Code(code)) => ExitCode::from(code),
         Ok(Exit::Interrupted) => ExitCode::from(130),
         Err(Failure::Input(error)) => {
             output::error(&error);

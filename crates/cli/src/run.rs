@@ -48,7 +48,10 @@ struct Report<'a> {
 /// Runs an experiment.
 pub(crate) fn run(args: &RunArgs, workbench: Workbench, folders: &Folders, table: &Command) -> CommandResult {
     let mut order = order(args)?;
-    order.seed = args.seed.or_else(|| workbench.gallery.find(&order.experiment).ok()?.seed()).unwrap_or(order.seed);
+    let experiment = workbench.gallery.find(&order.experiment).ok();
+    order.seed = args.seed.or_else(|| experiment.as_ref()?.seed()).unwrap_or(order.seed);
+    let only_mode = experiment.filter(|it| it.modes.len() == 1).map(|experiment| experiment.modes[0]);
+    order.mode = args.mode.map(Into::into).or(only_mode).unwrap_or(order.mode);
     if let Some(asked) = &args.sweep {
         return sweep::sweep(args, asked, order, &workbench, table);
     }
@@ -89,7 +92,6 @@ pub(crate) fn go(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> C
 
 fn order(args: &RunArgs) -> Result<Order, Failure> {
     let mut order = chosen(&args.choice)?;
-    order.mode = args.mode.into();
     order.speed = args.speed.parse()?;
     order.peers_per_process = args.peers_per_process;
     Ok(order)

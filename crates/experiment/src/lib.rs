@@ -15,6 +15,7 @@ mod language;
 mod mode;
 mod parameter;
 mod problem;
+mod program;
 mod resolve;
 mod units;
 mod write;
@@ -31,6 +32,7 @@ pub use gallery::{Embedded, Entry, Experiments, Gallery, PLANETLAB};
 pub use mode::Mode;
 pub use parameter::{COUNT_MAX, Kind, Parameter};
 pub use problem::{Problem, Problems, did_you_mean};
+pub use program::{Program, ProgramKind};
 pub use resolve::{Setup, Stop, Values};
 pub use write::Written;
 
@@ -46,7 +48,7 @@ pub struct Experiment {
     pub title: String,
     /// A sentence or two.
     pub about: String,
-    /// The protocol's name in the registry.
+    /// The protocol's name in the registry, or that of its [program](Experiment::program).
     pub protocol: String,
     /// The modes it can run in; all when the file does not say.
     pub modes: Vec<crate::Mode>,
@@ -89,6 +91,9 @@ impl Experiment {
         let mut modes = Vec::new();
         for mode in &definition.modes {
             modes.push(mode.parse().map_err(|problem| Problem { file: Some(file.clone()), ..problem })?);
+        }
+        if definition.program.is_some_and(|program| program.kind == ProgramKind::Reporter) {
+            modes = vec![Mode::Processes];
         }
         let mut experiment = Self {
             name: name.into(),

@@ -90,7 +90,7 @@ fn list(items: impl Iterator<Item = String>) -> String {
     if items.is_empty() { "[]".into() } else { format!("[\n{items}    ]") }
 }
 
-fn quote(text: &str) -> String {
+pub(crate) fn quote(text: &str) -> String {
     let mut quoted = String::from("\"");
     for character in text.chars() {
         match character {
@@ -102,7 +102,7 @@ fn quote(text: &str) -> String {
     quoted + "\""
 }
 
-fn span(span: Duration) -> String {
+pub(crate) fn span(span: Duration) -> String {
     quote(&humantime::format_duration(span).to_string())
 }
 

@@ -5,7 +5,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::plan::Plan;
 use rumormill_run::rewind::Rewind;
-use rumormill_run::{Registry, SimulateError};
+use rumormill_run::{SimulateError, Workbench};
 use rumormill_trace::RunFile;
 
 use rumormill_run::settings_of;
@@ -37,11 +37,8 @@ pub(crate) enum RewindStartError {
         mode: rumormill_trace::Mode,
     },
     /// Its protocol is not known here.
-    #[error("there is no protocol \"{protocol}\" in this program; open the run with the program that recorded it")]
-    Protocol {
-        /// The protocol's name.
-        protocol: String,
-    },
+    #[error(transparent)]
+    Protocol(#[from] rumormill_experiment::Problem),
     /// This program cannot run it.
     #[error("this program cannot run it again: {0}")]
     Simulate(#[from] SimulateError),
@@ -57,7 +54,7 @@ impl Rewinds {
         &self,
         run: &str,
         file: &RunFile,
-        registry: &Registry,
+        workbench: &Workbench,
     ) -> Result<Arc<Mutex<Box<dyn Rewind>>>, RewindStartError> {
         if file.mode != rumormill_trace::Mode::Sim {
             return Err(RewindStartError::NotSimulated { run: file.name.clone(), mode: file.mode });
@@ -70,9 +67,7 @@ impl Rewinds {
             open.push_back(known);
             return Ok(rewind);
         }
-        let protocol = registry
-            .get(&file.protocol)
-            .ok_or_else(|| RewindStartError::Protocol { protocol: file.protocol.clone() })?;
+        let protocol = workbench.protocol_of_run(file)?;
         open.retain(|known| known.run != run);
         while open.len() >= OPEN_MAX {
             open.pop_front();

@@ -48,10 +48,7 @@ impl Workbench {
             let message = format!("{} ran as {}, and only a simulation can be branched", parent.name, parent.mode);
             return Err(Problem::new(message).next("run the experiment as sim").into());
         }
-        let protocol = self.registry.get(&parent.protocol).ok_or_else(|| {
-            Problem::new(format!("there is no protocol \"{}\" in this program", parent.protocol))
-                .next("branch it with the program that recorded it")
-        })?;
+        let protocol = self.protocol_of_run(parent)?;
         let experiment = experiment_of(parent);
         let mut setup = setup_of(parent);
         if let Some(time_limit) = change.time_limit {
@@ -89,7 +86,7 @@ impl Workbench {
     /// # Errors
     /// When the run was no simulation, or has ended before.
     pub fn branch_time(&self, parent: &RunFile, after: Duration) -> Result<Duration, Problem> {
-        let protocol = self.registry.get(&parent.protocol);
+        let protocol = self.protocol_of_run(parent).ok();
         let protocol = protocol.filter(|_| parent.mode == rumormill_trace::Mode::Sim).ok_or_else(|| {
             Problem::new(format!("{} cannot be run again here", parent.name)).next("only a simulation can be branched")
         })?;

@@ -107,7 +107,7 @@ pub struct Failure {
     pub minimal: bool,
     /// The faults and the events that led to the failure, one on each line.
     pub explanation: Vec<String>,
-    /// The line of Rust that replays it as a test, from a JSON file beside the experiment file.
+    /// The source line that replays it as a test. Rust reads a JSON file beside the experiment file.
     pub test: String,
 }
 
@@ -165,10 +165,9 @@ impl Workbench {
     ) -> Result<Found, Problems> {
         let variants = self.variants(order)?;
         let first = variants.of_seed(*search.seeds.start());
-        let protocol = self.registry.get(&first.experiment.protocol);
-        let checked = first.checks(&self.registry.properties(&first.experiment.protocol))?;
-        let subject = || protocol.and_then(|protocol| protocol.subject(&checked));
-        let subject = || subject().ok_or_else(|| Problem::new("this protocol cannot be explored"));
+        let protocol = self.protocol_of(&first.experiment)?;
+        let checked = first.checks(&protocol.properties())?;
+        let subject = || protocol.subject(&checked).ok_or_else(|| Problem::new("this protocol cannot be explored"));
         let was = OnceLock::new();
         let report = |step: Progress<'_>| match step {
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
@@ -196,7 +195,10 @@ impl Workbench {
                     outcome: found.report.outcome,
                     violation: found.report.violations.first().map(crate::checks::recorded),
                     error: found.report.failure,
-                    test: subject()?.test_line(&file.with_extension("json")),
+                    test: match protocol.test_line(&file.with_extension("")) {
+                        Some(line) => line,
+                        None => subject()?.test_line(&file.with_extension("json")),
+                    },
                     file,
                     peers: now.peers,
                     faults: now.faults,

@@ -14,6 +14,7 @@ mod deprecated;
 mod explore;
 mod gauges;
 mod handle;
+mod launched;
 mod limits;
 mod memory;
 mod observer;
@@ -32,7 +33,6 @@ mod trial;
 mod verdict;
 
 use std::path::PathBuf;
-use std::sync::Arc;
 
 use rumormill_core::Outcome;
 use rumormill_trace::{RunFile, State};
@@ -54,7 +54,7 @@ pub use rumormill_experiment::Mode;
 pub use start::StartError;
 pub use sweep::{Measure, Point, RUNS_MAX, RunOfSweep, Sweep, Swept};
 
-use rumormill_experiment::{Gallery, Problem, Problems};
+use rumormill_experiment::{Gallery, Problems};
 
 /// What it takes to run experiments: the experiments, the protocols, and the program that peers are.
 #[derive(Clone)]
@@ -101,14 +101,21 @@ impl Workbench {
     ///
     /// # Errors
     /// When it cannot be recorded where asked, or the system gives no thread; then nothing stays of it.
-    pub fn start(&self, mut resolved: Resolved, observer: Box<dyn Observer>) -> Result<RunHandle, StartError> {
-        let protocol = self.registry.get(&resolved.experiment.protocol).ok_or_else(|| {
-            StartError::Protocol(Problem::new(format!("there is no protocol \"{}\"", resolved.experiment.protocol)))
-        })?;
-        if resolved.setup.plan.is_adaptive() {
-            resolved.setup.plan = self.concrete_plan(&resolved).unwrap_or(resolved.setup.plan);
+    pub fn start(&self, resolved: Resolved, observer: Box<dyn Observer>) -> Result<RunHandle, StartError> {
+        let protocol = self.protocol_of(&resolved.experiment)?;
+        start::start(self.with_concrete_plan(resolved), protocol, self.peer.clone(), observer)
+    }
+
+    /// Replaces an adaptive plan by the faults that it causes in this run, which is simulated for that.
+    #[must_use]
+    pub fn with_concrete_plan(&self, mut resolved: Resolved) -> Resolved {
+        if resolved.setup.plan.is_adaptive()
+            && let Ok(protocol) = self.protocol_of(&resolved.experiment)
+            && let Some(plan) = trial::concrete_plan(&*protocol, &resolved)
+        {
+            resolved.setup.plan = plan;
         }
-        start::start(resolved, Arc::clone(protocol), self.peer.clone(), observer)
+        resolved
     }
 }
 

@@ -11,7 +11,7 @@ use super::branch::Branched;
 use super::{Mode, limits};
 use crate::Registry;
 use crate::checks;
-use rumormill_experiment::{Experiment, Gallery, Problem, Problems, Setup, Values, did_you_mean};
+use rumormill_experiment::{Experiment, Gallery, Problem, Problems, ProgramKind, Setup, Values};
 
 /// A run request: the experiment to run and the user's settings for it.
 #[doc(alias = "RunRequest")]
@@ -118,14 +118,7 @@ impl Resolved {
             let message = format!("{} does not run as {}", experiment.name, order.mode);
             return Err(Problem::field("as", message).next(format!("choose: {}", modes.join(", "))).into());
         }
-        let Some(protocol) = registry.get(&experiment.protocol) else {
-            let next = match did_you_mean(&experiment.protocol, registry.names()) {
-                Some(meant) => format!("did you mean {meant}?"),
-                None => format!("there are: {}", registry.names().collect::<Vec<_>>().join(", ")),
-            };
-            let message = format!("there is no protocol \"{}\"", experiment.protocol);
-            return Err(Problem::new(message).next(next).in_file(experiment.file()).into());
-        };
+        let protocol = registry.protocol_of(&experiment)?;
         let mut setup = experiment.resolve(&order.values)?;
         if let Some(time_limit) = order.time_limit {
             if time_limit.is_zero() {
@@ -134,6 +127,9 @@ impl Resolved {
             setup.stop.time_limit = time_limit;
         }
         let resolved = Self { order, experiment, setup };
+        if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {
+            crate::launched::check(&resolved)?;
+        }
         limits::check(&resolved, protocol.state_bytes())?;
         protocol.check(&resolved.setup.parameters).map_err(|error| parameter_problem(&error))?;
         resolved.checks(&protocol.properties()).map_err(|problem| match resolved.order.check {

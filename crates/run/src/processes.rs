@@ -4,12 +4,13 @@ use std::time::Duration;
 
 use rumormill_core::plan::Timed;
 use rumormill_core::trace::Sink;
-use rumormill_core::{Instant, Outcome};
+use rumormill_core::{Instant, Outcome, Value};
 use rumormill_net::{LaunchConfig, NetReport, Remote, StartError, Supervisor};
 use rumormill_trace::{Messages, Target};
 use tokio::time::MissedTickBehavior;
 
 use super::handle::{FaultRequest, InjectError};
+use super::registry::PROGRAM_PARAMETER;
 use super::reorder::{REORDER_WINDOW, ReorderBuffer};
 use super::start::{End, Running};
 use super::{Progress, limits};
@@ -68,7 +69,10 @@ impl Running {
     /// Starts all processes, unless it is stopped meanwhile.
     async fn start_processes(&self) -> Result<Supervisor, StartError> {
         let (setup, order) = (&self.resolved.setup, &self.resolved.order);
-        let (protocol, parameters) = (&self.resolved.experiment.protocol, setup.parameters.clone());
+        let (protocol, mut parameters) = (&self.resolved.experiment.protocol, setup.parameters.clone());
+        if let Some(program) = self.protocol.program().and_then(|program| serde_json::to_string(program).ok()) {
+            parameters.0.insert(PROGRAM_PARAMETER.into(), Value::Text(program));
+        }
         let mut launchpad = LaunchConfig::new(self.peer.binary.clone(), protocol, parameters, setup.peers);
         launchpad.args.clone_from(&self.peer.args);
         launchpad.seed = order.seed;

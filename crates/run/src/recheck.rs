@@ -2,12 +2,12 @@
 
 use crate::PropertyLine;
 use rumormill_core::Outcome;
-use rumormill_trace::{Run, RunFile, State, Violation};
+use rumormill_trace::{Run, State, Violation};
 use serde::Serialize;
 
 use super::Workbench;
 use crate::checks::{self, recorded};
-use rumormill_experiment::{Problem, Problems, did_you_mean};
+use rumormill_experiment::{Problem, Problems};
 
 /// What checking a recorded run showed.
 #[derive(Clone, Debug, PartialEq, Serialize)]
@@ -36,7 +36,7 @@ impl Workbench {
     /// nothing can be said.
     pub fn check_recorded(&self, run: &Run, names: &[String]) -> Result<Rechecked, Problems> {
         let file = run.file();
-        let protocol = self.registry.get(&file.protocol).ok_or_else(|| self.unknown_protocol(file))?;
+        let protocol = self.protocol_of_run(file)?;
         let known = protocol.properties();
         let wanted =
             if names.is_empty() { vec![rumormill_experiment::ALL_PROPERTIES.to_string()] } else { names.to_vec() };
@@ -64,14 +64,6 @@ impl Workbench {
         }
         let violations = judge.violations().iter().map(recorded).collect();
         Ok(Rechecked { run: file.name.clone(), outcome: file.outcome, checked, not_checked, events, violations })
-    }
-
-    fn unknown_protocol(&self, file: &RunFile) -> Problem {
-        let problem = Problem::new(format!("there is no protocol \"{}\" in this program", file.protocol));
-        match did_you_mean(&file.protocol, self.registry.names()) {
-            Some(meant) => problem.next(format!("did you mean {meant}?")),
-            None => problem.next("check it with the program that recorded it"),
-        }
     }
 }
 

@@ -9,7 +9,7 @@ use rumormill_trace::{Build, RunFile};
 use serde::Serialize;
 
 use super::Workbench;
-use rumormill_experiment::{Problem, did_you_mean};
+use rumormill_experiment::Problem;
 
 /// What running a simulation again showed.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
@@ -49,13 +49,7 @@ impl Workbench {
         let recorded = run.digest.clone().filter(|_| run.outcome != Some(Outcome::Stopped)).ok_or_else(|| {
             Problem::new(format!("{} did not come to its end", run.name)).next("only a complete run can be compared")
         })?;
-        let protocol = self.registry.get(&run.protocol).ok_or_else(|| {
-            let problem = Problem::new(format!("there is no protocol \"{}\" in this program", run.protocol));
-            match did_you_mean(&run.protocol, self.registry.names()) {
-                Some(meant) => problem.next(format!("did you mean {meant}?")),
-                None => problem.next("replay it with the program that recorded it"),
-            }
-        })?;
+        let protocol = self.protocol_of_run(run)?;
         let checked = Checked { names: &run.checks, exactly_from: None };
         let simulation = protocol.simulate_checked(&run.parameters, settings_of(run, threads), None, checked);
         let mut simulation = simulation.map_err(|error| Problem::new(format!("{} cannot run: {error}", run.name)))?;

@@ -145,7 +145,8 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
             found.explanation.join("\n"),
             file.display()
         );
-        small.write_seeded(&head, stem, &resolved.order.values, &setup, Some(seed))
+        let written = small.write_seeded(&head, stem, &resolved.order.values, &setup, Some(seed));
+        resolved.experiment.program().iter().fold(written, |written, program| written.naming(program, folder))
     };
     // What somebody has made of an earlier find is not overwritten; the same find is the same file.
     for number in 1..=NAME_SUFFIX_MAX {

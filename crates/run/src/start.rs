@@ -13,7 +13,7 @@ use rumormill_trace::{RecordError, Recorder, RunFile, State};
 use super::handle::{Control, RunController};
 use super::verdict::OnlineChecker;
 use super::{Mode, Observer, Progress, Resolved, RunHandle};
-use rumormill_experiment::Problem;
+use rumormill_experiment::{Problem, ProgramKind};
 
 /// Why a run does not start.
 #[derive(Debug, thiserror::Error)]
@@ -88,7 +88,10 @@ impl Running {
             Mode::Sim => self.simulate(),
             _ => {
                 self.start_checker();
-                let end = self.run_processes();
+                let end = match self.protocol.program().filter(|program| program.kind == ProgramKind::Reporter) {
+                    Some(program) => self.run_launched(program.clone()),
+                    None => self.run_processes(),
+                };
                 self.finish_checking(end)
             }
         }));

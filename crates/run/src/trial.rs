@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant as Wall};
 
-use crate::{Checked, Simulated};
+use crate::{Checked, Runnable, Simulated};
 use rumormill_core::plan::Plan;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome};
@@ -36,6 +36,26 @@ pub(crate) struct Trial {
     pub(crate) gauges: BTreeMap<String, f64>,
 }
 
+fn simulation(
+    protocol: &dyn Runnable,
+    resolved: &Resolved,
+    sink: Option<Box<dyn Sink + Send>>,
+) -> Option<Box<dyn Simulated>> {
+    let names = resolved.checks(&protocol.properties()).ok()?;
+    let checked = Checked { names: &names, exactly_from: None };
+    protocol.simulate_checked(&resolved.setup.parameters, resolved.settings(), sink, checked).ok()
+}
+
+/// The faults that an adaptive plan causes in this run.
+pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Option<Plan> {
+    let simulate = || {
+        let mut simulation = simulation(protocol, resolved, None)?;
+        simulation.run_until(Instant::MAX);
+        simulation.concrete_plan()
+    };
+    catch_panic(simulate).ok()?
+}
+
 impl Workbench {
     /// Runs with this seed on this thread (a simulation) or waits for the processes. None when it was
     /// cancelled, and when it cannot run: that shows nothing. Collecting `gauges` takes longer.
@@ -57,27 +77,10 @@ impl Workbench {
         }
     }
 
-    fn simulation(&self, resolved: &Resolved, sink: Option<Box<dyn Sink + Send>>) -> Option<Box<dyn Simulated>> {
-        let protocol = self.registry.get(&resolved.experiment.protocol)?;
-        let names = resolved.checks(&protocol.properties()).ok()?;
-        let checked = Checked { names: &names, exactly_from: None };
-        protocol.simulate_checked(&resolved.setup.parameters, resolved.settings(), sink, checked).ok()
-    }
-
-    /// The faults that an adaptive plan causes in this run.
-    pub(super) fn concrete_plan(&self, resolved: &Resolved) -> Option<Plan> {
-        let simulate = || {
-            let mut simulation = self.simulation(resolved, None)?;
-            simulation.run_until(Instant::MAX);
-            simulation.concrete_plan()
-        };
-        catch_panic(simulate).ok()?
-    }
-
     fn simulate_alone(&self, resolved: &Resolved, cancel: &AtomicBool, gauges: Option<Gauges>) -> Option<Trial> {
         let began = Wall::now();
         let sink = gauges.clone().map(|gauges| Box::new(gauges) as Box<dyn Sink + Send>);
-        let mut simulation = self.simulation(resolved, sink)?;
+        let mut simulation = simulation(&*self.protocol_of(&resolved.experiment).ok()?, resolved, sink)?;
         let mut until = Instant::ZERO;
         loop {
             until = until + SLICE;

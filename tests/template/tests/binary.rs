@@ -1,20 +1,64 @@
-//! The template's binary is the whole command line, with the template's protocol and experiment.
+//! A Rust protocol runs the same in lock step as linked into the lab.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
+use std::fs;
+use std::path::Path;
 use std::process::Command;
 
 use serde_json::{Value, json};
 
+const LAB: &str = env!("CARGO_BIN_EXE_gossip-lab");
+
+/// Runs a command of the lab on an experiment with another value of `protocol`.
+fn command(experiment: &str, protocol: &str, line: &str) -> Value {
+    let (folder, (name, options)) = (tempfile::tempdir().unwrap(), line.split_once(' ').unwrap());
+    let text = fs::read_to_string(Path::new(env!("CARGO_MANIFEST_DIR")).join(experiment)).unwrap();
+    let old = text.lines().find(|line| line.starts_with("    protocol = ")).unwrap();
+    fs::write(folder.path().join("e.star"), text.replace(old, &format!("    protocol = {protocol},"))).unwrap();
+    let output = Command::new(LAB)
+        .current_dir(&folder)
+        .args([name, "e.star", "--json"])
+        .args(options.split(' '))
+        .output()
+        .unwrap();
+    serde_json::from_slice(&output.stdout).unwrap_or_else(|_| panic!("{output:?}"))
+}
+
+fn child(arguments: &[&str]) -> String {
+    format!("lock_step({arguments:?}, name = 'child')")
+}
+
 #[test]
-fn its_experiment_completes_simulated_and_as_processes_with_its_property_checked() {
-    let folder = tempfile::tempdir().unwrap();
-    for (mode, nemesis) in [("sim", "2s"), ("processes", "0s")] {
-        let arguments = ["run", "gossip", "--peers", "8", "--as", mode, "--nemesis", nemesis, "--no-record", "--json"];
-        let output = Command::new(env!("CARGO_BIN_EXE_gossip")).current_dir(&folder).args(arguments).output().unwrap();
-        assert!(output.status.success(), "{output:?}");
-        let report: Value = serde_json::from_slice(&output.stdout).unwrap();
-        assert_eq!(report["targets"], json!({"heard": {"met": 8, "peers": 8}}), "{report:#}");
-        let is_checked = report["checks"].as_array().unwrap().contains(&"everyone_hears".into());
-        assert!(is_checked || mode == "processes", "{report:#}");
+fn the_template_completes_simulated_and_as_processes() {
+    for protocol in ["'gossip'", &child(&[env!("CARGO_BIN_EXE_gossip")])] {
+        for (mode, nemesis) in [("sim", "2s"), ("processes", "0s")] {
+            let report =
+                command("experiments/gossip.star", protocol, &format!("run --peers 8 --as {mode} --nemesis {nemesis}"));
+            assert_eq!(report["targets"], json!({"heard": {"met": 8, "peers": 8}}), "{report:#}");
+            let is_checked = report["checks"].as_array().unwrap().contains(&"everyone_hears".into());
+            assert!(report["outcome"] == "completed" && (is_checked || mode == "processes"), "{report:#}");
+        }
+    }
+    let by_hand = Command::new(env!("CARGO_BIN_EXE_gossip")).output().unwrap();
+    assert!(String::from_utf8_lossy(&by_hand.stderr).contains("run `rumormill` in its folder"));
+}
+
+/// Between them these use timers, the disk, signatures, requests, and properties with a memory.
+#[test]
+fn runs_have_the_same_digests_and_violations() {
+    let raft = "run --peers 3 --lines 3 --nemesis 2s --seed 3";
+    for (system, file, line, outcome) in [
+        ("flood", "flood-faults", "run --peers 6 --messages 2", "completed"),
+        ("flood", "flood", "run --peers 4 --messages 1 --signed yes", "completed"),
+        ("raft", "raft", raft, "completed"),
+        ("raft", "raft", &format!("{raft} --flaw commits-unchecked-entries"), ""),
+    ] {
+        let experiment = format!("../../systems/{system}/service/experiments/{file}.star");
+        let [linked, served] = [format!("'{system}'"), child(&[LAB, &format!("serve-{system}")])]
+            .map(|protocol| command(&experiment, &protocol, line));
+        assert!(linked["digest"].is_string() && linked["outcome"].as_str().unwrap().contains(outcome), "{linked:#}");
+        for field in ["digest", "outcome", "checks", "violations", "messages"] {
+            assert_eq!(linked[field], served[field], "{line}: {field}");
+        }
     }
 }

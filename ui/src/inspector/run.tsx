@@ -21,6 +21,11 @@ export function RunPanel({ bench }: { bench: Bench }) {
       <p class="quiet">Select a peer in the picture or a table to look into it.</p>
       <Parent run={run} />
       <Violations run={run} />
+      {run.error && (
+        <p class="field-error" data-testid="run-error">
+          {run.error}
+        </p>
+      )}
       <dl class="facts">
         <dt>experiment</dt>
         <dd>{run.experiment || run.title}</dd>

@@ -27,7 +27,7 @@ pub struct Options {
 #[non_exhaustive]
 pub enum NewError {
     /// A crate cannot have this name.
-    #[error("no crate can be called {name:?}: {why}; choose another, for example my-protocol")]
+    #[error("no project can be called {name:?}: {why}; choose another, for example my-protocol")]
     Name {
         /// The name asked for.
         name: String,
@@ -69,6 +69,15 @@ const TEMPLATE: [(&str, &str); 6] = [
     ("experiments/gossip.star", include_str!("template/experiments/gossip.star")),
 ];
 
+/// The files of a new Python project.
+const PYTHON_TEMPLATE: [(&str, &str); 5] = [
+    ("README.md", include_str!("python/README.md")),
+    (".gitignore", include_str!("python/gitignore")),
+    ("protocol.py", include_str!("python/protocol.py")),
+    ("test_protocol.py", include_str!("python/test_protocol.py")),
+    ("experiments/gossip.star", include_str!("python/experiments/gossip.star")),
+];
+
 /// Writes a new crate, all of it or nothing, and returns its folder.
 ///
 /// # Errors
@@ -83,6 +92,10 @@ pub fn create(options: &Options) -> Result<PathBuf, NewError> {
 /// # Errors
 /// As [`create`].
 pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
+    instantiate(&TEMPLATE, &source.to_string(), name, parent)
+}
+
+fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
     if let Some(why) = name::objection(name) {
         return Err(NewError::Name { name: name.into(), why });
     }
@@ -90,13 +103,13 @@ pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf
     if folder.symlink_metadata().is_ok() {
         return Err(NewError::Exists { path: folder });
     }
-    let (dependency, library) = (source.to_string(), name.replace('-', "_"));
+    let library = name.replace('-', "_");
     // Beside the folder, so that a rename makes it all there at once.
     let draft = Draft(parent.join(format!(".{name}-{}", std::process::id())));
-    for (path, text) in TEMPLATE {
+    for (path, text) in template {
         let fill = |text: &str| {
             let parts: Vec<String> = text.split("gossip::").map(|part| part.replace("gossip", name)).collect();
-            parts.join(&format!("{library}::")).replace("{{dependency}}", &dependency)
+            parts.join(&format!("{library}::")).replace("{{dependency}}", dependency)
         };
         write(&draft.0.join(fill(path)), &fill(text))?;
     }
@@ -106,6 +119,17 @@ pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf
 
 /// `rumormill new`.
 pub(crate) fn command(args: NewArgs) -> CommandResult {
+    if args.python {
+        let package = Source::of_this_program().ok().and_then(|source| source.python_package());
+        let package = package.unwrap_or_else(|| "CHECKOUT/python".into());
+        let folder = instantiate(&PYTHON_TEMPLATE, &package, &args.name, &args.parent).map_err(Failure::input)?;
+        output::line(&format!(
+            "wrote {0}; next: cd {0} && rumormill run {1} --watch --speed 1",
+            folder.display(),
+            args.name
+        ));
+        return Ok(Exit::Success);
+    }
     let source = match (args.git, &args.path) {
         (Some(url), _) => Source::Git { url, rev: args.rev },
         (None, Some(checkout)) => Source::checkout(checkout).map_err(Failure::input)?,
@@ -145,7 +169,7 @@ mod tests {
     fn a_crate_is_written_whole_and_once() {
         let parent = tempfile::tempdir().unwrap();
         let folder = create(&options(parent.path(), "mine")).unwrap();
-        assert!(fs::read_to_string(folder.join("experiments/mine.star")).unwrap().contains("protocol = \"mine\""));
+        assert!(fs::read_to_string(folder.join("experiments/mine.star")).unwrap().contains("name = \"mine\""));
         let manifest = fs::read_to_string(folder.join("Cargo.toml")).unwrap();
         assert!(manifest.contains("crates/rumormill\", default-features = false }"), "{manifest}");
         for (path, _) in TEMPLATE {

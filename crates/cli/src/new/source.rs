@@ -50,6 +50,15 @@ impl Source {
         };
         installed().or_else(built_in).ok_or(NewError::UnknownSource)
     }
+
+    /// The argument of `pip install` for the Python package of the same source.
+    pub(super) fn python_package(&self) -> Option<String> {
+        match self {
+            Self::Path(package) => Some(package.ancestors().nth(2)?.join("python").display().to_string()),
+            Self::Git { url, rev: Some(rev) } => Some(format!("git+{url}@{rev}#subdirectory=python")),
+            _ => None,
+        }
+    }
 }
 
 /// The keys of the dependency's table in `Cargo.toml`.

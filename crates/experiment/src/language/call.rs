@@ -15,7 +15,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
     /// Says what the experiment is; called once, at the end of the file.
     fn experiment<'v>(
         #[starlark(require = named)] title: &'v str,
-        #[starlark(require = named)] protocol: &'v str,
+        #[starlark(require = named)] protocol: Value<'v>,
         #[starlark(require = named)] parameters: Value<'v>,
         #[starlark(require = named, default = "")] about: &'v str,
         #[starlark(require = named)] network: Option<Value<'v>>,
@@ -34,6 +34,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         anyhow::ensure!(eval.module().extra_value().is_none(), "a file says one experiment only");
         // Looked at here, so that the error stands at this call.
         read::explore(explore, &read::parameters(Some(parameters))?)?;
+        super::programs::protocol(protocol)?;
         read::seed(seed)?;
         read::strings("modes", modes)?;
         read::strings("check", check)?;
@@ -48,7 +49,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         let said = heap.alloc(AllocStruct([
             ("title", heap.alloc(title)),
             ("about", heap.alloc(about)),
-            ("protocol", heap.alloc(protocol)),
+            ("protocol", protocol),
             ("parameters", parameters),
             ("network", or_none(network)),
             ("topology", or_none(topology)),

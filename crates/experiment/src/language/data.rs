@@ -26,6 +26,7 @@ pub(crate) enum Datum {
     Churn(Churn),
     Disk(Disk),
     Stop(Stop),
+    Program(crate::Program),
 }
 
 /// When a run ends.
@@ -139,6 +140,7 @@ impl Datum {
             Self::Churn(_) => "churn",
             Self::Disk(_) => "a disk",
             Self::Stop(_) => "a rule for the end",
+            Self::Program(_) => "a program",
         }
     }
 }

@@ -13,7 +13,7 @@ use starlark::values::structs::{AllocStruct, StructRef};
 use starlark::values::{Heap, Value};
 
 use super::data::{Parts, Stop};
-use super::{adaptive, bounded, call, functions, precheck, read};
+use super::{adaptive, bounded, call, functions, precheck, programs, read};
 use crate::{Parameter, Problem};
 
 /// Steps (function calls and loop turns) that a file may take; looked at every thousand.
@@ -34,6 +34,7 @@ pub(crate) struct Definition {
     pub(crate) title: String,
     pub(crate) about: String,
     pub(crate) protocol: String,
+    pub(crate) program: Option<crate::Program>,
     pub(crate) parameters: Vec<Parameter>,
     pub(crate) modes: Vec<String>,
     pub(crate) check: Vec<String>,
@@ -58,12 +59,14 @@ pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
         let text = |name: &str| field(&said, name).and_then(Value::unpack_str).unwrap_or_default().to_string();
         let list = |name: &str| read::strings(name, field(&said, name));
         let parameters = read::parameters(field(&said, "parameters"))?;
+        let (protocol, program) = programs::protocol(field(&said, "protocol").unwrap_or_default())?;
         Ok(Definition {
             seed: read::seed(field(&said, "seed"))?,
             explore: read::explore(field(&said, "explore"), &parameters)?,
             title: text("title"),
             about: text("about"),
-            protocol: text("protocol"),
+            protocol,
+            program,
             parameters,
             modes: list("modes")?,
             check: match field(&said, "check").filter(|check| !check.is_none()) {
@@ -148,6 +151,7 @@ fn globals() -> &'static Globals {
             .with(functions::peers)
             .with(functions::faults)
             .with(adaptive::functions)
+            .with(programs::functions)
             .with(call::experiment_function)
             .build()
     })

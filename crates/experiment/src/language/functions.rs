@@ -451,7 +451,7 @@ pub(super) fn time(text: &str) -> anyhow::Result<Duration> {
     span(text).map_err(anyhow::Error::msg)
 }
 
-fn limit(text: &str) -> anyhow::Result<Duration> {
+pub(super) fn limit(text: &str) -> anyhow::Result<Duration> {
     let limit = time(text)?;
     anyhow::ensure!(!limit.is_zero(), "the time limit must be longer than 0");
     Ok(limit)

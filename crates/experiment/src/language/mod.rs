@@ -11,6 +11,7 @@ mod data;
 mod evaluate;
 mod functions;
 mod precheck;
+mod programs;
 mod read;
 
 pub(crate) use data::{LatencyPart, Parts, Stop, matrix};

@@ -78,7 +78,8 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
         let message = format!("there is an experiment \"{}\" already", new.name);
         return Err(ApiError::conflict(message).next("choose another name, or overwrite it"));
     }
-    let Written { text, matrix } = experiment(lab, file, new)?;
+    let (written, program) = (experiment(lab, file, new)?, lab.workbench.program_of_run(file)?);
+    let Written { text, matrix } = program.iter().fold(written, |written, program| written.naming(program, folder));
     let failed = |path: &FilePath| {
         let path = path.display().to_string();
         move |error: io::Error| {

@@ -42,6 +42,8 @@ pub(super) fn start(lab: &Lab, order: Order) -> Result<String, LabStartError> {
 
 /// The same for an order that is known to be possible.
 pub(super) fn start_resolved(lab: &Lab, resolved: Resolved) -> Result<String, LabStartError> {
+    // The page shows the plan, and can describe only concrete faults.
+    let resolved = lab.workbench.with_concrete_plan(resolved);
     let run = lab.manager.begin(line(&resolved.run_file())).map_err(RunsFull)?;
     let id = run.view.lock().run().id.clone();
     begin(lab, &run, resolved).inspect_err(|_| {

@@ -66,7 +66,7 @@ impl Known {
         id: &str,
         look: impl FnOnce(&mut dyn Rewind, Instant) -> Result<T, RewindError>,
     ) -> Result<T, ApiError> {
-        let rewind = lab.rewinds.open(id, &self.file, &lab.workbench.registry)?;
+        let rewind = lab.rewinds.open(id, &self.file, &lab.workbench)?;
         // Whoever panicked did so in a protocol's handler, on a clone.
         let mut rewind = rewind.lock().unwrap_or_else(PoisonError::into_inner);
         Ok(look(&mut **rewind, self.latest)?)
@@ -138,7 +138,7 @@ fn recorded(lab: &Lab, id: &str, file: &RunFile, event: EventId) -> Result<Value
         if event.body.is_empty() { event.cause.and_then(find).filter(|sent| sent.kind == Kind::Sent) } else { None };
     let sent = sent.as_ref().unwrap_or(&event);
     let is_whole = sent.body.len() as u64 == sent.bytes;
-    let protocol = lab.workbench.registry.get(&file.protocol).filter(|_| is_whole);
+    let protocol = is_whole.then(|| lab.workbench.protocol_of_run(file).ok()).flatten();
     let text = protocol.and_then(|protocol| protocol.decode(&sent.body)).unwrap_or_else(|| sent.text.clone());
     Ok(told(&event, &text, &sent.body, event.bytes, "recorded"))
 }

@@ -60,8 +60,7 @@ pub use run::{RunLine, State};
 pub use shared::{SharedView, Watcher};
 pub use subscribers::FOCUS_MAX;
 
-/// A note of this name says what a peer calls itself, where that is not its number.
-pub const LABEL: &str = "label";
+pub use rumormill_core::trace::LABEL;
 
 /// What a run looks like now.
 #[derive(Debug)]

@@ -1,8 +1,8 @@
 //! The properties against which a protocol can be checked.
 
-use rumormill_check::{TraceChecker, general};
+use rumormill_check::general;
 use rumormill_core::property::Property;
-use rumormill_sim::{Checks, Simulate};
+use rumormill_sim::Simulate;
 use serde::Serialize;
 
 /// A property, for a person.
@@ -22,13 +22,12 @@ pub struct PropertyLine {
 pub struct Checked<'a> {
     /// Their names.
     pub names: &'a [String],
-    /// See [`Checks::exactly_from`].
+    /// See [`Checks::exactly_from`](rumormill_sim::Checks::exactly_from).
     pub exactly_from: Option<u64>,
 }
 
 /// All properties of a protocol: its own, and those that every protocol has.
-pub(crate) fn all<P: Simulate>() -> Vec<Property<P>> {
-    let mut all = P::properties();
+pub(crate) fn all<P: Simulate>(mut all: Vec<Property<P>>) -> Vec<Property<P>> {
     let general = general().into_iter().filter(|one| all.iter().all(|own: &Property<P>| own.name != one.name));
     let general: Vec<Property<P>> = general.collect();
     all.extend(general);
@@ -36,21 +35,11 @@ pub(crate) fn all<P: Simulate>() -> Vec<Property<P>> {
 }
 
 /// The properties of a protocol, for a person.
-pub(crate) fn lines<P: Simulate>() -> Vec<PropertyLine> {
-    let line = |one: Property<P>| PropertyLine { name: one.name, about: one.about, of: one.rule.name() };
-    all::<P>().into_iter().map(line).collect()
+pub(crate) fn lines<P: Simulate>(all: Vec<Property<P>>) -> Vec<PropertyLine> {
+    all.into_iter().map(|one| PropertyLine { name: one.name, about: one.about, of: one.rule.name() }).collect()
 }
 
-/// A checker for the trace properties among `names`.
-pub(crate) fn trace_checker<P: Simulate>(names: &[String]) -> TraceChecker {
-    TraceChecker::new(&chosen::<P>(names))
-}
-
-/// What to check in a simulation.
-pub(crate) fn checks<P: Simulate>(checked: Checked<'_>) -> Checks<P> {
-    Checks { exactly_from: checked.exactly_from, ..Checks::new(chosen(checked.names)) }
-}
-
-pub(crate) fn chosen<P: Simulate>(names: &[String]) -> Vec<Property<P>> {
-    all().into_iter().filter(|one: &Property<P>| names.iter().any(|name| name == one.name)).collect()
+pub(crate) fn chosen<P: Simulate>(mut all: Vec<Property<P>>, names: &[String]) -> Vec<Property<P>> {
+    all.retain(|one| names.iter().any(|name| name == one.name));
+    all
 }

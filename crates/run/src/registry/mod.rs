@@ -1,28 +1,35 @@
 //! The registry, which maps names to type-erased protocols.
 
 mod checks;
+mod lookup;
+mod program;
 
 use std::collections::BTreeMap;
-use std::sync::Arc;
+use std::sync::{Arc, Mutex};
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
 use rumormill_core::chart::Chart;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::{Fault, Plan};
+use rumormill_core::property::Property;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Duration, Instant, Outcome, ParameterError, Parameters, Protocol, Wire};
+use rumormill_experiment::Program;
 use rumormill_net::{Assignment, PeerError};
 use rumormill_sim::search::Subject;
-use rumormill_sim::{Report, Settings, SettingsError, Simulate, Simulation, Status};
+use rumormill_sim::{Checks, Report, Settings, SettingsError, Simulate, Simulation, Status};
 use serde::Serialize;
 
 use crate::rewind::{Rewind, Rewinder};
 pub use checks::{Checked, PropertyLine};
+pub(crate) use program::PROGRAM_PARAMETER;
 
 /// The protocols that a lab knows.
 #[derive(Clone, Default)]
 pub struct Registry {
     protocols: BTreeMap<&'static str, Arc<dyn Runnable>>,
+    /// The programs that experiment files have named in this process.
+    programs: Arc<Mutex<BTreeMap<String, Program>>>,
 }
 
 /// Adds a system's protocols to [`Registry::new`]. A system submits one value of this type with [`inventory::submit!`].
@@ -83,6 +90,9 @@ impl Registry {
     /// When nothing sensible stands there, or the peers cannot run.
     pub fn peer(&self) -> Result<(), PeerProcessError> {
         let assignment = Assignment::read(std::io::stdin().lock())?;
+        if let Some(program) = program::of_assignment(&assignment) {
+            return Ok(program::load(program).map_err(PeerProcessError::Program)?.peer(assignment)?);
+        }
         let protocol = self.get(&assignment.protocol);
         let protocol = protocol.ok_or_else(|| PeerProcessError::Protocol { name: assignment.protocol.clone() })?;
         Ok(protocol.peer(assignment)?)
@@ -159,6 +169,18 @@ pub trait Runnable: Send + Sync {
     /// The protocol for a search that checks the properties with these names.
     fn subject(&self, names: &[String]) -> Option<Subject> {
         let _ = names;
+        None
+    }
+
+    /// The program that runs the protocol, unless it is linked into this one.
+    fn program(&self) -> Option<&Program> {
+        None
+    }
+
+    /// The source line that replays a saved counterexample as a test, if it is not that of its [`Subject`]. `file` has no
+    /// extension.
+    fn test_line(&self, file: &std::path::Path) -> Option<String> {
+        let _ = file;
         None
     }
 
@@ -267,9 +289,16 @@ pub enum PeerProcessError {
         /// Its name.
         name: String,
     },
+    /// The experiment's program did not start.
+    #[error("{0}")]
+    Program(String),
     /// It could not go on.
     #[error(transparent)]
     Peer(#[from] PeerError),
+}
+
+fn chosen<P: Simulate>(names: &[String]) -> Vec<Property<P>> {
+    checks::chosen(checks::all(P::properties()), names)
 }
 
 impl<P: Simulate> Runnable for Entry<P> {
@@ -311,7 +340,7 @@ impl<P: Simulate> Runnable for Entry<P> {
         }
         let config = P::config(parameters)?;
         let settings = Settings { community: self.name, parameters: parameters.clone(), check_codec: true, ..settings };
-        let checks = checks::checks::<P>(checked);
+        let checks = Checks { exactly_from: checked.exactly_from, ..Checks::new(chosen(checked.names)) };
         Ok(match sink {
             None => Box::new(Simulation::<P>::checked_only(config, settings, &checks)?),
             Some(sink) => Box::new(Simulation::<P, _>::checked(config, settings, &checks, Tap(sink))?),
@@ -319,15 +348,15 @@ impl<P: Simulate> Runnable for Entry<P> {
     }
 
     fn properties(&self) -> Vec<PropertyLine> {
-        checks::lines::<P>()
+        checks::lines(checks::all(P::properties()))
     }
 
     fn subject(&self, names: &[String]) -> Option<Subject> {
-        Some((self.with_snapshots)(Subject::new::<P>(checks::chosen(names))).sampling(&RUNTIME_PROPERTIES))
+        Some((self.with_snapshots)(Subject::new::<P>(chosen(names))).sampling(&RUNTIME_PROPERTIES))
     }
 
     fn judge(&self, names: &[String]) -> TraceChecker {
-        checks::trace_checker::<P>(names)
+        TraceChecker::new(&chosen::<P>(names))
     }
 
     fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {

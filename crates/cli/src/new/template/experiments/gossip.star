@@ -1,7 +1,7 @@
 experiment(
     title = "gossip",
     about = "A rumor starts at peer 1 and reaches every peer, despite random faults.",
-    protocol = "gossip",
+    protocol = lock_step(["cargo", "run", "--release"], folder = "..", name = "gossip"),
     parameters = [
         count("peers", 20, min = 2, help = "Number of peers"),
         span("nemesis", "2s", max = "1m", help = "How long a nemesis causes random faults; 0s for none, as processes need"),

@@ -1,8 +1,5 @@
-//! The command line and the lab, with this crate's protocol: `cargo run --release --features lab`.
+//! Serves this crate's protocol to `rumormill`, which starts this program as `experiments/gossip.star` says.
 
-fn main() -> std::process::ExitCode {
-    rumormill::lab()
-        .protocol::<gossip::Gossip>("gossip")
-        .embedded(&[("gossip", include_str!("../experiments/gossip.star"))])
-        .main()
+fn main() -> Result<(), String> {
+    rumormill::sim::lock_step::serve::<gossip::Gossip>()
 }

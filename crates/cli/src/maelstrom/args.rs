@@ -1,0 +1,189 @@
+//! The flags of `rumormill maelstrom`.
+
+use std::os::unix::fs::PermissionsExt;
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+use anyhow::{Context, ensure};
+use clap::value_parser;
+use rumormill_check::jepsen::Consistency;
+use rumormill_programs::maelstrom::{Distribution, FaultKind, NODES_MAX, Options, Topology, WORKERS_MAX, Workload};
+
+use crate::args::{JsonArgs, LabArgs};
+use crate::history::named;
+
+#[derive(clap::Subcommand, Debug)]
+pub(crate) enum Maelstrom {
+    /// Run a workload against nodes, check the history, and record the run
+    #[command(
+        args_override_self = true,
+        after_help = "\
+The exit code is 0 when the test passed, 1 when it is invalid or a node failed, 2 when the result is
+unknown, 254 for bad arguments, and 255 when the test could not run.
+
+Examples:
+  rumormill maelstrom test -w broadcast --bin ./node --node-count 5 --time-limit 20 --rate 10
+  rumormill maelstrom test -w lin-kv --bin raft.py --concurrency 2n --nemesis partition,kill
+  rumormill maelstrom test -w g-set --bin ./node -- --my-flag"
+    )]
+    Test(Box<TestArgs>),
+    /// Open the lab, which lists the recorded tests
+    #[command(after_help = "\
+Examples:
+  rumormill maelstrom serve")]
+    Serve(LabArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct TestArgs {
+    /// What the clients ask for
+    #[arg(long, short, default_value = "lin-kv", value_parser = named(Workload::ALL))]
+    workload: Workload,
+    /// The node's program
+    #[arg(long, value_name = "FILE")]
+    bin: PathBuf,
+    /// The number of nodes, named n0, n1 and so on; overrides --nodes
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=NODES_MAX as i64))]
+    node_count: Option<u32>,
+    /// The names of the nodes, separated by commas
+    #[arg(long, short, alias = "node", value_name = "NAMES", value_delimiter = ',', default_value = "n1,n2,n3,n4,n5")]
+    nodes: Vec<String>,
+    /// How long operations are generated
+    #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
+    time_limit: Duration,
+    /// How long nodes can converge before the final reads; Maelstrom always waits 10 s
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
+    recovery_time: Duration,
+    /// Operations per second, of all clients together
+    #[arg(long, default_value_t = 5.0)]
+    rate: f64,
+    /// The number of clients; 2n is two for each node
+    #[arg(long, value_name = "N", default_value = "1n")]
+    concurrency: String,
+    /// The mean latency between servers
+    #[arg(long, value_name = "MILLIS", default_value_t = 0)]
+    latency: u32,
+    /// The distribution of latencies
+    #[arg(long, value_name = "TYPE", default_value = "constant", value_parser = named(Distribution::ALL))]
+    latency_dist: Distribution,
+    /// The faults to inject, separated by commas
+    #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = named(FaultKind::ALL))]
+    nemesis: Vec<FaultKind>,
+    /// The mean time between the nemesis's steps
+    #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
+    nemesis_interval: Duration,
+    /// The neighbors that broadcast suggests
+    #[arg(long, default_value = "grid", value_parser = named(Topology::ALL))]
+    topology: Topology,
+    /// The fraction of operations that must succeed: from 0 to 1, or total
+    #[arg(long, value_name = "EXPECTED", value_parser = fraction)]
+    availability: Option<f64>,
+    /// What transactions must satisfy, separated by commas
+    #[arg(long, value_name = "MODELS", value_delimiter = ',', default_value = "strict-serializable")]
+    consistency_models: Vec<Consistency>,
+    /// The number of keys in use at once, for transactions and kafka [default: 10]
+    #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=100_000))]
+    key_count: Option<u32>,
+    /// The most steps of a transaction
+    #[arg(long, value_name = "N", default_value_t = 4, value_parser = value_parser!(u32).range(1..=10_000))]
+    max_txn_length: u32,
+    /// The number of writes after which a key is retired
+    #[arg(long, value_name = "N", default_value_t = 16, value_parser = value_parser!(u32).range(1..))]
+    max_writes_per_key: u32,
+    /// Also print the nodes' standard error
+    #[arg(long)]
+    log_stderr: bool,
+    /// Print each message that a node sends
+    #[arg(long)]
+    log_net_send: bool,
+    /// Print each message that is delivered
+    #[arg(long)]
+    log_net_recv: bool,
+    /// Repeat the test this often, or until it does not pass
+    #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u32).range(1..))]
+    pub(super) test_count: u32,
+    /// Decides the operations and the faults, but not their timing [default: random]
+    #[arg(long, value_name = "N")]
+    seed: Option<u64>,
+    #[command(flatten)]
+    pub(super) json: JsonArgs,
+    /// Arguments for the node
+    #[arg(value_name = "ARGS")]
+    arguments: Vec<String>,
+}
+
+impl TestArgs {
+    pub(super) fn options(&self) -> anyhow::Result<Options> {
+        let nodes: Vec<String> = match self.node_count {
+            Some(count) => (0..count).map(|index| format!("n{index}")).collect(),
+            None => self.nodes.iter().map(|name| name.trim().into()).collect(),
+        };
+        ensure!(nodes.len() <= NODES_MAX, "--nodes: there may be at most {NODES_MAX}");
+        for (index, name) in nodes.iter().enumerate() {
+            let is_plain =
+                !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "-_.".contains(letter));
+            let is_client = name.strip_prefix('c').is_some_and(|number| number.parse::<u64>().is_ok());
+            let is_taken = is_client || name.ends_with("-kv") || name == "lin-tso" || nodes[..index].contains(name);
+            ensure!(is_plain && !is_taken, "--nodes: {name:?} is not a free name of letters and digits, such as n1");
+        }
+        let (count, factor) =
+            self.concurrency.strip_suffix('n').map_or((&*self.concurrency, 1), |count| (count, nodes.len()));
+        let concurrency = count.parse::<usize>().ok().map(|count| count.saturating_mul(factor));
+        let concurrency = concurrency.filter(|count| (1..=WORKERS_MAX).contains(count));
+        ensure!(self.rate >= 0.0, "--rate must not be negative");
+        ensure!(!self.nemesis_interval.is_zero(), "--nemesis-interval must be above 0");
+        let mut nemesis = self.nemesis.clone();
+        nemesis.sort_by_key(|kind| kind.name());
+        nemesis.dedup();
+        Ok(Options {
+            workload: self.workload,
+            command: [program(&self.bin)?].into_iter().chain(self.arguments.iter().cloned()).collect(),
+            nodes,
+            time_limit: self.time_limit,
+            recovery_time: self.recovery_time,
+            rate: self.rate,
+            concurrency: concurrency
+                .with_context(|| format!("--concurrency must give 1 to {WORKERS_MAX} clients, as in 10 or 2n"))?,
+            latency: Duration::from_millis(self.latency.into()),
+            latency_dist: self.latency_dist,
+            nemesis,
+            nemesis_interval: self.nemesis_interval,
+            topology: self.topology,
+            availability: self.availability,
+            consistency: self.consistency_models.clone(),
+            key_count: self.key_count,
+            max_txn_length: self.max_txn_length,
+            max_writes_per_key: self.max_writes_per_key,
+            log_stderr: self.log_stderr,
+            log_net_send: self.log_net_send,
+            log_net_recv: self.log_net_recv,
+            seed: self
+                .seed
+                .unwrap_or_else(|| SystemTime::UNIX_EPOCH.elapsed().unwrap_or_default().subsec_micros().into()),
+        })
+    }
+}
+
+/// Returns the absolute path of a program, because nodes run in a temporary directory.
+fn program(bin: &Path) -> anyhow::Result<String> {
+    let path = std::env::var_os("PATH").filter(|_| bin.components().count() == 1).unwrap_or_default();
+    let mut candidates = [bin.into()].into_iter().chain(std::env::split_paths(&path).map(|folder| folder.join(bin)));
+    let file = candidates.find(|file: &PathBuf| file.is_file());
+    let file = file.with_context(|| format!("--bin: there is no file {}", bin.display()))?;
+    ensure!(
+        file.metadata()?.permissions().mode() & 0o111 != 0,
+        "--bin: {0} is not executable; run chmod +x {0}",
+        file.display()
+    );
+    Ok(std::path::absolute(file)?.to_string_lossy().into())
+}
+
+fn seconds(text: &str) -> Result<Duration, &'static str> {
+    let seconds = text.parse().ok().filter(|seconds| (0.0..=1e9).contains(seconds));
+    seconds.map(Duration::from_secs_f64).ok_or("write a number of seconds")
+}
+
+fn fraction(text: &str) -> Result<f64, &'static str> {
+    let fraction = if text == "total" { Some(1.0) } else { text.parse().ok() };
+    fraction.filter(|fraction| (0.0..=1.0).contains(fraction)).ok_or("write total, or a number from 0 to 1")
+}

@@ -1,0 +1,60 @@
+//! The built-in functions that name a program as the protocol.
+
+use starlark::environment::GlobalsBuilder;
+use starlark::starlark_module;
+use starlark::values::Value;
+
+use super::data::{Data, Datum};
+use super::functions::limit;
+use super::read;
+use crate::{Program, ProgramKind};
+
+#[starlark_module]
+pub(super) fn functions(builder: &mut GlobalsBuilder) {
+    /// A class of the Python SDK: `file.py` or `file.py:Class`.
+    fn python(
+        file: &str,
+        #[starlark(require = named)] folder: Option<&str>,
+        #[starlark(require = named)] name: Option<&str>,
+        #[starlark(require = named)] timeout: Option<&str>,
+    ) -> anyhow::Result<Data> {
+        new(ProgramKind::Python, vec![file.into()], [folder, name, timeout])
+    }
+
+    /// A program that speaks the lock-step protocol.
+    fn lock_step<'v>(
+        command: Value<'v>,
+        #[starlark(require = named)] folder: Option<&str>,
+        #[starlark(require = named)] name: Option<&str>,
+        #[starlark(require = named)] timeout: Option<&str>,
+    ) -> anyhow::Result<Data> {
+        new(ProgramKind::LockStep, read::strings("the command", Some(command))?, [folder, name, timeout])
+    }
+
+    /// A program with its own sockets, which is started once for each peer.
+    fn program<'v>(
+        command: Value<'v>,
+        #[starlark(require = named)] folder: Option<&str>,
+        #[starlark(require = named)] name: Option<&str>,
+    ) -> anyhow::Result<Data> {
+        new(ProgramKind::Reporter, read::strings("the command", Some(command))?, [folder, name, None])
+    }
+}
+
+fn new(kind: ProgramKind, command: Vec<String>, [folder, name, timeout]: [Option<&str>; 3]) -> anyhow::Result<Data> {
+    let last = command.iter().rfind(|word| !word.is_empty() && !word.starts_with('-'));
+    let last =
+        last.ok_or_else(|| anyhow::anyhow!("the command is empty; write for example [\"python3\", \"peer.py\"]"))?;
+    let name = name.or(last.rsplit('/').next()).unwrap_or_default().into();
+    let (folder, timeout) = (folder.unwrap_or_default().into(), timeout.map(limit).transpose()?);
+    Ok(Data(Datum::Program(Program { kind, name, command, folder, timeout })))
+}
+
+/// Returns the protocol's name, and the program if it is one.
+pub(super) fn protocol(value: Value<'_>) -> anyhow::Result<(String, Option<Program>)> {
+    match (value.unpack_str(), Data::from_value(value)) {
+        (Some(name), _) => Ok((name.into(), None)),
+        (_, Some(Data(Datum::Program(program)))) => Ok((program.name.clone(), Some(program))),
+        _ => anyhow::bail!("protocol is a name, python(..), lock_step(..) or program(..), not {}", read::what(value)),
+    }
+}

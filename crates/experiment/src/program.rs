@@ -1,0 +1,90 @@
+//! A program that an experiment names in place of a registered protocol.
+
+use std::path::{Component, Path, PathBuf};
+use std::time::Duration;
+
+use serde::{Deserialize, Serialize};
+
+use crate::write::{quote, span};
+use crate::{Experiment, Written, language};
+
+/// The value of `python(..)`, `lock_step(..)` or `program(..)`.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Program {
+    /// How it is run.
+    pub kind: ProgramKind,
+    /// The protocol's name in runs.
+    pub name: String,
+    /// The program and its arguments, or the Python file alone.
+    pub command: Vec<String>,
+    /// The working directory.
+    pub folder: PathBuf,
+    /// The time within which a handler must return, unless it is the default.
+    pub timeout: Option<Duration>,
+}
+
+/// How a [`Program`] is run.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub enum ProgramKind {
+    /// A class of the Python SDK, in lock step.
+    Python,
+    /// Any program that speaks the lock-step protocol.
+    LockStep,
+    /// One process for each peer, with its own sockets and a reporter.
+    Reporter,
+}
+
+impl Program {
+    /// Returns whether the text of an experiment names a program.
+    #[must_use]
+    pub fn is_named_by(source: &str) -> bool {
+        Self::named_by(source).is_some()
+    }
+
+    fn named_by(source: &str) -> Option<Self> {
+        // Evaluating a file takes longer than most runs.
+        ["python", "lock_step", "program"].iter().find(|function| source.contains(**function))?;
+        language::define("", source).ok()?.program
+    }
+}
+
+impl Experiment {
+    /// Returns the program that the experiment names. Only a file on disk can name one: the same text from a recorded
+    /// run or a request gives `None`.
+    #[must_use]
+    pub fn program(&self) -> Option<Program> {
+        let file = self.path.as_ref()?;
+        let program = Program::named_by(&self.source)?;
+        Some(Program { folder: resolved(&resolved(file).parent()?.join(&program.folder)), ..program })
+    }
+}
+
+impl Written {
+    /// Makes the file name this program, for a file in `folder`.
+    #[must_use]
+    pub fn naming(self, program: &Program, folder: &Path) -> Self {
+        let words = program.command.iter().map(|word| quote(word)).collect::<Vec<_>>().join(", ");
+        let call = match program.kind {
+            ProgramKind::Python => format!("python({words}"),
+            ProgramKind::LockStep => format!("lock_step([{words}]"),
+            ProgramKind::Reporter => format!("program([{words}]"),
+        };
+        let folder = resolved(folder);
+        let shared =
+            folder.components().zip(program.folder.components()).take_while(|(one, other)| one == other).count();
+        let up = folder.components().skip(shared).map(|_| Component::ParentDir);
+        let relative: PathBuf = up.chain(program.folder.components().skip(shared)).collect();
+        let timeout = program.timeout.map(|timeout| format!(", timeout = {}", span(timeout))).unwrap_or_default();
+        let (name, folder) = (quote(&program.name), quote(&relative.to_string_lossy()));
+        let [old, new] = [name.clone(), format!("{call}, folder = {folder}, name = {name}{timeout})")]
+            .map(|value| format!("\n    protocol = {value},\n"));
+        Self { text: self.text.replacen(&old, &new, 1), ..self }
+    }
+}
+
+/// An absolute path, without links if it exists.
+fn resolved(path: &Path) -> PathBuf {
+    path.canonicalize().or_else(|_| std::path::absolute(path)).unwrap_or_else(|_| path.into())
+}

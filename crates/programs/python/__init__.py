@@ -1,0 +1,1 @@
+../../../python/rumormill/__init__.py

@@ -1,0 +1,55 @@
+//! Builds the trace of programs that run in real time.
+
+use std::borrow::Cow;
+
+use rumormill_core::plan::Fault;
+use rumormill_core::trace::{Event, EventId, Kind, LABEL, Sink};
+use rumormill_core::{Instant, PeerId};
+
+/// Numbers and timestamps events, and passes them on.
+pub(crate) struct Emitter<'a> {
+    sink: &'a mut dyn Sink,
+    community: Cow<'static, str>,
+    began: std::time::Instant,
+    /// The time at the last [`Emitter::tick`].
+    pub(crate) now: Instant,
+    /// The number of events of each peer.
+    counts: Vec<u64>,
+}
+
+impl<'a> Emitter<'a> {
+    pub(crate) fn new(sink: &'a mut dyn Sink, community: Cow<'static, str>) -> Self {
+        Self { sink, community, began: std::time::Instant::now(), now: Instant::ZERO, counts: Vec::new() }
+    }
+
+    /// Reads the clock.
+    pub(crate) fn tick(&mut self) -> Instant {
+        self.now = Instant::ZERO + self.began.elapsed();
+        self.now
+    }
+
+    pub(crate) fn emit(&mut self, peer: u32, kind: Kind, fill: impl FnOnce(&mut Event)) -> EventId {
+        self.counts.resize(self.counts.len().max(peer as usize + 1), 0);
+        self.counts[peer as usize] += 1;
+        // Distinct times keep a delivery after its send, in the order by time and id.
+        self.now = Instant::from_nanos(self.now.as_nanos() + 1);
+        let id = EventId::new(peer, self.counts[peer as usize]);
+        let mut event = Event::new(id, self.now, PeerId(peer.into()), kind);
+        event.community.clone_from(&self.community);
+        fill(&mut event);
+        self.sink.event(&event);
+        id
+    }
+
+    pub(crate) fn note(&mut self, peer: u32, kind: Kind, text: impl Into<String>) {
+        self.emit(peer, kind, |event| event.text = text.into());
+    }
+
+    pub(crate) fn label(&mut self, peer: u32, label: impl Into<String>) {
+        self.emit(peer, Kind::Note, |event| (event.name, event.text) = (LABEL.into(), label.into()));
+    }
+
+    pub(crate) fn fault(&mut self, fault: &Fault) {
+        self.emit(0, Kind::Fault, |event| (event.name, event.text) = (fault.name().into(), fault.to_string()));
+    }
+}

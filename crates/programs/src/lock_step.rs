@@ -1,0 +1,117 @@
+//! The host's side of the lock-step protocol (`docs/lock-step.md`).
+//!
+//! A [`Host`] keeps a pool of child processes. Each run takes one, which holds the states of all its peers. [`Remote`] is
+//! the [`Protocol`](rumormill_core::Protocol) whose handlers ask that child. A failure of the child unwinds from the
+//! handler like a panic, with its description as the payload.
+
+mod connection;
+mod properties;
+mod remote;
+mod values;
+
+use std::sync::atomic::AtomicU64;
+use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::time::Duration;
+
+use rumormill_check::jepsen::Workload;
+use rumormill_sim::lock_step::wire::{Command, Handle, Hello, Reply};
+
+use crate::Invocation;
+use connection::Connection;
+pub use remote::{Config, Remote};
+pub use values::{Message, Timer, fuzz, intern};
+
+/// The default time within which a handler must return.
+pub const TIMEOUT: Duration = Duration::from_secs(10);
+
+type Shared = Arc<Mutex<Connection>>;
+
+/// A lock-step program.
+pub struct Host {
+    invocation: Invocation,
+    hello: Hello,
+    workload: Option<Workload>,
+    /// In milliseconds.
+    timeout: Arc<AtomicU64>,
+    /// A child is idle while only this list refers to it.
+    pool: Mutex<Vec<Shared>>,
+}
+
+impl Host {
+    /// Starts the first child.
+    ///
+    /// # Errors
+    /// When the program cannot start, exits, or does not speak the protocol. The text has its last lines.
+    pub fn start(invocation: Invocation, timeout: Duration) -> Result<Arc<Self>, String> {
+        let timeout = Arc::new(AtomicU64::new(timeout.as_millis().max(1) as u64));
+        let (connection, hello) = Connection::open(&invocation, Arc::clone(&timeout))?;
+        let workload =
+            hello.workload.as_deref().map(str::parse).transpose().map_err(|why| format!("workload: {why}"))?;
+        let pool = Mutex::new(vec![Arc::new(Mutex::new(connection))]);
+        Ok(Arc::new(Self { invocation, hello, workload, timeout, pool }))
+    }
+
+    /// Returns the source line that replays a counterexample as a test. `file` is its path without the extension.
+    #[must_use]
+    pub fn test_line(&self, file: &str) -> String {
+        self.hello.test.replace("{file}", &file.replace('\\', "\\\\").replace('"', "\\\""))
+    }
+
+    /// Returns a new handle in an idle child, which is started if there is none.
+    fn lease(&self) -> Result<Object, String> {
+        let mut pool = lock(&self.pool);
+        pool.retain(|child| Arc::strong_count(child) > 1 || !lock(child).is_broken());
+        if let Some(idle) = pool.iter().find(|child| Arc::strong_count(child) == 1) {
+            return Ok(Object::new(idle));
+        }
+        drop(pool);
+        let (connection, hello) = Connection::open(&self.invocation, Arc::clone(&self.timeout))?;
+        if hello != self.hello {
+            return Err("the program has changed since this command began; start it again".into());
+        }
+        let child = Arc::new(Mutex::new(connection));
+        let object = Object::new(&child);
+        lock(&self.pool).push(child);
+        Ok(object)
+    }
+}
+
+fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
+    mutex.lock().unwrap_or_else(PoisonError::into_inner)
+}
+
+/// Owns a handle in a child. Cloning and dropping it do the same there.
+struct Object {
+    child: Shared,
+    handle: Handle,
+}
+
+impl Object {
+    fn new(child: &Shared) -> Self {
+        Self { child: Arc::clone(child), handle: lock(child).new_handle() }
+    }
+
+    /// Sends a command that has no reply.
+    fn push(&self, command: &Command<'_>) {
+        lock(&self.child).push(command);
+    }
+
+    /// Sends a command that is no activation.
+    fn call(&self, command: &Command<'_>) -> Result<Reply, String> {
+        lock(&self.child).call(command, &|_| Vec::new())
+    }
+}
+
+impl Clone for Object {
+    fn clone(&self) -> Self {
+        let copy = Self::new(&self.child);
+        self.push(&Command::Copy(self.handle, copy.handle));
+        copy
+    }
+}
+
+impl Drop for Object {
+    fn drop(&mut self) {
+        lock(&self.child).release(self.handle);
+    }
+}

@@ -1,0 +1,247 @@
+//! One lock-step child: its process, its socket, and what happens when it hangs or dies.
+
+use std::collections::{BTreeMap, VecDeque};
+use std::io::{BufRead, BufReader, ErrorKind, Read, Write};
+use std::os::fd::{AsFd, OwnedFd};
+use std::os::unix::net::UnixStream;
+use std::sync::atomic::{AtomicU64, Ordering};
+use std::sync::{Arc, Mutex, mpsc};
+use std::time::{Duration, Instant};
+
+use rumormill_sim::lock_step::wire::{Command, Handle, Hello, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
+use rustix::event::PollFlags;
+use rustix::process::Signal;
+use serde::de::DeserializeOwned;
+
+use super::lock;
+use crate::Invocation;
+use crate::process::{Process, TAIL_BYTES, excerpt, ready, tail};
+
+/// The time for the first line. Cargo may have to compile the program first.
+const START_TIMEOUT: Duration = Duration::from_secs(30);
+const BUILD_TIMEOUT: Duration = Duration::from_secs(30 * 60);
+
+/// The time that a child gets to report an interruption, or to exit after closing its socket.
+const GRACE: Duration = Duration::from_secs(2);
+
+/// The most bytes of a batch. It fits into the socket's buffer, so that both sides never block in writing at once.
+const BATCH_BYTES_MAX: usize = 64 << 10;
+
+pub(super) struct Connection {
+    socket: BufReader<UnixStream>,
+    process: Option<Process>,
+    /// The end of the child's standard output and error, and a channel that closes with them.
+    output: (Arc<Mutex<Vec<u8>>>, mpsc::Receiver<()>),
+    timeout: Arc<AtomicU64>,
+    /// The value of `timeout` that the socket has.
+    timeout_set: u64,
+    unsent: Vec<u8>,
+    line: Vec<u8>,
+    last_handle: Handle,
+    /// The peers whose announced activations have no reply yet, and the bytes announced since there were none.
+    batch: VecDeque<Handle>,
+    batch_bytes: usize,
+    /// The replies that were read before their turn.
+    early: BTreeMap<Handle, Result<Reply, String>>,
+    /// Why the child is gone.
+    failure: Option<String>,
+}
+
+impl Connection {
+    pub(super) fn open(invocation: &Invocation, timeout: Arc<AtomicU64>) -> Result<(Self, Hello), String> {
+        let failed = |error| format!("cannot connect to {}: {error}", invocation.program());
+        let (ours, theirs) = UnixStream::pair().map_err(failed)?;
+        let (mut reader, writer) = std::io::pipe().map_err(failed)?;
+        let mut command = invocation.to_command();
+        command.stdin(OwnedFd::from(theirs)).stdout(writer.try_clone().map_err(failed)?).stderr(writer);
+        let process = Some(Process::spawn(command)?);
+        let (output, (open, closed)) = (Arc::new(Mutex::new(Vec::new())), mpsc::channel());
+        let kept = Arc::clone(&output);
+        let drain = move || {
+            let (mut chunk, _open) = ([0; TAIL_BYTES], open);
+            while let Ok(length @ 1..) = reader.read(&mut chunk) {
+                let mut kept = lock(&kept);
+                let excess = (kept.len() + length).saturating_sub(TAIL_BYTES);
+                kept.drain(..excess);
+                kept.extend(&chunk[..length]);
+            }
+        };
+        std::thread::Builder::new().name("child output".into()).spawn(drain).map_err(failed)?;
+        let mut connection = Self {
+            socket: BufReader::with_capacity(1 << 16, ours),
+            process,
+            output: (output, closed),
+            timeout,
+            timeout_set: 0,
+            unsent: Vec::new(),
+            line: Vec::new(),
+            last_handle: 0,
+            batch: VecDeque::new(),
+            batch_bytes: 0,
+            early: BTreeMap::new(),
+            failure: None,
+        };
+        let hello = connection.greet(invocation.program())?;
+        Ok((connection, hello))
+    }
+
+    fn greet(&mut self, program: &str) -> Result<Hello, String> {
+        let began = Instant::now();
+        let is_ready = |timeout| ready([(self.socket.get_ref().as_fd(), PollFlags::IN)].into_iter(), timeout)[0];
+        if !is_ready(Duration::from_secs(3)) {
+            tracing::warn!("waiting for {program} to start");
+            let timeout = if program.ends_with("cargo") { BUILD_TIMEOUT } else { START_TIMEOUT };
+            while !is_ready(timeout.saturating_sub(began.elapsed())) {
+                if began.elapsed() >= timeout {
+                    return Err(self.fail(format!("the program sent no lock-step greeting within {timeout:?}")));
+                }
+            }
+        }
+        let hello: Hello = self.read()?;
+        if hello.lock_step != VERSION {
+            let why =
+                format!("the program speaks version {} of the lock-step protocol, not {VERSION}", hello.lock_step);
+            return Err(self.fail(why));
+        }
+        Ok(hello)
+    }
+
+    pub(super) fn is_broken(&self) -> bool {
+        self.failure.is_some()
+    }
+
+    pub(super) fn new_handle(&mut self) -> Handle {
+        self.last_handle += 1;
+        self.last_handle
+    }
+
+    pub(super) fn release(&mut self, handle: Handle) {
+        self.settle();
+        self.early.remove(&handle);
+        self.push(&Command::Drop(handle));
+    }
+
+    /// Queues a command. It is sent with the next one that has a reply.
+    pub(super) fn push(&mut self, command: &Command<'_>) {
+        if !self.is_broken() {
+            // Nothing in a command can fail to serialize.
+            _ = serde_json::to_writer(&mut self.unsent, command);
+            self.unsent.push(b'\n');
+        }
+    }
+
+    /// Adds an activation to the batch, if there is room. [`Connection::collect`] returns its reply.
+    pub(super) fn announce(&mut self, peer: Handle, command: &Command<'_>) -> bool {
+        let before = self.unsent.len();
+        self.push(command);
+        let bytes = self.unsent.len() - before + if self.batch.is_empty() { 0 } else { self.batch_bytes };
+        if bytes > BATCH_BYTES_MAX {
+            self.unsent.truncate(before);
+            return false;
+        }
+        self.batch_bytes = bytes;
+        self.batch.push_back(peer);
+        true
+    }
+
+    /// Returns the reply to an announced activation. The child goes on with the rest of the batch meanwhile.
+    pub(super) fn collect(&mut self, peer: Handle) -> Result<Reply, String> {
+        if self.batch.pop_front_if(|first| *first == peer).is_some() {
+            return self.reply(&|_| Vec::new());
+        }
+        if !self.early.contains_key(&peer) {
+            self.settle();
+        }
+        self.early.remove(&peer).unwrap_or_else(|| Err("an announced activation has no reply".into()))
+    }
+
+    /// Reads the replies to all announced activations.
+    fn settle(&mut self) {
+        while let Some(peer) = self.batch.pop_front() {
+            let reply = self.reply(&|_| Vec::new());
+            self.early.insert(peer, reply);
+        }
+    }
+
+    pub(super) fn call(
+        &mut self,
+        command: &Command<'_>,
+        answer: &dyn Fn(Query) -> Vec<Octets>,
+    ) -> Result<Reply, String> {
+        self.settle();
+        self.push(command);
+        self.reply(answer)
+    }
+
+    fn reply(&mut self, answer: &dyn Fn(Query) -> Vec<Octets>) -> Result<Reply, String> {
+        loop {
+            match self.read()? {
+                Reply::Query(query) => self.push(&Command::Answer(answer(query))),
+                Reply::Error(text) => return Err(text),
+                reply => return Ok(reply),
+            }
+        }
+    }
+
+    /// Sends what is queued, and reads one line.
+    fn read<T: DeserializeOwned>(&mut self) -> Result<T, String> {
+        if let Some(failure) = &self.failure {
+            return Err(failure.clone());
+        }
+        let timeout = self.timeout.load(Ordering::Relaxed);
+        if std::mem::replace(&mut self.timeout_set, timeout) != timeout {
+            self.set_timeout(Duration::from_millis(timeout));
+        }
+        let sent = self.socket.get_mut().write_all(&self.unsent);
+        self.unsent.clear();
+        let why = match sent.and_then(|()| self.read_line()) {
+            Ok(_) if self.line.ends_with(b"\n") => match serde_json::from_slice(&self.line) {
+                Ok(value) => return Ok(value),
+                Err(error) => {
+                    let line = excerpt(String::from_utf8_lossy(&self.line).trim_end());
+                    format!("the program sent a line that is not of the lock-step protocol ({error}): {line}")
+                }
+            },
+            Ok(length) if length as u64 == LINE_BYTES_MAX => {
+                format!("the program sent a line of more than {} MiB", LINE_BYTES_MAX >> 20)
+            }
+            Err(error) if matches!(error.kind(), ErrorKind::WouldBlock | ErrorKind::TimedOut) => self.interrupt(),
+            _ => match self.process.as_mut().and_then(|process| process.wait(GRACE)) {
+                Some(status) => format!("the program ended ({status})"),
+                None => "the program closed its standard input".into(),
+            },
+        };
+        Err(self.fail(why))
+    }
+
+    fn read_line(&mut self) -> std::io::Result<usize> {
+        self.line.clear();
+        (&mut self.socket).take(LINE_BYTES_MAX).read_until(b'\n', &mut self.line)
+    }
+
+    fn set_timeout(&self, timeout: Duration) {
+        let socket = self.socket.get_ref();
+        _ = (socket.set_read_timeout(Some(timeout)), socket.set_write_timeout(Some(timeout)));
+    }
+
+    /// Asks a child that hangs where it is.
+    fn interrupt(&mut self) -> String {
+        // Shrinking repeats a hang many times, so later ones get less time.
+        self.timeout.fetch_min(500, Ordering::Relaxed);
+        self.process.iter_mut().for_each(|process| process.signal(Signal::INT));
+        self.set_timeout(GRACE);
+        let mut replies =
+            std::iter::from_fn(|| self.read_line().ok().and_then(|_| serde_json::from_slice(&self.line).ok()));
+        let place =
+            replies.find_map(|reply| if let Reply::Error(text) = reply { Some(format!("\n{text}")) } else { None });
+        let advice = "if it needs longer, raise `timeout` in the experiment";
+        format!("the program did not reply in time; {advice}{}", place.unwrap_or_default())
+    }
+
+    /// Kills the child, and returns the error of this and all later calls.
+    fn fail(&mut self, why: String) -> String {
+        self.process = None;
+        _ = self.output.1.recv_timeout(GRACE);
+        self.failure.insert(why + &tail(&lock(&self.output.0))).clone()
+    }
+}

@@ -1,0 +1,280 @@
+//! The protocol whose states and handlers are in a lock-step child.
+
+use std::borrow::Cow;
+use std::sync::Arc;
+
+use rumormill_core::coverage::hash;
+use rumormill_core::{
+    Announced, Announcement, Context, Duration, Init, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Rng,
+    Signature,
+};
+use rumormill_sim::lock_step::wire::{Command, Disk, Effect, Handle, Octets, Query, Reply};
+use rumormill_sim::tree::Tree;
+use serde::{Serialize, Serializer};
+use serde_json::Value;
+
+use super::values::{Message, Text, Timer, intern};
+use super::{Host, Object, lock};
+
+/// The configuration of a run, in the child that the run has taken.
+pub struct Config {
+    host: Arc<Host>,
+    pub(super) object: Object,
+    batches: bool,
+}
+
+impl Host {
+    /// Takes a child for one run. With `may_batch`, a state can be one activation ahead of the simulation, so nothing may
+    /// look at other peers' states while it advances.
+    ///
+    /// # Errors
+    /// When the child cannot start, or rejects the parameters.
+    pub fn config(self: &Arc<Self>, parameters: &Parameters, may_batch: bool) -> Result<Config, ParameterError> {
+        let object = self.lease().map_err(|why| ParameterError::Range { name: "protocol".into(), why })?;
+        Config { host: Arc::clone(self), object, batches: may_batch && self.hello.batches }.load(parameters)
+    }
+}
+
+impl Config {
+    fn load(self, parameters: &Parameters) -> Result<Self, ParameterError> {
+        let Err(text) = self.object.call(&Command::Configure(self.object.handle, Cow::Borrowed(parameters))) else {
+            return Ok(self);
+        };
+        let named = text.split_once(": ").filter(|(name, _)| parameters.0.contains_key(*name));
+        let (name, why) = named.unwrap_or(("parameters", &text));
+        Err(ParameterError::Range { name: name.into(), why: why.into() })
+    }
+}
+
+/// A peer whose state is in a lock-step child.
+#[derive(Clone)]
+pub struct Remote {
+    pub(super) object: Object,
+    /// The configuration and the hash of the neighbors that the child has for this peer.
+    environment: (Handle, u64),
+    /// The time and the first random number of an activation that the child has been sent ahead.
+    announced: Option<(u64, u64)>,
+}
+
+/// Fails the handler as a panic would, without a location in this crate.
+fn fail(why: String) -> ! {
+    std::panic::resume_unwind(Box::new(why))
+}
+
+fn number(cx: &Context<'_, Remote>, id: PeerId) -> u32 {
+    cx.peer_number(id).unwrap_or(0)
+}
+
+fn id(cx: &Context<'_, Remote>, number: u64) -> PeerId {
+    number.try_into().ok().and_then(|number| cx.peer_id(number)).unwrap_or(PeerId(number))
+}
+
+impl Remote {
+    /// Returns the state for display.
+    #[must_use]
+    pub fn tree(&self) -> Tree {
+        match self.object.call(&Command::State(self.object.handle)) {
+            Ok(Reply::Tree(tree)) => tree,
+            Ok(Reply::State(state)) => to_tree(&state),
+            other => Tree::leaf(other.err().unwrap_or_default()),
+        }
+    }
+
+    fn update_environment(&mut self, config: &Config, neighbors: &[PeerId], number: impl Fn(PeerId) -> u32) {
+        let environment = (config.object.handle, hash(neighbors));
+        if std::mem::replace(&mut self.environment, environment) != environment {
+            let neighbors = neighbors.iter().copied().map(number).collect();
+            self.object.push(&Command::Environment { peer: self.object.handle, config: environment.0, neighbors });
+        }
+    }
+
+    fn activate<'a>(&mut self, cx: &mut Context<'_, Self>, command: impl FnOnce(Handle, u64, Rng) -> Command<'a>) {
+        let (handle, now) = (self.object.handle, cx.now.as_nanos());
+        let reply = if let Some(announced) = self.announced.take() {
+            assert_eq!(announced, (now, cx.rng.next_u64()), "the simulator announced another activation");
+            lock(&self.object.child).collect(handle)
+        } else {
+            self.update_environment(cx.config, cx.neighbors, |id| number(cx, id));
+            lock(&self.object.child).call(&command(handle, now, cx.rng.clone()), &|query| answer(cx, query))
+        };
+        let applied = match reply {
+            Ok(Reply::Effects(effects)) => effects.into_iter().try_for_each(|effect| apply(cx, effect)),
+            Ok(_) => Err("the program's reply to an activation is not a list of effects".into()),
+            Err(why) => Err(why),
+        };
+        applied.unwrap_or_else(|why| fail(why));
+    }
+}
+
+/// Converts a child's state. Only the first items of each list and object are shown.
+fn to_tree(value: &Value) -> Tree {
+    const ITEMS_MAX: usize = 100;
+    let more = |count: usize| count.saturating_sub(ITEMS_MAX) as u64;
+    match value {
+        Value::Array(items) => {
+            Tree::List { items: items.iter().take(ITEMS_MAX).map(to_tree).collect(), more: more(items.len()) }
+        }
+        Value::Object(fields) => {
+            let entries = fields.iter().take(ITEMS_MAX).map(|(name, value)| (name.clone(), to_tree(value)));
+            Tree::Map { entries: entries.collect(), more: more(fields.len()) }
+        }
+        other => Tree::leaf(other.to_string()),
+    }
+}
+
+fn entries(cx: &Context<'_, Remote>, prefix: &[u8]) -> Vec<(Octets, Octets)> {
+    let mut entries = Vec::new();
+    cx.scan(prefix, |key, value| entries.push((key.into(), value.into())));
+    entries
+}
+
+fn answer(cx: &Context<'_, Remote>, query: Query) -> Vec<Octets> {
+    let signature = |octets: Octets| octets.0.try_into().ok().map(Signature);
+    let answer = match query {
+        Query::Scan(prefix) => return entries(cx, &prefix.0).into_iter().flat_map(<[_; 2]>::from).collect(),
+        Query::Stored(key) => cx.stored(&key.0),
+        Query::PublicKey => Some(cx.public_key().into()),
+        Query::Sign(bytes) => Some(cx.sign(&bytes.0).0.into()),
+        Query::Verify(author, bytes, signed) => {
+            signature(signed).filter(|signed| cx.verify(id(cx, author), &bytes.0, signed)).map(|_| Vec::new())
+        }
+        Query::VerifyKey(key, bytes, signed) => {
+            let both = <[u8; 32]>::try_from(key.0).ok().zip(signature(signed));
+            both.filter(|(key, signed)| cx.verify_key(key, &bytes.0, signed)).map(|_| Vec::new())
+        }
+    };
+    answer.map(Octets).into_iter().collect()
+}
+
+fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), String> {
+    match effect {
+        Effect::Send { to, kind, body, description } => {
+            let message = Message::new(&kind, body, description)?;
+            to.into_iter().for_each(|to| cx.send(id(cx, to), message.clone()));
+        }
+        Effect::Timer { after, body, text } => cx.set_timer(Duration::from_nanos(after), Timer { body, text }),
+        Effect::Write { key, value, wait: true } => cx.write(key.0, value.map(|value| value.0)),
+        Effect::Write { key, value, wait: false } => cx.write_behind(key.0, value.map(|value| value.0)),
+        Effect::Progress(target, current, goal) => cx.progress(intern(&target)?, current, goal),
+        Effect::Done => cx.done(),
+        Effect::Complete(id, result) => cx.complete(id, &result),
+        Effect::Indicate(text) => cx.indicate(Text(text)),
+        Effect::Note(text) => cx.note(text),
+        Effect::Warn(text) => cx.warn(text),
+        Effect::Halt(why) => cx.halt(why),
+        Effect::Reach(point) => cx.reach(intern(&point)?),
+        Effect::Enter(state) => cx.enter(&state),
+        Effect::Exit(state) => cx.exit(&state),
+        Effect::Join(community) => cx.join(intern(&community)?),
+        Effect::Measure(name, value) => cx.measure(&name, value),
+        Effect::Relate(name, peers) => {
+            let peers: Vec<PeerId> = peers.into_iter().map(|peer| id(cx, peer)).collect();
+            cx.relate(&name, peers);
+        }
+        Effect::Place(x, y) => cx.place(x, y),
+        Effect::Cover(ranges) => cx.cover(ranges),
+    }
+    Ok(())
+}
+
+impl Protocol for Remote {
+    type Config = Config;
+    type Message = Message;
+    type Timer = Timer;
+    type Request = Text;
+    type Indication = Text;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        let entries = if cx.config.host.hello.batches { entries(cx, &[]) } else { Vec::new() };
+        let disk = Disk { entries, rolled_back: cx.is_rolled_back() };
+        self.activate(cx, |peer, now, rng| Command::Start(peer, now, rng, disk));
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
+        let from = number(cx, from);
+        self.activate(cx, |peer, now, rng| Command::Message(peer, now, rng, from, Cow::Borrowed(message.body())));
+    }
+
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, timer: Timer) {
+        self.activate(cx, |peer, now, rng| Command::Timer(peer, now, rng, Cow::Owned(timer.body)));
+    }
+
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Text) {
+        self.activate(cx, |peer, now, rng| Command::Request(peer, now, rng, request.0.into()));
+    }
+
+    fn on_link(&mut self, cx: &mut Context<'_, Self>, other: PeerId, link: Link) {
+        let other = number(cx, other);
+        self.activate(cx, |peer, now, rng| Command::Link(peer, now, rng, other, link == Link::Up));
+    }
+
+    fn on_stop(&mut self, cx: &mut Context<'_, Self>) {
+        self.activate(cx, Command::Stop);
+    }
+}
+
+impl Launch for Remote {
+    fn config(_: &Parameters) -> Result<Config, ParameterError> {
+        Err(ParameterError::Range { name: "protocol".into(), why: "only Host::config can configure it".into() })
+    }
+
+    fn config_after(old: &Config, parameters: &Parameters) -> Result<Config, ParameterError> {
+        Config { host: Arc::clone(&old.host), object: Object::new(&old.object.child), ..*old }.load(parameters)
+    }
+
+    fn init(config: &Config, init: Init) -> Self {
+        let object = Object::new(&config.object.child);
+        let (peer, number) = (object.handle, init.seat.peerid);
+        object.push(&Command::New { peer, config: config.object.handle, number, random: init.rng });
+        Self { object, environment: (0, 0), announced: None }
+    }
+
+    fn request_with(config: &Config, text: &str) -> Option<Text> {
+        // A child that has failed accepts everything, so that the activation reports why.
+        let is_refused = matches!(config.object.call(&Command::Accepts(text.into())), Ok(Reply::Ok(false)));
+        (!is_refused).then(|| Text(text.into()))
+    }
+
+    fn operation(config: &Config, rng: &mut Rng, id: u64) -> Option<String> {
+        if !config.host.hello.draws_operations {
+            return Some(config.host.workload.as_ref()?.draw(rng, id));
+        }
+        match config.object.call(&Command::Operation { config: config.object.handle, random: rng.clone(), id }) {
+            Ok(Reply::Operation(text, next)) => {
+                *rng = next.unwrap_or_else(|| Rng::new(rng.next_u64()));
+                text
+            }
+            // The failure has been reported by the activation that caused it.
+            Err(_) if lock(&config.object.child).is_broken() => Some(format!("#{id}")),
+            other => fail(other.err().unwrap_or_else(|| "the program drew no operation".into())),
+        }
+    }
+
+    fn batches(config: &Config) -> bool {
+        config.batches
+    }
+
+    fn announce(&mut self, config: &Config, Announcement { now, rng, input }: Announcement<'_, Self>) {
+        let (peer, now, check) = (self.object.handle, now.as_nanos(), rng.clone().next_u64());
+        let command = match input {
+            _ if self.announced.is_some() => return,
+            Announced::Start { neighbors } => {
+                self.update_environment(config, neighbors, |id| id.0 as u32);
+                Command::Start(peer, now, rng, Disk::default())
+            }
+            _ if self.environment.0 != config.object.handle => return,
+            Announced::Message(from, message) => {
+                Command::Message(peer, now, rng, from.0 as u32, Cow::Borrowed(message.body()))
+            }
+            Announced::Timer(timer) => Command::Timer(peer, now, rng, Cow::Borrowed(&timer.body)),
+        };
+        self.announced = lock(&self.object.child).announce(peer, &command).then_some((now, check));
+    }
+}
+
+/// Serializes the state's [tree](Remote::tree).
+impl Serialize for Remote {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        self.tree().serialize(serializer)
+    }
+}

@@ -1,0 +1,134 @@
+//! A child's messages, timers and names, which the host carries without interpreting them.
+
+use std::collections::BTreeSet;
+use std::fmt;
+use std::sync::{Arc, PoisonError, RwLock};
+
+use rumormill_core::{Measure, Wire};
+use rumormill_sim::lock_step::wire::{Command, Description, Effect, Hello, Reply};
+use serde::{Deserialize, Deserializer, Serialize, Serializer};
+use serde_json::value::RawValue;
+
+/// The most distinct names of message kinds, targets, points and properties in this process, and the longest.
+const NAMES_MAX: usize = 1 << 16;
+const NAME_BYTES_MAX: usize = 1 << 10;
+
+/// Returns a name with the static lifetime that protocols have for theirs.
+///
+/// # Errors
+/// When the name is too long, or there are too many.
+pub fn intern(name: &str) -> Result<&'static str, String> {
+    static NAMES: RwLock<BTreeSet<&'static str>> = RwLock::new(BTreeSet::new());
+    if let Some(known) = NAMES.read().unwrap_or_else(PoisonError::into_inner).get(name) {
+        return Ok(known);
+    }
+    let mut names = NAMES.write().unwrap_or_else(PoisonError::into_inner);
+    if names.len() >= NAMES_MAX || name.len() > NAME_BYTES_MAX {
+        let name = crate::process::excerpt(name);
+        return Err(format!(
+            "{name:?} exceeds the limit of {NAMES_MAX} names of {NAME_BYTES_MAX} bytes; use fixed names"
+        ));
+    }
+    let name = String::from(name).leak();
+    names.insert(name);
+    Ok(name)
+}
+
+/// A message of a [`Remote`](super::Remote).
+#[derive(Clone)]
+pub struct Message(Arc<Parts>);
+
+struct Parts {
+    kind: &'static str,
+    body: Box<RawValue>,
+    description: Option<Description>,
+}
+
+impl Message {
+    pub(super) fn new(kind: &str, body: Box<RawValue>, description: Option<Description>) -> Result<Self, String> {
+        Ok(Self(Arc::new(Parts { kind: intern(kind)?, body, description })))
+    }
+
+    pub(super) fn body(&self) -> &RawValue {
+        &self.0.body
+    }
+}
+
+impl Wire for Message {
+    const MAX_BYTES: usize = 1 << 20;
+
+    fn kind(&self) -> &'static str {
+        self.0.kind
+    }
+
+    fn measure(&self) -> Measure {
+        let body = self.body().get();
+        match self.0.description {
+            Some(Description { bytes, hash, .. }) => Measure { bytes, hash },
+            None => Measure { bytes: body.len() as u32, hash: rumormill_core::coverage::hash(body) },
+        }
+    }
+}
+
+impl fmt::Debug for Message {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(self.0.description.as_ref().map_or(self.body().get(), |description| &description.text))
+    }
+}
+
+impl Serialize for Message {
+    fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        (self.0.kind, self.body().get(), &self.0.description).serialize(serializer)
+    }
+}
+
+impl<'de> Deserialize<'de> for Message {
+    fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
+        let (kind, body, description) = <(&str, &str, _)>::deserialize(deserializer)?;
+        // A line break would end the command that carries the body.
+        let body = RawValue::from_string(body.replace('\n', " ")).map_err(serde::de::Error::custom)?;
+        Self::new(kind, body, description).map_err(serde::de::Error::custom)
+    }
+}
+
+/// A timer of a [`Remote`](super::Remote).
+#[derive(Clone)]
+pub struct Timer {
+    pub(super) body: Box<RawValue>,
+    pub(super) text: Option<String>,
+}
+
+impl fmt::Debug for Timer {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let body = self.body.get();
+        f.write_str(self.text.as_deref().unwrap_or(serde_json::from_str(body).unwrap_or(body)))
+    }
+}
+
+/// A request or an indication of a [`Remote`](super::Remote).
+pub struct Text(pub(super) String);
+
+impl fmt::Debug for Text {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str(&self.0)
+    }
+}
+
+/// A fuzz target: reads any bytes as the lines of either side, and as a message between real peers.
+pub fn fuzz(bytes: &[u8]) {
+    _ = Message::decode(bytes);
+    for line in bytes.split(|&byte| byte == b'\n') {
+        _ = (serde_json::from_slice::<Hello>(line), serde_json::from_slice::<Command<'_>>(line));
+        let Ok(Reply::Effects(effects)) = serde_json::from_slice(line) else { continue };
+        for effect in effects {
+            if let Effect::Send { kind, body, description, .. } = effect
+                && let Ok(message) = Message::new(&kind, body, description)
+            {
+                let mut encoded = Vec::new();
+                message.encode(&mut encoded);
+                let decoded = Message::decode(&encoded).ok().map(|decoded| decoded.measure());
+                assert!(decoded == Some(message.measure()) || encoded.len() > Message::MAX_BYTES);
+            }
+        }
+    }
+}

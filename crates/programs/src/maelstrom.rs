@@ -1,0 +1,19 @@
+//! Tests of nodes that were written for Maelstrom (<https://github.com/jepsen-io/maelstrom>): see `docs/maelstrom.md`.
+//!
+//! One thread polls all nodes, routes their lines, and runs the services, the clients and the nemesis.
+
+mod analysis;
+mod clients;
+mod kafka;
+mod nemesis;
+mod network;
+mod node;
+mod options;
+mod services;
+mod test;
+mod workloads;
+
+pub use analysis::{Counts, Results};
+pub use network::{Traffic, fuzz};
+pub use options::{Distribution, FaultKind, NODES_MAX, Options, Topology, WORKERS_MAX, Workload};
+pub use test::run;

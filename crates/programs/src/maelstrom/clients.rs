@@ -1,0 +1,196 @@
+//! The clients of a test. Each worker has one request in flight, to a node of its own.
+
+use rumormill_check::jepsen::{Datum, History, Outcome};
+use rumormill_core::{Duration, Instant, Rng};
+use serde_json::Value;
+
+use super::network::{Network, Owner, Packet};
+use super::workloads::{self, Call, Generator};
+use super::{Options, Workload};
+
+const TIMEOUT: Duration = Duration::from_secs(5);
+
+/// The errors after which an operation has certainly not taken effect.
+const DEFINITE: [i64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
+
+/// The mean lifetime of a `kafka` client.
+const KAFKA_LIFETIME: Duration = Duration::from_secs(30);
+
+struct Worker {
+    process: i64,
+    address: usize,
+    last_id: i64,
+    pending: Option<Pending>,
+    /// When its client is replaced by one without offsets.
+    crashes_at: Instant,
+    /// Whether it has begun its final operations.
+    is_final: bool,
+}
+
+struct Pending {
+    call: Call,
+    /// The type of the request in flight.
+    request: String,
+    deadline: Instant,
+    /// The operation's result, while a follow-up request is in flight.
+    result: Option<Datum>,
+}
+
+pub(super) struct Clients<'a> {
+    options: &'a Options,
+    generator: Generator<'a>,
+    workers: Vec<Worker>,
+    idle: Vec<usize>,
+    pub(super) history: History,
+    /// When the next operation is due, or `None` while none are generated.
+    pub(super) next: Option<Instant>,
+    rng: Rng,
+}
+
+impl<'a> Clients<'a> {
+    pub(super) fn new(options: &'a Options, network: &mut Network<'_>) -> Self {
+        let mut rng = Rng::new(options.seed ^ 1);
+        let worker = |index| Worker {
+            process: index as i64,
+            address: network.add_client(Owner::Worker(index)),
+            last_id: 0,
+            pending: None,
+            crashes_at: Instant::ZERO + rng.between(Duration::ZERO, 2 * KAFKA_LIFETIME),
+            is_final: false,
+        };
+        let (workers, idle) = ((0..options.concurrency).map(worker).collect(), (0..options.concurrency).collect());
+        Self {
+            options,
+            generator: Generator::new(options),
+            workers,
+            idle,
+            history: History::default(),
+            next: None,
+            rng,
+        }
+    }
+
+    pub(super) fn is_idle(&self) -> bool {
+        self.idle.len() == self.workers.len()
+    }
+
+    /// Returns when [`Clients::generate`] has something to do.
+    pub(super) fn due(&self) -> Option<Instant> {
+        self.next.filter(|_| !self.idle.is_empty())
+    }
+
+    /// Invokes the operations that are due.
+    pub(super) fn generate(&mut self, network: &mut Network<'_>) {
+        let now = network.emitter.now;
+        while let Some(due) = self.due().filter(|&due| due <= now) {
+            let gap = Duration::try_from_secs_f64(2.0 * self.rng.unit() / self.options.rate).unwrap_or(Duration::MAX);
+            // Operations that found no idle worker are not made up for.
+            self.next = Some(due.max(Instant::from_nanos(now.as_nanos().saturating_sub(10_000_000))) + gap);
+            let index = self.idle[self.rng.below(self.idle.len() as u64) as usize];
+            if self.options.workload == Workload::Kafka && self.workers[index].crashes_at <= now {
+                self.workers[index].crashes_at = now + self.rng.between(Duration::ZERO, 2 * KAFKA_LIFETIME);
+                self.replace(index, &Datum::Nil, network);
+            }
+            let call = self.generator.draw(index);
+            self.invoke(index, call, network);
+        }
+    }
+
+    /// Gives every idle worker its next final operation.
+    pub(super) fn finalize(&mut self, network: &mut Network<'_>) {
+        for index in self.idle.clone() {
+            let is_first = !std::mem::replace(&mut self.workers[index].is_final, true);
+            if is_first && self.options.workload == Workload::Kafka {
+                self.workers[index].process += self.workers.len() as i64;
+            }
+            let call = self.generator.last(index, is_first);
+            self.invoke(index, call, network);
+        }
+    }
+
+    fn invoke(&mut self, index: usize, call: Call, network: &mut Network<'_>) {
+        self.idle.retain(|&idle| idle != index);
+        self.history.invoke(self.workers[index].process, call.0, call.1.clone(), network.emitter.now.as_nanos());
+        let body = workloads::request(self.options.workload, &call);
+        self.request(index, call, body, None, network);
+    }
+
+    fn request(&mut self, index: usize, call: Call, mut body: Value, result: Option<Datum>, network: &mut Network<'_>) {
+        let worker = &mut self.workers[index];
+        worker.last_id += 1;
+        body["msg_id"] = worker.last_id.into();
+        let timeout = match self.options.workload {
+            Workload::LinKv => (10 * self.options.latency).max(Duration::from_secs(1)),
+            _ => TIMEOUT,
+        };
+        let request = body["type"].as_str().unwrap_or_default().into();
+        worker.pending = Some(Pending { call, request, deadline: network.emitter.now + timeout, result });
+        // A request that the network refuses times out.
+        _ = network.send(worker.address, index % self.options.nodes.len(), body.to_string());
+    }
+
+    /// Ends the operations whose time is up.
+    pub(super) fn expire(&mut self, network: &mut Network<'_>) {
+        for index in 0..self.workers.len() {
+            if let Some(late) = self.workers[index].pending.take_if(|pending| pending.deadline <= network.emitter.now) {
+                self.complete(index, late.call, Outcome::Info, Datum::Nil, network);
+            }
+        }
+    }
+
+    /// Handles a message to a worker. Late replies are ignored. The error says what is wrong with a reply.
+    pub(super) fn receive(&mut self, index: usize, packet: &Packet, network: &mut Network<'_>) -> Result<(), String> {
+        let body: Datum = serde_json::from_str(&packet.body).map_err(|error| format!("is unreadable: {error}"))?;
+        let worker = &mut self.workers[index];
+        let answered = body.get("in_reply_to").and_then(Datum::int).ok_or("has no integer in_reply_to")?;
+        let is_awaited = packet.to == worker.address && answered == worker.last_id;
+        let Some(Pending { call, request, result, .. }) = worker.pending.take_if(|_| is_awaited) else { return Ok(()) };
+        let kind = body.get("type").and_then(Datum::text).unwrap_or_default();
+        let (mut outcome, is_first) = (Outcome::Info, result.is_none());
+        let result = match body.get("code").and_then(Datum::int) {
+            Some(code) if kind == "error" => {
+                outcome = if DEFINITE.contains(&code) { Outcome::Fail } else { Outcome::Info };
+                Ok(Datum::Nil)
+            }
+            _ if kind.strip_suffix("_ok") == Some(&request) => {
+                let result =
+                    result.map_or_else(|| workloads::result(self.options.workload, call.0, &call.1, &body), Ok);
+                result.inspect(|_| outcome = Outcome::Ok)
+            }
+            _ => Err(format!("the type {request}_ok, or error with an integer code")),
+        };
+        let (result, wrong) =
+            result.map_or_else(|lacking| (Datum::Nil, Err(format!("needs {lacking}"))), |it| (it, Ok(())));
+        match workloads::follow_up(call.0, &result).filter(|_| is_first) {
+            Some(body) => self.request(index, call, body, Some(result), network),
+            None => self.complete(index, call, outcome, result, network),
+        }
+        wrong
+    }
+
+    fn complete(&mut self, index: usize, call: Call, outcome: Outcome, result: Datum, network: &mut Network<'_>) {
+        // An operation without effects has failed unless it succeeded.
+        let outcome =
+            if outcome == Outcome::Info && matches!(call.0, "read" | "assign") { Outcome::Fail } else { outcome };
+        if outcome == Outcome::Ok {
+            self.generator.succeeded(index, &call, &result);
+        }
+        let result = if outcome == Outcome::Ok { result } else { call.1.clone() };
+        self.history.complete(self.workers[index].process, outcome, result, network.emitter.now.as_nanos());
+        if outcome == Outcome::Info {
+            self.replace(index, &call.1, network);
+        }
+        self.idle.push(index);
+    }
+
+    /// Gives a worker a new process, as Jepsen does after a crash.
+    fn replace(&mut self, index: usize, argument: &Datum, network: &mut Network<'_>) {
+        self.generator.crashed(index, argument);
+        let count = self.workers.len() as i64;
+        let worker = &mut self.workers[index];
+        (worker.process, worker.is_final) = (worker.process + count, false);
+        if self.options.workload == Workload::Kafka {
+            worker.address = network.add_client(Owner::Worker(index));
+        }
+    }
+}

@@ -1,0 +1,148 @@
+//! The checker of the `kafka` workload: each key is a log in which every message has one offset.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rumormill_check::jepsen::{Analysis, Datum, History, Operation, Outcome};
+
+/// The messages of one key in a poll, with their offsets.
+type Batch<'a> = (&'a Datum, Vec<(i64, &'a Datum)>);
+
+fn batches(poll: &Operation) -> impl Iterator<Item = Batch<'_>> {
+    let entries = poll.result.entries().filter(|_| poll.f == "poll" && poll.outcome == Outcome::Ok);
+    entries.into_iter().flatten().map(|(key, messages)| {
+        let pairs = messages.items().into_iter().flatten().filter_map(Datum::pair);
+        (key, pairs.filter_map(|(offset, message)| Some((offset.int()?, message))).collect())
+    })
+}
+
+/// Each send with its index, its key and message, and its offset if it succeeded.
+fn sends(history: &History) -> impl Iterator<Item = (usize, (&Datum, &Datum), Option<i64>)> {
+    let sends = history.operations.iter().enumerate().filter(|(_, operation)| operation.f == "send");
+    sends.filter_map(|(index, send)| Some((index, send.argument.pair()?, send.acknowledged().and(send.result.int()))))
+}
+
+/// The acknowledged sends whose messages no poll returned.
+fn unseen(history: &History) -> impl Iterator<Item = (usize, &Datum, i64)> {
+    let batches = history.operations.iter().flat_map(batches);
+    let polled: BTreeSet<_> = batches.flat_map(|(key, batch)| batch.into_iter().map(move |it| (key, it.1))).collect();
+    sends(history)
+        .filter_map(move |(index, sent, offset)| Some((index, sent.0, offset.filter(|_| !polled.contains(&sent))?)))
+}
+
+pub(super) fn has_unseen(history: &History) -> bool {
+    unseen(history).next().is_some()
+}
+
+/// What the operations say about the logs, each fact with the first operation that said it.
+#[derive(Default)]
+struct Logs<'a> {
+    messages: BTreeMap<(&'a Datum, i64), (&'a Datum, usize)>,
+    offsets: BTreeMap<(&'a Datum, &'a Datum), (i64, usize)>,
+    analysis: Analysis,
+}
+
+impl<'a> Logs<'a> {
+    fn insert(&mut self, index: usize, key: &'a Datum, offset: i64, message: &'a Datum) {
+        let (known, first) = *self.messages.entry((key, offset)).or_insert((message, index));
+        if known != message {
+            let text =
+                || format!("key {key}: offset {offset} has the messages {} and {}", known.brief(), message.brief());
+            self.analysis.report("inconsistent-offsets", [first, index], text);
+        }
+        let (known, first) = *self.offsets.entry((key, message)).or_insert((offset, index));
+        if known != offset {
+            let text = || format!("key {key}: {} has the offsets {known} and {offset}", message.brief());
+            self.analysis.report("duplicate", [first, index], text);
+        }
+    }
+}
+
+pub(super) fn check(history: &History) -> Analysis {
+    let operations = &history.operations;
+    let polls =
+        || operations.iter().enumerate().flat_map(|(index, poll)| batches(poll).map(move |batch| (index, batch)));
+    let (mut logs, mut senders, mut last_sends) = (Logs::default(), BTreeMap::new(), BTreeMap::new());
+    for (index, (key, message), offset) in sends(history) {
+        senders.insert((key, message), index);
+        let Some(offset) = offset else { continue };
+        logs.insert(index, key, offset, message);
+        if let Some((last, before)) = last_sends.insert((operations[index].process, key), (offset, index))
+            && offset < last
+        {
+            let text = || format!("key {key}: one client's sends got offset {last}, then {offset}");
+            logs.analysis.report("nonmonotonic-send", [before, index], text);
+        }
+    }
+    let mut highest = BTreeMap::new();
+    for (index, (key, batch)) in polls() {
+        for (offset, message) in batch {
+            logs.insert(index, key, offset, message);
+            highest.entry(key).and_modify(|known| *known = (offset, index).max(*known)).or_insert((offset, index));
+            let send = senders.get(&(key, message)).copied();
+            let (name, why) = match send.map(|send| &operations[send]) {
+                Some(send) if send.outcome == Outcome::Fail => ("G1a", "its send failed"),
+                Some(send) if Some(send.invoked) < operations[index].completed => continue,
+                _ => ("precommitted-read", "it had not been sent"),
+            };
+            let text = || format!("key {key}: {} was polled, but {why}", message.brief());
+            logs.analysis.report(name, send.into_iter().chain([index]), text);
+        }
+    }
+    let Logs { messages, mut analysis, .. } = logs;
+    for (send, key, offset) in unseen(history) {
+        match highest.get(key).filter(|(highest, _)| *highest > offset) {
+            Some(&(_, poll)) => analysis.report("lost-write", [send, poll], || {
+                format!("key {key}: offset {offset} was never polled, although a later one was")
+            }),
+            None => analysis.report("unseen", [send], || format!("key {key}: offset {offset} was never polled")),
+        }
+    }
+    for (index, (key, batch)) in polls() {
+        // A client that has not polled the key asks for offset 0, and may be started at the committed offset.
+        let asked = key.text().and_then(|key| operations[index].argument.get(key)?.int());
+        let mut last = asked.filter(|&asked| asked > 0).map(|asked| asked - 1);
+        for (position, (offset, _)) in batch.into_iter().enumerate() {
+            let Some(before) = last.replace(offset) else { continue };
+            let scope = if position == 0 { "" } else { "int-" };
+            if offset <= before {
+                let text = || format!("key {key}: offset {offset} was polled after {before}");
+                analysis.report(&format!("{scope}nonmonotonic-poll"), [index], text);
+            } else if let Some(((_, skipped), (_, proof))) = messages.range((key, before + 1)..(key, offset)).next() {
+                let text = || format!("key {key}: offset {offset} was polled after {before}, without {skipped}");
+                analysis.report(&format!("{scope}poll-skip"), [*proof, index], text);
+            }
+        }
+    }
+    analysis.checked = operations.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
+    analysis
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn each_anomaly_is_named() {
+        let send = |message, end: &str| format!("0 :invoke :send [:k {message}]\n0 :{}\n", end.replace(' ', " :send "));
+        let poll = |from, messages| format!("1 :invoke :poll {{:k {from}}}\n1 :ok :poll {{:k [{messages}]}}\n");
+        let sent = send(7, "ok 0") + &send(8, "ok 2") + &send(9, "ok 3");
+        let all = sent.clone() + &poll(0, "[0 7] [2 8] [3 9]");
+        for (text, expected) in [
+            (all.clone() + &poll(1, "[2 8]") + &poll(0, "[3 9]"), None),
+            (sent.clone() + &poll(0, "[2 8] [3 9]"), Some("lost-write")),
+            (sent + &poll(0, "[0 7] [2 8]"), Some("unseen")),
+            (all.clone() + &send(6, "ok 3"), Some("inconsistent-offsets")),
+            (all.clone() + &poll(4, "[4 9]"), Some("duplicate")),
+            (all.clone() + &send(6, "ok 1"), Some("nonmonotonic-send")),
+            (all.clone() + &send(6, "fail nil") + &poll(4, "[4 6]"), Some("G1a")),
+            (all.clone() + &poll(4, "[4 6]") + &send(6, "info nil"), Some("precommitted-read")),
+            (all.clone() + &poll(1, "[3 9]"), Some("poll-skip")),
+            (all.clone() + &poll(0, "[0 7] [3 9]"), Some("int-poll-skip")),
+            (all.clone() + &poll(3, "[2 8]"), Some("nonmonotonic-poll")),
+            (all + &poll(0, "[3 9] [2 8]"), Some("int-nonmonotonic-poll")),
+        ] {
+            let analysis = check(&History::read(text.as_bytes()).unwrap());
+            assert_eq!(analysis.anomalies.first().map(|anomaly| &*anomaly.name), expected, "{text}");
+        }
+    }
+}

@@ -1,0 +1,258 @@
+//! The network of a test: addresses, parsing, latency, partitions, counts and the trace. It does no I/O.
+
+use std::borrow::Cow;
+use std::collections::{BTreeMap, BTreeSet};
+
+use rumormill_core::trace::{EventId, Kind};
+use rumormill_core::{Duration, Instant, PeerId, Rng};
+use serde::{Deserialize, Serialize};
+use serde_json::value::RawValue;
+
+use super::{Distribution, services};
+use crate::emitter::Emitter;
+use crate::process::excerpt;
+
+/// The most bytes of messages in flight. Further messages are dropped, and the test fails.
+const IN_FLIGHT_BYTES_MAX: usize = 1 << 30;
+
+/// What an address belongs to.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Owner {
+    Node(usize),
+    Service(&'static str),
+    /// The client of a worker.
+    Worker(usize),
+    /// The client that initializes a node.
+    Setup(usize),
+}
+
+struct Address {
+    /// The name as a JSON string.
+    quoted: String,
+    owner: Owner,
+    /// Its number in the trace, once it has been used.
+    peer: Option<u32>,
+}
+
+/// A message in flight, between indexes of addresses.
+pub(super) struct Packet {
+    id: u64,
+    pub(super) from: usize,
+    pub(super) to: usize,
+    pub(super) body: String,
+    kind: String,
+    sent: EventId,
+}
+
+/// Counts of messages.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct Traffic {
+    /// Sent messages with a client at one end.
+    pub clients: u64,
+    /// Sent messages among nodes and services.
+    pub servers: u64,
+    /// Delivered messages.
+    pub delivered: u64,
+    /// Dropped messages.
+    pub dropped: u64,
+    /// The bytes of all sent bodies.
+    pub bytes: u64,
+}
+
+pub(super) struct Network<'a> {
+    pub(super) emitter: Emitter<'a>,
+    pub(super) traffic: Traffic,
+    /// Pairs of nodes, in both orders, that a partition separates.
+    pub(super) cut: BTreeSet<(usize, usize)>,
+    /// The number of peers in the trace: the nodes, then services and clients in the order of their first use.
+    pub(super) peers: u32,
+    /// The nodes come first.
+    addresses: Vec<Address>,
+    indexes: BTreeMap<String, usize>,
+    clients: usize,
+    in_flight: BTreeMap<(Instant, u64), Packet>,
+    in_flight_bytes: usize,
+    latency: (Duration, Distribution),
+    rng: Rng,
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+struct Envelope<'a> {
+    #[serde(borrow)]
+    src: Cow<'a, str>,
+    #[serde(borrow)]
+    dest: Cow<'a, str>,
+    body: &'a RawValue,
+    #[serde(default, rename = "id")]
+    _id: serde::de::IgnoredAny,
+}
+
+#[derive(Deserialize)]
+struct Typed<'a> {
+    #[serde(borrow)]
+    r#type: Cow<'a, str>,
+}
+
+impl<'a> Network<'a> {
+    pub(super) fn new(emitter: Emitter<'a>, nodes: &[String], latency: (Duration, Distribution), seed: u64) -> Self {
+        let mut network = Self {
+            emitter,
+            traffic: Traffic::default(),
+            cut: BTreeSet::new(),
+            peers: 0,
+            addresses: Vec::new(),
+            indexes: BTreeMap::new(),
+            clients: 0,
+            in_flight: BTreeMap::new(),
+            in_flight_bytes: 0,
+            latency,
+            rng: Rng::new(seed),
+        };
+        for (index, name) in nodes.iter().enumerate() {
+            network.add(name, Owner::Node(index));
+            network.peer(index);
+        }
+        services::NAMES.into_iter().for_each(|name| _ = network.add(name, Owner::Service(name)));
+        network
+    }
+
+    fn add(&mut self, name: &str, owner: Owner) -> usize {
+        self.indexes.insert(name.into(), self.addresses.len());
+        self.addresses.push(Address { quoted: serde_json::json!(name).to_string(), owner, peer: None });
+        self.addresses.len() - 1
+    }
+
+    /// Returns a new client's address.
+    pub(super) fn add_client(&mut self, owner: Owner) -> usize {
+        self.clients += 1;
+        self.add(&format!("c{}", self.clients - 1), owner)
+    }
+
+    pub(super) fn owner(&self, address: usize) -> Owner {
+        self.addresses[address].owner
+    }
+
+    pub(super) fn name(&self, address: usize) -> &str {
+        self.addresses[address].quoted.trim_matches('"')
+    }
+
+    /// Returns an address's number in the trace. The clients of a worker share one, and so do all that initialize nodes.
+    pub(super) fn peer(&mut self, address: usize) -> u32 {
+        let Address { owner, peer, .. } = self.addresses[address];
+        let is_alike = |other: &&Address| {
+            other.owner == owner || matches!((other.owner, owner), (Owner::Setup(_), Owner::Setup(_)))
+        };
+        let known = peer.or_else(|| self.addresses.iter().filter(is_alike).find_map(|other| other.peer));
+        let peer = known.unwrap_or_else(|| {
+            self.peers += 1;
+            let label = if let Owner::Setup(_) = owner { "init".into() } else { self.name(address).to_string() };
+            self.emitter.label(self.peers, label);
+            self.emitter.note(self.peers, Kind::Started, "");
+            self.emitter.note(self.peers, Kind::Joined, "");
+            self.peers
+        });
+        *self.addresses[address].peer.insert(peer)
+    }
+
+    /// Sends a line that a node printed, or says what is wrong with it.
+    pub(super) fn send_line(&mut self, line: &[u8]) -> Result<(), String> {
+        let Envelope { src, dest, body, .. } = serde_json::from_slice(line).map_err(|error| match error.is_data() {
+            true => format!("is no message with src, dest and body ({error})"),
+            false => "is not JSON; write logs to standard error".into(),
+        })?;
+        let index = |name: &str, field| self.indexes.get(name).copied().ok_or(format!("has an unknown {field}"));
+        let (from, to) = (index(&src, "src")?, index(&dest, "dest")?);
+        if !body.get().starts_with('{') {
+            return Err("has a body that is no object".into());
+        }
+        self.send(from, to, body.get().into())
+    }
+
+    pub(super) fn send(&mut self, from: usize, to: usize, body: String) -> Result<(), String> {
+        if self.in_flight_bytes + body.len() > IN_FLIGHT_BYTES_MAX {
+            return Err(format!("was dropped, because {} MiB of messages are in flight", IN_FLIGHT_BYTES_MAX >> 20));
+        }
+        let is_client = |address| matches!(self.owner(address), Owner::Worker(_) | Owner::Setup(_));
+        let (id, is_of_client) = (self.traffic.clients + self.traffic.servers, is_client(from) || is_client(to));
+        let factor = match self.latency.1 {
+            _ if is_of_client => 0.0,
+            Distribution::Constant => 1.0,
+            Distribution::Uniform => 2.0 * self.rng.unit(),
+            Distribution::Exponential => -(1.0 - self.rng.unit()).ln(),
+        };
+        *if is_of_client { &mut self.traffic.clients } else { &mut self.traffic.servers } += 1;
+        self.traffic.bytes += body.len() as u64;
+        let kind = serde_json::from_str(&body).map_or_else(|_| "message".into(), |Typed { r#type }| excerpt(&r#type));
+        let (sender, receiver) = (self.peer(from), self.peer(to));
+        let sent = self.emitter.emit(sender, Kind::Sent, |event| {
+            (event.other, event.name) = (Some(PeerId(receiver.into())), kind.clone().into());
+            (event.bytes, event.text) = (body.len() as u64, excerpt(&body));
+        });
+        self.in_flight_bytes += body.len() + size_of::<Packet>();
+        let arrival = self.emitter.now + self.latency.0.mul_f64(factor.abs());
+        self.in_flight.insert((arrival, id), Packet { id, from, to, body, kind, sent });
+        Ok(())
+    }
+
+    pub(super) fn next_arrival(&self) -> Option<Instant> {
+        self.in_flight.first_key_value().map(|((arrival, _), _)| *arrival)
+    }
+
+    /// Delivers the next message that has arrived, and drops those before it that cannot be delivered.
+    pub(super) fn deliver(&mut self, is_down: impl Fn(usize) -> bool) -> Option<Packet> {
+        loop {
+            let packet = self.in_flight.first_entry().filter(|first| first.key().0 <= self.emitter.now)?.remove();
+            self.in_flight_bytes -= packet.body.len() + size_of::<Packet>();
+            let reason = match self.owner(packet.to) {
+                Owner::Node(node) if is_down(node) => "its receiver is down",
+                _ if self.cut.contains(&(packet.from, packet.to)) => "a partition separates the nodes",
+                _ => "",
+            };
+            let (sender, receiver) = (self.peer(packet.from), self.peer(packet.to));
+            let (kind, count) = match reason {
+                "" => (Kind::Delivered, &mut self.traffic.delivered),
+                _ => (Kind::Dropped, &mut self.traffic.dropped),
+            };
+            *count += 1;
+            self.emitter.emit(receiver, kind, |event| {
+                (event.other, event.cause) = (Some(PeerId(sender.into())), Some(packet.sent));
+                (event.name, event.bytes) = (packet.kind.clone().into(), packet.body.len() as u64);
+                event.text = reason.into();
+            });
+            if kind == Kind::Delivered {
+                return Some(packet);
+            }
+        }
+    }
+
+    /// Formats a message as its receiver reads it, without the line break.
+    pub(super) fn line(&self, packet: &Packet) -> impl std::fmt::Display {
+        let [src, dest] = [packet.from, packet.to].map(|address| &self.addresses[address].quoted);
+        std::fmt::from_fn(move |f| {
+            write!(f, r#"{{"id":{},"src":{src},"dest":{dest},"body":{}}}"#, packet.id, packet.body)
+        })
+    }
+}
+
+/// A fuzz target: routes any bytes as the output of a node, to services and to the clients of every workload.
+pub fn fuzz(bytes: &[u8]) {
+    let mut events = Vec::new();
+    let latency = (Duration::ZERO, Distribution::Constant);
+    let mut network = Network::new(Emitter::new(&mut events, "".into()), &["n0".into(), "n1".into()], latency, 1);
+    network.add_client(Owner::Worker(0));
+    let mut services = services::Services::default();
+    for line in bytes.split(|&byte| byte == b'\n') {
+        _ = network.send_line(line);
+        while let Some(packet) = network.deliver(|_| false) {
+            assert!(serde_json::from_str::<Envelope<'_>>(&network.line(&packet).to_string()).is_ok());
+            let Ok(body) = serde_json::from_str(&packet.body) else { continue };
+            services.handle(network.name(packet.to), 1, &body, &mut Rng::new(packet.id));
+            for (_, workload) in super::Workload::ALL {
+                for f in ["echo", "generate", "read", "txn", "send", "poll"] {
+                    _ = super::workloads::result(*workload, f, body.get("argument").unwrap_or(&body), &body);
+                }
+            }
+        }
+    }
+}

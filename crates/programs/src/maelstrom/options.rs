@@ -1,0 +1,113 @@
+//! The settings of a Maelstrom test.
+
+use std::time::Duration;
+
+use rumormill_check::jepsen::Consistency;
+
+/// The most nodes of a test.
+pub const NODES_MAX: usize = 200;
+
+/// The most clients of a test.
+pub const WORKERS_MAX: usize = 1_000;
+
+/// Defines an enum whose variants have Maelstrom's names.
+macro_rules! named {
+    ($(#[$doc:meta])* $name:ident { $($variant:ident = $text:literal),* }) => {
+        $(#[$doc])*
+        #[derive(Clone, Copy, Debug, PartialEq, Eq)]
+        pub enum $name { $(#[doc = concat!("`", $text, "`")] $variant),* }
+
+        impl $name {
+            /// Every variant with its name.
+            pub const ALL: &[(&str, Self)] = &[$(($text, Self::$variant)),*];
+
+            /// Returns the name on the command line.
+            #[must_use]
+            pub const fn name(self) -> &'static str {
+                match self { $(Self::$variant => $text),* }
+            }
+        }
+    };
+}
+
+named! {
+    /// What the clients ask for, and what is checked.
+    Workload {
+        Echo = "echo", UniqueIds = "unique-ids", Broadcast = "broadcast", GSet = "g-set", GCounter = "g-counter",
+        PnCounter = "pn-counter", LinKv = "lin-kv", ListAppend = "txn-list-append", RwRegister = "txn-rw-register",
+        Kafka = "kafka"
+    }
+}
+
+named! {
+    /// The distribution of latencies.
+    Distribution { Constant = "constant", Uniform = "uniform", Exponential = "exponential" }
+}
+
+named! {
+    /// What the nemesis does.
+    FaultKind { Partition = "partition", Kill = "kill", Pause = "pause" }
+}
+
+named! {
+    /// The neighbors that the broadcast workload suggests.
+    Topology { Grid = "grid", Line = "line", Tree = "tree", Tree2 = "tree2", Tree3 = "tree3", Tree4 = "tree4", Total = "total" }
+}
+
+impl Topology {
+    /// Returns whether two of `count` nodes, numbered from 0, are neighbors.
+    pub(super) fn links(self, count: usize, one: usize, other: usize) -> bool {
+        let (low, high) = (one.min(other), one.max(other));
+        let side = (count - 1).isqrt() + 1;
+        low != high
+            && match self {
+                Self::Grid => high - low == side || high - low == 1 && high % side != 0,
+                Self::Line => high - low == 1,
+                Self::Tree | Self::Tree2 => (high - 1) / 2 == low,
+                Self::Tree3 => (high - 1) / 3 == low,
+                Self::Tree4 => (high - 1) / 4 == low,
+                Self::Total => true,
+            }
+    }
+}
+
+/// The settings of a test. They mean what Maelstrom's flags of the same names do.
+#[derive(Clone, Debug)]
+#[allow(missing_docs, reason = "`rumormill maelstrom test --help` describes each")]
+pub struct Options {
+    pub workload: Workload,
+    /// The program, then its arguments.
+    pub command: Vec<String>,
+    pub nodes: Vec<String>,
+    pub time_limit: Duration,
+    pub recovery_time: Duration,
+    pub rate: f64,
+    pub concurrency: usize,
+    pub latency: Duration,
+    pub latency_dist: Distribution,
+    pub nemesis: Vec<FaultKind>,
+    pub nemesis_interval: Duration,
+    pub topology: Topology,
+    pub availability: Option<f64>,
+    pub consistency: Vec<Consistency>,
+    pub key_count: Option<u32>,
+    pub max_txn_length: u32,
+    pub max_writes_per_key: u32,
+    pub log_stderr: bool,
+    pub log_net_send: bool,
+    pub log_net_recv: bool,
+    pub seed: u64,
+}
+
+#[cfg(test)]
+mod tests {
+    use super::Topology;
+
+    #[test]
+    fn topologies_have_maelstroms_shapes() {
+        let of = |topology: Topology, node| (0..7).filter(|&other| topology.links(7, node, other)).collect::<Vec<_>>();
+        assert_eq!([of(Topology::Grid, 2), of(Topology::Grid, 3)], [vec![1, 5], vec![0, 4, 6]]);
+        assert_eq!([of(Topology::Line, 0), of(Topology::Tree2, 1)], [vec![1], vec![0, 3, 4]]);
+        assert_eq!([of(Topology::Tree4, 1), of(Topology::Total, 6)], [vec![0, 5, 6], vec![0, 1, 2, 3, 4, 5]]);
+    }
+}

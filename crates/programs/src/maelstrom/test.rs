@@ -1,0 +1,343 @@
+//! The course of a test: initialization, load, recovery and final reads.
+
+use std::io::Write;
+use std::path::Path;
+
+use rumormill_check::jepsen::{Analysis, Datum};
+use rumormill_core::plan::{Fault, Peers, Timed};
+use rumormill_core::trace::{Kind, Sink};
+use rumormill_core::{Duration, Instant, Rng};
+use serde_json::{Value, json};
+
+use super::clients::Clients;
+use super::nemesis::Nemesis;
+use super::network::{Network, Owner, Packet};
+use super::node::Node;
+use super::services::Services;
+use super::{Options, Results, Workload, analysis, kafka};
+use crate::Invocation;
+use crate::emitter::Emitter;
+use crate::process::{excerpt, ready};
+
+/// The time for all nodes to answer `init` and `topology`, and for the final polls of `kafka`.
+const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
+const FINAL_POLLS: Duration = Duration::from_secs(10);
+
+/// How often timeouts, exits and interruptions are looked for.
+const TICK: Duration = Duration::from_millis(20);
+
+/// Why a test ends early.
+enum Abort {
+    /// A node has failed, which is among the anomalies.
+    NodeFailed,
+    Interrupted,
+    Error(String),
+}
+
+struct Test<'a> {
+    options: &'a Options,
+    invocation: Invocation,
+    logs: &'a Path,
+    nodes: Vec<Option<Node>>,
+    /// For each node, the type of the setup request that it has not answered.
+    setups: Vec<Option<&'static str>>,
+    network: Network<'a>,
+    services: Services,
+    clients: Clients<'a>,
+    nemesis: Option<Nemesis>,
+    faults: Vec<Timed>,
+    /// What the nodes did wrong apart from the history.
+    found: Analysis,
+    /// The number of operations before the final ones.
+    finals: usize,
+    rng: Rng,
+    chunk: Vec<u8>,
+    is_interrupted: &'a dyn Fn() -> bool,
+}
+
+/// Runs a test. The nodes' standard error goes to `logs/NODE.log`.
+///
+/// # Errors
+/// When a node cannot be started.
+pub fn run(
+    options: &Options,
+    logs: &Path,
+    sink: &mut dyn Sink,
+    is_interrupted: &dyn Fn() -> bool,
+) -> Result<Results, String> {
+    let folder = tempfile::tempdir().map_err(|error| format!("cannot create a temporary directory: {error}"))?;
+    let emitter = Emitter::new(sink, options.workload.name().into());
+    let mut network = Network::new(emitter, &options.nodes, (options.latency, options.latency_dist), options.seed);
+    // As in Maelstrom, the first clients are those that initialize the nodes.
+    let setups: Vec<usize> = (0..options.nodes.len()).map(|node| network.add_client(Owner::Setup(node))).collect();
+    let mut test = Test {
+        options,
+        invocation: Invocation {
+            command: options.command.clone(),
+            folder: folder.path().into(),
+            environment: Vec::new(),
+        },
+        logs,
+        nodes: options.nodes.iter().map(|_| None).collect(),
+        setups: vec![None; options.nodes.len()],
+        clients: Clients::new(options, &mut network),
+        network,
+        services: Services::default(),
+        nemesis: None,
+        faults: Vec::new(),
+        found: Analysis::default(),
+        finals: usize::MAX,
+        rng: Rng::new(options.seed ^ 2),
+        chunk: vec![0; 1 << 16],
+        is_interrupted,
+    };
+    match test.phases(&setups) {
+        Err(Abort::Error(error)) => return Err(error),
+        Err(Abort::Interrupted) => test.found.undecided = Some("the test was interrupted".into()),
+        Err(Abort::NodeFailed) | Ok(()) => {}
+    }
+    let Test { nodes, network, clients, faults, found, finals, .. } = test;
+    drop(nodes);
+    let mut results = analysis::analyze(options, clients.history, finals, found, network.traffic)?;
+    (results.peers, results.faults, results.seconds) = (network.peers, faults, network.emitter.now.as_secs_f64());
+    Ok(results)
+}
+
+impl Test<'_> {
+    fn now(&self) -> Instant {
+        self.network.emitter.now
+    }
+
+    fn phases(&mut self, setups: &[usize]) -> Result<(), Abort> {
+        setups.iter().enumerate().try_for_each(|(index, &client)| self.start(index, client))?;
+        self.network.emitter.tick();
+        self.await_setup()?;
+        self.nemesis = Some(Nemesis::new(self.options, self.now()));
+        self.clients.next = (self.options.rate > 0.0).then(|| self.now());
+        self.run(self.options.time_limit, |_| false)?;
+        self.clients.next = None;
+        self.nemesis
+            .take()
+            .into_iter()
+            .flat_map(|mut nemesis| nemesis.stop())
+            .try_for_each(|fault| self.apply(fault))?;
+        self.run(Duration::MAX, |test| test.clients.is_idle())?;
+        use Workload::{Broadcast, GCounter, GSet, Kafka, PnCounter};
+        if !matches!(self.options.workload, Broadcast | GSet | GCounter | PnCounter | Kafka) {
+            return Ok(());
+        }
+        self.await_setup()?;
+        self.run(self.options.recovery_time, |_| false)?;
+        self.finals = self.clients.history.operations.len();
+        let deadline = self.now() + FINAL_POLLS;
+        loop {
+            self.clients.finalize(&mut self.network);
+            self.run(Duration::MAX, |test| test.clients.is_idle())?;
+            if self.options.workload != Kafka || self.now() >= deadline || !kafka::has_unseen(&self.clients.history) {
+                return Ok(());
+            }
+            self.run(TICK, |_| false)?;
+        }
+    }
+
+    fn start(&mut self, index: usize, client: usize) -> Result<(), Abort> {
+        let name = &self.options.nodes[index];
+        self.nodes[index] =
+            Some(Node::start(&self.invocation, self.logs.join(format!("{name}.log"))).map_err(Abort::Error)?);
+        self.set_up(index, client, "init", json!({ "msg_id": 1, "node_id": name, "node_ids": self.options.nodes }));
+        Ok(())
+    }
+
+    fn set_up(&mut self, index: usize, client: usize, kind: &'static str, mut body: Value) {
+        (self.setups[index], body["type"]) = (Some(kind), kind.into());
+        // A request that the network refuses times out.
+        _ = self.network.send(client, index, body.to_string());
+    }
+
+    fn await_setup(&mut self) -> Result<(), Abort> {
+        self.run(SETUP_TIMEOUT, |test| test.setups.iter().all(Option::is_none))?;
+        match self.setups.iter().enumerate().find_map(|(index, kind)| Some((index, (*kind)?))) {
+            Some((index, kind)) => {
+                let why =
+                    format!("did not answer {kind} with {kind}_ok within {SETUP_TIMEOUT:?}; does it flush its output?");
+                Err(self.fail(index, "no-init", &why))
+            }
+            None => Ok(()),
+        }
+    }
+
+    fn fail(&mut self, index: usize, anomaly: &str, why: &str) -> Abort {
+        let tail = self.nodes[index].as_ref().map(Node::tail).unwrap_or_default();
+        self.found.report(anomaly, [], || format!("node {} {why}{tail}", self.options.nodes[index]));
+        self.network.emitter.note(index as u32 + 1, Kind::Crashed, why);
+        Abort::NodeFailed
+    }
+
+    /// Runs everything for this long, or until a condition holds.
+    fn run(&mut self, duration: Duration, is_over: impl Fn(&Self) -> bool) -> Result<(), Abort> {
+        let (end, mut tick) = (self.now() + duration, self.now() + TICK);
+        while !is_over(self) && self.now() < end {
+            let due =
+                [self.network.next_arrival(), self.clients.due(), self.nemesis.as_ref().map(|nemesis| nemesis.next)];
+            self.read(due.into_iter().flatten().fold(end.min(tick), Instant::min))?;
+            let now = self.now();
+            self.nemesis
+                .as_mut()
+                .map(|it| it.poll(now))
+                .into_iter()
+                .flatten()
+                .try_for_each(|fault| self.apply(fault))?;
+            self.clients.generate(&mut self.network);
+            self.deliver_arrived()?;
+            self.nodes.iter_mut().flatten().for_each(Node::flush);
+            if now >= tick {
+                tick = now + TICK;
+                self.supervise()?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Waits for output, at most until this time, and sends the messages in it.
+    fn read(&mut self, until: Instant) -> Result<(), Abort> {
+        let timeout = until.since(self.network.emitter.tick());
+        let pipes = self
+            .nodes
+            .iter()
+            .enumerate()
+            .flat_map(|(index, node)| node.iter().flat_map(Node::pipes).map(move |it| (index, it)));
+        let are_ready = ready(pipes.clone().map(|(_, pipe)| pipe), timeout);
+        let indexes: Vec<usize> = pipes.zip(are_ready).filter(|(_, is_ready)| *is_ready).map(|(it, _)| it.0).collect();
+        self.network.emitter.tick();
+        indexes.into_iter().try_for_each(|index| self.read_node(index))
+    }
+
+    fn read_node(&mut self, index: usize) -> Result<(), Abort> {
+        let Some(node) = &mut self.nodes[index] else { return Ok(()) };
+        let read = node.read(&mut self.chunk, |number, line| {
+            if self.options.log_net_send {
+                log(format_args!("send {}", String::from_utf8_lossy(line)));
+            }
+            if let Err(why) = self.network.send_line(line)
+                && !line.is_empty()
+            {
+                let (name, line) = (&self.options.nodes[index], excerpt(&String::from_utf8_lossy(line)));
+                let text = format!("line {number} from node {name} {why}: {}", line.replace(char::is_control, "�"));
+                self.network.emitter.note(index as u32 + 1, Kind::Note, &text);
+                self.found.report("bad-output", [], || text);
+            }
+        });
+        read.map_err(|why| self.fail(index, "bad-output", &why))
+    }
+
+    fn deliver_arrived(&mut self) -> Result<(), Abort> {
+        while let Some(packet) = self.network.deliver(|index| self.nodes[index].is_none()) {
+            self.deliver(&packet)?;
+        }
+        Ok(())
+    }
+
+    fn deliver(&mut self, packet: &Packet) -> Result<(), Abort> {
+        if self.options.log_net_recv {
+            log(format_args!("recv {}", self.network.line(packet)));
+        }
+        let body = || serde_json::from_str::<Datum>(&packet.body).unwrap_or_default();
+        let handled = match self.network.owner(packet.to) {
+            Owner::Node(index) => {
+                let pushed = self.nodes[index].as_mut().map_or(Ok(()), |node| node.push(self.network.line(packet)));
+                return pushed.map_err(|why| self.fail(index, "overloaded", &why));
+            }
+            Owner::Worker(index) => self.clients.receive(index, packet, &mut self.network),
+            Owner::Service(name) => {
+                let body = body();
+                self.services.handle(name, packet.from as u32, &body, &mut self.rng).map_or(Ok(()), |mut reply| {
+                    reply["in_reply_to"] = json!(body.get("msg_id"));
+                    self.network.send(packet.to, packet.from, reply.to_string())
+                })
+            }
+            Owner::Setup(index) => self.continue_setup(index, packet.to, &body()),
+        };
+        if let Err(why) = handled {
+            let (name, body) = (self.network.name(packet.from), excerpt(&packet.body));
+            self.found.report("bad-reply", [], || format!("a reply from node {name} {why}: {body}"));
+        }
+        Ok(())
+    }
+
+    fn continue_setup(&mut self, index: usize, client: usize, reply: &Datum) -> Result<(), String> {
+        let Some(asked) = self.setups[index] else { return Ok(()) };
+        let (id, answered) = (if asked == "init" { 1 } else { 2 }, reply.get("in_reply_to").and_then(Datum::int));
+        if answered.is_some_and(|answered| answered < id) {
+            return Ok(());
+        }
+        if answered != Some(id) || reply.get("type").and_then(Datum::text) != Some(&format!("{asked}_ok")) {
+            return Err(format!("needs the type {asked}_ok and in_reply_to {id}"));
+        }
+        self.setups[index] = None;
+        let Options { workload, nodes, topology, .. } = self.options;
+        if asked == "init" && *workload == Workload::Broadcast {
+            let all = || nodes.iter().enumerate();
+            let neighbors =
+                |one| all().filter(move |(other, _)| topology.links(nodes.len(), one, *other)).map(|it| json!(it.1));
+            let map: serde_json::Map<_, _> =
+                all().map(|(one, name)| (name.clone(), neighbors(one).collect())).collect();
+            self.set_up(index, client, "topology", json!({ "msg_id": 2, "topology": map }));
+        }
+        Ok(())
+    }
+
+    fn supervise(&mut self) -> Result<(), Abort> {
+        self.clients.expire(&mut self.network);
+        for index in 0..self.nodes.len() {
+            let Some(node) = &mut self.nodes[index] else { continue };
+            let exited = node.process.exited();
+            if self.options.log_stderr {
+                let name = &self.options.nodes[index];
+                node.new_log_lines().for_each(|line| log(format_args!("{name}: {}", String::from_utf8_lossy(&line))));
+            }
+            if let Some(status) = exited {
+                self.read_node(index)?;
+                return Err(self.fail(index, "node-exited", &format!("ended ({status})")));
+            }
+        }
+        if (self.is_interrupted)() { Err(Abort::Interrupted) } else { Ok(()) }
+    }
+
+    fn apply(&mut self, fault: Fault) -> Result<(), Abort> {
+        // A node that restarts must read `init` first, so what has arrived by now is lost.
+        self.deliver_arrived()?;
+        self.faults.push(Timed { at: self.now().since(Instant::ZERO), fault: fault.clone() });
+        self.network.emitter.fault(&fault);
+        let count = self.nodes.len() as u32;
+        let indexes = |peers: &Peers| peers.resolve(0, count).into_iter().map(|number| number as usize - 1);
+        match &fault {
+            Fault::Cut { from, to, .. } => {
+                let pairs =
+                    indexes(from).flat_map(|one| indexes(to).flat_map(move |other| [(one, other), (other, one)]));
+                self.network.cut.extend(pairs);
+            }
+            Fault::Crash { peers } => indexes(peers).for_each(|index| {
+                (self.nodes[index], self.setups[index]) = (None, None);
+                self.network.emitter.note(index as u32 + 1, Kind::Crashed, "killed by the nemesis");
+            }),
+            Fault::Restart { peers, .. } => {
+                for index in indexes(peers) {
+                    self.network.emitter.note(index as u32 + 1, Kind::Restarted, "");
+                    let client = self.network.add_client(Owner::Setup(index));
+                    self.start(index, client)?;
+                }
+            }
+            Fault::Pause { peers } | Fault::Resume { peers } => {
+                let nodes = indexes(peers).filter_map(|index| self.nodes[index].as_ref());
+                nodes.for_each(|node| node.process.set_paused(matches!(fault, Fault::Pause { .. })));
+            }
+            _ => self.network.cut.clear(),
+        }
+        Ok(())
+    }
+}
+
+fn log(line: std::fmt::Arguments<'_>) {
+    // A closed pipe must not end the test.
+    _ = writeln!(std::io::stderr(), "{line}");
+}

@@ -1,0 +1,240 @@
+//! The operations of each workload, their requests, and the meaning of replies.
+
+use std::collections::BTreeMap;
+
+use rumormill_check::jepsen::Datum;
+use rumormill_core::Rng;
+use serde_json::{Value, json};
+
+use super::{Options, Workload};
+
+/// A key of `lin-kv` is retired after this many processes or operations, which bounds the checker's search.
+const PROCESSES_PER_KEY: usize = 20;
+const OPERATIONS_PER_KEY: u32 = 1_000;
+
+/// An operation: its function and its argument.
+pub(super) type Call = (&'static str, Datum);
+
+pub(super) struct Generator<'a> {
+    options: &'a Options,
+    rng: Rng,
+    /// The next unique element or key.
+    next: i64,
+    /// The keys in use, each with its number of writes. For `lin-kv`, the key of each group of workers.
+    keys: Vec<(i64, u32)>,
+    /// For `lin-kv`: the number of operations of each key that have an unknown outcome.
+    crashes: BTreeMap<i64, usize>,
+    /// For `kafka`: the next offsets of each worker's assigned keys.
+    offsets: Vec<BTreeMap<Datum, i64>>,
+}
+
+impl<'a> Generator<'a> {
+    pub(super) fn new(options: &'a Options) -> Self {
+        let count = match options.workload {
+            Workload::LinKv => options.concurrency.div_ceil(2 * options.nodes.len()) as i64,
+            Workload::ListAppend | Workload::RwRegister | Workload::Kafka => options.key_count.unwrap_or(10).into(),
+            _ => 0,
+        };
+        Self {
+            options,
+            rng: Rng::new(options.seed),
+            next: count,
+            keys: (0..count).map(|key| (key, 0)).collect(),
+            crashes: BTreeMap::new(),
+            offsets: vec![BTreeMap::new(); options.concurrency],
+        }
+    }
+
+    fn below(&mut self, bound: u64) -> i64 {
+        self.rng.below(bound) as i64
+    }
+
+    fn unique(&mut self) -> i64 {
+        self.next += 1;
+        self.next - 1
+    }
+
+    /// Returns a key's slot. Each is twice as likely as the next.
+    fn slot(&mut self) -> usize {
+        self.rng.next_u64().trailing_zeros() as usize % self.keys.len()
+    }
+
+    /// Returns a key and a value that was never written to it.
+    fn write(&mut self) -> (i64, i64) {
+        let slot = self.slot();
+        if self.keys[slot].1 == self.options.max_writes_per_key {
+            self.keys[slot] = (self.unique(), 0);
+        }
+        self.keys[slot].1 += 1;
+        (self.keys[slot].0, self.keys[slot].1.into())
+    }
+
+    pub(super) fn draw(&mut self, worker: usize) -> Call {
+        let is_read = self.rng.chance(0.5);
+        let workload = self.options.workload;
+        match workload {
+            Workload::Echo => ("echo", Datum::Text(format!("Please echo {}", self.below(128)).into())),
+            Workload::UniqueIds => ("generate", Datum::Nil),
+            Workload::LinKv => self.access(worker),
+            Workload::ListAppend | Workload::RwRegister => {
+                let write = if self.options.workload == Workload::ListAppend { "append" } else { "w" };
+                let steps = (0..=self.below(self.options.max_txn_length.into())).map(|_| {
+                    let slot = self.slot();
+                    let (f, (key, value)) =
+                        if self.rng.chance(0.5) { ("r", (self.keys[slot].0, 0)) } else { (write, self.write()) };
+                    Datum::list([f.into(), key.into(), if f == write { value.into() } else { Datum::Nil }])
+                });
+                ("txn", Datum::list(steps))
+            }
+            Workload::Kafka if self.offsets[worker].is_empty() || self.below(64) == 0 => {
+                let slots: Vec<usize> = (0..=self.below(4)).map(|_| self.slot()).collect();
+                let keys: BTreeMap<_, _> = slots.into_iter().map(|slot| (name(self.keys[slot].0), ())).collect();
+                ("assign", Datum::list(keys.into_keys()))
+            }
+            Workload::Kafka if is_read => self.poll(worker),
+            Workload::Kafka => {
+                let (key, message) = self.write();
+                ("send", Datum::list([name(key), message.into()]))
+            }
+            _ if is_read => ("read", Datum::Nil),
+            Workload::Broadcast => ("broadcast", self.unique().into()),
+            Workload::GSet => ("add", self.unique().into()),
+            Workload::GCounter => ("add", self.below(5).into()),
+            Workload::PnCounter => ("add", (self.below(10) - 5).into()),
+        }
+    }
+
+    /// Groups of twice as many workers as nodes share a key, and half of a whole group only reads.
+    fn access(&mut self, worker: usize) -> Call {
+        let size = 2 * self.options.nodes.len();
+        let (group, rank) = (worker / size, worker % size);
+        let (key, count) = self.keys[group];
+        if count == OPERATIONS_PER_KEY
+            || self.crashes.get(&key).is_some_and(|crashes| size + crashes > PROCESSES_PER_KEY)
+        {
+            self.keys[group] = (self.unique(), 0);
+        }
+        self.keys[group].1 += 1;
+        let is_whole = (group + 1) * size <= self.options.concurrency;
+        let (f, value) = match self.below(3) {
+            _ if if is_whole { rank < size / 2 } else { self.rng.chance(0.5) } => ("read", Datum::Nil),
+            0 => ("write", self.below(5).into()),
+            _ => ("cas", Datum::list([self.below(5), self.below(5)])),
+        };
+        (f, Datum::list([self.keys[group].0.into(), value]))
+    }
+
+    fn poll(&self, worker: usize) -> Call {
+        ("poll", Datum::map(self.offsets[worker].iter().map(|(key, &offset)| (key.clone(), offset.into()))))
+    }
+
+    /// Returns a worker's operation after the recovery. For `kafka` it polls every key, from the start if `is_first`.
+    pub(super) fn last(&mut self, worker: usize, is_first: bool) -> Call {
+        if self.options.workload != Workload::Kafka {
+            return ("read", Datum::Nil);
+        }
+        if is_first {
+            self.offsets[worker] = (0..self.next).map(|key| (name(key), 0)).collect();
+        }
+        self.poll(worker)
+    }
+
+    /// Takes note of a success.
+    pub(super) fn succeeded(&mut self, worker: usize, (f, argument): &Call, result: &Datum) {
+        let offsets = &mut self.offsets[worker];
+        if *f == "assign" {
+            let keys = argument.items().unwrap_or_default().iter();
+            *offsets = keys.map(|key| (key.clone(), offsets.get(key).copied().unwrap_or(0))).collect();
+        } else if *f == "poll" {
+            for (key, last) in last_offsets(result) {
+                offsets.entry(key.clone()).and_modify(|next| *next = last.saturating_add(1).max(*next));
+            }
+        }
+    }
+
+    /// Takes note that a worker's process has crashed.
+    pub(super) fn crashed(&mut self, worker: usize, argument: &Datum) {
+        self.offsets[worker].clear();
+        if let Some(key) = argument.pair().and_then(|(key, _)| key.int()) {
+            *self.crashes.entry(key).or_default() += 1;
+        }
+    }
+}
+
+fn name(key: i64) -> Datum {
+    Datum::Text(key.to_string().into())
+}
+
+/// The highest offset of each key in the result of a poll.
+fn last_offsets(result: &Datum) -> impl Iterator<Item = (&Datum, i64)> {
+    result.entries().unwrap_or_default().iter().filter_map(|(key, messages)| {
+        Some((key, messages.items()?.iter().filter_map(|message| message.pair()?.0.int()).max()?))
+    })
+}
+
+/// Returns the body of an operation's request, without `msg_id`.
+pub(super) fn request(workload: Workload, (f, argument): &Call) -> Value {
+    let (key, value) = argument.pair().unwrap_or((&Datum::Nil, &Datum::Nil));
+    let mut body = match (workload, *f) {
+        (_, "echo") => json!({ "echo": argument }),
+        (_, "broadcast") => json!({ "message": argument }),
+        (Workload::GSet, "add") => json!({ "element": argument }),
+        (_, "add") => json!({ "delta": argument }),
+        (Workload::LinKv, "read") => json!({ "key": key }),
+        (_, "write") => json!({ "key": key, "value": value }),
+        (_, "cas") => json!({ "key": key, "from": value.pair().map(|it| it.0), "to": value.pair().map(|it| it.1) }),
+        (_, "txn") => json!({ "txn": argument }),
+        (_, "send") => json!({ "key": key, "msg": value }),
+        (_, "poll") => json!({ "offsets": argument }),
+        (_, "assign") => return json!({ "type": "list_committed_offsets", "keys": argument }),
+        _ => json!({}),
+    };
+    body["type"] = (*f).into();
+    body
+}
+
+/// Returns the request that must succeed too before an operation with this result has.
+pub(super) fn follow_up(f: &str, result: &Datum) -> Option<Value> {
+    let offsets = Datum::map(last_offsets(result).map(|(key, last)| (key.clone(), last.into())));
+    (f == "poll" && offsets != Datum::Map([].into())).then(|| json!({ "type": "commit_offsets", "offsets": offsets }))
+}
+
+/// Returns the result that a successful reply gives, or what the reply should have had.
+pub(super) fn result(workload: Workload, f: &str, argument: &Datum, body: &Datum) -> Result<Datum, String> {
+    let field = |name: &str, what: &str, fits: &dyn Fn(&Datum) -> bool| {
+        body.get(name).filter(|value| fits(value)).cloned().ok_or_else(|| format!("{what} in the field {name}"))
+    };
+    let any = |name| field(name, "a value", &|_| true);
+    let integer = |name| field(name, "an integer", &|value| value.int().is_some());
+    let list = |name| field(name, "a list", &|value| value.items().is_some());
+    let with_key = |value| Datum::list([argument.pair().map(|(key, _)| key.clone()).unwrap_or_default(), value]);
+    match (workload, f) {
+        (_, "echo") => any("echo"),
+        (_, "generate") => any("id"),
+        (Workload::Broadcast, "read") => list("messages"),
+        (Workload::GSet, "read") => list("value"),
+        (Workload::LinKv, "read") => any("value").map(with_key),
+        (_, "read") => integer("value"),
+        (_, "txn") => field("txn", "the request's steps with their reads filled in", &|txn| {
+            let (asked, given) = (argument.items().unwrap_or_default(), txn.items().unwrap_or_default());
+            let fills = |(asked, given): (&Datum, &Datum)| match (asked.items(), given.items()) {
+                (Some([f, key, Datum::Nil]), Some([same_f, same_key, value])) => {
+                    (f, key) == (same_f, same_key) && (workload == Workload::RwRegister || value.items().is_some())
+                }
+                _ => asked == given,
+            };
+            asked.len() == given.len() && asked.iter().zip(given).all(fills)
+        }),
+        (_, "send") => integer("offset"),
+        (_, "poll") => field("msgs", "a map from keys to lists of [offset, message]", &|all| {
+            let is_message = |message: &Datum| message.pair().is_some_and(|(offset, _)| offset.int().is_some());
+            let are_messages =
+                |(_, list): &(Datum, Datum)| list.items().is_some_and(|list| list.iter().all(is_message));
+            all.entries().is_some_and(|entries| entries.iter().all(are_messages))
+        }),
+        (_, "assign") => field("offsets", "a map from keys to offsets", &|all| {
+            *all == Datum::Nil || all.entries().is_some_and(|all| all.iter().all(|(_, offset)| offset.int().is_some()))
+        }),
+        _ => Ok(argument.clone()),
+    }
+}

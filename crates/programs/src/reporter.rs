@@ -1,0 +1,6 @@
+//! Programs with their own sockets, which report what they do in VisualDispersy's line protocol (`docs/programs.md`).
+
+mod launcher;
+pub mod parser;
+
+pub use launcher::{Launcher, Totals};

@@ -1,0 +1,92 @@
+//! Finds the protocol of an experiment or of a recorded run.
+//!
+//! A recorded run may come from anywhere, so the program that its text names is never started. Its name is looked up
+//! among the experiment files on this disk instead.
+
+use std::sync::{Arc, PoisonError};
+
+use rumormill_experiment::{Experiment, Problem, Program, did_you_mean};
+use rumormill_trace::RunFile;
+
+use super::{Registry, Runnable, program};
+use crate::Workbench;
+
+type Found = Result<Arc<dyn Runnable>, Problem>;
+
+impl Registry {
+    /// Returns an experiment's protocol. A lock-step program is started anew, so that edits take effect.
+    pub(crate) fn protocol_of(&self, experiment: &Experiment) -> Found {
+        let found = match experiment.program() {
+            Some(program) => self.load(program),
+            None if Program::is_named_by(&experiment.source) => {
+                Err(Problem::new("only a file on disk can name a program"))
+            }
+            None => {
+                self.named(&experiment.protocol, format!("there are: {}", self.names().collect::<Vec<_>>().join(", ")))
+            }
+        };
+        found.map_err(|problem| problem.in_file(experiment.file()))
+    }
+
+    fn load(&self, program: Program) -> Found {
+        self.programs.lock().unwrap_or_else(PoisonError::into_inner).insert(program.name.clone(), program.clone());
+        program::load(program).map_err(Problem::new)
+    }
+
+    fn named(&self, name: &str, advice: String) -> Found {
+        self.get(name).cloned().ok_or_else(|| {
+            let advice = did_you_mean(name, self.names()).map_or(advice, |meant| format!("did you mean {meant}?"));
+            Problem::new(format!("there is no protocol \"{name}\" in this program")).next(advice)
+        })
+    }
+}
+
+impl Workbench {
+    /// Returns the protocol of a recorded run.
+    ///
+    /// # Errors
+    /// When it is neither linked into this program nor named by a known experiment file, or does not start.
+    pub fn protocol_of_run(&self, run: &RunFile) -> Result<Arc<dyn Runnable>, Problem> {
+        self.find(&run.experiment, &run.protocol, &run.source)
+    }
+
+    /// Returns the program of a recorded run, as an experiment file on this disk names it.
+    ///
+    /// # Errors
+    /// When the run is of a program that no known file names.
+    pub fn program_of_run(&self, run: &RunFile) -> Result<Option<Program>, Problem> {
+        self.find_program(&run.experiment, &run.protocol, &run.source)
+    }
+
+    /// Returns the protocol of an experiment, which may have been rebuilt from a recorded run.
+    pub(crate) fn protocol_of(&self, experiment: &Experiment) -> Found {
+        match experiment.path {
+            Some(_) => self.registry.protocol_of(experiment),
+            None => self.find(&experiment.name, &experiment.protocol, &experiment.source),
+        }
+    }
+
+    fn find(&self, experiment: &str, protocol: &str, source: &str) -> Found {
+        match self.find_program(experiment, protocol, source)? {
+            Some(program) => self.registry.load(program),
+            None => self.registry.named(protocol, "use the program that recorded the run".into()),
+        }
+    }
+
+    fn find_program(&self, experiment: &str, protocol: &str, source: &str) -> Result<Option<Program>, Problem> {
+        if !Program::is_named_by(source) {
+            return Ok(None);
+        }
+        let mut entries = self.gallery.entries();
+        entries.sort_by_key(|entry| entry.name != experiment);
+        let files =
+            entries.into_iter().filter_map(|entry| entry.experiment.ok()).filter(|file| file.protocol == protocol);
+        let loaded = self.registry.programs.lock().unwrap_or_else(PoisonError::into_inner).get(protocol).cloned();
+        files.filter_map(|file| file.program()).chain(loaded).next().map(Some).ok_or_else(|| {
+            Problem::new(format!(
+                "no known experiment file names the program {protocol}, and a recorded run cannot start one"
+            ))
+            .next("pass --experiments DIR with the folder of its experiment")
+        })
+    }
+}

@@ -1,0 +1,171 @@
+//! A program that an experiment names, as a [`Runnable`].
+
+use std::path::Path;
+use std::sync::Arc;
+
+use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
+use rumormill_core::chart::Chart;
+use rumormill_core::property::{Property, Rule};
+use rumormill_core::trace::Sink;
+use rumormill_core::{ParameterError, Parameters, Value, Wire};
+use rumormill_experiment::{Program, ProgramKind};
+use rumormill_net::{Assignment, PeerError};
+use rumormill_programs::lock_step::{Config, Host, Message, Remote, TIMEOUT};
+use rumormill_programs::{Invocation, python};
+use rumormill_sim::search::Subject;
+use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
+
+use super::{Checked, PropertyLine, Runnable, SimulateError, Simulated, Tap, checks};
+use crate::rewind::{Rewind, Rewinder};
+
+/// The parameter by which a peer process learns its program. No experiment can declare it.
+pub(crate) const PROGRAM_PARAMETER: &str = "the program";
+
+/// About the memory of a small Python peer.
+const STATE_BYTES: usize = 1_000;
+
+struct External {
+    program: Program,
+    /// `None` for a program with its own sockets.
+    host: Option<Arc<Host>>,
+}
+
+pub(super) fn load(program: Program) -> Result<Arc<dyn Runnable>, String> {
+    let Program { command, folder, timeout, .. } = program.clone();
+    if !folder.is_dir() {
+        return Err(format!("the folder {} does not exist; it is relative to the experiment file", folder.display()));
+    }
+    let invocation = match program.kind {
+        ProgramKind::Python => Some(python::invocation(&command.concat(), &folder)),
+        ProgramKind::LockStep => Some(Invocation { command, folder, environment: Vec::new() }),
+        _ => None,
+    };
+    let host = invocation.map(|invocation| Host::start(invocation, timeout.unwrap_or(TIMEOUT))).transpose()?;
+    Ok(Arc::new(External { program, host }))
+}
+
+pub(super) fn of_assignment(assignment: &Assignment) -> Option<Program> {
+    serde_json::from_str(assignment.parameters.text(PROGRAM_PARAMETER).ok()?).ok()
+}
+
+impl External {
+    fn config(&self, parameters: &Parameters, may_batch: bool) -> Result<Config, ParameterError> {
+        let unsupported = || ParameterError::Range { name: "as".into(), why: "it runs only as processes".into() };
+        self.host.as_ref().ok_or_else(unsupported)?.config(parameters, may_batch)
+    }
+
+    fn all(&self) -> Vec<Property<Remote>> {
+        let mut all = checks::all(self.host.iter().flat_map(Host::properties).collect());
+        // Reports say nothing about deliveries.
+        all.retain(|property| self.host.is_some() || !RUNTIME_PROPERTIES.contains(&property.name));
+        all
+    }
+
+    /// All peers are in one child, so more threads would only wait for each other.
+    fn settings(&self, parameters: &Parameters, settings: Settings) -> Settings {
+        let community = rumormill_programs::lock_step::intern(&self.program.name).unwrap_or("program");
+        Settings { community, parameters: parameters.clone(), threads: 1, ..settings }
+    }
+}
+
+impl Runnable for External {
+    fn check(&self, parameters: &Parameters) -> Result<(), ParameterError> {
+        match (&self.host, parameters.0.get("messages")) {
+            (Some(host), _) => host.config(parameters, false).map(drop),
+            (None, None | Some(Value::Count(_) | Value::PerPeer(_))) => Ok(()),
+            (None, Some(_)) => {
+                Err(ParameterError::Type { name: "messages".into(), expected: "a count or an expression" })
+            }
+        }
+    }
+
+    fn chart(&self) -> Option<Chart> {
+        None
+    }
+
+    fn state_bytes(&self) -> usize {
+        STATE_BYTES
+    }
+
+    fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {
+        match self.config(&settings.parameters, false) {
+            Ok(config) => settings.validate_against::<Remote>(&config),
+            Err(_) => settings.validate(),
+        }
+    }
+
+    fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError> {
+        let rewinder = Rewinder::<Remote>::new(self.config(parameters, false)?, self.settings(parameters, settings))?;
+        Ok(Box::new(rewinder.showing(|state| state.downcast_ref().map(Remote::tree))))
+    }
+
+    fn decode(&self, bytes: &[u8]) -> Option<String> {
+        Message::decode(bytes).ok().map(|message| format!("{message:?}"))
+    }
+
+    fn simulate(
+        &self,
+        parameters: &Parameters,
+        settings: Settings,
+        sink: Option<Box<dyn Sink + Send>>,
+    ) -> Result<Box<dyn Simulated>, SimulateError> {
+        let (config, settings) = (self.config(parameters, true)?, self.settings(parameters, settings));
+        Ok(match sink {
+            None => Box::new(Simulation::<Remote>::new(config, settings)?),
+            Some(sink) => Box::new(Simulation::<Remote, _>::recorded(config, settings, Tap(sink))?),
+        })
+    }
+
+    fn simulate_checked(
+        &self,
+        parameters: &Parameters,
+        settings: Settings,
+        sink: Option<Box<dyn Sink + Send>>,
+        checked: Checked<'_>,
+    ) -> Result<Box<dyn Simulated>, SimulateError> {
+        if checked.names.is_empty() {
+            return self.simulate(parameters, settings, sink);
+        }
+        let checks =
+            Checks { exactly_from: checked.exactly_from, ..Checks::new(checks::chosen(self.all(), checked.names)) };
+        let config = self.config(parameters, allow_batches(&checks.properties))?;
+        let settings = self.settings(parameters, settings);
+        Ok(match sink {
+            None => Box::new(Simulation::<Remote>::checked_only(config, settings, &checks)?),
+            Some(sink) => Box::new(Simulation::<Remote, _>::checked(config, settings, &checks, Tap(sink))?),
+        })
+    }
+
+    fn properties(&self) -> Vec<PropertyLine> {
+        checks::lines(self.all())
+    }
+
+    fn subject(&self, names: &[String]) -> Option<Subject> {
+        let (host, chosen) = (self.host.clone()?, checks::chosen(self.all(), names));
+        let (own, may_batch) = (host.properties(), allow_batches(&chosen));
+        let configure = move |parameters: &Parameters| host.config(parameters, may_batch);
+        Some(Subject::new(chosen).configured_by(configure, &own).sampling(&RUNTIME_PROPERTIES))
+    }
+
+    fn program(&self) -> Option<&Program> {
+        Some(&self.program)
+    }
+
+    fn test_line(&self, file: &Path) -> Option<String> {
+        Some(self.host.as_ref()?.test_line(&file.to_string_lossy()))
+    }
+
+    fn judge(&self, names: &[String]) -> TraceChecker {
+        TraceChecker::new(&checks::chosen(self.all(), names))
+    }
+
+    fn peer(&self, mut assignment: Assignment) -> Result<(), PeerError> {
+        assignment.parameters.0.remove(PROGRAM_PARAMETER);
+        rumormill_net::peer_main_with::<Remote>(assignment, |parameters| self.config(parameters, false))
+    }
+}
+
+/// Whether no property looks at other peers while the run advances.
+fn allow_batches(properties: &[Property<Remote>]) -> bool {
+    !properties.iter().any(|property| matches!(property.rule, Rule::Always(_) | Rule::Incremental(_)))
+}

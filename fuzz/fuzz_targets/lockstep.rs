@@ -1,0 +1,5 @@
+//! `cargo +nightly fuzz run lockstep --features libfuzzer`
+#![no_main]
+#![allow(unsafe_code, reason = "libFuzzer calls the target by an unmangled name")]
+
+libfuzzer_sys::fuzz_target!(|bytes: &[u8]| rumormill_programs::lock_step::fuzz(bytes));

@@ -1,0 +1,112 @@
+//! Programs with their own sockets as the peers of an experiment.
+
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use crate::support::processes::alive;
+use crate::support::{Said, eventually, folder, only_entry, root, rumormill, run};
+
+const PRELUDE: &str = "\
+import os, socket, subprocess, sys, time
+me, peers, own, total, port = map(int, sys.argv[-5:])
+lab = socket.create_connection(('127.0.0.1', port))
+def report(text): lab.sendall(text.encode())
+def end(): report(f'END{100 + me};'); assert lab.recv(2) == b'OK'
+";
+
+fn write(folder: &Path, code: &str, more: &str) {
+    fs::write(folder.join("peer.py"), format!("{PRELUDE}{code}")).unwrap();
+    let parameters = "[count('peers', 2), expression('messages', '10 * peerid', variables = ['peerid'])]";
+    let program = "program(['python3', 'peer.py', '$(touch x); *'])";
+    fs::write(
+        folder.join("e.star"),
+        format!("experiment(title = 't', protocol = {program}, parameters = {parameters}, {more})"),
+    )
+    .unwrap();
+}
+
+fn launch(folder: &Path, code: &str, more: &str) -> Said {
+    write(folder, code, more);
+    run(folder, ["run", "e.star", "--json"])
+}
+
+#[test]
+fn the_udp_flood_completes() {
+    let (folder, experiment) = (folder(), root().join("examples/python/udp-flood.star"));
+    let report = run(folder.path(), ["run", experiment.to_str().unwrap(), "--peers", "3", "--json"]).expect(0).json();
+    assert_eq!(report["targets"], serde_json::json!({"messages": {"met": 3, "peers": 3}}));
+    assert!(report["messages"]["sent"].as_u64() >= Some(3), "{report:#}");
+}
+
+#[test]
+fn peers_get_five_values_and_leave_together_with_their_output_kept() {
+    let folder = folder();
+    // Peer 1 names peer 2 before that has reported, and can leave only after it.
+    let code = "\
+print(sys.argv[1:-1])
+if me == 1: report('CON101,A;COM101,102,A;nonsense;'); open('sent', 'w')
+while not os.path.exists('sent'): time.sleep(0.01)
+if me == 2: time.sleep(0.3); open('late', 'w')
+end()
+assert os.path.exists('late')";
+    assert_eq!(launch(folder.path(), code, "").expect(0).json()["messages"]["sent"], 1);
+    let output = fs::read_to_string(only_entry(&folder.path().join("runs")).join("output/peer-2.log")).unwrap();
+    assert_eq!(output, "['$(touch x); *', '2', '2', '20', '30']\n");
+    assert!(run(folder.path(), ["export", "latest", "--format", "csv"]).expect(0).out.contains("nonsense"));
+}
+
+#[test]
+fn crashes_restarts_and_pauses_reach_the_processes() {
+    let folder = folder();
+    // Peer 1 ends only when it is restarted. Peer 2 starts paused, and must find that restart done.
+    let code = "\
+if me == 1 and not os.path.exists('first'): open('first', 'w'); time.sleep(600)
+if me == 1: open('second', 'w')
+assert os.path.exists('second')
+end()";
+    let faults = "faults = [at('0s', pause(2)), at('3s', crash(1)), at('3100ms', restart(1)), at('6s', resume(2))]";
+    launch(folder.path(), code, faults).expect(0);
+    let csv = run(folder.path(), ["export", "latest", "--format", "csv"]).expect(0).out;
+    assert_eq!([",crashed,", ",restarted,", ",done,"].map(|kind| csv.matches(kind).count()), [1, 1, 2]);
+}
+
+#[test]
+fn failures_show_the_last_lines() {
+    let folder = folder();
+    let early = ["before it reported END", "its last lines"];
+    launch(folder.path(), "import nowhere", "").expect(1).complains(&early).complains(&["No module named 'nowhere'"]);
+    launch(folder.path(), "print('bye')", "").expect(1).complains(&early).complains(&["bye"]);
+    launch(folder.path(), "end(); 1 / 0", "").expect(1).complains(&["ZeroDivisionError"]);
+    let unmet = launch(folder.path(), "report(f'CTM{100 + me},all,1,2;'); end()", "").expect(1).json();
+    assert_eq!(unmet["violations"][0]["property"], "done_means_targets_met");
+    launch(folder.path(), "", "network = loss(0.1)").expect(2).complains(&["own sockets", "remove network"]);
+    run(folder.path(), ["explore", "e.star"]).expect(2).complains(&["processes"]);
+    fs::write(
+        folder.path().join("e.star"),
+        "experiment(title = 't', protocol = program(['pithon']), parameters = [count('peers', 2)])",
+    )
+    .unwrap();
+    run(folder.path(), ["run", "e.star"]).expect(1).complains(&["cannot start pithon", "install it"]);
+}
+
+#[test]
+fn no_process_outlives_a_killed_run_even_if_it_is_paused_or_a_grandchild() {
+    let folder = folder();
+    let code = "\
+child = subprocess.Popen(['sleep', '600'])
+open(f'{me}.new', 'w').write(f'{os.getpid()} {child.pid}'); os.rename(f'{me}.new', f'{me}.pids')
+if me == 2: os.kill(os.getpid(), 19)
+time.sleep(600)";
+    write(folder.path(), code, "");
+    let mut parent = rumormill(folder.path()).args(["run", "e.star"]).spawn().unwrap();
+    let read = |peer| {
+        eventually(Duration::from_secs(60), || fs::read_to_string(folder.path().join(format!("{peer}.pids"))).ok())
+    };
+    let pids: Vec<u32> =
+        [1, 2].map(|peer| read(peer).unwrap()).join(" ").split(' ').map(|pid| pid.parse().unwrap()).collect();
+    assert!(pids.iter().all(|&pid| alive(pid)));
+    parent.kill().unwrap();
+    parent.wait().unwrap();
+    assert!(eventually(Duration::from_secs(60), || (!pids.iter().any(|&pid| alive(pid))).then_some(())).is_some());
+}

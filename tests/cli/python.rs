@@ -1,0 +1,220 @@
+//! Python protocols: determinism, search, failures of each kind, the inspector, and real processes.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::{Value, json};
+
+use crate::support::lab::Lab;
+use crate::support::{Said, folder, only_entry, root, run};
+
+/// Writes the experiment `e` for a class with this body.
+fn write(folder: &Path, body: &str, more: &str) {
+    let body: String = body.lines().flat_map(|line| ["    ", line, "\n"]).collect();
+    let head = "import os, random, sys, time\nfrom rumormill import *\nclass P(Protocol):\n";
+    fs::create_dir_all(folder.join("experiments")).unwrap();
+    fs::write(folder.join("experiments/p.py"), format!("{head}{body}")).unwrap();
+    let parameters = "[count('peers', 3), count('step', 1), span('every', '10ms')]";
+    let experiment = format!(
+        "experiment(title = 't', protocol = python('p.py', timeout = '3s'), parameters = {parameters}, {more})"
+    );
+    fs::write(folder.join("experiments/e.star"), experiment).unwrap();
+}
+
+/// Explores a class whose peers each send one message, with this handler.
+fn explore(handler: &str) -> Said {
+    let folder = folder();
+    let start = "def on_start(self, cx): cx.send(1, 'ping'); cx.set_timer(1)\ndef on_timer(self, cx, _): cx.done()";
+    write(folder.path(), &format!("{start}\ndef on_message(self, cx, sender, message):\n    {handler}"), "");
+    run(folder.path(), ["explore", "e", "--seeds", "1..3"])
+}
+
+#[track_caller]
+fn prints(said: Said, words: &[&str]) {
+    assert!(words.iter().all(|word| said.out.contains(word)) && !said.out.contains("<rumormill"), "{said:#?}");
+}
+
+#[test]
+fn the_missing_write_back_is_found_shrunk_and_replayed() {
+    let (folder, examples) = (folder(), root().join("examples/python"));
+    assert!(fs::read_to_string(examples.join("abd.py")).unwrap().lines().count() < 100);
+    let command =
+        |line: &str| run(folder.path(), line.split(' ').chain(["--json", "--experiments", examples.to_str().unwrap()]));
+    assert_eq!(command("explore abd --seeds 1..20").expect(0).json()["checked"][0], "linearizable");
+    let failure = command("explore abd --write-back no --seeds 1..5000").expect(1).json()["failure"].take();
+    assert_eq!((&failure["violation"]["property"], &failure["minimal"]), (&json!("linearizable"), &json!(true)));
+    assert!(failure["faults"].as_u64() < failure["was"]["faults"].as_u64(), "{failure:#}");
+    let again = command(&format!("run {}", failure["file"].as_str().unwrap())).expect(1).json();
+    assert_eq!(again["violations"][0]["text"], failure["violation"]["text"]);
+    assert_eq!(command("replay latest").expect(0).json()["replayed"], again["digest"]);
+}
+
+#[test]
+fn an_exception_is_a_failure_with_its_traceback_and_seed() {
+    let words =
+        ["seed 1 ", "no_panic", "p.py\", line 7, in on_message", "KeyError: 'pong'", "It printed: oh", "e-seed-1.star"];
+    prints(explore("print('oh'); {}['pong']").expect(1), &words);
+    prints(explore("cx.send(1, {1})").expect(1), &["line 7", "set is not JSON serializable"]);
+    prints(explore("cx.set_timer(-1)").expect(1), &["line 7", "a timer needs"]);
+    prints(explore("sys.exit(3)").expect(1), &["line 7", "SystemExit: 3"]);
+}
+
+#[test]
+fn a_hang_and_a_death_are_failures() {
+    prints(explore("while True: pass").expect(1), &["seed 1 ", "did not reply in time", "line 7, in on_message"]);
+    prints(
+        explore("sys.stderr.write('last words'); os._exit(9)").expect(1),
+        &["seed 1 ", "exit status: 9", "last words"],
+    );
+}
+
+#[test]
+fn stray_output_is_harmless_and_hash_order_is_fixed_but_other_nondeterminism_is_reported() {
+    let send = |value| format!("if message == 'ping': cx.send(2, ['pong', {value}])");
+    prints(
+        explore(&send("list({'a', 'b', 'c', 'd'}), print('x'), os.write(1, b'{'), os.system('cat')")).expect(0),
+        &["3 seeds"],
+    );
+    for value in ["time.time()", "random.random()"] {
+        prints(explore(&send(value)).expect(1), &["deterministic", "pong"]);
+    }
+}
+
+#[test]
+fn a_program_that_cannot_start_says_why() {
+    let folder = folder();
+    for (body, words) in [
+        ("import nowhere", &["No module named 'nowhere'", "p.py\", line 4"][..]),
+        ("def (", &["SyntaxError"]),
+        ("workload = 'registers'", &["unknown model", "list-append"]),
+    ] {
+        write(folder.path(), body, "");
+        run(folder.path(), ["run", "e"]).expect(2).complains(words);
+    }
+    write(folder.path(), "pass", "faults = [at('0s', clients(1, '1s'))]");
+    run(folder.path(), ["run", "e"]).expect(2).complains(&["clients need"]);
+    let without = crate::support::rumormill(folder.path()).args(["run", "e"]).env("RUMORMILL_PYTHON", "pithon").spawn();
+    crate::support::finish(without.unwrap()).expect(2).complains(&["cannot start pithon"]);
+}
+
+#[test]
+fn properties_of_every_scope_can_fail() {
+    let folder = folder();
+    let body = "\
+def on_start(self, cx): self.me = cx.me; cx.done()
+@always_each
+def small(self): return self.me < 3
+@eventually_each
+def silent(self): assert self.me > 0
+@always
+@staticmethod
+def few(peers): assert len(peers) < 2, f'{sorted(peers)} are up'; return True
+@eventually
+@staticmethod
+def total(peers):
+    'the numbers add up to 7'
+    return sum(peer.me for peer in peers.values()) == 7";
+    write(folder.path(), body, "");
+    for (name, text) in [
+        ("small", "false: small"),
+        ("silent", "peer 1: silent returned None; return True or False"),
+        ("few", "[1, 2] are up"),
+        ("total", "false: the numbers add up to 7"),
+    ] {
+        let report = run(folder.path(), ["run", "e", "--check", name, "--json"]).expect(1).json();
+        assert_eq!(report["violations"][0]["text"], text);
+    }
+}
+
+/// A protocol that uses timers, randomness, the disk and its parameters.
+const COUNTER: &str = "\
+def on_start(self, cx):
+    self.count, self.heard = cx.stored('cöunt', 0), set()
+    print('starts at', self.count)
+    cx.set_timer(cx.config['every'])
+def on_timer(self, cx, _):
+    self.count += cx.config['step']
+    cx.persist('cöunt', self.count, wait=cx.random.random() < 0.5)
+    cx.send(cx.random.choice(cx.neighbors), {'type': 'count', 'count': self.count})
+    cx.progress('count', self.count, 20)
+    if self.count < 20: cx.set_timer(cx.config['every'])
+    else: cx.done()
+def on_message(self, cx, sender, message):
+    self.heard.add(sender)
+    if cx.random.random() < 0.3: cx.send(cx.me, 'self')
+@always
+@staticmethod
+def watched(peers): return True";
+
+#[test]
+fn batches_do_not_change_a_run() {
+    let folder = folder();
+    let faults = "[at('55ms', crash(share(0, 0.2))), at('100ms', restart(share(0, 0.2))), at('30ms', pause(3)), at('90ms', resume(3))]";
+    write(folder.path(), COUNTER, &format!("network = latency(constant = '5ms'), faults = {faults}"));
+    // A global invariant turns batches off.
+    let [batched, single] = ["none", "watched"].map(|check| {
+        run(folder.path(), ["run", "e", "--peers", "60", "--check", check, "--json"]).expect(0).json()["digest"].take()
+    });
+    assert!(batched.is_string() && batched == single);
+    let csv = run(folder.path(), ["export", "latest", "--format", "csv"]).expect(0).out;
+    assert!(csv.contains("starts at 5") || csv.contains("starts at 4"), "the disk does not survive");
+}
+
+#[test]
+fn the_same_class_runs_as_processes() {
+    let folder = folder();
+    write(folder.path(), COUNTER, "");
+    let report = run(folder.path(), ["run", "e", "--as", "processes", "--every", "50ms", "--json"]).expect(0).json();
+    assert_eq!(report["targets"], json!({"count": {"met": 3, "peers": 3}}));
+    assert!(report["messages"]["delivered"].as_u64() > Some(10), "{report:#}");
+}
+
+#[test]
+fn the_lab_rewinds_branches_and_saves_a_python_run() {
+    let folder = folder();
+    write(folder.path(), COUNTER, "");
+    let lab = Lab::start(folder.path(), &[]);
+    let finished = |run: &str| lab.until(run, |run| run["state"] == "ended");
+    let first = lab.launch(&json!({ "experiment": "e" }));
+    let digest = finished(&first)["digest"].take();
+    let count = |run: &str, at| {
+        let seen: Value = lab.get(&format!("/api/runs/{run}/state?peer=2&t={at}")).json();
+        assert_eq!(seen["state"]["entries"][0][0], "count", "{seen:#}");
+        seen["state"]["entries"][0][1]["text"].clone()
+    };
+    assert_eq!([0.105, 0.035, 0.155].map(|at| count(&first, at)), ["10", "3", "15"]);
+    assert_eq!(lab.post(&format!("/api/runs/{first}/save"), &json!({ "name": "saved" })).status, 201);
+    assert_eq!(run(folder.path(), ["run", "saved", "--no-record", "--json"]).expect(0).json()["digest"], digest);
+    let branch = lab
+        .post(&format!("/api/runs/{first}/branch"), &json!({ "at_s": 0.055, "values": { "step": 5 }, "speed": "max" }));
+    let branch = branch.json()["run"].as_str().unwrap_or_else(|| panic!("{}", branch.body)).to_string();
+    finished(&branch);
+    assert_eq!(count(&branch, 0.075), "15");
+}
+
+#[test]
+fn only_a_file_on_disk_can_name_a_program() {
+    let (author, reader) = (folder(), folder());
+    write(author.path(), &format!("open('started', 'w')\n{COUNTER}"), "");
+    let (program, marker) = (author.path().join("experiments/p.py"), author.path().join("experiments/started"));
+    let file = author.path().join("experiments/e.star");
+    let absolute = format!("'{}', folder = '{}'", program.display(), marker.parent().unwrap().display());
+    fs::write(&file, fs::read_to_string(&file).unwrap().replace("'p.py'", &absolute)).unwrap();
+    run(author.path(), ["run", "e"]).expect(0);
+    fs::remove_file(&marker).unwrap();
+    fs::rename(author.path().join("runs"), reader.path().join("runs")).unwrap();
+
+    run(reader.path(), ["replay", "latest"]).expect(2).complains(&["a recorded run cannot start", "--experiments"]);
+    let (lab, recorded) = (Lab::start(reader.path(), &[]), only_entry(&reader.path().join("runs")));
+    let runs = format!("/api/runs/{}", recorded.file_name().unwrap().display());
+    let answers = [
+        lab.get(&format!("{runs}/state?peer=1&t=0.05")),
+        lab.post(&format!("{runs}/save"), &json!({ "name": "saved" })),
+        lab.post(&format!("{runs}/branch"), &json!({ "at_s": 0.05 })),
+        lab.post("/api/runs", &json!({ "experiment": file })),
+    ];
+    for answer in answers {
+        assert!((400..500).contains(&answer.status) && answer.status != 404, "{}", answer.body);
+    }
+    assert!(!marker.exists());
+}

@@ -1,0 +1,95 @@
+// Other programs as peers, in a real browser: a launched program, a new Python project, and a
+// Maelstrom test.
+
+import { execFile } from "node:child_process";
+import { cpSync } from "node:fs";
+import { basename, join } from "node:path";
+import { fileURLToPath } from "node:url";
+import { promisify } from "node:util";
+import { press, seekTo, setDetails } from "./runs.mjs";
+import { addExperiment, bin, experiments, runs, sandbox } from "./sandbox.mjs";
+import { finish, holds } from "./steps.mjs";
+import { visit } from "./visit.mjs";
+
+const EXAMPLES = fileURLToPath(new URL("../../examples/", import.meta.url));
+const command = (...args) => promisify(execFile)(bin, args, { cwd: sandbox });
+const ends = (lab, outcome) => async () =>
+  (await lab.attribute("run-outcome", "outcome")) === outcome;
+
+async function launched(lab) {
+  for (const file of ["udp-flood.star", "udp_flood.py"])
+    cpSync(join(EXAMPLES, "python", file), join(experiments, file));
+  await lab.load("#/experiment/udp-flood");
+  await lab.fill("param-peers", "4");
+  await lab.fill("param-messages", "40");
+  await lab.run();
+  await holds("a label moves", () => lab.is("peer-2", /messages: [1-9]\d*\/160/));
+  await holds("links are drawn", async () => (await lab.number("graph-canvas", "edges-drawn")) > 0);
+  await lab.picture("launched-running");
+  await setDetails(lab.page, { peer: "4" });
+  for (const status of ["paused", "up"]) {
+    await press(lab.page, "p");
+    await holds(`a key makes a process ${status}`, async () => {
+      return (await lab.attribute("inspector", "status")) === status;
+    });
+  }
+  await holds("the programs end together", ends(lab, "completed"));
+  await holds("all have all", () => lab.is("run-outcome", /4 of 4 peers have all messages/));
+}
+
+async function broken(lab) {
+  const protocol = 'program(["python3", "-c", "import nowhere"])';
+  const parameters = '[count("peers", 2)]';
+  addExperiment(
+    "broken",
+    `experiment(title = "Broken", protocol = ${protocol}, parameters = ${parameters})`,
+  );
+  await lab.load("#/experiment/broken");
+  await lab.run();
+  await holds("an import error is shown", () => lab.is("run-error", /No module named 'nowhere'/));
+  await lab.picture("launched-broken");
+}
+
+async function python(lab) {
+  await command("new", "snake", "--python");
+  cpSync(join(sandbox, "snake"), sandbox, { recursive: true });
+  await lab.load("#/experiment/snake");
+  await lab.run();
+  await holds("the new Python project completes", ends(lab, "completed"));
+  await holds("its peers are drawn", async () => {
+    return (await lab.number("graph-canvas", "peers")) === 20;
+  });
+  await setDetails(lab.page, { peer: "7" });
+  await holds("the inspector shows a Python state", () => lab.is("state-tree", /hops\D*[1-9]/));
+  await lab.picture("python-state");
+  await seekTo(lab.page, 0);
+  await holds("and the state at the start", () => lab.is("state-tree", /hops\W*null/));
+}
+
+async function maelstrom(lab) {
+  const flags = "-w lin-kv --node-count 2 --concurrency 2n --rate 100 --time-limit 2 --seed 1";
+  const node = ["--bin", join(EXAMPLES, "maelstrom/node.py"), "lin-kv", "broken"];
+  const args = ["maelstrom", "test", "--json", "--runs", runs, ...flags.split(" "), ...node];
+  const results = JSON.parse((await command(...args).catch((error) => error)).stdout);
+  await lab.load(`#/run/${basename(results.run)}/graph`);
+  await holds("the Maelstrom test is shown as violated", ends(lab, "violated"));
+  await holds("with its anomaly", () => lab.is("violations", /nonlinearizable/));
+  await holds("nodes have their names", () => lab.is("peer-2", /n1/));
+  await holds("every message is there", async () => {
+    const { clients, servers } = results.messages;
+    return (await lab.number("messages-sent", "value")) === clients + servers;
+  });
+  await lab.picture("maelstrom");
+  await lab.page.goto(`file://${join(results.run, "timeline.html")}`);
+  await holds("the timeline shows the witness", async () => {
+    const shown = await lab.page.locator(".witness").count();
+    return shown > 0 && shown === results.anomalies[0].operations.length;
+  });
+  await lab.picture("history-timeline");
+}
+
+await finish(() =>
+  visit(async (lab) => {
+    for (const part of [launched, broken, python, maelstrom]) await part(lab);
+  }),
+);
