@@ -79,7 +79,7 @@ async function simulated(lab) {
   await lab.click("slow");
   await lab.fill("slow-by", "soon");
   await lab.click("slow-apply");
-  await holds("a wrong span is told", () => lab.is("slow-form", /by: expected a number/));
+  await holds("a wrong span is told", () => lab.is("slow-form", /delay: expected a number/));
   await lab.fill("slow-by", "2ms");
   await lab.click("slow-apply");
   await holds("it is slowed", () => lab.is("toast", /takes 2 ms/));
@@ -92,7 +92,7 @@ async function simulated(lab) {
   await lab.fill("clock-drift", "200");
   await lab.click("clock-apply");
   await holds("its clock is set back", () => lab.is("toast", /clocks of peer 3: -10 ms, 200 ppm/));
-  await holds("the inspector shows its clock", () => lab.is("peer-clock", /drifts 200 ppm/));
+  await holds("the inspector shows its clock", () => lab.is("peer-clock", /drift 200 ppm/));
   await setDetails(page, { peer: null, link: "1-2" });
   await holds("a link can be looked into", async () => {
     return (await lab.number("link", "from")) === 1 && (await lab.seen("cut"));

@@ -73,7 +73,7 @@ async function scrub(lab, [one]) {
 async function others(lab, [one, , , real]) {
   await open(lab, [one, real]);
   await holds("a simulation and real processes are compared peer by peer", () =>
-    lab.is("difference", /one peer at a time|the same from their first/),
+    lab.is("difference", /one peer at a time|identical from the first/),
   );
   await lab.darkPicture("compare-processes");
 }

@@ -46,7 +46,7 @@ async function processes(lab) {
   for (const peer of [1, 5, 10])
     await holds(`peer ${peer} has all`, () => lab.is(`peer-${peer}`, /messages: 100\/100.*done/));
   await holds("the end is told in a sentence", () =>
-    lab.is("run-outcome", /^Completed: 10 of 10 peers have all messages after /),
+    lab.is("run-outcome", /^Completed: 10 of 10 peers met target "messages" after /),
   );
   await holds(
     "messages are counted",

@@ -159,7 +159,7 @@ async function tree(graph, run, events) {
     const words = await graph.text("graph-tree");
     const time = when < 0.1 ? (when * 1000).toPrecision(3) : when.toPrecision(3);
     return (
-      words.includes(`${first.size} peers reached; the last one is peer ${last}`) &&
+      words.includes(`${first.size} peers reached; the last was peer ${last}`) &&
       words.includes(time) &&
       words.endsWith(way.join(" → "))
     );

@@ -159,7 +159,7 @@ async function unrecorded(lab) {
     return run.folder === null && readdirSync(runs).length === before;
   });
   await holds("the strip says that there is no past", () =>
-    lab.is("band", /keeps no recording, so there is no past/),
+    lab.is("band", /has no recording, so it cannot be rewound/),
   );
   await holds("the totals are there all the same", async () => {
     return (await lab.number("messages-sent", "value")) === run.messages.sent;

@@ -209,7 +209,7 @@ async function signs(lab, run) {
   await open(lab, run, "graph", "t=5.5");
   await holds("after healing, only what holds everywhere is told", async () => {
     const words = (await lab.text("graph-weather")) ?? "";
-    return /Everywhere: 20 % loss/.test(words) && (await lab.number("graph-weather", "cut")) === 0;
+    return /All links: 20 % loss/.test(words) && (await lab.number("graph-weather", "cut")) === 0;
   });
 }
 
@@ -229,7 +229,7 @@ async function panel(lab, run) {
   await open(lab, run, "graph", `t=2.9&link=${apartFrom}-${apartTo}`);
   await holds(`${apartFrom} and ${apartTo} are apart`, async () => {
     const told = await now(apartFrom, apartTo);
-    return told.apart === "true" && told.cut === "false" && /apart by a partition/.test(told.text);
+    return told.apart === "true" && told.cut === "false" && /partitioned/.test(told.text);
   });
   await open(lab, run, "graph", "t=4.9&link=1-4");
   await holds("a cut link says so, both ways", async () => {

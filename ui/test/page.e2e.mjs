@@ -133,13 +133,13 @@ async function restart(lab, server) {
   // An orderly shutdown would end the run first.
   await server.kill();
   await holds("the page reports a lab that is gone", async () =>
-    /does not answer/.test(await textOf(page, ".lost")),
+    /is not responding/.test(await textOf(page, ".lost")),
   );
   await lab.picture("lab-gone");
   const second = await startLab({ port: new URL(lab.url).port });
   try {
     await holds("after a restart, the page asks for the lab's new address", async () =>
-      /does not know this page.*address that it printed/.test(await textOf(page, ".notice")),
+      /not authorized.*URL that the lab printed/.test(await textOf(page, ".notice")),
     );
   } finally {
     await page.close();

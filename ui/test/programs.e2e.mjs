@@ -34,7 +34,7 @@ async function launched(lab) {
     });
   }
   await holds("the programs end together", ends(lab, "completed"));
-  await holds("all have all", () => lab.is("run-outcome", /4 of 4 peers have all messages/));
+  await holds("all have all", () => lab.is("run-outcome", /4 of 4 peers met target "messages"/));
 }
 
 async function broken(lab) {

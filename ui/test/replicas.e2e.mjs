@@ -123,10 +123,12 @@ async function travels(lab, run) {
     return full[0] > 0.99 && full[1] < 0.01 && full[2] < 0.01;
   });
   await holds("the sentence names those who lack it", () =>
-    lab.is("replicas-words", /replica 2 lacks 1; replica 3 lacks [12]/),
+    lab.is("replicas-words", /replica 2 is missing 1; replica 3 is missing [12]/),
   );
   await holds("a screen reader hears it, too", async () =>
-    /Replica 2, updates taken by 1: holds none of 1/.test(await bar(2).getAttribute("aria-label")),
+    /Replica 2, updates from replica 1: received 0 of 1/.test(
+      await bar(2).getAttribute("aria-label"),
+    ),
   );
   await lab.picture("replicas-travels");
   await open(lab, run, `?t=${there}`);
@@ -197,7 +199,7 @@ async function asks(lab) {
   });
   await ask(5, "get x");
   await holds("the other front end's server does not know it yet", () =>
-    lab.is("answers", /peer 5 says nothing/),
+    lab.is("answers", /peer 5 returned nothing/),
   );
   await lab.picture("replicas-asked");
   await ask(1, "gossip");
@@ -206,7 +208,7 @@ async function asks(lab) {
     return rows.length === 3 && rows.every((row) => first(row) >= 1);
   });
   await ask(5, "get x");
-  await holds("and the other front end says so", () => lab.is("answers", /peer 5 says "5"/));
+  await holds("and the other front end says so", () => lab.is("answers", /peer 5 returned "5"/));
   await ask(3, "offline");
   await holds(
     "a replica that is told to go offline says so",
@@ -227,7 +229,9 @@ async function says(lab, run) {
     return tabs.includes("Log") && !tabs.includes("Replicas");
   });
   await open(lab, run);
-  await holds("their address says that there are none", () => lab.is("no-replicas", /No peer of/));
+  await holds("their address says that there are none", () =>
+    lab.is("no-replicas", /No peer in this run/),
+  );
 }
 
 async function main() {

@@ -98,7 +98,7 @@ async function bars(lab, run) {
     if (event.kind === "measured" && event.name === "successors") last.set(event.peer, event.value);
   await holds("the longest bar is the greatest value", async () => {
     const most = Math.max(...last.values());
-    return most > 0 && (await lab.is("graph-related", new RegExp(`longest bar: ${most}$`)));
+    return most > 0 && (await lab.is("graph-related", new RegExp(`Longest bar: ${most}$`)));
   });
   await lab.picture("ring-bars");
 }

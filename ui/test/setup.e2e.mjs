@@ -80,7 +80,7 @@ async function jobs(lab) {
   await page.selectOption(id("sweep-parameter"), "peers");
   await lab.fill("sweep-points", "5, many");
   await lab.click("sweep-start");
-  await holds("a wrong value is told", () => lab.is("job-error", /"many" is no number/));
+  await holds("a wrong value is told", () => lab.is("job-error", /"many" is not a number/));
   await lab.fill("sweep-points", "5, 10, 20");
   await lab.fill("sweep-seeds", "1..2");
   await holds("runs are counted", () => lab.is("sweep-start", /6 runs/));

@@ -120,14 +120,14 @@ async function explains(lab, run) {
     async () => (await diagram.selected()) === event.id,
   );
   for (const [side, word] of [
-    ["past", "led to it"],
-    ["future", "followed"],
+    ["past", "causal past"],
+    ["future", "causal future"],
   ]) {
     const ids = cone(trace, event.id, side);
     const count = (n, noun) => `${n.toLocaleString("en-US")} ${noun}${n === 1 ? "" : "s"}`;
     const peers = count(new Set([...ids].map(peerOf)).size, "peer");
     // The event itself is not counted among those that led to it or followed.
-    const size = ids.size === 1 ? "nothing" : `${count(ids.size - 1, "event")}, ${peers}`;
+    const size = ids.size === 1 ? "empty" : `${count(ids.size - 1, "event")} on ${peers}`;
     await holds(`its ${side} is as large as it truly is: ${size}`, async () =>
       (await lab.text("cone-words")).includes(`${word}: ${size}`),
     );
@@ -142,7 +142,7 @@ async function explains(lab, run) {
   await holds("the sentence counts the messages on the path", () =>
     lab.is("why-words", new RegExp(`through ${hops} messages?,`)),
   );
-  await lab.page.click("text=Show path");
+  await lab.page.click("text=Zoom to chain");
   await diagram.settled();
   await lab.picture("spacetime-why");
   const first = path(trace, event.id).at(-3);
@@ -305,7 +305,7 @@ async function scales(lab, run) {
   );
   await lab.click("fold-quiet");
   await diagram.settled();
-  const words = `${peers.length - loud.size} quiet peer`;
+  const words = `${peers.length - loud.size} idle peer`;
   await holds(
     `folding leaves the ${loud.size} peers to whom something happens, and says ${words}`,
     async () => {

@@ -118,7 +118,7 @@ async function flashes(lab, run) {
 /** Where no peer tells of states, a sentence says so and names an experiment that does. */
 async function says(lab, run) {
   await open(lab, run);
-  await holds("a run without states says so", () => lab.is("no-states", /told of a state/));
+  await holds("a run without states says so", () => lab.is("no-states", /has reported a state/));
   await lab.picture("states-none");
 }
 

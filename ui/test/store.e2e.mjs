@@ -120,14 +120,14 @@ async function found(lab, store) {
     (await lab.page.title()).includes(store.address),
   );
   await holds("an empty store says what to type", () =>
-    lab.is("store-words", /No replica holds an update yet\..*curl -X PUT http:\/\/127/),
+    lab.is("store-words", /No replica has an update yet\..*curl -X PUT http:\/\/127/),
   );
   await holds("the spare serves nobody, and says how it would", async () => {
     const [[name, words] = [], ...more] = await spares(lab);
     return (
       more.length === 0 &&
       name === "replica-5" &&
-      /spare.*holds nothing until it is added: rumormill store add 5/.test(words) &&
+      /spare.*has no data until it is added: rumormill store add 5/.test(words) &&
       (await lab.page.locator(`${id(name)} button`).count()) === 0
     );
   });
@@ -236,7 +236,7 @@ async function switches(lab, store) {
   await lab.click("replica-2-online");
   await holds("and back", async () => (await service(2)) === "online");
   await lab.click("gossip-1");
-  await holds("a replica gossips when asked", () => lab.is("toast", /Replica 1 has told/));
+  await holds("a replica gossips when asked", () => lab.is("toast", /Replica 1 sent gossip/));
 }
 
 /** A replica's process is killed, while nobody starts it again for a moment. */
@@ -248,7 +248,7 @@ async function kills(lab, store) {
     "a killed replica is not reached",
     async () =>
       (await lab.attribute("replica-3", "standing")) === "not reached" &&
-      (await lab.is("replica-3", /not reached.*last/)),
+      (await lab.is("replica-3", /unreachable.*last seen/)),
   );
   await holds("what it told last is still there", async () => {
     const [now] = (await shown(lab)).filter(({ testid }) => testid === "replica-3");
@@ -259,7 +259,7 @@ async function kills(lab, store) {
     const [one, , three] = await shown(lab);
     return sum(one.executed) === sum(three.executed) + 30;
   });
-  await holds("the sentence says how much", () => lab.is("store-words", /replica 3 lacks 30/));
+  await holds("the sentence says how much", () => lab.is("store-words", /replica 3 is missing 30/));
   await holds("nobody can switch it now", () =>
     lab.page.locator(id("replica-3-offline")).isDisabled(),
   );
@@ -269,9 +269,7 @@ async function kills(lab, store) {
     const rows = await shown(lab);
     return rows.every(({ standing }) => standing === "online") && (await agrees(lab, store));
   });
-  await holds("the page says that it was started again", () =>
-    lab.is("replica-3", /started again/),
-  );
+  await holds("the page says that it was started again", () => lab.is("replica-3", /restarted/));
   await lab.picture("store-back");
 }
 
@@ -303,7 +301,7 @@ async function returns(lab, store) {
   await holds(
     "a store that is gone is said to be gone",
     async () =>
-      (await lab.is("store-away", /The store does not answer.*how it was/)) &&
+      (await lab.is("store-away", /The store has not responded.*last known state/)) &&
       (await lab.attribute("store", "answers")) === "false",
   );
   await holds("and is no longer listed", async () => {
@@ -336,7 +334,7 @@ async function named(lab) {
   await lab.fill("watch-address", `http://${address}/`);
   await lab.page.keyboard.press("Enter");
   await holds("one where nobody listens is waited for", () =>
-    lab.is("store-away", new RegExp(`No store answers at ${address}`)),
+    lab.is("store-away", new RegExp(`No store is responding at ${address}`)),
   );
   await holds("it stands in the list", () => lab.seen(`store-${address}`));
   await lab.picture("store-nobody");

@@ -111,7 +111,7 @@ async function found(lab, tracker) {
     lab.page.url().endsWith(`#/tracker/${tracker.http}`),
   );
   await holds("an empty overlay says how nodes come", async () =>
-    /Nobody is there/.test(await lab.text("tracker")),
+    /No nodes are registered/.test(await lab.text("tracker")),
   );
   await lab.picture("tracker-empty");
 }
@@ -128,7 +128,7 @@ async function comes(lab, { count }) {
     lab.is("tracker-words", new RegExp(`^${count} nodes and ${3 * count} links\\.$`)),
   );
   await holds("each has its row, with what its links cost", () =>
-    lab.is(row(1), /up.*heard .*3 links, .* ms on average/),
+    lab.is(row(1), /up.*seen .*3 links, .* ms on average/),
   );
   await holds("the log says who came", () => lab.is("tracker-log", /registered/));
 }
@@ -170,13 +170,13 @@ async function goes(lab, nodes) {
   );
   await lab.picture("tracker-suspect");
   await holds("it is gone when it stays silent", () =>
-    lab.is("tracker-gone", new RegExp(`^Gone: ${name(last)}`)),
+    lab.is("tracker-gone", new RegExp(`^Removed: ${name(last)}`)),
   );
   await holds("the picture has one less", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === nodes.count - 1;
   });
   await holds("who hears the page is told", () =>
-    lab.is("tracker-changes", new RegExp(`${name(last)} has gone\\.`)),
+    lab.is("tracker-changes", new RegExp(`${name(last)} was removed\\.`)),
   );
   await lab.picture("tracker-gone");
   nodes.living.add(last);
@@ -191,7 +191,7 @@ async function returns(lab, tracker, nodes) {
   const { http } = tracker;
   await tracker.stop();
   await holds("a tracker that is gone is said to be gone", () =>
-    lab.is("tracker-away", /The tracker does not answer.*how it was/),
+    lab.is("tracker-away", /The tracker has not responded.*last known state/),
   );
   await holds("what it told last is still there", async () => {
     return (await lab.number("tracker-canvas", "nodes")) === nodes.count;
@@ -215,7 +215,7 @@ async function named(lab, tracker) {
   await lab.fill("watch-address", `http://${address}/`);
   await lab.page.keyboard.press("Enter");
   await holds("one where nobody listens is waited for", () =>
-    lab.is("tracker-away", new RegExp(`No tracker answers at ${address}.*rumormill tracker`)),
+    lab.is("tracker-away", new RegExp(`No tracker is responding at ${address}.*rumormill tracker`)),
   );
   await lab.click(`forget-${address}`);
   await holds("until it is let go of", async () => {

@@ -62,7 +62,8 @@ async function marked(lab, run, violations, events) {
   await holds("that says what is wrong", async () => {
     const name = await marks.first().getAttribute("aria-label");
     return (
-      name.includes(`${violations[0].property} does not hold`) && name.includes(violations[0].text)
+      name.includes(`property "${violations[0].property}" violated`) &&
+      name.includes(violations[0].text)
     );
   });
   await seekTo(page, 0.5);
@@ -98,7 +99,7 @@ async function flagged(lab, run, events) {
     await page.mouse.move(x - 30, y + 60);
     await page.mouse.move(x, y);
     const tip = (await lab.text("spacetime-tip")) ?? "";
-    return tip.includes(`${events[0].name} does not hold`) && tip.includes(events[0].text);
+    return tip.includes(`property "${events[0].name}" violated`) && tip.includes(events[0].text);
   });
   await lab.picture("violated-flag");
   await page.mouse.click(x, y);

@@ -28,9 +28,9 @@ export class LabError extends Error {
   }
 }
 
-const GONE = "The lab does not answer. Start it again with: rumormill lab";
+const GONE = "The lab is not responding. Restart it with: rumormill lab";
 const SIGNED_OUT =
-  "The lab does not know this page. Open the address that it printed in the terminal.";
+  "This page is not authorized. Open the URL that the lab printed in the terminal.";
 
 /** Asks the lab something; every way of failing is a `LabError`. */
 export async function ask<T>(path: string, init: RequestInit = {}): Promise<T> {
@@ -57,7 +57,7 @@ async function refusal(answer: Response): Promise<LabError> {
   const error = (body as { error?: Partial<LabError> } | null)?.error;
   return new LabError(
     answer.status,
-    error?.message ?? `The lab refused this (HTTP ${answer.status}).`,
+    error?.message ?? `The lab rejected the request (HTTP ${answer.status}).`,
     error ?? {},
   );
 }

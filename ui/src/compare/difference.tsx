@@ -2,29 +2,31 @@
 
 import type { Comparison } from "../api/figures";
 import type { LogLine } from "../api/types";
+import { describe } from "../log/words";
 import { format, runRoute } from "../state/route";
 import { exact, plural, stamp } from "../words/format";
 import { runLetter } from "./looks";
 
 const ALIGNED = {
   "event by event":
-    "Both are simulations, so they are compared event by event, in the order of time.",
+    "Both runs are simulations, so they are compared event by event, in time order.",
   "peer by peer":
-    "Real peers keep no common order, so what each peer did is compared, one peer at a time and without times.",
+    "Real processes have no global event order, so events are compared one peer at a time, ignoring timestamps.",
 };
 
 /** An event in a line. */
 export function eventWords(of: LogLine): string {
-  const other = of.other === null ? "" : ` ${of.kind === "sent" ? "to" : "from"} peer ${of.other}`;
   const where = of.peer === 0 ? "network" : `peer ${of.peer}`;
-  return `${where} ${of.kind} ${of.name}${other} ${of.text}`.replaceAll(/\s+/g, " ").trim();
+  return `${where} ${of.kind} ${describe(of, (peer) => `peer ${peer}`)}`
+    .replaceAll(/\s+/g, " ")
+    .trim();
 }
 
 function Side({ of, run, letter }: { of: LogLine | null; run: string; letter: string }) {
   if (!of)
     return (
       <li>
-        <strong>{letter}</strong> has nothing more here: it ended.
+        <strong>{letter}</strong> has no more events: the run ended.
       </li>
     );
   const there = runRoute(run, { view: "spacetime", event: of.id, t: of.t, peer: of.peer || null });
@@ -42,16 +44,16 @@ export function FirstDifference({ of }: { of: Comparison }) {
   if (!left || !right) return null;
   return (
     <section data-testid="difference" data-same={difference?.same ?? ""}>
-      <h2>The first event that differs</h2>
+      <h2>First divergence</h2>
       {difference ? (
         <>
           <p class="quiet">{ALIGNED[difference.aligned]}</p>
           <p>
-            {plural(difference.same, "event")} {difference.same === 1 ? "is" : "are"} the same
-            {difference.n === null ? "" : `; they part at event ${exact(difference.n)}`}.
+            {plural(difference.same, "event")} {difference.same === 1 ? "is" : "are"} identical
+            {difference.n === null ? "" : `; the runs diverge at event ${exact(difference.n)}`}.
           </p>
           {difference.before.length > 0 && (
-            <ol class="difference-before quiet" aria-label="What both did before">
+            <ol class="difference-before quiet" aria-label="Events before the divergence">
               {difference.before.map((line) => (
                 <li key={line.id}>
                   <span class="number">{stamp(line.t)}</span> {eventWords(line)}
@@ -65,11 +67,9 @@ export function FirstDifference({ of }: { of: Comparison }) {
           </ul>
         </>
       ) : (
-        <p data-testid="no-difference">
-          A and B are the same from their first event to their last.
-        </p>
+        <p data-testid="no-difference">A and B are identical from the first event to the last.</p>
       )}
-      {runs.length > 2 && <p class="quiet">Events are compared between the first two runs.</p>}
+      {runs.length > 2 && <p class="quiet">Only the first two runs are compared event by event.</p>}
     </section>
   );
 }

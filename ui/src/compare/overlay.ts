@@ -30,7 +30,7 @@ export function valueAt(of: Metrics, series: Series, t: number): number | null {
 }
 
 function titleOf(measure: Series): string {
-  const rate = measure.kind === "rate" && measure.unit.endsWith("/s") ? " a second" : "";
+  const rate = measure.kind === "rate" && measure.unit.endsWith("/s") ? " per second" : "";
   const noun = measure.unit === "messages/s" ? `messages ${measure.name}` : measure.name;
   return noun.charAt(0).toUpperCase() + noun.slice(1) + rate;
 }

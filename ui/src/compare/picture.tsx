@@ -74,7 +74,7 @@ export function RunPicture({ of, title }: { of: Compared; title: string }) {
   return (
     <figure class="compare-picture" data-t={bench.cursor?.t ?? bench.t} data-done={bench.done}>
       {bench.aggregated ? (
-        <p class="empty">More peers than a small picture can show: open the run.</p>
+        <p class="empty">Too many peers for a preview. Open the run to see them.</p>
       ) : (
         <canvas ref={canvas} role="img" aria-label={`${title}: ${words.join("; ")}`} />
       )}

@@ -18,7 +18,7 @@ function Ratio({ of, place }: { of: Total; place: number }) {
 export function Totals({ of }: { of: Comparison }) {
   return (
     <section>
-      <h2>Totals, and their ratios to run A</h2>
+      <h2>Totals and ratios to run A</h2>
       <table class="figures-table" data-testid="compare-totals">
         <thead>
           <tr>
@@ -55,10 +55,10 @@ function words(value: unknown): string {
 
 export function Differing({ of }: { of: Comparison }) {
   if (of.parameters.length === 0)
-    return <p class="quiet">The runs were given the same parameters and settings.</p>;
+    return <p class="quiet">The runs have the same parameters and settings.</p>;
   return (
     <section>
-      <h2>Where they were asked for different things</h2>
+      <h2>Parameters that differ</h2>
       <table class="figures-table" data-testid="compare-parameters">
         <thead>
           <tr>

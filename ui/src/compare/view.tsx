@@ -7,7 +7,7 @@ import { runs as allRuns, loadRuns } from "../state/gallery";
 import { usePolled } from "../state/polled";
 import { theme } from "../state/preferences";
 import { format, go, runRoute } from "../state/route";
-import { moment, span } from "../words/format";
+import { moment, plural, span } from "../words/format";
 import { FirstDifference } from "./difference";
 import { Compared } from "./lines";
 import { RUNS_MAX, runColor, runDash, runLetter } from "./looks";
@@ -16,6 +16,7 @@ import { RunPicture } from "./picture";
 import { Differing, Totals } from "./tables";
 import "../metrics/metrics.css";
 import "./compare.css";
+import { sizeWords, withSeed } from "../words/sentences";
 
 const WIDTH = 600;
 const EVERY_MS = 2000;
@@ -27,7 +28,7 @@ export function CompareView({ runs }: { runs: string[] }) {
       <div class="page-view" data-testid="compare">
         <h1>Compare runs</h1>
         <Chosen runs={runs} />
-        <p class="empty">Choose two runs or more to see them on one timeline.</p>
+        <p class="empty">Select two or more runs to see them on one timeline.</p>
       </div>
     );
   return <Comparing key={runs.join(",")} ids={runs} />;
@@ -82,7 +83,7 @@ function Chosen({ runs }: { runs: string[] }) {
   const others = known.filter((run) => !runs.includes(run.id) && !runs.includes(run.name));
   const set = (next: string[]) => go({ at: "compare", runs: next });
   return (
-    <ul class="compare-runs" aria-label="Runs that are compared">
+    <ul class="compare-runs" aria-label="Compared runs">
       {runs.map((id, place) => {
         const run = known.find((one) => one.id === id || one.name === id);
         return (
@@ -102,14 +103,13 @@ function Chosen({ runs }: { runs: string[] }) {
             <a href={format(runRoute(id))}>{run?.title || run?.experiment || id}</a>
             {run && (
               <span class="quiet">
-                {run.peers} {run.mode === "processes" ? "processes" : "peers"}, seed {run.seed},{" "}
-                {moment(run.started)}
+                {withSeed(sizeWords(run), run)}, {moment(run.started)}
               </span>
             )}
             <button
               type="button"
               class="plain"
-              aria-label={`Leave run ${runLetter(place)} out`}
+              aria-label={`Remove run ${runLetter(place)} from the comparison`}
               onClick={() => set(runs.filter((one) => one !== id))}
             >
               ×
@@ -128,7 +128,7 @@ function Chosen({ runs }: { runs: string[] }) {
             <option value="">Add a run…</option>
             {others.slice(0, 200).map((run) => (
               <option key={run.id} value={run.id}>
-                {run.title || run.experiment}, {run.peers} peers, seed {run.seed},{" "}
+                {run.title || run.experiment}, {withSeed(sizeWords(run), run)},{" "}
                 {moment(run.started)}
               </option>
             ))}
@@ -163,7 +163,7 @@ function Pictures({ ids, at, to, move }: AtProps & { to: number }) {
   }, [at]);
   return (
     <section>
-      <h2>At the same moment</h2>
+      <h2>At the same time</h2>
       <label class="compare-scrubber">
         <input
           type="range"
@@ -172,7 +172,7 @@ function Pictures({ ids, at, to, move }: AtProps & { to: number }) {
           step={(to || 1) / 1000}
           value={at ?? to}
           data-testid="compare-scrubber"
-          aria-label="Moment of all runs"
+          aria-label="Time in all runs"
           onInput={(event) => move(Number(event.currentTarget.value))}
         />
         <span class="number">{span(at ?? to)}</span>
@@ -195,7 +195,7 @@ function Overlays({ all, ids, at, move }: AtProps & { all: (Metrics | null)[] })
   const list = measures(all);
   const names = ids.map((id) => {
     const run = allRuns.value?.find((one) => one.id === id || one.name === id);
-    return run ? `${run.experiment}, seed ${run.seed}` : id;
+    return run ? withSeed(run.experiment || run.name, run) : id;
   });
   const [more, setMore] = useState(false);
   const shown = more ? list : list.slice(0, 6);
@@ -216,7 +216,7 @@ function Overlays({ all, ids, at, move }: AtProps & { all: (Metrics | null)[] })
       </div>
       {list.length > 6 && (
         <button type="button" class="plain" aria-expanded={more} onClick={() => setMore(!more)}>
-          {more ? "Fewer measures" : `${list.length - 6} more measures`}
+          {more ? "Show fewer metrics" : `Show ${plural(list.length - 6, "more metric")}`}
         </button>
       )}
     </section>

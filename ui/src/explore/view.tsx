@@ -6,7 +6,7 @@ import { type Exploration, type Found, figures, type Shrinking } from "../api/fi
 import { loadExperiments } from "../state/gallery";
 import { usePolled } from "../state/polled";
 import { format, go, runRoute } from "../state/route";
-import { exact, percent, plural } from "../words/format";
+import { exact, outOf, percent, plural } from "../words/format";
 import { Mark, outcomeWords, tally, Wall } from "./wall";
 import "../metrics/metrics.css";
 import "./explore.css";
@@ -21,7 +21,7 @@ export function ExploreView({ job }: { job: string }) {
     (now) => now.state !== "running",
   );
   const [refused, setRefused] = useState<string | null>(null);
-  if (!value) return <p class="empty">{error ?? "Asking the lab for this exploration…"}</p>;
+  if (!value) return <p class="empty">{error ?? "Loading the exploration…"}</p>;
   const attempt = async (deed: () => Promise<unknown>) => {
     try {
       await deed();
@@ -69,7 +69,7 @@ function Progress({ of, stop }: { of: Exploration; stop: () => void }) {
       <div
         class="bar"
         role="progressbar"
-        aria-label="Seeds that have run"
+        aria-label="Seeds finished"
         aria-valuemin={0}
         aria-valuemax={many}
         aria-valuenow={of.done}
@@ -77,14 +77,14 @@ function Progress({ of, stop }: { of: Exploration; stop: () => void }) {
         <i class="job-bar" style={{ width: `${share * 100}%` }} />
       </div>
       <span class="number">
-        {exact(of.done)} of {plural(many, "seed")}, {percent(share)}
+        {outOf(of.done, many, "seed")}, {percent(share)}
       </span>
       {of.state === "running" ? (
         <button type="button" class="plain" data-testid="explore-stop" onClick={stop}>
           Stop
         </button>
       ) : (
-        <span class="quiet">{of.state === "stopped" ? "Stopped by hand." : "All have run."}</span>
+        <span class="quiet">{of.state === "stopped" ? "Stopped manually." : "Finished."}</span>
       )}
     </div>
   );
@@ -109,13 +109,11 @@ function Verdict({ of }: { of: Exploration }) {
   const [first] = of.failing;
   if (first === undefined)
     return (
-      <p>
-        {of.state === "running" ? "None has failed so far." : "None of the seeds that ran failed."}
-      </p>
+      <p>{of.state === "running" ? "No failures so far." : "No failures in the seeds that ran."}</p>
     );
   return (
     <p data-testid="first-failing" data-seed={first}>
-      {plural(of.failing.length, "seed")} failed, the first of them {first}.
+      {plural(of.failing.length, "seed")} failed. First failing seed: {first}.
     </p>
   );
 }
@@ -133,12 +131,12 @@ function Pair({ name, of }: { name: string; of: [number, number] | undefined }) 
 function Shrunk({ of, found }: { of: Shrinking; found: Found | null }) {
   return (
     <section>
-      <h2>{found ? "Made smaller" : "Making it smaller"}</h2>
+      <h2>{found ? "Shrinking result" : "Shrinking…"}</h2>
       <ul class="shrink" data-testid="shrink" data-tries={of.tries}>
         <Pair name="faults" of={of.faults} />
         <Pair name="peers" of={of.peers} />
         <Pair name="messages" of={of.messages} />
-        <li class="quiet">{plural(of.tries, "smaller case")} tried</li>
+        <li class="quiet">{plural(of.tries, "candidate")} tried</li>
       </ul>
     </section>
   );
@@ -148,7 +146,7 @@ function Smallest({ of }: { of: Found }) {
   const there = of.run && runRoute(of.run, { view: "spacetime", event: of.event });
   return (
     <section data-testid="found" data-run={of.run ?? ""} data-event={of.event ?? ""}>
-      <h2>The smallest case that fails</h2>
+      <h2>Smallest failing case</h2>
       <p>{of.text}</p>
       <p>
         Saved as the experiment{" "}
@@ -167,7 +165,7 @@ function Smallest({ of }: { of: Found }) {
       {there && (
         <p>
           <a class="primary" href={format(there)} data-testid="open-found">
-            {of.event ? "Open it at the event that shows it" : "Open it"}
+            {of.event ? "Open at the failing event" : "Open the run"}
           </a>
         </p>
       )}

@@ -2,6 +2,7 @@
 
 import { useEffect, useRef, useState } from "preact/hooks";
 import { outcomeOf } from "../api/figures";
+import { plural } from "../words/format";
 
 const SIZE = 12;
 
@@ -17,7 +18,7 @@ const SHAPES: Record<string, { path: string; color: string; hollow?: boolean }> 
 const WORDS: Record<string, string> = {
   ".": "not yet run",
   c: "completed",
-  t: "not complete when its time was up",
+  t: "reached the time limit",
   v: "violated a property",
   f: "failed",
   s: "stopped",
@@ -88,9 +89,9 @@ export function Wall({ outcomes, first, found, pick }: Props) {
         width={columns * SIZE}
         height={rows * SIZE}
         role="img"
-        aria-label={`Outcomes of ${outcomes.length} seeds: ${tally(outcomes)
+        aria-label={`Outcomes of ${plural(outcomes.length, "seed")}: ${tally(outcomes)
           .map(([one, n]) => `${n} ${outcomeWords(one)}`)
-          .join(", ")}. Arrow keys go from seed to seed, Enter runs one.`}
+          .join(", ")}. Arrow keys select a seed; Enter runs it.`}
         // biome-ignore lint/a11y/noNoninteractiveTabindex: the keys below go from seed to seed
         tabIndex={0}
         onMouseMove={(event) => setAt(under(event) ?? at)}
@@ -132,7 +133,7 @@ export function Wall({ outcomes, first, found, pick }: Props) {
       </svg>
       <p class="quiet" role="status" data-testid="wall-under">
         Seed {first + at}: {outcomeWords(letter)}
-        {outcomeOf(letter) ? ". Click to run it and look." : ""}
+        {outcomeOf(letter) ? ". Click to run and open it." : ""}
       </p>
     </div>
   );

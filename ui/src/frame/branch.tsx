@@ -49,14 +49,14 @@ function Branch({ of }: { of: Bench }) {
   return (
     <form class="branch" noValidate onSubmit={(event) => void begin(event)}>
       <p class="quiet">
-        A new run repeats this one up to event {exact(at?.n ?? 0)} and goes on by itself. This run
-        stays as it is.
+        The branch replays this run up to event {exact(at?.n ?? 0)}, then continues independently.
+        This run is not changed.
       </p>
-      <h3>What happens there</h3>
+      <h3>Faults at the branch point</h3>
       {faults.length === 0 ? (
         <p class="quiet">
-          Nothing yet. Close this, select a peer or a link and use its buttons; or branch with
-          nothing changed, which gives the same digest.
+          None yet. To add one, close this dialog and select a peer or a link. A branch without
+          changes has the same digest as this run.
         </p>
       ) : (
         <ul class="pairs" data-testid="branch-faults">
@@ -77,7 +77,7 @@ function Branch({ of }: { of: Bench }) {
       )}
       <Parameters run={of.run} values={values} />
       <label class="field">
-        speed from there on
+        speed after the branch point
         <select
           data-testid="branch-speed"
           value={speed}
@@ -97,7 +97,7 @@ function Branch({ of }: { of: Bench }) {
       )}
       <div class="dialog-buttons">
         <button type="button" class="plain" onClick={dropBranch}>
-          Forget these
+          Discard
         </button>
         <button
           type="button"
@@ -106,7 +106,7 @@ function Branch({ of }: { of: Bench }) {
             branchOpen.value = false;
           }}
         >
-          Add more
+          Add faults
         </button>
         <button type="submit" class="primary" data-testid="branch-start" disabled={busy.value}>
           {busy.value ? "Branching…" : "Branch"}

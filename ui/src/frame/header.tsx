@@ -33,8 +33,8 @@ export function Header() {
       <button
         type="button"
         class="icon"
-        aria-label="Copy the address of this view"
-        title="Copy the address of this view"
+        aria-label="Copy a link to this view"
+        title="Copy a link to this view"
         data-testid="copy-address"
         onClick={() => void copyAddress()}
       >
@@ -46,7 +46,7 @@ export function Header() {
         type="button"
         class="icon"
         aria-label={theme.value === "dark" ? "Use the light theme" : "Use the dark theme"}
-        title="Light or dark"
+        title="Switch theme"
         onClick={toggleTheme}
       >
         ◐
@@ -70,9 +70,9 @@ export function Header() {
 async function copyAddress(): Promise<void> {
   try {
     await navigator.clipboard.writeText(location.href);
-    tell("The address of this view is copied.");
+    tell("Link copied.");
   } catch {
-    complain("The browser does not let this page copy. Copy the address from its address bar.");
+    complain("The browser blocked clipboard access. Copy the URL from the address bar.");
   }
 }
 
@@ -94,7 +94,7 @@ function Progress({ of }: { of: Bench }) {
     <div class="run-progress">
       {line.value === "lost" && (
         <span class="lost" role="alert">
-          The lab does not answer; trying again
+          The lab is not responding; reconnecting
         </span>
       )}
       <span class={`state ${word}`} data-testid="run-state" data-state={run.state}>
@@ -110,7 +110,7 @@ function Progress({ of }: { of: Bench }) {
       </span>
       {!isNetwork(run) && (
         <span class="number">
-          {exact(of.done)}/{exact(of.size)} done{inPast.value ? " here" : ""}
+          {exact(of.done)}/{exact(of.size)} done{inPast.value ? " at cursor" : ""}
         </span>
       )}
       {run.state !== "ended" && <Stop id={run.id} />}

@@ -15,13 +15,13 @@ const KEYS: [string, [string, string][]][] = [
       ["Space", "play or pause"],
       ["← →", "one event back or forward"],
       ["Shift ← Shift →", "one second back or forward"],
-      ["[ ]", "the mark before or after"],
-      ["Home End", "the start; the present or the end"],
+      ["[ ]", "previous or next timeline marker"],
+      ["Home End", "go to the start; go live or to the end"],
       ["- +", "play slower or faster"],
     ],
   ],
   [
-    "Break",
+    "Faults",
     [
       ["k", "kill the selected peers"],
       ["p", "pause or resume them"],
@@ -31,30 +31,30 @@ const KEYS: [string, [string, string][]][] = [
   [
     "In the graph",
     [
-      ["click", "select a peer or a link; open a group of peers"],
-      ["Ctrl click", "on a second peer: the shortest way there over the links seen"],
-      ["Shift drag", "a lasso around several peers"],
-      ["wheel", "nearer or farther at the pointer; near enough, cells dissolve into their peers"],
+      ["click", "select a peer or a link; expand a group"],
+      ["Ctrl click", "on a second peer: show the shortest path over observed links"],
+      ["Shift drag", "select several peers with a lasso"],
+      ["wheel", "zoom at the pointer; zoom in on a group to see its peers"],
     ],
   ],
   [
     "In the space-time diagram",
     [
-      ["← → ↑ ↓", "from event to event, once one is selected"],
-      ["Enter", "select it; once more: put the cursor there"],
-      ["n N", "the next or the previous that a search found"],
-      ["+ -", "nearer, farther; the wheel with Shift: higher rows"],
+      ["← → ↑ ↓", "move between events, once one is selected"],
+      ["Enter", "select the event; press again to move the cursor to it"],
+      ["n N", "next or previous search result"],
+      ["+ -", "zoom in or out; Shift and the wheel change the row height"],
     ],
   ],
   [
-    "Look",
+    "Views",
     [
-      ["1 2 3 4 5 6 7", "graph, space-time, states, metrics, targets, log, replicas of a store"],
-      ["f", "fit the picture"],
+      ["1 2 3 4 5 6 7", "graph, space-time, states, metrics, targets, log, replicas"],
+      ["f", "zoom to fit"],
       ["/", "search"],
-      ["Esc", "let go of what is selected"],
-      ["Enter", "run, in the form"],
-      ["?", "this help"],
+      ["Esc", "clear the selection"],
+      ["Enter", "start the run (in the form)"],
+      ["?", "open this help"],
     ],
   ],
 ];
@@ -64,81 +64,79 @@ export function Help() {
     helpOpen.value = false;
   };
   return (
-    <Dialog open={helpOpen.value} close={close} title="What you see" testid="help" wide>
+    <Dialog open={helpOpen.value} close={close} title="Help" testid="help" wide>
       <dl class="facts">
         <dt>disc</dt>
         <dd>
-          A peer. The ring around it fills as its targets do, from red over amber to green. A tick:
-          it is done. Dashed: it crashed. Two bars: it is paused.
+          A peer. Its ring shows progress toward its targets, from red through amber to green. A
+          tick means done, a dashed outline crashed, and two bars paused.
         </dd>
         <dt>link</dt>
         <dd>
-          Messages from the wide end to the pointed end. Width grows with the logarithm of their
-          count; the colour tells the kind; it fades by half with each second of run time.
+          Messages flow from the wide end to the pointed end. Width is logarithmic in the message
+          count, colour shows the message kind, and opacity halves with each second of run time.
         </dd>
         <dt>comet</dt>
-        <dd>A message on its way. One that is lost stops half-way and turns red.</dd>
+        <dd>A message in flight. A lost message stops halfway and turns red.</dd>
         <dt>line, circle</dt>
         <dd>
-          Whom peers know, by their own account. On a circle of keys, the blue part is what the peer
-          answers for that you point at or select, the amber ones are where copies of it lie. Select
-          an event, and the messages that led to it light up one after the other.
+          The neighbors that each peer reports. On a key ring, the blue arc is the range owned by
+          the hovered or selected peer, and the amber arcs mark its replicas. Select an event to
+          highlight the messages that led to it, hop by hop.
         </dd>
         <dt>run time</dt>
-        <dd>
-          The run's own clock: virtual in a simulation. Hover it for the time that passed here.
-        </dd>
+        <dd>The run's clock, which is virtual in a simulation. Hover over it to see wall time.</dd>
         <dt>timeline</dt>
         <dd>
-          The whole run from left to right: messages as columns, lost ones red, targets as the area
-          above. Drag the cursor anywhere; everything on the page shows that moment.
+          The whole run from left to right. Columns count messages, with lost ones in red; the area
+          above shows targets met. Drag the cursor to show that time in every view.
         </dd>
         <dt>past, future</dt>
         <dd>
-          In space-time, of the event that is selected or pointed at: what led to it lies on blue,
-          what followed from it on orange. The rest neither helped nor suffered.
+          In the space-time diagram, the causal past of the selected or hovered event is blue and
+          its causal future is orange. All other events are concurrent with it.
         </dd>
         <dt>replicas</dt>
         <dd>
-          Of a store: a bar for the updates that each replica took, at every replica. Full: executed
-          there. Hatched: held, not executed yet. Empty: others hold them. Where a bar is short, an
-          update is still on its way. A replica that lost its disk begins another life, whose
-          updates are a line of their own: 3.ab12 is one of replica 3.
+          Each replica of a store has one bar per update stream: the updates that originated at one
+          replica. Solid means executed, hatched means received but not yet executed, and empty
+          means not yet received. A replica that loses its disk starts a new incarnation with its
+          own stream: 3.ab12 is an incarnation of replica 3.
         </dd>
         <dt>stores</dt>
         <dd>
-          Stores of real servers, on the left: the same bars, asked for once a second. A replica
-          that is switched offline answers no calls, and goes on to gossip. A spare holds nothing
-          until it is added. The primary orders forced updates.
+          Running stores are listed under Services and show the same bars, polled once per second.
+          An offline replica serves no calls but still gossips. A spare has no data until it is
+          added. The primary orders forced updates.
         </dd>
-        <dt>charts elsewhere</dt>
+        <dt>remote charts</dt>
         <dd>
-          Under the experiments, a network of statecharts is joined by its broker's address, or by
-          what one of its programs says. Each chart becomes a peer with its name, and the states
-          that charts are in are lit. What a Python chart may do is drawn as it does it.
+          Under Experiments, join a network of statecharts with its broker URL or the join address
+          that one of its programs prints. Each chart appears as a named peer with its active states
+          highlighted. A Python chart's states and transitions appear as they occur.
         </dd>
         <dt>trackers</dt>
         <dd>
-          Where nodes of an overlay meet, on the left among the services. A node's ring empties
-          while it is silent; at the end it is suspected to be gone, and asked. Links are the wider
-          the less they cost, and nodes stand as far apart as the way between them costs.
+          Membership services for overlay nodes, listed under Services. A node's ring empties while
+          the node is silent; on timeout the tracker suspects and probes it. Cheaper links are
+          wider, and the distance between nodes reflects the path cost.
         </dd>
         <dt>branch</dt>
         <dd>
-          A simulated run repeated up to the cursor, which then goes on with what you do there.
+          A replay of a simulated run up to the cursor, which then continues with your changes.
         </dd>
         <dt>target</dt>
         <dd>
-          What a peer has to reach, such as 50 messages. A run completes when all peers have all.
+          A goal that a peer must reach, such as 50 messages. A run completes when every peer has
+          met its targets.
         </dd>
         <dt>digest</dt>
         <dd>A fingerprint of a simulated run. Same experiment, seed and build: same digest.</dd>
       </dl>
-      <h2>Hands</h2>
+      <h2>Mouse and keyboard</h2>
       <p>
-        The wheel zooms at the pointer, dragging pans or moves a peer, a click selects, a double
-        click centres, dragging with Shift draws a lasso around several peers. Every view has its
-        own address, which can be shared.
+        Scroll to zoom, drag to pan or move a peer, click to select, and double-click to centre.
+        Shift-drag selects several peers. Every view has its own URL that you can share.
       </p>
       <div class="key-groups">
         {KEYS.map(([group, keys]) => (

@@ -14,7 +14,7 @@ export function Left() {
   const live = runs.value?.filter((run) => run.live && run.state !== "ended").length ?? 0;
   const many = runs.value?.length ?? 0;
   return (
-    <aside class="panel left" aria-label="What to run">
+    <aside class="panel left" aria-label="Experiments, runs and services">
       <div class="panel-head" role="tablist" aria-label="Experiments, runs or services">
         <Tab name="experiments" text="Experiments" />
         <Tab name="runs" text={`Runs${many ? ` ${many}` : ""}`} live={live} />

@@ -34,7 +34,7 @@ interface Saved {
 function Save({ of, close }: { of: Bench; close: () => void }) {
   const { run } = of;
   const [name, setName] = useState(`${run.experiment || "run"}-by-hand`);
-  const [title, setTitle] = useState(`${run.title || run.experiment}, broken by hand`);
+  const [title, setTitle] = useState(`${run.title || run.experiment}, with manual faults`);
   const [overwrite, setOverwrite] = useState(false);
   const [refused, setRefused] = useState<LabError | null>(null);
   const [saved, setSaved] = useState<Saved | null>(null);
@@ -52,8 +52,8 @@ function Save({ of, close }: { of: Bench; close: () => void }) {
   return (
     <form noValidate onSubmit={(event) => void submit(event)}>
       <p class="quiet">
-        The file holds the parameters, the network and every fault with its time, those made by hand
-        among them. {run.mode === "sim" && "Run with the same seed it gives the same digest."}
+        The file contains the parameters, the network and the fault schedule, including manual
+        faults. {run.mode === "sim" && "Running it with the same seed gives the same digest."}
       </p>
       <label class="field">
         name
@@ -93,7 +93,7 @@ function Save({ of, close }: { of: Bench; close: () => void }) {
             checked={overwrite}
             onChange={(event) => setOverwrite(event.currentTarget.checked)}
           />
-          replace the file
+          overwrite the existing file
         </label>
       )}
       <div class="dialog-buttons">
@@ -115,7 +115,7 @@ function Done({ saved, seed, close }: { saved: Saved; seed: unknown; close: () =
       <p>
         Saved as <span class="code wrap">{saved.file}</span>
       </p>
-      <p>Repeat it with</p>
+      <p>Reproduce the run with</p>
       <pre class="body-text">{command}</pre>
       <div class="dialog-buttons">
         <button type="button" class="plain" onClick={close}>
@@ -127,7 +127,7 @@ function Done({ saved, seed, close }: { saved: Saved; seed: unknown; close: () =
           data-testid="save-open"
           onClick={close}
         >
-          Open it in the gallery
+          Open experiment
         </a>
       </div>
     </div>

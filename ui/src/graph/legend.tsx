@@ -4,7 +4,7 @@
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { theme } from "../state/preferences";
-import { bytes, count, exact, plural } from "../words/format";
+import { bytes, count, plural } from "../words/format";
 import { kindColor, relationColor } from "./colors";
 import { hiddenKinds, hiddenRelations, toggleKind, toggleRelation } from "./settings";
 
@@ -15,7 +15,7 @@ export function Legend({ bench }: { bench: Bench }) {
   return (
     <div class="legend">
       {!bench.aggregated && <RelationList bench={bench} dark={dark} />}
-      <ul aria-label="Kinds of message">
+      <ul aria-label="Message kinds">
         {bench.kinds.map((name, kind) => {
           const of = bench.kindCounts[kind];
           if (!of) return null;
@@ -25,7 +25,7 @@ export function Legend({ bench }: { bench: Bench }) {
               <button
                 type="button"
                 aria-pressed={!hidden}
-                title={`${exact(of.sent)} messages, ${exact(of.bytes)} bytes. Click to ${hidden ? "show" : "hide"}.`}
+                title={`${plural(of.sent, "message")}, ${plural(of.bytes, "byte")}. Click to ${hidden ? "show" : "hide"}.`}
                 onClick={() => toggleKind(kind)}
               >
                 <i class="swatch" style={{ background: kindColor(kind, dark) }} />
@@ -47,7 +47,7 @@ function RelationList({ bench, dark }: { bench: Bench; dark: boolean }) {
   const { names, totals } = bench.relations;
   if (names.length === 0) return null;
   return (
-    <ul aria-label="Whom peers know" data-testid="relations">
+    <ul aria-label="Neighbor relations" data-testid="relations">
       {names.map((name, i) => {
         const [peers, links] = totals[i] ?? [0, 0];
         const hidden = hiddenRelations.value.has(i);
@@ -58,7 +58,7 @@ function RelationList({ bench, dark }: { bench: Bench; dark: boolean }) {
               aria-pressed={!hidden}
               data-testid={`relation-${name}`}
               data-links={links}
-              title={`${plural(peers, "peer")} with ${exact(links)} in all. Click to ${hidden ? "show" : "hide"}.`}
+              title={`${plural(links, "link")} from ${plural(peers, "peer")}. Click to ${hidden ? "show" : "hide"}.`}
               onClick={() => toggleRelation(i)}
             >
               <i class="swatch line" style={{ background: relationColor(i, dark) }} />

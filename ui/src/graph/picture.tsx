@@ -128,7 +128,7 @@ export function Picture({ bench, community, layout, branches, name }: Props) {
         data-layout={layout}
         data-frames={bench.frames}
         role="img"
-        aria-label={`${plural(report?.units ?? 0, bench.aggregated ? "group" : "peer")} and ${plural(report?.edges ?? 0, "link")}; the list of peers says the same in words`}
+        aria-label={`${plural(report?.units ?? 0, bench.aggregated ? "group" : "peer")} and ${plural(report?.edges ?? 0, "link")}; the peer list is the text alternative`}
       />
       <svg class="overlay" ref={svg} aria-hidden="true" />
       {report && <Words bench={bench} report={report} layout={layout} branches={branches} />}

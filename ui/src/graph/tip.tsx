@@ -1,7 +1,7 @@
 // What is written beside the pointer.
 
 import type { Bench } from "../model/run";
-import { bytes, exact, plural, span } from "../words/format";
+import { bytes, exact, outOf, plural, span } from "../words/format";
 import type { Size } from "./camera";
 import type { Branch } from "./layout/tree";
 import { bar } from "./settings";
@@ -67,7 +67,7 @@ export function tipOfUnit(
     ? bench.groups.list[groupOfUnit(unit)]
     : stage.report?.groups.find((group) => unit === -1 - group.group);
   if (!card) return { title, at, lines: [] };
-  const lines = [`${exact(card.done)} of ${plural(card.peers, "peer")} done`];
+  const lines = [`${outOf(card.done, card.peers, "peer")} done`];
   const isOpen = bench.aggregated && bench.members.has(bench.groups.range(groupOfUnit(unit))[0]);
   if (!isOpen) lines.push(`${bench.aggregated ? "Zoom in" : "Click"} to see its peers`);
   return { title, at, lines };
@@ -78,14 +78,14 @@ function known({ relations, gauges }: Bench, unit: Unit): string[] {
   const all = relations.names.map((name, i) => [name, relations.of(unit, i).length] as const);
   const some = all.filter(([, others]) => others > 0).map(([name, others]) => `${name}: ${others}`);
   const value = bar.value === null ? undefined : gauges.of(unit).get(bar.value);
-  const measured = value === undefined ? [] : [`${bar.value} measured: ${exact(value)}`];
-  return [...measured, ...(some.length > 0 ? [`Knows ${some.join(", ")}`] : [])];
+  const measured = value === undefined ? [] : [`${bar.value}: ${exact(value)}`];
+  return [...measured, ...(some.length > 0 ? [`Neighbors (${some.join(", ")})`] : [])];
 }
 
 function heard(bench: Bench, unit: Unit, branches: readonly Branch[]): string[] {
   const branch = branches.find((b) => b.peer === unit);
   if (!branch) return [];
-  return [`First heard from peer ${bench.peers.label(branch.parent)} at ${span(branch.t)}`];
+  return [`First message from peer ${bench.peers.label(branch.parent)} at ${span(branch.t)}`];
 }
 
 /** What is said of a link. */

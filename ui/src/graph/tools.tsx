@@ -7,24 +7,25 @@ import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { adjust } from "../state/route";
 import { setLasso } from "../state/selection";
+import { noPeerSentence } from "../words/sentences";
 import { bar, by, collapse, fitAsked, goal, opened, sought } from "./settings";
 import type { Layout } from "./talk";
 
 const LAYOUT_NAMES: Record<Layout, [string, string]> = {
-  ring: ["Ring", "On circles, by number"],
-  grid: ["Grid", "In rows, by number"],
+  ring: ["Ring", "In circles, by peer number"],
+  grid: ["Grid", "In rows, by peer number"],
   force: ["Force", "Peers that exchange messages attract each other"],
-  places: ["Places", "By the network's latencies: near is fast"],
-  tree: ["Tree", "Through whom each peer first heard something; who began is in the middle"],
-  own: ["Own", "Where the protocol says that its peers are"],
+  places: ["Sites", "By network site: distance reflects latency"],
+  tree: ["Tree", "Tree of first deliveries, with the origin at the centre"],
+  own: ["Protocol", "Positions reported by the protocol"],
 };
 
 const COLLAPSE_NAMES: Record<Collapse, string> = {
-  none: "Every peer",
+  none: "No grouping",
   community: "By community",
-  place: "By place",
-  side: "By side",
-  connected: "By connection",
+  place: "By site",
+  side: "By partition",
+  connected: "By component",
 };
 
 /** The layouts that a run offers. */
@@ -55,7 +56,7 @@ export function Tools({ bench, now }: { bench: Bench; now: Layout }) {
       <span class="grow" />
       {isCircle && <Bars bench={bench} />}
       {(!isCircle || collapse.value !== "none") && <Gather bench={bench} />}
-      <fieldset class="segments" aria-label="Width of links">
+      <fieldset class="segments" aria-label="Link width">
         {(["count", "bytes"] as const).map((name) => (
           <button
             type="button"
@@ -63,7 +64,7 @@ export function Tools({ bench, now }: { bench: Bench; now: Layout }) {
             data-testid={`by-${name}`}
             aria-pressed={by.value === name}
             title={
-              name === "count" ? "Links as wide as their messages" : "Links as wide as their bytes"
+              name === "count" ? "Scale link width by message count" : "Scale link width by bytes"
             }
             onClick={() => adjust({ by: name === "count" ? null : name })}
           >
@@ -85,12 +86,7 @@ export function Tools({ bench, now }: { bench: Bench; now: Layout }) {
           </button>
         ))}
       </fieldset>
-      <button
-        type="button"
-        class="plain"
-        title="Show everything (f)"
-        onClick={() => fitAsked.value++}
-      >
+      <button type="button" class="plain" title="Zoom to fit (f)" onClick={() => fitAsked.value++}>
         Fit
       </button>
     </>
@@ -105,8 +101,8 @@ function Bars({ bench }: { bench: Bench }) {
     <select
       class="gather"
       data-testid="graph-bar"
-      aria-label="A bar at each peer, for something that it measures"
-      title="A bar at each peer, for something that it measures"
+      aria-label="Metric to show as a bar at each peer"
+      title="Metric to show as a bar at each peer"
       value={bar.value ?? ""}
       onChange={(event) => adjust({ bar: event.currentTarget.value || null })}
     >
@@ -134,19 +130,19 @@ function Gather({ bench }: { bench: Bench }) {
         <button
           type="button"
           class="plain"
-          title="Gather the peers of opened groups again"
+          title="Collapse the expanded groups"
           onClick={() => {
             opened.value = [];
           }}
         >
-          Close
+          Collapse
         </button>
       )}
       <select
         class="gather"
         data-testid="graph-collapse"
-        aria-label="Gather peers into groups"
-        title="Gather peers into groups; a click on one opens it"
+        aria-label="Group peers"
+        title="Group peers; click a group to expand it"
         value={offered.includes(collapse.value) ? collapse.value : "none"}
         onChange={(event) => choose(event.currentTarget.value)}
       >
@@ -174,7 +170,7 @@ function Find({ bench }: { bench: Bench }) {
     if (wanted === "") return setProblem(null);
     const peer = bench.peers.named(wanted) ?? Number(wanted);
     if (!Number.isInteger(peer) || peer < 1 || peer > bench.size)
-      return setProblem(`There is no peer ${wanted}: they are 1 to ${bench.size}`);
+      return setProblem(noPeerSentence(wanted, bench.size));
     setProblem(null);
     goal.value = null;
     setLasso([]);
@@ -197,7 +193,7 @@ function Find({ bench }: { bench: Bench }) {
         name="peer"
         data-testid="graph-find"
         placeholder="Find a peer"
-        aria-label="Find a peer by its number or name"
+        aria-label="Find a peer by number or name"
         aria-invalid={problem !== null}
         autocomplete="off"
         onInput={() => setProblem(null)}

@@ -53,10 +53,7 @@ export function GraphView({ bench }: { bench: Bench }) {
         ))}
       </div>
       {size === 0 && (
-        <p class="graph-empty">
-          {troubleOf(bench) ??
-            "Waiting for the first peer. It appears here as soon as it has started."}
-        </p>
+        <p class="graph-empty">{troubleOf(bench) ?? "Waiting for the first peer to start."}</p>
       )}
       <Legend bench={bench} />
       {!bench.aggregated && <PeerList bench={bench} />}

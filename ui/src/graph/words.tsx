@@ -6,7 +6,7 @@ import { watchRun } from "../state/bench";
 import { theme } from "../state/preferences";
 import { selectedPeer } from "../state/route";
 import { conditionsWords } from "../words/faults";
-import { exact, plural, span } from "../words/format";
+import { exact, outOf, plural, quoted, span } from "../words/format";
 import { readPalette } from "./colors";
 import { type Branch, wayTo } from "./layout/tree";
 import { sideColor } from "./paint/sides";
@@ -44,7 +44,7 @@ function Drawn({ bench, report }: { bench: Bench; report: Report }) {
   return (
     <p data-testid="graph-counts">
       {bench.aggregated && groupsSentence(bench)}
-      {exact(edges)} of {plural(known, "link")}
+      {outOf(edges, known, "link")}
       {bench.aggregated ? " between groups" : ""} drawn
     </p>
   );
@@ -56,21 +56,21 @@ function OverlayWords({ bench, report }: { bench: Bench; report: Report }) {
   const { drawn, known } = report.related;
   const all = names.flatMap((name, i) => {
     const links = totals[i]?.[1] ?? 0;
-    return links > 0 ? [`${exact(links)} as ${name}`] : [];
+    return links > 0 ? [`${exact(links)} ${quoted(name)}`] : [];
   });
   const isPart = bench.aggregated ? all.length > 0 : known > drawn;
   if (!isPart && report.longest === 0) return null;
   return (
     <p data-testid="graph-related">
-      {isPart && `Peers know each other: ${all.join(", ")}; `}
+      {isPart && `Neighbor links: ${all.join(", ")}; `}
       {isPart && (drawn > 0 ? `${exact(drawn)} drawn` : notDrawn(bench))}
-      {report.longest > 0 && `${isPart ? ". " : ""}The longest bar: ${exact(report.longest)}`}
+      {report.longest > 0 && `${isPart ? ". " : ""}Longest bar: ${exact(report.longest)}`}
     </p>
   );
 }
 
 const notDrawn = ({ aggregated }: Bench) =>
-  aggregated ? "too many to be drawn" : "point at a peer to see its own";
+  aggregated ? "too many to draw" : "hover over a peer to see its links";
 
 function groupsSentence({ run, groups }: Bench): string {
   const size = `${plural(run.peers, "peer")} in ${plural(groups.count, "group")} of ${exact(groups.each)}`;
@@ -83,13 +83,13 @@ function PathWords({ bench, report: { path, forward } }: { bench: Bench; report:
   if (!path)
     return (
       <p data-testid="graph-path">
-        No way to peer {bench.peers.label(to)} over the links seen so far
+        No path to peer {bench.peers.label(to)} over the links observed so far
       </p>
     );
   return (
     <p data-testid="graph-path">
       {way(bench, path)}: {plural(path.length - 1, "hop")}
-      {forward ? "" : ", some of them against the messages"}
+      {forward ? "" : ", ignoring link direction"}
     </p>
   );
 }
@@ -105,10 +105,10 @@ function TreeWords({ bench, branches }: { bench: Bench; branches: readonly Branc
   watchRun();
   const grown = branches.filter((branch) => branch.t <= bench.now);
   const last = grown.reduce<Branch | null>((a, b) => (a && a.t >= b.t ? a : b), null);
-  if (!last) return <p data-testid="graph-tree">Nobody has received anything yet</p>;
+  if (!last) return <p data-testid="graph-tree">No message has been delivered yet</p>;
   const chosen = grown.find((branch) => branch.peer === selectedPeer.value);
   const by = (branch: Branch) =>
-    `after ${span(branch.t)}, by way of ${way(bench, wayTo(grown, branch.peer))}`;
+    `after ${span(branch.t)}, via ${way(bench, wayTo(grown, branch.peer))}`;
   return (
     <>
       {chosen && chosen !== last && (
@@ -117,7 +117,7 @@ function TreeWords({ bench, branches }: { bench: Bench; branches: readonly Branc
         </p>
       )}
       <p data-testid="graph-tree">
-        {plural(grown.length, "peer")} reached; the last one is peer {bench.peers.label(last.peer)}{" "}
+        {plural(grown.length, "peer")} reached; the last was peer {bench.peers.label(last.peer)}{" "}
         {by(last)}
       </p>
     </>
@@ -128,7 +128,7 @@ function SideWords({ sides }: { sides: readonly number[] }) {
   const palette = readPalette(theme.value === "dark");
   return (
     <p data-testid="graph-sides">
-      Partition in force:{" "}
+      Active partition:{" "}
       {sides.map((peers, side) => (
         <span class="side" key={sideName(side)}>
           <i class="swatch" style={{ background: sideColor(side, palette) }} />
@@ -145,7 +145,7 @@ function WeatherWords({ weather }: { weather: WeatherReport }) {
   if (!isBroken && !everywhere) return null;
   return (
     <p data-testid="graph-weather" data-cut={cut} data-worse={worse}>
-      {isBroken && cut + worse === 0 && "Links are cut or worse that nobody has used so far"}
+      {isBroken && cut + worse === 0 && "Only links with no traffic so far are cut or degraded"}
       {cut > 0 && (
         <span class="side">
           <svg class="sign cut" viewBox="0 0 14 12" aria-hidden="true">
@@ -159,10 +159,10 @@ function WeatherWords({ weather }: { weather: WeatherReport }) {
           <svg class="sign worse" viewBox="0 0 14 12" aria-hidden="true">
             <path d="M7 2 11 6 7 10 3 6Z" />
           </svg>
-          {plural(worse, "link")} {conditions ? `with ${conditionsWords(conditions)}` : "worse"}
+          {plural(worse, "link")} {conditions ? `with ${conditionsWords(conditions)}` : "degraded"}
         </span>
       )}
-      {everywhere && <span class="side">Everywhere: {conditionsWords(everywhere)}</span>}
+      {everywhere && <span class="side">All links: {conditionsWords(everywhere)}</span>}
     </p>
   );
 }

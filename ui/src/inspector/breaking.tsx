@@ -79,13 +79,13 @@ export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
   );
   const toggle = (name: PeerForm) => setForm(form === name ? null : name);
   return (
-    <Breaking title="Break it">
+    <Breaking title="Inject a fault">
       <div class="acts">
         {up && (
           <Act
             name="kill"
             text="Kill"
-            title={`Stop ${who} at once, without a word (k)`}
+            title={`Crash ${who} immediately, without a clean shutdown (k)`}
             press={() => void act({ crash: { peers: these } })}
           />
         )}
@@ -94,13 +94,13 @@ export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
             <Act
               name="restart-kept"
               text="Restart"
-              title={`Boot ${who} again, with what the disk held`}
+              title={`Restart ${who} from the state on disk`}
               press={() => void act({ restart: { peers: these, disk: "kept" } })}
             />
             <Act
               name="restart-lost"
               text="Restart with an empty disk"
-              title={`Boot ${who} again, with nothing on the disk`}
+              title={`Wipe the disk and restart ${who}`}
               press={() => void act({ restart: { peers: these, disk: "lost" } })}
             />
           </>
@@ -109,7 +109,7 @@ export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
           <Act
             name="pause"
             text="Pause"
-            title={`Freeze ${who}: messages and timers wait (p)`}
+            title={`Pause ${who}; messages and timers are queued (p)`}
             press={() => void act({ pause: { peers: these } })}
           />
         )}
@@ -117,7 +117,7 @@ export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
           <Act
             name="resume"
             text="Resume"
-            title={`Let ${who} go on with what waited (p)`}
+            title={`Resume ${who} and process queued messages and timers (p)`}
             press={() => void act({ resume: { peers: these } })}
           />
         )}
@@ -125,28 +125,28 @@ export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
           <Act
             name="partition"
             text="Partition from the rest"
-            title="Lose all messages between these peers and the others"
+            title="Drop all messages between these peers and the others"
             press={() => void act({ partition: { groups: [these] } })}
           />
         )}
         <Act
           name="slow"
-          text="Slow…"
-          title={`Let ${who} take longer for each message`}
+          text="Slow down…"
+          title={`Add a processing delay to ${who}`}
           open={form === "slow"}
           press={() => toggle("slow")}
         />
         <Act
           name="clock"
-          text="Clock…"
-          title={`Let the clock of ${who} jump or drift`}
+          text="Skew clock…"
+          title={`Set a clock offset or drift on ${who}`}
           open={form === "clock"}
           press={() => toggle("clock")}
         />
         <Act
           name="request"
-          text="Ask…"
-          title={`Ask something of ${who}, as the layer above would`}
+          text="Send request…"
+          title={`Send an application request to ${who}`}
           open={form === "request"}
           press={() => toggle("request")}
         />
@@ -158,16 +158,16 @@ export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
 
 const PEER_FIELDS: Record<Exclude<PeerForm, null>, AskField[]> = {
   slow: [
-    { name: "by", label: "for each message or timer", value: "50ms", hint: "50ms; 0 ends it" },
+    { name: "by", label: "delay per message or timer", value: "50ms", hint: "50ms; 0 resets" },
   ],
   clock: [
-    { name: "offset", label: "shows more by", value: "250ms", hint: "-1s" },
-    { name: "drift", label: "drifts, ppm", value: "0", hint: "200" },
+    { name: "offset", label: "offset", value: "250ms", hint: "-1s" },
+    { name: "drift", label: "drift, ppm", value: "0", hint: "200" },
   ],
-  request: [{ name: "text", label: "request", value: "", hint: "what the protocol understands" }],
+  request: [{ name: "text", label: "request", value: "", hint: "request text" }],
 };
 
-const PEER_VERBS = { slow: "Slow down", clock: "Set the clock", request: "Ask" };
+const PEER_VERBS = { slow: "Slow down", clock: "Skew clock", request: "Send" };
 
 interface AskProps {
   form: Exclude<PeerForm, null>;
@@ -202,7 +202,7 @@ export function LinkHands({ link }: { link: [number, number] }) {
   const cut = (both: boolean) =>
     void act({ cut: { from: { numbers: [from] }, to: { numbers: [to] }, both } });
   return (
-    <Breaking title="Break it">
+    <Breaking title="Inject a fault">
       <label class="both">
         <input
           type="checkbox"
@@ -210,32 +210,32 @@ export function LinkHands({ link }: { link: [number, number] }) {
           checked={both}
           onChange={(event) => setBoth(event.currentTarget.checked)}
         />
-        both ways
+        both directions
       </label>
       <div class="acts">
         <Act
           name="cut"
           text="Cut"
-          title="Lose all messages on this link (x)"
+          title="Drop all messages on this link (x)"
           press={() => cut(both)}
         />
         <Act
           name="conditions"
-          text="Delay or lose…"
-          title="Let messages on this link come late, or not at all"
+          text="Add delay or loss…"
+          title="Delay or drop messages on this link"
           open={form}
           press={() => setForm(!form)}
         />
         <Act
           name="mend"
-          text="As everywhere"
-          title="End the delay and loss of this link"
+          text="Reset link"
+          title="Reset this link's delay and loss to the network defaults"
           press={() => void act(...linkFaults(link, null, both))}
         />
         <Act
           name="heal"
           text="Heal all links"
-          title="End every partition, cut and link condition of the run"
+          title="Remove all partitions, cuts and per-link conditions"
           press={() => void act("heal")}
         />
       </div>
@@ -244,7 +244,7 @@ export function LinkHands({ link }: { link: [number, number] }) {
           verb="Apply"
           testid="conditions"
           fields={[
-            { name: "delay", label: "slower by", value: "100ms", hint: "100ms" },
+            { name: "delay", label: "delay", value: "100ms", hint: "100ms" },
             { name: "loss", label: "loss, %", value: "0", hint: "30" },
           ]}
           apply={(values) =>

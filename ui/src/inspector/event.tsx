@@ -10,6 +10,7 @@ import type { Bench } from "../model/run";
 import { cursor, seekEvent } from "../state/cursor";
 import { adjust } from "../state/route";
 import { bytes, exact, plural, span } from "../words/format";
+import { coneWords } from "../words/sentences";
 import { EFFECTS_MAX, type Effects, effectsOf } from "./effects";
 import { hexRows } from "./hex";
 
@@ -78,7 +79,7 @@ export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
   if (!line)
     return (
       <p class={error ? "field-error" : "quiet"} data-testid="event-error">
-        {error ?? "Asking for the event…"}
+        {error ?? "Loading the event…"}
       </p>
     );
   return (
@@ -93,10 +94,10 @@ export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
             type="button"
             class="act"
             data-testid="go-there"
-            title="Move the cursor right behind this event"
+            title="Move the cursor to just after this event"
             onClick={() => seekEvent(line.id)}
           >
-            Go there
+            Go to event
           </button>
         )}
         <button
@@ -113,9 +114,7 @@ export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
       {known.effects ? (
         <LedTo {...known.effects} />
       ) : (
-        <p class="quiet">
-          {known.effectsError ?? "Looking through the recording for what it led to…"}
-        </p>
+        <p class="quiet">{known.effectsError ?? "Searching the recording for its effects…"}</p>
       )}
     </div>
   );
@@ -187,7 +186,7 @@ function Body({ known }: { known: Known }) {
       </h3>
       {body.text && <pre class="body-text">{body.text}</pre>}
       <table class="hex code">
-        <caption class="unseen">Bytes of the message</caption>
+        <caption class="unseen">Message bytes</caption>
         <tbody>
           {rows.map((row) => (
             <tr key={row.offset}>
@@ -199,8 +198,10 @@ function Body({ known }: { known: Known }) {
         </tbody>
       </table>
       <p class="quiet">
-        {short ? `The first ${plural(body.bytes.length / 2, "byte")}. ` : ""}
-        {body.source === "re-executed" ? "Made again by running the simulation." : "As recorded."}
+        {short ? `Truncated to ${plural(body.bytes.length / 2, "byte")}. ` : ""}
+        {body.source === "re-executed"
+          ? "Reconstructed by replaying the simulation."
+          : "As recorded."}
       </p>
     </section>
   );
@@ -214,27 +215,26 @@ function Why({ known }: { known: Known }) {
   return (
     <section data-testid="why" data-steps={cone.path.length}>
       <h3>
-        Why <span class="quiet number">{plural(path.length, "step")}</span>
+        Causal chain <span class="quiet number">{plural(path.length, "step")}</span>
       </h3>
       {path.length === 0 ? (
         <p class="quiet">
           {known.line?.peer === 0
-            ? "It concerns the run as a whole."
-            : "Nothing in the trace caused it."}
+            ? "This event applies to the whole run."
+            : "This event has no cause in the trace."}
         </p>
       ) : (
         <>
           {path.length > shown.length && (
-            <p class="quiet">{exact(path.length - shown.length)} earlier steps</p>
+            <p class="quiet">{plural(path.length - shown.length, "earlier step")}</p>
           )}
           <EventList lines={shown} />
         </>
       )}
       {cone.past.events + cone.future.events > 0 && (
         <p class="quiet number">
-          {plural(cone.past.events, "event")} at {plural(cone.past.peers.length, "peer")} could have
-          led to it; it could have led to {exact(cone.future.events)} at{" "}
-          {plural(cone.future.peers.length, "peer")}.
+          Causal past: {coneWords(cone.past.events, cone.past.peers.length)}. Causal future:{" "}
+          {coneWords(cone.future.events, cone.future.peers.length)}.
         </p>
       )}
     </section>
@@ -247,19 +247,19 @@ function LedTo({ lines, more }: Effects) {
   return (
     <section data-testid="effects" data-count={lines.length} data-more={more}>
       <h3>
-        Led to{" "}
+        Direct effects{" "}
         <span class="quiet number">
           {more ? "at least " : ""}
           {plural(lines.length, "event")}
         </span>
       </h3>
-      {lines.length === 0 && <p class="quiet">Nothing in the part that was looked through.</p>}
+      {lines.length === 0 && <p class="quiet">None in the part of the trace that was searched.</p>}
       <EventList lines={lines.slice(0, PATH_SHOWN)} />
       {rest > 0 && (
         <p class="quiet">
           and {more ? "at least " : ""}
           {exact(rest)} more
-          {more ? `: the lab lists the first ${exact(EFFECTS_MAX)}` : ""}
+          {more ? ` (results are limited to ${exact(EFFECTS_MAX)})` : ""}
         </p>
       )}
     </section>

@@ -42,7 +42,7 @@ export function Partners({ title, list, bench, link }: Props) {
             <button
               type="button"
               class="row-button number"
-              title="Look into this link"
+              title="Inspect this link"
               onClick={() => adjust({ link: link(partner.peer) })}
             >
               {exact(partner.count)}

@@ -13,7 +13,7 @@ export function GroupPanel({ bench, peer }: { bench: Bench; peer: number }) {
   const index = bench.groups.of(peer);
   const group = bench.groups.list[index];
   const [first, last] = bench.groups.range(index);
-  if (!group) return <p class="panel-note">Nothing is known of this group yet.</p>;
+  if (!group) return <p class="panel-note">No data for this group yet.</p>;
   return (
     <>
       <p>
@@ -29,7 +29,7 @@ export function GroupPanel({ bench, peer }: { bench: Bench; peer: number }) {
         <dd class="number">{exact(group.done)}</dd>
         <dt>targets met</dt>
         <dd class="number">{exact(group.met)}</dd>
-        <dt>in all</dt>
+        <dt>total</dt>
         <dd class="number">
           {exact(group.current)}/{exact(group.goal)}
         </dd>

@@ -32,7 +32,7 @@ export function Violations({ run }: { run: Run }) {
   if (violations.length === 0) return null;
   return (
     <section data-testid="violations">
-      <h3>Did not hold</h3>
+      <h3>Violations</h3>
       <ul class="violations">
         {violations.map((of) => (
           <li key={of.property}>
@@ -77,7 +77,7 @@ export function Faults({ run }: { run: Run }) {
             type="button"
             class="plain"
             data-testid="save-open-dialog"
-            title="A file that repeats this run"
+            title="Save a file that reproduces this run"
             onClick={() => {
               saveOpen.value = true;
             }}
@@ -88,10 +88,10 @@ export function Faults({ run }: { run: Run }) {
       </h3>
       {rows.length === 0 ? (
         <p class="quiet">
-          None. {can === "inject" && "Select a peer or a link and break it."}
+          None. {can === "inject" && "Select a peer or a link to inject one."}
           {can === "branch" &&
             run.folder !== null &&
-            "Go back in time, select a peer and break it in a branch."}
+            "Move the cursor back and select a peer to inject one in a branch."}
         </p>
       ) : (
         <ul class="timed">
@@ -102,7 +102,7 @@ export function Faults({ run }: { run: Run }) {
               </button>
               <span>
                 {row.text}
-                {row.hand && <span class="quiet"> · by hand</span>}
+                {row.hand && <span class="quiet"> · manual</span>}
               </span>
             </li>
           ))}
@@ -114,7 +114,7 @@ export function Faults({ run }: { run: Run }) {
           type="button"
           class="act"
           data-testid="branch-here"
-          title="A new run that repeats this one up to the cursor"
+          title="Start a new run that replays this one up to the cursor"
           onClick={() => {
             branchOpen.value = true;
           }}

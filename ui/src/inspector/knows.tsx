@@ -17,10 +17,10 @@ export function Knows({ bench, id }: { bench: Bench; id: number }) {
   return (
     <section class="knows" data-testid="knows">
       <h3>
-        Knows
+        Neighbors
         {share > 0 && (
-          <span class="number quiet" title="Its part of the circle of keys">
-            answers for {(100 * share).toFixed(share < 0.1 ? 2 : 1)} % of keys
+          <span class="number quiet" title="Its share of the key space">
+            owns {(100 * share).toFixed(share < 0.1 ? 2 : 1)} % of keys
           </span>
         )}
       </h3>

@@ -58,9 +58,9 @@ export function Latest({ bench, peer, other }: Props) {
   return (
     <section class="latest">
       <h3>
-        Latest
+        Recent events
         <button type="button" class="plain" onClick={() => adjust({ view: "log" })}>
-          Log
+          Open log
         </button>
       </h3>
       <ul>
@@ -69,7 +69,7 @@ export function Latest({ bench, peer, other }: Props) {
             <button
               type="button"
               class="latest-line"
-              title={`${describe(event)} ${event.text}`}
+              title={describe(event)}
               onClick={() => adjust({ event: event.id })}
             >
               <span class="number quiet">{span(event.t)}</span>

@@ -92,13 +92,13 @@ function Direction({ bench, from, to, edges, children }: DirectionProps) {
       </h3>
       {children}
       {count === 0 ? (
-        <p class="quiet">No message this way.</p>
+        <p class="quiet">No messages in this direction.</p>
       ) : (
         <>
           <ul class="pairs">
             {[...kinds].map(([kind, cell]) => (
               <li key={kind}>
-                <span>{bench.kinds[kind] ?? "message"}</span>
+                <span>{bench.kinds[kind] || "message"}</span>
                 <span class="number">
                   {exact(cell.count)} <span class="quiet">{bytes(cell.bytes)}</span>
                   {cell.lost > 0 && <span class="lost"> {exact(cell.lost)} lost</span>}

@@ -14,10 +14,10 @@ interface Ends {
 export function Now({ weather, from, to }: Ends & { weather: Weather }) {
   const { apart, cut, own } = weatherOn(weather, from, to);
   const { everywhere } = weather;
-  const lost = [cut ? "cut" : "", apart ? "apart by a partition" : ""].filter(Boolean);
+  const lost = [cut ? "cut" : "", apart ? "partitioned" : ""].filter(Boolean);
   const holds = own ?? everywhere;
   const also = holds ? conditionsWords(holds) : "good";
-  const words = [...lost, ...(also === "good" ? [] : [own ? also : `${also} as everywhere`])];
+  const words = [...lost, ...(also === "good" ? [] : [own ? also : `${also} (network default)`])];
   return (
     <p
       class="number"
@@ -29,7 +29,7 @@ export function Now({ weather, from, to }: Ends & { weather: Weather }) {
       data-own={own !== null}
     >
       <span class="quiet">now</span>{" "}
-      <span class={lost.length > 0 ? "lost" : ""}>{words.join(", ") || "whole"}</span>
+      <span class={lost.length > 0 ? "lost" : ""}>{words.join(", ") || "healthy"}</span>
     </p>
   );
 }
@@ -49,7 +49,7 @@ export function Took({ times, from, to }: Ends & { times: LinkTimes | null }) {
       data-least={least_s}
       data-median={median_s}
       data-most={most_s}
-      title={`From sending to arrival, of ${plural(measured, "arrival")}: at least ${least_s} s, median ${median_s} s, at most ${most_s} s`}
+      title={`Latency of ${plural(measured, "delivered message")}: min ${least_s} s, median ${median_s} s, max ${most_s} s`}
     >
       <span class="quiet">median</span> {span(median_s)}{" "}
       <span class="quiet">({range(least_s, most_s)})</span>

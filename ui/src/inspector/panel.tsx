@@ -5,6 +5,7 @@ import type { Bench } from "../model/run";
 import { bench, watchRun } from "../state/bench";
 import { rightFolded } from "../state/preferences";
 import { plural } from "../words/format";
+import { noPeerSentence } from "../words/sentences";
 import { EventPanel } from "./event";
 import { GroupPanel } from "./group";
 import { LinkPanel } from "./link";
@@ -20,7 +21,7 @@ export function Inspector() {
   watchRun();
   const what = selected();
   return (
-    <aside class="panel right" aria-label="What is selected">
+    <aside class="panel right" aria-label="Inspector">
       <div class="panel-head">
         <Fold side="right" />
         <strong class="panel-title" data-testid="inspector-title">
@@ -28,8 +29,8 @@ export function Inspector() {
         </strong>
         <span class="grow" />
         {what.kind !== "run" && (
-          <button type="button" class="plain" title="Let go (Esc)" onClick={letGo}>
-            Let go
+          <button type="button" class="plain" title="Clear the selection (Esc)" onClick={letGo}>
+            Deselect
           </button>
         )}
       </div>
@@ -68,11 +69,7 @@ function Panel({ what, of }: { what: Selected; of: Bench }) {
     case "peer":
       if (of.knows(what.peer)) return <PeerPanel bench={of} id={what.peer} />;
       if (of.aggregated && what.peer <= of.size) return <GroupPanel bench={of} peer={what.peer} />;
-      return (
-        <p class="panel-note">
-          There is no peer {what.peer}: this run has {plural(of.size, "peer")}.
-        </p>
-      );
+      return <p class="panel-note">{noPeerSentence(what.peer, of.size)}</p>;
     default:
       return <RunPanel bench={of} />;
   }

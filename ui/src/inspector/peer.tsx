@@ -48,7 +48,7 @@ export function PeerPanel({ bench, id }: { bench: Bench; id: number }) {
       <Knows bench={bench} id={id} />
       <StateSection bench={bench} id={id} />
       <Partners title="Sent to" list={to} bench={bench} link={(peer) => [id, peer]} />
-      <Partners title="Heard from" list={from} bench={bench} link={(peer) => [peer, id]} />
+      <Partners title="Received from" list={from} bench={bench} link={(peer) => [peer, id]} />
       <Latest bench={bench} peer={id} />
     </div>
   );

@@ -18,7 +18,7 @@ export function RunPanel({ bench }: { bench: Bench }) {
   const parameters = Object.entries(asked ?? {});
   return (
     <div data-testid="run-panel">
-      <p class="quiet">Select a peer in the picture or a table to look into it.</p>
+      <p class="quiet">Select a peer in the graph or a table to inspect it.</p>
       <Parent run={run} />
       <Violations run={run} />
       {run.error && (
@@ -74,10 +74,10 @@ export function RunPanel({ bench }: { bench: Bench }) {
               <button
                 type="button"
                 class="plain"
-                title="Fill the form with them"
+                title="Copy these parameters to the form"
                 onClick={() => again(run)}
               >
-                Use again
+                Reuse
               </button>
             )}
           </h3>

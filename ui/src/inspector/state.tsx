@@ -26,8 +26,8 @@ function NoState({ bench }: { bench: Bench }) {
       <h3>State</h3>
       <p class="quiet">
         {bench.run.mode === "processes"
-          ? "A real process keeps its state to itself; the trace tells what it did. A simulation with the same seed shows every field."
-          : "This program reports what it does, not what it holds."}
+          ? "The state of a real process cannot be inspected; only its events are traced. Simulate the experiment to see every field."
+          : "This program reports events, but not its state."}
       </p>
       {bench.run.mode === "processes" && canAdopt(bench.run) && (
         <button
@@ -40,7 +40,7 @@ function NoState({ bench }: { bench: Bench }) {
             leftFolded.value = false;
           }}
         >
-          Simulate it with this seed
+          Simulate with this seed
         </button>
       )}
     </section>
@@ -54,7 +54,7 @@ function Simulated({ bench, id }: { bench: Bench; id: number }) {
       <section class="holding">
         <h3>State</h3>
         <p class={error ? "field-error" : "quiet"} data-testid="state-error">
-          {error ?? "Asking for its state…"}
+          {error ?? "Loading state…"}
         </p>
       </section>
     );
@@ -70,7 +70,9 @@ function Simulated({ bench, id }: { bench: Bench; id: number }) {
           State
           <span class="quiet number">at {span(state.t)}</span>
         </h3>
-        {state.changed.length > 0 && <p class="quiet">Marked: what its last event changed.</p>}
+        {state.changed.length > 0 && (
+          <p class="quiet">The last event changed the highlighted fields.</p>
+        )}
         <StateTree state={state.state} before={state.before} changed={state.changed} />
       </section>
       <Timers of={state} />
@@ -120,7 +122,7 @@ function Timers({ of }: { of: PeerState }) {
 /** How long until it reaches the peer. */
 function When({ at, now }: { at: number | null; now: number }) {
   return (
-    <span class="number quiet">{at === null ? "waits" : `in ${span(Math.max(0, at - now))}`}</span>
+    <span class="number quiet">{at === null ? "queued" : `in ${span(Math.max(0, at - now))}`}</span>
   );
 }
 
@@ -156,7 +158,7 @@ function From({ peer, bench }: { peer: number | null; bench: Bench }) {
 
 function Inbox({ of, bench }: { of: PeerState; bench: Bench }) {
   return (
-    <Part title="Under way to it" count={of.inbox.length + of.inbox_more}>
+    <Part title="In flight to this peer" count={of.inbox.length + of.inbox_more}>
       <Inputs list={of.inbox} now={of.t} bench={bench} />
     </Part>
   );
@@ -164,7 +166,7 @@ function Inbox({ of, bench }: { of: PeerState; bench: Bench }) {
 
 function Waiting({ of, bench }: { of: PeerState; bench: Bench }) {
   return (
-    <Part title="Waiting behind its gate" count={of.waiting.length + of.waiting_more} open>
+    <Part title="Waiting to be processed" count={of.waiting.length + of.waiting_more} open>
       <Inputs list={of.waiting} now={of.t} bench={bench} />
     </Part>
   );
@@ -185,7 +187,7 @@ function Disk({ of }: { of: PeerState }) {
           </li>
         ))}
       </ul>
-      <p class="quiet number">{bytes(of.disk.bytes)} in all</p>
+      <p class="quiet number">{bytes(of.disk.bytes)} in total</p>
     </Part>
   );
 }
@@ -196,8 +198,8 @@ function Clock({ of }: { of: PeerState }) {
   const sign = offset_ns < 0 ? "−" : "+";
   return (
     <p class="clock number" data-testid="peer-clock">
-      Its clock: {sign}
-      {span(Math.abs(offset_ns) / 1e9)}, drifts {exact(drift_ppm)} ppm
+      Clock offset {sign}
+      {span(Math.abs(offset_ns) / 1e9)}, drift {exact(drift_ppm)} ppm
     </p>
   );
 }

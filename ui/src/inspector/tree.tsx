@@ -38,7 +38,7 @@ export function StateTree({ state, before, changed }: Props) {
           </li>
         ))}
       </ul>
-      {more > 0 && <p class="quiet">and {exact(more)} more that are not shown</p>}
+      {more > 0 && <p class="quiet">and {exact(more)} more not shown</p>}
     </>
   );
 }

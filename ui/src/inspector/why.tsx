@@ -36,7 +36,7 @@ export function Why({ bench, from, to }: { bench: Bench; from: number; to: numbe
   if (words === null) return null;
   return (
     <p data-testid="link-why" data-from={from} data-to={to}>
-      <span class="quiet">why</span> {words}
+      <span class="quiet">reason</span> {words}
     </p>
   );
 }

@@ -11,14 +11,15 @@ const SPAN_HINT = "a number with a unit, for example 50ms or 1.5s";
 /** These peers take so long for each message or timer. */
 export function slowBy(peers: Peers, by: string): Wished {
   const seconds = typedSpan(by);
-  if (seconds === null || seconds < 0) return { wrong: `by: expected ${SPAN_HINT}` };
+  if (seconds === null || seconds < 0) return { wrong: `delay: expected ${SPAN_HINT}` };
   return { faults: [{ slow: { peers, by: spanOf(seconds) } }] };
 }
 
 /** These peers' clocks show something else from now on. */
 export function clockOff(peers: Peers, offset: string, drift: string): Wished {
   const seconds = typedSpan(offset.trim().replace(/^\+/, "") || "0");
-  if (seconds === null) return { wrong: `offset: expected ${SPAN_HINT}, with - to go back` };
+  if (seconds === null)
+    return { wrong: `offset: expected ${SPAN_HINT}; a negative value sets the clock back` };
   const ppm = Number(drift.trim() || "0");
   if (!Number.isInteger(ppm) || Math.abs(ppm) > 1_000_000)
     return { wrong: "drift: expected a whole number of parts per million, up to 1,000,000" };
@@ -27,7 +28,7 @@ export function clockOff(peers: Peers, offset: string, drift: string): Wished {
 
 /** These peers are asked something. */
 export function asked(peers: Peers, text: string): Wished {
-  if (!text.trim()) return { wrong: "request: expected a text that the protocol understands" };
+  if (!text.trim()) return { wrong: "request: enter a request that the protocol accepts" };
   return { faults: [{ request: { peers, text: text.trim() } }] };
 }
 

@@ -11,7 +11,7 @@ import { KINDS } from "../search/language";
 import { followSearch, search } from "../search/state";
 import { watchRun } from "../state/bench";
 import { adjust, route } from "../state/route";
-import { exact, plural, stamp } from "../words/format";
+import { plural, stamp } from "../words/format";
 import { type Filter, isEmpty, useLines } from "./lines";
 import { describe } from "./words";
 
@@ -59,7 +59,7 @@ function Lines({ bench }: { bench: Bench }) {
       {lines.entries.length === 0 ? (
         <p class="empty">
           {isEmpty(filter)
-            ? "Nothing has happened yet. The first line appears when the first peer starts."
+            ? "No events yet. They appear when the first peer starts."
             : "No event matches this filter. Esc clears it."}
         </p>
       ) : (
@@ -99,12 +99,12 @@ function FilterBar({ bench }: { bench: Bench }) {
       }}
     >
       <select
-        aria-label="Kind of event"
+        aria-label="Event kind"
         data-testid="log-kind"
         value={now.kind}
         onChange={(event) => change({ kind: event.currentTarget.value })}
       >
-        <option value="">every kind</option>
+        <option value="">all kinds</option>
         {KINDS.map((kind) => (
           <option key={kind}>{kind}</option>
         ))}
@@ -113,8 +113,8 @@ function FilterBar({ bench }: { bench: Bench }) {
         type="search"
         id="log-filter"
         data-testid="log-filter"
-        placeholder="Words in the event ( / )"
-        aria-label="Words in the event"
+        placeholder="Filter by text ( / )"
+        aria-label="Filter events by text"
         value={now.text}
         onInput={(event) => change({ text: event.currentTarget.value })}
       />
@@ -133,18 +133,16 @@ function FilterBar({ bench }: { bench: Bench }) {
         class="plain"
         data-testid="log-search"
         aria-expanded={searching.value || search.value !== null}
-        title="Search the whole trace: words, or a pattern of two events"
+        title="Search the whole trace for text or a two-event pattern"
         onClick={() => {
           searching.value = !searching.value;
         }}
       >
-        Pattern…
+        Search…
       </button>
       <span class="grow" />
       {bench.traceDropped > 0 && (
-        <span class="quiet">
-          {plural(bench.traceDropped, "event")} could not be reported in time
-        </span>
+        <span class="quiet">{plural(bench.traceDropped, "event")} dropped from the trace</span>
       )}
       <span class="quiet number">{plural(bench.run.events, "event")}</span>
     </search>
@@ -154,7 +152,9 @@ function FilterBar({ bench }: { bench: Bench }) {
 function Line({ bench, entry }: { bench: Bench; entry: Entry | undefined }) {
   if (!entry) return null;
   if (isGap(entry))
-    return <li class="log-line gap">{exact(entry.gap)} more went by; a filter finds them</li>;
+    return (
+      <li class="log-line gap">{plural(entry.gap, "event")} skipped; set a filter to see more</li>
+    );
   const selected = route.value.at === "run" && route.value.event === entry.id;
   return (
     <li class="log-line" aria-current={selected}>

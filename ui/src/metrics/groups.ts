@@ -25,11 +25,11 @@ export function columns(of: Metrics): number[] {
 }
 
 const TITLES: Record<string, string> = {
-  messages: "Messages a second",
-  bytes: "Bytes a second",
+  messages: "Messages per second",
+  bytes: "Bytes per second",
   latency: "Mean latency",
   peers: "Peers",
-  indications: "Indications a second",
+  indications: "Indications per second",
 };
 
 /** The kind of message that a series is about; none for all kinds together. */
@@ -57,7 +57,7 @@ function progress(all: readonly Series[]): Group[] {
   return [...targets].flatMap(([target, parts]) => {
     const [low, middle, high] = ["min", "median", "max"].map((part) => parts.get(part));
     if (!low || !middle || !high) return [];
-    const named = { ...middle, name: "median, from least to most" };
+    const named = { ...middle, name: "median, with min and max" };
     return {
       ...{ id: `progress-${target}`, title: `Progress: ${target}`, series: [named] },
       spread: { low, middle: named, high },
@@ -82,12 +82,12 @@ export function groupsOf(of: Metrics, direction: Direction): Group[] {
   const peers = total("peers", () => true);
   const groups: Group[] = [
     total("messages", isTotal),
-    byKind("messages-kinds", `Messages ${direction} a second, by kind`, direction, all),
+    byKind("messages-kinds", `Messages ${direction} per second, by kind`, direction, all),
     total("bytes", isTotal),
-    byKind("bytes-kinds", `Bytes ${direction} a second, by kind`, `${direction}_bytes`, all),
+    byKind("bytes-kinds", `Bytes ${direction} per second, by kind`, `${direction}_bytes`, all),
     {
       id: "under-way",
-      title: "Messages under way",
+      title: "Messages in flight",
       series: all.filter((s) => s.id === "in_flight"),
     },
     byKind("latency", "Mean latency, by kind", "latency", all),

@@ -11,6 +11,7 @@ import { usePolled } from "../state/polled";
 import { theme } from "../state/preferences";
 import { columns, type Direction, groupsOf, plotOf } from "./groups";
 import "./metrics.css";
+import { outOf } from "../words/format";
 
 /** Columns that a run's time is divided into. */
 const WIDTH = 600;
@@ -39,7 +40,7 @@ export function MetricsView({ bench }: { bench: Bench }) {
     EVERY_MS,
     isOver,
   );
-  if (!known.value) return <p class="empty">{known.error ?? "Reading what the run measured…"}</p>;
+  if (!known.value) return <p class="empty">{known.error ?? "Loading metrics…"}</p>;
   return (
     <div class="metrics" data-testid="metrics" data-series={known.value.series.length}>
       {known.error && (
@@ -57,9 +58,9 @@ function Chooser({ of, run }: { of: Metrics; run: string }) {
   const shown = groupsOf(of, direction.value).map((group) => ({ id: group.id, name: group.title }));
   const names = [...shown, ...of.histograms.map((h) => ({ id: h.id, name: latencyTitle(h.name) }))];
   return (
-    <div class="metrics-chooser" role="toolbar" aria-label="Which plots are shown">
+    <div class="metrics-chooser" role="toolbar" aria-label="Plot options">
       <label class="sweep-choice">
-        By kind, count messages
+        Per-kind plots show
         <select
           data-testid="metrics-direction"
           value={direction.value}
@@ -76,7 +77,7 @@ function Chooser({ of, run }: { of: Metrics; run: string }) {
       </label>
       <details class="chips">
         <summary>
-          {names.filter((one) => !hidden.value.has(one.id)).length} of {names.length} plots
+          {outOf(names.filter((one) => !hidden.value.has(one.id)).length, names.length, "plot")}
         </summary>
         {names.map(({ id, name }) => (
           <button
@@ -97,14 +98,14 @@ function Chooser({ of, run }: { of: Metrics; run: string }) {
         download={`${run}-metrics.csv`}
         data-testid="metrics-csv"
       >
-        All as CSV
+        Download CSV
       </a>
     </div>
   );
 }
 
 function latencyTitle(kind: string): string {
-  return `Latency of ${kind}`;
+  return `Latency of ${kind || "messages"}`;
 }
 
 function Plots({ of, bench }: { of: Metrics; bench: Bench }) {
@@ -114,7 +115,7 @@ function Plots({ of, bench }: { of: Metrics; bench: Bench }) {
   const shown = groupsOf(of, direction.value).filter((group) => !hidden.value.has(group.id));
   const histograms = of.histograms.filter((h) => !hidden.value.has(h.id));
   if (shown.length + histograms.length === 0)
-    return <p class="empty">Every plot is put away. Choose one above.</p>;
+    return <p class="empty">All plots are hidden. Select one above.</p>;
   return (
     <div class="plots">
       {shown.map((group) => (

@@ -88,7 +88,7 @@ export function connected(edges: Edges, size: number): Grouping {
   const names: string[] = [];
   for (let peer = 1; peer <= size; peer++) {
     const lead = find(peer);
-    if (lead === peer) of[peer] = names.push(`With peer ${peer}`) - 1;
+    if (lead === peer) of[peer] = names.push(`Component of peer ${peer}`) - 1;
     else of[peer] = of[lead] ?? -1;
   }
   return counted(of, names);

@@ -13,9 +13,9 @@ const isOpen = signal(false);
 const place = signal("");
 
 const HEARS: [Hears, string, string][] = [
-  ["both", "both", "The trace and the spy, mixed"],
-  ["trace", "trace", "Which event led from which state to which"],
-  ["spy", "spy", "Everything that a state was asked"],
+  ["both", "both", "Trace and spy output, interleaved"],
+  ["trace", "trace", "State transitions and the events that triggered them"],
+  ["spy", "spy", "Every call to a state handler"],
 ];
 
 /** A quiet word under the experiments. */
@@ -26,7 +26,7 @@ export function JoinButton() {
         type="button"
         class="plain"
         data-testid="join-network"
-        title="Watch charts that run elsewhere, ours and those of Python's miros-rabbitmq"
+        title="Watch remote statecharts from Rumormill or Python's miros-rabbitmq"
         onClick={() => {
           isOpen.value = true;
         }}
@@ -71,7 +71,7 @@ function Join({ close }: { close: () => void }) {
   return (
     <form noValidate autocomplete="off" onSubmit={(event) => void submit(event)}>
       <p class="quiet">
-        You see what its charts do, and change nothing there. It is recorded as any run, until you
+        The lab observes the network's charts without affecting them, and records a run until you
         stop it.
       </p>
       <label class="field">
@@ -83,7 +83,7 @@ function Join({ close }: { close: () => void }) {
           autocomplete="off"
           spellcheck={false}
           placeholder="amqp://guest:guest@127.0.0.1:5672"
-          title="A broker's address, or the KEY@HOST:PORT that a program says to join by"
+          title="A broker URL, or the KEY@HOST:PORT join address that a program prints"
           data-testid="join-place"
           aria-invalid={refused?.field === "place"}
           value={place.value}
@@ -99,7 +99,7 @@ function Join({ close }: { close: () => void }) {
           type="password"
           class="code"
           autocomplete="off"
-          title="The network's key; with commas between them, several"
+          title="The network key; separate several keys with commas"
           data-testid="join-key"
           aria-invalid={refused?.field === "key"}
           value={key}
@@ -110,7 +110,7 @@ function Join({ close }: { close: () => void }) {
         />
       </label>
       <div class="field">
-        <span id="join-hears">hear</span>
+        <span id="join-hears">subscribe to</span>
         <fieldset class="segments" aria-labelledby="join-hears">
           {HEARS.map(([value, text, hint]) => (
             <button

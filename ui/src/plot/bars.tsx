@@ -52,7 +52,7 @@ export function Bars({ of, color, width, height, picture }: Props) {
       class="plot"
       viewBox={`0 0 ${width} ${height}`}
       role="img"
-      aria-label={`${of.name}: ${words}, most ${inUnit(of.max, of.unit)}`}
+      aria-label={`${of.name}: ${words}, max ${inUnit(of.max, of.unit)}`}
     >
       <Axes frame={frame} x={x} y={y} xUnit={of.unit} yUnit="" xName="" yName="" />
       {of.buckets.map(([from, to, count]) => (

@@ -151,13 +151,16 @@ function Key({ data }: { data: PlotData }) {
   );
 }
 
+/** The caption of a table that shows only one row in `every`. */
+export function sampleSentence(every: number, rows: number): string {
+  return every > 1 ? `Showing 1 row in ${every}; the CSV file has all ${rows}.` : "";
+}
+
 function Table({ data }: { data: PlotData }) {
   const every = Math.max(1, Math.ceil(data.x.length / ROWS_MAX));
   return (
     <table>
-      <caption class="quiet">
-        {every > 1 ? `Every ${every}th of ${data.x.length} rows; the CSV file has all.` : ""}
-      </caption>
+      <caption class="quiet">{sampleSentence(every, data.x.length)}</caption>
       <thead>
         <tr>
           <th scope="col">{data.xName}</th>

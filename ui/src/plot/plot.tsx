@@ -103,9 +103,9 @@ export function Plot({ data, width, height, cursor = null, onPick, picture }: Pr
 export function summary(data: PlotData): string {
   const last = data.curves.map((curve) => {
     const value = curve.values.findLast((v) => v !== null);
-    return `${curve.name} ${value == null ? "nothing" : inUnit(value, data.unit)}`;
+    return `${curve.name} ${value == null ? "no data" : inUnit(value, data.unit)}`;
   });
-  return `${data.title}; at the end: ${last.slice(0, 6).join(", ")}`;
+  return `${data.title}; final values: ${last.slice(0, 6).join(", ")}`;
 }
 
 function Drawn({ curve, data, x, y }: { curve: Curve; data: PlotData; x: Scale; y: Scale }) {

@@ -50,7 +50,7 @@ export async function raster(svg: string, width: number, height: number): Promis
     await image.decode();
     const canvas = new OffscreenCanvas(width * 2, height * 2);
     const context = canvas.getContext("2d");
-    if (!context) throw new Error("this browser has no canvas");
+    if (!context) throw new Error("this browser does not support 2D canvas");
     context.drawImage(image, 0, 0, width * 2, height * 2);
     return await canvas.convertToBlob({ type: "image/png" });
   } finally {

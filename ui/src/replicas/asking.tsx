@@ -37,13 +37,13 @@ export function Asking({ bench, replicas }: Props) {
     if (!("wrong" in wish)) void act(...wish.faults);
   };
   return (
-    <section class="asking" aria-label="Ask by hand" data-can={now.can}>
+    <section class="asking" aria-label="Send a request" data-can={now.can}>
       {now.can === "nothing" ? (
         <p class="quiet">{now.why}</p>
       ) : (
         <form class="asking-form" noValidate onSubmit={ask}>
           <label>
-            Ask{" "}
+            Request to{" "}
             <select
               data-testid="asking-peer"
               value={String(peer)}
@@ -64,7 +64,7 @@ export function Asking({ bench, replicas }: Props) {
           <input
             type="text"
             class="code"
-            aria-label="What to ask"
+            aria-label="Request"
             data-testid="asking-text"
             list="asking-examples"
             autocomplete="off"
@@ -84,9 +84,11 @@ export function Asking({ bench, replicas }: Props) {
             class="act"
             data-testid="asking-apply"
             disabled={busy.value}
-            title={now.can === "branch" ? "Gathers it for a branch that begins at the cursor" : ""}
+            title={
+              now.can === "branch" ? "Add the request to a branch that starts at the cursor" : ""
+            }
           >
-            {now.can === "branch" ? "Ask in a branch…" : "Ask"}
+            {now.can === "branch" ? "Send in a branch…" : "Send"}
           </button>
         </form>
       )}
@@ -105,7 +107,7 @@ function Answers({ bench }: { bench: Bench }) {
   const answers = useAnswers(bench);
   if (answers.length === 0) return null;
   return (
-    <ul class="answers" aria-label="Newest requests and answers" data-testid="answers">
+    <ul class="answers" aria-label="Recent requests and responses" data-testid="answers">
       {answers.map((line) => (
         <li key={line.id} class={line.kind === "fault" ? "quiet" : ""}>
           <button
@@ -120,7 +122,7 @@ function Answers({ bench }: { bench: Bench }) {
             <span>{line.text}</span>
           ) : (
             <span title={line.text}>
-              peer {bench.peers.label(line.peer)} says <code>{answerWords(line)}</code>
+              peer {bench.peers.label(line.peer)} returned <code>{answerWords(line)}</code>
             </span>
           )}
         </li>

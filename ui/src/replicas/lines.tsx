@@ -21,7 +21,7 @@ export function LineHeads({ lines }: { lines: readonly Line[] }) {
   if (lines.length > COLUMNS_MAX)
     return (
       <th scope="col">
-        {plural(lines.length, "line")} of updates, by the replica that took them and its life
+        {plural(lines.length, "update stream")}, by origin replica and incarnation
       </th>
     );
   return lines.map((line) => (
@@ -33,8 +33,8 @@ export function LineHeads({ lines }: { lines: readonly Line[] }) {
 
 /** Why there are no bars, if there are none. */
 function insteadOfBars({ member, silent, cells }: Row, lines: readonly Line[]): string | null {
-  if (!member) return cells.some(({ held }) => held > 0) ? "has left the store" : "stands by";
-  if (silent) return "told nothing yet";
+  if (!member) return cells.some(({ held }) => held > 0) ? "removed from the store" : "spare";
+  if (silent) return "no report yet";
   return lines.length === 0 ? "none yet" : null;
 }
 
@@ -75,7 +75,7 @@ export function LineCells({ of, row, lines }: Props) {
   if (!isMany) return bars;
   return (
     <td>
-      <ul class="replica-lines" aria-label={`How far replica ${of} is with each line`}>
+      <ul class="replica-lines" aria-label={`Progress of replica ${of} in each update stream`}>
         {bars}
       </ul>
     </td>

@@ -30,7 +30,7 @@ export function ReplicasView({ bench }: { bench: Bench }) {
           type="button"
           class="plain framed"
           data-testid="follow-update"
-          title="Search the space-time diagram for updates on their way; one that is selected shows what followed from it"
+          title="Find update messages in the space-time diagram; select one to see its causal future"
           onClick={() => adjust({ view: "spacetime", find: UPDATES, event: null })}
         >
           Follow an update
@@ -45,7 +45,7 @@ export function ReplicasView({ bench }: { bench: Bench }) {
         <Table bench={bench} replicas={replicas} />
         {bench.gauges.leftOut > 0 && (
           <p class="notice" role="status">
-            The lab follows only so many measured values; some replicas may be farther than is
+            The run has more metrics than the lab tracks, so some replicas may be further ahead than
             shown.
           </p>
         )}
@@ -58,15 +58,15 @@ export function ReplicasView({ bench }: { bench: Bench }) {
 /** What the bars mean. */
 export function Legend() {
   return (
-    <ul class="replicas-legend" aria-label="What the bars mean">
+    <ul class="replicas-legend" aria-label="Legend">
       <li>
         <i class="replica-key executed" /> executed
       </li>
       <li>
-        <i class="replica-key held" /> held, not executed yet
+        <i class="replica-key held" /> received, not yet executed
       </li>
       <li>
-        <i class="replica-key" /> held only by others
+        <i class="replica-key" /> not yet received
       </li>
     </ul>
   );
@@ -75,7 +75,7 @@ export function Legend() {
 function Table({ bench, replicas }: { bench: Bench; replicas: Replicas }) {
   const { lines, rows } = replicas;
   return (
-    <table class="replicas-table measured" aria-label="How far each replica is">
+    <table class="replicas-table measured" aria-label="Replica progress">
       <colgroup>
         <col class="column-name" />
         <col class="column-count" span={2} />
@@ -83,10 +83,10 @@ function Table({ bench, replicas }: { bench: Bench; replicas: Replicas }) {
       <thead>
         <tr>
           <th scope="col">Replica</th>
-          <th scope="col" class="number" title="Updates that it still keeps for others">
+          <th scope="col" class="number" title="Updates retained in the log for other replicas">
             log
           </th>
-          <th scope="col" class="number" title="Sessions whose calls it remembers">
+          <th scope="col" class="number" title="Sessions in the call deduplication table">
             calls
           </th>
           <LineHeads lines={lines} />
@@ -130,7 +130,7 @@ function ReplicaRow({ bench, row, lines }: { bench: Bench; row: Row; lines: read
           type="button"
           class="row-button"
           aria-pressed={here}
-          title={here ? "Let go of this replica" : "Show this replica in the inspector"}
+          title={here ? "Deselect this replica" : "Inspect this replica"}
           onClick={(event) => {
             event.stopPropagation();
             select();
@@ -155,16 +155,16 @@ function ReplicaRow({ bench, row, lines }: { bench: Bench; row: Row; lines: read
 function State({ row, status }: { row: Row; status: number }) {
   const word = statusWord(status);
   if (status !== Status.Up) return <span class={`status ${word}`}>{word}</span>;
-  if (!row.member) return <span class="status">no member</span>;
+  if (!row.member) return <span class="status">not a member</span>;
   if (row.service !== "online") return <span class="status paused">{row.service}</span>;
-  if (row.silent) return <span class="status">booted</span>;
+  if (row.silent) return <span class="status">started</span>;
   return <span class="status up">up</span>;
 }
 
 function NoReplicas({ bench }: { bench: Bench }) {
   const why = bench.aggregated
-    ? "A run of so many peers is told in groups, so what single peers measure is not followed."
-    : `No peer of ${bench.run.title || bench.run.name} has measured how far its updates are. Replicas of a store do so; the gallery has experiments with one.`;
+    ? "This run is so large that its peers are aggregated into groups, so per-peer metrics are not tracked."
+    : "No peer in this run has reported replication progress. Run a store experiment to use this view.";
   return (
     <p class="empty" data-testid="no-replicas">
       {why}

@@ -28,7 +28,7 @@ export function SearchBox() {
         id={SEARCH_ID}
         data-testid="search"
         placeholder="Search: sent push, or a then b within 2s ( / )"
-        aria-label="Search the trace: words, or a pattern of two events"
+        aria-label="Search the trace for text or a two-event pattern"
         aria-describedby="search-said"
         aria-invalid={now?.error ? true : undefined}
         autocomplete="off"
@@ -73,7 +73,7 @@ function pointAt(text: string, column: number): string {
 function Examples({ ask }: { ask: (text: string) => void }) {
   return (
     <div class="search-examples" data-testid="search-examples">
-      <p class="quiet">For example</p>
+      <p class="quiet">Examples</p>
       <ul>
         {EXAMPLES.map(([words, finds]) => (
           <li key={words}>

@@ -10,18 +10,18 @@ const ROW_PX = 22;
 
 /** How much was found, in words; nothing is left out silently. */
 export function foundSentence(now: Search): string {
-  if (now.error) return "The search was not understood.";
+  if (now.error) return "The search failed.";
   if (now.busy && now.results.length === 0) return "Searching…";
   const many = now.results.length;
-  const what = plural(many, now.pairs ? "match" : "event").replace("matchs", "matches");
+  const what = now.pairs ? plural(many, "match", "matches") : plural(many, "event");
   const of = plural(now.scanned, "event");
-  if (many === 0) return `Nothing matches, of ${of}.`;
-  return now.more ? `The first ${what} of more.` : `${what}, of ${of} searched.`;
+  if (many === 0) return `No matches in ${of}.`;
+  return now.more ? `${what} found so far.` : `${what} found in ${of}.`;
 }
 
 export function FoundList({ bench }: { bench: Bench }) {
   const now = search.value;
-  if (!now) return <p class="drawer-empty">Search for something: the box above has examples.</p>;
+  if (!now) return <p class="drawer-empty">No search yet. Click the search box for examples.</p>;
   const more = now.more && now.results.length < FOUND_MAX;
   return (
     <div class="drawer-list">
@@ -37,7 +37,7 @@ export function FoundList({ bench }: { bench: Bench }) {
         <span class="grow" />
         {more && (
           <button type="button" class="plain" disabled={now.busy} onClick={() => void findMore()}>
-            More
+            Load more
           </button>
         )}
         {now.results.length > 0 && <Steps />}
@@ -46,7 +46,7 @@ export function FoundList({ bench }: { bench: Bench }) {
         key={`${now.run} ${now.text}`}
         count={now.results.length}
         height={ROW_PX}
-        label="Found"
+        label="Search results"
         testid="found"
         row={(i) => (
           <Line

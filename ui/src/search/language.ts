@@ -12,16 +12,13 @@ export const KINDS = [
 
 /** Searches worth knowing, and what each finds. */
 export const EXAMPLES: readonly (readonly [search: string, finds: string])[] = [
-  ["dropped", "every message that was lost"],
-  ["delivered peer 3", "what reached peer 3"],
-  ['related finger "3"', "who has had peer 3 as a finger"],
-  ['"cut"', "every event whose text has this word"],
-  [
-    "crashed then restarted within 5s on the same peer",
-    "peers that came back, and how long it took",
-  ],
-  ["delivered push then sent push within 10ms", "who passes on at once what it hears"],
-  ["crashed not followed by restarted within 2s", "peers that stayed down for longer"],
+  ["dropped", "all lost messages"],
+  ["delivered peer 3", "messages delivered to peer 3"],
+  ['related finger "3"', "peers that had peer 3 as a finger"],
+  ['"cut"', "events whose text contains this word"],
+  ["crashed then restarted within 5s on the same peer", "peers that restarted, and their downtime"],
+  ["delivered push then sent push within 10ms", "pushes forwarded within 10 ms"],
+  ["crashed not followed by restarted within 2s", "peers that stayed down for more than 2 s"],
 ];
 
 /** Does this speak of two events? */

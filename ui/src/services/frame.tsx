@@ -39,7 +39,7 @@ export function ServiceFrame<Now>({ kind, address, of, news, children }: Props<N
       <Changes kind={kind} of={of} news={news} />
       {answers === false && <Away kind={kind} address={address} of={of} />}
       {now !== null && children(now)}
-      {now === null && answers !== false && <p class="empty">Asking the {kind}…</p>}
+      {now === null && answers !== false && <p class="empty">Connecting to the {kind}…</p>}
     </div>
   );
 }
@@ -54,11 +54,11 @@ function Head({ kind, address }: { kind: ServiceKind; address: string }) {
   return (
     <header class="service-head">
       <h1>{known?.folder ? serviceName(known) : `${kindTitle(kind)} ${address}`}</h1>
-      <ul class="service-facts quiet number" aria-label="Where it is">
+      <ul class="service-facts quiet number" aria-label="Service details">
         {known?.folder && <li>{address}</li>}
         {others.length > 0 && (
           <li>
-            also through{" "}
+            also at{" "}
             {others.map((other, i) => (
               <span key={other}>
                 {i > 0 && ", "}
@@ -70,7 +70,7 @@ function Head({ kind, address }: { kind: ServiceKind; address: string }) {
         {known?.about && <li>{known.about}</li>}
         {listed?.pid != null && <li>process {listed.pid}</li>}
         {known?.folder && (
-          <li class="service-folder" title={`Kept in ${known.folder}`}>
+          <li class="service-folder" title={`Data directory: ${known.folder}`}>
             <bdi>{known.folder}</bdi>
           </li>
         )}
@@ -99,17 +99,17 @@ function Away<Now>({
     <div class={known ? "service-away" : "service-away alone"} data-testid={`${kind}-away`}>
       <p>
         <strong>
-          {known ? `The ${kind} does not answer` : `No ${kind} answers at ${address}`}
+          {known ? `The ${kind} has not responded` : `No ${kind} is responding at ${address}`}
         </strong>
         {known && <span class="number">{lasts}</span>}
       </p>
       <p class="quiet">
         {why && `${why.charAt(0).toUpperCase()}${why.slice(1)}. `}
         {known ? (
-          `Below is how it was. This page goes on by itself when the ${kind} is back.`
+          `Showing the last known state. This page reconnects when the ${kind} is back.`
         ) : (
           <>
-            This page goes on by itself when one does; <code>{STARTS[kind]}</code> starts one.
+            This page keeps retrying. To start one, run <code>{STARTS[kind]}</code>.
           </>
         )}
       </p>
@@ -126,7 +126,7 @@ function Changes<Now>({ kind, of, news }: Pick<Props<Now>, "kind" | "of" | "news
     const was = before.current;
     const changed = now === null ? null : news(was.now, now);
     if (was.answers !== null && answers !== was.answers)
-      setWords(answers ? `The ${kind} answers again.` : `The ${kind} does not answer.`);
+      setWords(answers ? `The ${kind} is responding again.` : `The ${kind} is not responding.`);
     else if (changed) setWords(changed);
     before.current = { now, answers };
   }, [now, answers]);

@@ -10,8 +10,8 @@ import { kindTitle } from "./words";
 
 /** What there can be, and how one is started. */
 const KINDS: [kind: ServiceKind, title: string, none: string, start: string][] = [
-  ["store", "Stores", "No store is up.", "rumormill store up"],
-  ["tracker", "Trackers", "No tracker is up.", "rumormill tracker"],
+  ["store", "Stores", "No store is running.", "rumormill store up"],
+  ["tracker", "Trackers", "No tracker is running.", "rumormill tracker"],
 ];
 
 export function Services() {
@@ -32,7 +32,7 @@ function OfKind({ of: [kind, title, none, start] }: { of: (typeof KINDS)[number]
       <h2 class="service-kind">{title}</h2>
       {all.length === 0 && (
         <p class="panel-note">
-          {none} <code>{start}</code> in a terminal starts one; it appears here.
+          {none} Run <code>{start}</code> in a terminal to start one.
         </p>
       )}
       <ul class="gallery" aria-label={title} data-testid={`${kind}s`}>
@@ -58,7 +58,9 @@ function Entry({ service }: { service: ServiceLine }) {
         class="entry"
         data-testid={`${kind}-${address}`}
         aria-current={here}
-        title={folder ?? (pid === null ? "Named by hand" : "Nothing stays when it ends")}
+        title={
+          folder ?? (pid === null ? "Added manually" : "Temporary: no data is kept after it exits")
+        }
         onClick={() => go({ at: kind, address })}
       >
         <span class="entry-title">
@@ -66,7 +68,7 @@ function Entry({ service }: { service: ServiceLine }) {
         </span>
         <span class="quiet number">
           {name !== address && `${address} · `}
-          {about ?? "named by hand"}
+          {about ?? "added manually"}
         </span>
       </button>
       {pid === null && <Forget address={address} />}
@@ -88,7 +90,7 @@ function Forget({ address }: { address: string }) {
       type="button"
       class="plain remove"
       aria-label={`Stop watching the service at ${address}`}
-      title="Stop watching; the service goes on"
+      title="Stop watching; the service keeps running"
       data-testid={`forget-${address}`}
       onClick={() => void forget()}
     >
@@ -110,10 +112,10 @@ function WatchService() {
           type="button"
           class="plain"
           data-testid="watch-service"
-          title="Services that you start on this machine are found by themselves"
+          title="Services that you start on this machine are discovered automatically"
           onClick={() => setOpen(true)}
         >
-          Watch another…
+          Add service…
         </button>
       </p>
     );
@@ -138,7 +140,7 @@ function WatchService() {
         if (event.key === "Escape") setOpen(false);
       }}
     >
-      <fieldset class="segments" aria-label="What it is">
+      <fieldset class="segments" aria-label="Service type">
         {(["store", "tracker"] as const).map((one) => (
           <button
             type="button"
@@ -153,7 +155,7 @@ function WatchService() {
       </fieldset>
       <label>
         <span class="quiet">
-          {kind === "store" ? "Where a front end of the store speaks HTTP" : "Where its page is"}
+          {kind === "store" ? "HTTP address of a store front end" : "HTTP address of the tracker"}
         </span>
         <input
           type="text"

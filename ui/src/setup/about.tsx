@@ -36,7 +36,7 @@ function Nothing() {
   const sentence = labError.value
     ? labError.value
     : experiments.value === null
-      ? "Asking the lab for its experiments…"
+      ? "Loading experiments…"
       : "Choose an experiment on the left.";
   return <p class="empty">{sentence}</p>;
 }

@@ -19,8 +19,8 @@ export function Field({ param }: { param: Param }) {
           <button
             type="button"
             class="undo"
-            title={`Back to ${String(param.default)}`}
-            aria-label={`Set ${words(name)} back to ${String(param.default)}`}
+            title={`Reset to ${String(param.default)}`}
+            aria-label={`Reset ${words(name)} to ${String(param.default)}`}
             onClick={() => reset(name)}
           >
             ↺
@@ -35,7 +35,7 @@ export function Field({ param }: { param: Param }) {
       )}
       {total !== undefined && mine.length === 0 && (
         <p class="field-total number" data-testid={`total-${name}`}>
-          = {exact(total)} {total === 1 ? "" : words(name)} in total
+          = {exact(total)} in total
         </p>
       )}
       {mine.map((error) => (

@@ -65,7 +65,7 @@ function HowToRun({ of }: { of: Experiment }) {
           <select
             id="speed"
             aria-label="Speed"
-            title="Speed of run time"
+            title="Simulation speed"
             data-testid="speed"
             value={speed.value}
             onChange={(event) => set("speed", event.currentTarget.value)}
@@ -86,9 +86,9 @@ function More() {
   const now = settings.value;
   return (
     <details class="more">
-      <summary>More</summary>
+      <summary>More options</summary>
       <div class="field">
-        <label for="record">keep a recording</label>
+        <label for="record">record the run</label>
         <input
           id="record"
           data-testid="record"
@@ -125,7 +125,7 @@ interface ModeProps {
 function ModeChoice({ of, value, text, hint }: ModeProps) {
   const possible = of.modes.includes(value);
   return (
-    <label class="mode" title={possible ? hint : `${of.title} cannot run this way`}>
+    <label class="mode" title={possible ? hint : "This experiment does not support this mode"}>
       <input
         type="radio"
         name="mode"

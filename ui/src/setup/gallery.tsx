@@ -8,13 +8,12 @@ import { SketchPicture } from "./sketch";
 
 export function Gallery() {
   const all = experiments.value;
-  if (all === null)
-    return <p class="panel-note">{labError.value ?? "Asking the lab for its experiments…"}</p>;
+  if (all === null) return <p class="panel-note">{labError.value ?? "Loading experiments…"}</p>;
   if (all.length === 0)
     return (
       <p class="panel-note">
-        The lab has no experiment. Put a file such as experiments/mine.star beside it, then reload
-        this page.
+        No experiments found. Add a file such as experiments/mine.star in the lab's working
+        directory, then reload this page.
       </p>
     );
   return (
@@ -42,7 +41,7 @@ function Entry({ of }: { of: Experiment }) {
       <span class="entry-words">
         <span class="entry-title">{of.title || of.name}</span>
         {of.broken ? (
-          <span class="broken">broken</span>
+          <span class="broken">invalid</span>
         ) : (
           <span class="entry-about">{teaches(of.about)}</span>
         )}

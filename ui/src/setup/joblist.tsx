@@ -39,7 +39,7 @@ function Entry({ job }: { job: JobLine }) {
       onClick={() => go({ at: job.kind, job: job.job })}
     >
       <span class="entry-title">
-        <i class={`dot ${job.state}`} /> {job.kind === "sweep" ? "Sweep" : "Many seeds"} of{" "}
+        <i class={`dot ${job.state}`} /> {job.kind === "sweep" ? "Sweep" : "Exploration"} of{" "}
         {job.experiment}
       </span>
       <span class="quiet">{job.state}</span>

@@ -33,8 +33,8 @@ export function JobButtons() {
   );
   return (
     <div class="job-buttons">
-      {button("explore", "Explore many seeds…", "Find the seeds with which it goes wrong")}
-      {button("sweep", "Sweep…", "One parameter over several values")}
+      {button("explore", "Explore seeds…", "Search for failing seeds")}
+      {button("sweep", "Sweep…", "Vary one parameter over several values")}
     </div>
   );
 }
@@ -50,7 +50,7 @@ export function JobDialogs() {
       <Dialog
         open={open.value === "explore" && of !== null}
         close={close}
-        title={`Explore many seeds of ${title}`}
+        title={`Explore seeds: ${title}`}
         testid="explore-dialog"
       >
         <Explore close={close} />
@@ -58,7 +58,7 @@ export function JobDialogs() {
       <Dialog
         open={open.value === "sweep" && of !== null}
         close={close}
-        title={`Sweep a parameter of ${title}`}
+        title={`Sweep a parameter: ${title}`}
         testid="sweep-dialog"
       >
         <SweepForm close={close} />
@@ -114,7 +114,7 @@ function Explore({ close }: { close: () => void }) {
     if ("wrong" in range) return setRefused(range.wrong);
     const seconds = Number(limit);
     if (limit.trim() && !(seconds > 0))
-      return setRefused("time limit: expected a number of seconds above 0, or nothing");
+      return setRefused("time limit: enter a positive number of seconds, or leave it empty");
     try {
       const job = await figures.explore({
         ...{ experiment: experiment.value?.name ?? "", values: values.value, seeds: range.seeds },
@@ -129,8 +129,8 @@ function Explore({ close }: { close: () => void }) {
   return (
     <form noValidate onSubmit={(event) => void submit(event)}>
       <p class="quiet">
-        Simulates the experiment with each seed and the values of the form. The first run that fails
-        or violates a property is made as small as it goes, saved, and opened where it went wrong.
+        Simulates the experiment once per seed with the parameters in the form. The first run that
+        fails or violates a property is shrunk and saved, and you can open it at the failure.
       </p>
       <TextField
         name="explore-seeds"
@@ -141,7 +141,7 @@ function Explore({ close }: { close: () => void }) {
       />
       <TextField
         name="explore-limit"
-        label="time limit of each, s"
+        label="time limit per run, seconds"
         value={limit}
         set={setLimit}
         wrong={null}
@@ -187,8 +187,8 @@ function SweepForm({ close }: { close: () => void }) {
   return (
     <form noValidate onSubmit={(event) => void submit(event)}>
       <p class="quiet">
-        Runs the experiment once for each value and seed, and plots what was measured with its
-        spread over the seeds.
+        Runs the experiment once for each value and seed, and plots each metric with its spread
+        across seeds.
       </p>
       <label class="field">
         parameter

@@ -10,7 +10,8 @@ export function seedRange(
   const first = Number(parts?.[1]);
   const last = Number(parts?.[2] ?? parts?.[1]);
   if (!parts) return { wrong: "seeds: expected a range, for example 1..100" };
-  if (last < first) return { wrong: `seeds: ${last} is below ${first}; write ${last}..${first}` };
+  if (last < first)
+    return { wrong: `seeds: ${last} is less than ${first}; write ${last}..${first}` };
   return { seeds: [first, last], count: last - first + 1 };
 }
 
@@ -25,11 +26,11 @@ export function listedPoints(param: Param, text: string): { points: Value[] } | 
   }
   if (param.kind === "choice") {
     const odd = parts.find((part) => !(param.choices ?? []).includes(part));
-    if (odd) return { wrong: `values: "${odd}" is none of ${(param.choices ?? []).join(", ")}` };
+    if (odd) return { wrong: `values: "${odd}" is not one of ${(param.choices ?? []).join(", ")}` };
     return { points: parts };
   }
   if (param.kind !== "count" && param.kind !== "number") return { points: parts };
   const odd = parts.find((part) => !Number.isFinite(Number(part)));
-  if (odd !== undefined) return { wrong: `values: "${odd}" is no number` };
+  if (odd !== undefined) return { wrong: `values: "${odd}" is not a number` };
   return { points: parts.map(Number) };
 }

@@ -8,7 +8,7 @@ import { closeRun } from "../state/bench";
 import { labError, loadRuns, runs } from "../state/gallery";
 import { go, route, runRoute } from "../state/route";
 import { exact, moment, span } from "../words/format";
-import { stateWord } from "../words/sentences";
+import { sizeWords, stateWord } from "../words/sentences";
 import { JobList } from "./joblist";
 
 /** Runs that are chosen to be compared, in the order of choice. */
@@ -29,13 +29,12 @@ export function Runs() {
   const all = runs.value;
   const [shown, setShown] = useState(PAGE);
   const [refused, setRefused] = useState<string | null>(null);
-  if (all === null)
-    return <p class="panel-note">{labError.value ?? "Asking the lab for its runs…"}</p>;
+  if (all === null) return <p class="panel-note">{labError.value ?? "Loading runs…"}</p>;
   if (all.length === 0)
     return (
       <div class="runs">
         <JobList />
-        <p class="panel-note">No run yet. Choose an experiment and press Run.</p>
+        <p class="panel-note">No runs yet. Choose an experiment and press Run.</p>
       </div>
     );
   return (
@@ -56,7 +55,7 @@ export function Runs() {
       </ul>
       {all.length > shown && (
         <button type="button" class="plain" onClick={() => setShown(shown + PAGE)}>
-          {exact(all.length - shown)} more
+          Show more ({exact(all.length - shown)})
         </button>
       )}
     </div>
@@ -68,7 +67,7 @@ function Comparing() {
   if (many === 0) return null;
   return (
     <div class="comparing">
-      <span class="quiet">{many === 1 ? "Choose another to compare" : `${many} chosen`}</span>
+      <span class="quiet">{many === 1 ? "Select another to compare" : `${many} selected`}</span>
       <button
         type="button"
         class="plain"
@@ -116,7 +115,7 @@ function Row({ run, refused }: { run: Run; refused: (why: string | null) => void
         class="pick"
         data-testid={`pick-${run.id}`}
         aria-label={`Compare run ${run.id}`}
-        title="Compare with another"
+        title="Select for comparison"
         checked={chosen.value.includes(run.id)}
         onChange={(event) => choose(run.id, event.currentTarget.checked)}
       />
@@ -134,16 +133,16 @@ function Row({ run, refused }: { run: Run; refused: (why: string | null) => void
         </span>
         <span class="quiet number">
           {run.mode === "sim" && run.seed != null ? `seed ${run.seed} · ` : ""}
-          {exact(run.peers)} {run.mode === "processes" ? "processes" : "peers"} ·{" "}
-          {run.state === "ended" ? span(run.virtual_seconds) : run.state} · {moment(run.started)}
+          {sizeWords(run)} · {run.state === "ended" ? span(run.virtual_seconds) : run.state} ·{" "}
+          {moment(run.started)}
         </span>
       </button>
       {run.state === "ended" && (
         <button
           type="button"
           class={`plain remove ${sure ? "sure" : ""}`}
-          aria-label={sure ? `Delete run ${run.id} for good` : `Delete run ${run.id}`}
-          title={sure ? "Deletes its folder too" : "Delete"}
+          aria-label={sure ? `Permanently delete run ${run.id}` : `Delete run ${run.id}`}
+          title={sure ? "Also deletes the run's folder" : "Delete"}
           onBlur={() => setSure(false)}
           onClick={() => void remove()}
         >

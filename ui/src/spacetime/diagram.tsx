@@ -112,7 +112,7 @@ export function Diagram(props: Props) {
       // biome-ignore lint/a11y/noNoninteractiveTabindex: the keys move from event to event
       tabIndex={0}
       role="application"
-      aria-label="Space-time diagram: arrow keys go from event to event, Enter selects"
+      aria-label="Space-time diagram: arrow keys move between events, Enter selects"
       aria-describedby="spacetime-words"
       data-testid="spacetime"
       data-from={props.span[0]}

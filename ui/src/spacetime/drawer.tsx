@@ -20,9 +20,9 @@ export function useDrawer(event: string | null): void {
 }
 
 const DRAWERS = [
-  ["why", "Why"],
-  ["found", "Found"],
-  ["events", "Events in sight"],
+  ["why", "Causal chain"],
+  ["found", "Search results"],
+  ["events", "Visible events"],
 ] as const;
 
 interface Props {
@@ -34,7 +34,7 @@ interface Props {
 /** Its tabs, and what the open one shows. */
 export function Drawer({ aside, children }: Props) {
   return (
-    <section class={`drawer ${drawer.value ? "open" : ""}`} aria-label="About the events">
+    <section class={`drawer ${drawer.value ? "open" : ""}`} aria-label="Event details">
       <div class="drawer-tabs" role="tablist">
         {DRAWERS.map(([name, title]) => (
           <button

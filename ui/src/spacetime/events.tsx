@@ -4,7 +4,7 @@ import { Rows } from "../frame/rows";
 import { describe } from "../log/words";
 import type { Bench } from "../model/run";
 import { adjust, route } from "../state/route";
-import { plural, span, stamp } from "../words/format";
+import { exact, plural, span, stamp } from "../words/format";
 import type { Span } from "./geometry";
 import type { Picture } from "./picture";
 
@@ -30,7 +30,7 @@ export function EventsInSight({
   if (picture.density)
     return (
       <p class="drawer-empty">
-        {plural(picture.total, "event")} are too many to list. Zoom in, or choose fewer peers.
+        Too many events to list ({exact(picture.total)}). Zoom in, or select fewer peers.
       </p>
     );
   return (
@@ -41,7 +41,7 @@ export function EventsInSight({
       <Rows
         count={marks.length}
         height={ROW_PX}
-        label="Events in sight"
+        label="Visible events"
         testid="events-in-sight"
         row={(i) => {
           const event = marks[i]?.event;

@@ -1,5 +1,7 @@
 // Which peers have rows: those that a person named, or those that the lab chose first, in its order.
 
+import { plural } from "../words/format";
+
 /** The most rows at once. */
 export const ROWS_MAX = 400;
 
@@ -10,11 +12,11 @@ export function readPeers(text: string, last: number): number[] | null | Error {
     const range = /^(\d+)(?:-(\d+))?$/.exec(part);
     const [from, to] = [Number(range?.[1]), Number(range?.[2] ?? range?.[1])];
     if (!range || from < 1 || to < from)
-      return new Error(`"${part}" is not a peer: write numbers and ranges, such as 1-5, 8`);
-    if (to > last) return new Error(`there is no peer ${to}: this run has ${last}`);
+      return new Error(`"${part}" is not a peer: enter numbers and ranges, such as 1-5, 8`);
+    if (to > last) return new Error(`there is no peer ${to}: this run has ${plural(last, "peer")}`);
     for (let peer = from; peer <= to; peer++) {
       peers.add(peer);
-      if (peers.size > ROWS_MAX) return new Error(`more than ${ROWS_MAX} rows cannot be drawn`);
+      if (peers.size > ROWS_MAX) return new Error(`too many peers: select at most ${ROWS_MAX}`);
     }
   }
   return peers.size > 0 ? [...peers] : null;

@@ -3,6 +3,7 @@
 import { describe } from "../log/words";
 import type { Bench } from "../model/run";
 import { bytes, plural, span } from "../words/format";
+import { violationWords } from "../words/sentences";
 import { countAt } from "./draw/density";
 import type { Hit } from "./hit";
 import type { Arrow, Picture } from "./picture";
@@ -25,7 +26,7 @@ export function wordsOf(bench: Bench, picture: Picture, hit: Hit): TipWords | nu
   }
   if (hit.at === "flag") {
     const { kind, peer, name, text, t } = hit.event;
-    const what = kind === "violated" ? `${name} does not hold` : text || name;
+    const what = kind === "violated" ? violationWords(name) : text || name;
     const who = peer > 0 ? ` at peer ${label(peer)}` : "";
     return {
       title: `${what}${who}`,
@@ -51,14 +52,14 @@ function arrowWords(arrow: Arrow, label: (peer: number) => string): TipWords {
   const lines: string[] = [];
   const isStub = arrow.fromRow < 0 || arrow.toRow < 0;
   if (arrow.fromRow >= 0) lines.push(`sent at ${span(arrow.t0)}`);
-  if (arrow.fate === "lost") lines.push("lost on the way");
-  if (arrow.fate === "under way") lines.push("still under way");
+  if (arrow.fate === "lost") lines.push("lost in transit");
+  if (arrow.fate === "under way") lines.push("still in flight");
   if (arrow.fate === "delivered") {
     const after = isStub ? "" : `, after ${span(arrow.t1 - arrow.t0)}`;
-    lines.push(`arrived at ${span(arrow.t1)}${after}`);
+    lines.push(`delivered at ${span(arrow.t1)}${after}`);
   }
   if (arrow.bytes > 0) lines.push(bytes(arrow.bytes));
-  if (isStub) lines.push(`peer ${label(arrow.fromRow < 0 ? arrow.from : arrow.to)} has no row`);
+  if (isStub) lines.push(`peer ${label(arrow.fromRow < 0 ? arrow.from : arrow.to)} is not shown`);
   return {
     title: `${arrow.name || "message"}: ${label(arrow.from)} → ${label(arrow.to)}`,
     lines,

@@ -4,7 +4,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import type { Bench } from "../model/run";
 import { SearchBox } from "../search/box";
 import { adjust, route } from "../state/route";
-import { exact } from "../words/format";
+import { exact, outOf } from "../words/format";
 import type { Picture } from "./picture";
 import { ROWS_MAX, readPeers, writePeers } from "./rows";
 import { folded, rowsMost } from "./settings";
@@ -28,12 +28,12 @@ export function Tools({ bench, picture, showAll, reorder }: Props) {
         class="plain framed"
         data-testid="fold-quiet"
         aria-pressed={folded.value}
-        title="Leave out peers to whom nothing happens in sight"
+        title="Hide peers with no events in the visible range"
         onClick={() => {
           folded.value = !folded.value;
         }}
       >
-        Fold quiet
+        Hide idle
       </button>
       <button
         type="button"
@@ -86,7 +86,7 @@ function Rows({
       }}
     >
       <summary class="plain framed" data-testid="rows-button">
-        {exact(shown)} of {exact(bench.run.peers)} peers
+        {outOf(shown, bench.run.peers, "peer")}
       </summary>
       <div class="popover-body">
         <RowsForm
@@ -110,7 +110,7 @@ function Rows({
                 reorder();
               }}
             >
-              Up to {exact(Math.min(ROWS_MAX, rowsMost.value * 2))} rows
+              Show up to {exact(Math.min(ROWS_MAX, rowsMost.value * 2))} rows
             </button>
           )}
           <button
@@ -122,7 +122,7 @@ function Rows({
               close();
             }}
           >
-            Order anew for what is in sight
+            Reorder for the visible range
           </button>
         </p>
       </div>
@@ -149,7 +149,7 @@ function RowsForm({ bench, text, write, done }: FormProps) {
       }}
     >
       <label>
-        Rows, from top to bottom
+        Peers to show, from top to bottom
         <input
           type="text"
           data-testid="rows-input"
@@ -161,7 +161,7 @@ function RowsForm({ bench, text, write, done }: FormProps) {
       </label>
       {error && <p role="alert">{error}</p>}
       <button type="submit" class="primary">
-        Show these
+        Apply
       </button>
     </form>
   );

@@ -99,7 +99,7 @@ export function SpacetimeView({ bench }: { bench: Bench }) {
         />
         {sight.picture && sight.picture.peers.length === 0 && (
           <p class="graph-empty">
-            Nothing has happened here. Fit shows the whole run; it needs a recording.
+            No events in this range. Press Fit to show the whole run. This view needs a recording.
           </p>
         )}
       </div>

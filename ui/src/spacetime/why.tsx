@@ -5,7 +5,8 @@ import { describe } from "../log/words";
 import type { Bench } from "../model/run";
 import { seekEvent } from "../state/cursor";
 import { adjust } from "../state/route";
-import { plural, span, stamp } from "../words/format";
+import { plural, quoted, span, stamp } from "../words/format";
+import { coneWords } from "../words/sentences";
 import type { Chosen } from "./chosen";
 import type { Cones } from "./cones";
 
@@ -16,12 +17,12 @@ export function pathSentence(bench: Bench, { event, cones }: Chosen): string {
   const label = (peer: number) => (peer > 0 ? `peer ${bench.peers.label(peer)}` : "the network");
   const root = cones.path[0] ?? event;
   if (event.kind === "violated" && event.peer === 0)
-    return `It was seen at ${span(event.t)}, of the run as a whole: no single event led to it.`;
+    return `Detected at ${span(event.t)} for the whole run; no single event caused it.`;
   const hops = cones.path.filter((e) => e.kind === "delivered").length;
   if (root.id === event.id)
-    return `Nothing led to this: ${label(event.peer)} began with it at ${span(event.t)}.`;
+    return `This event has no cause: it originated at ${label(event.peer)} at ${span(event.t)}.`;
   const through = hops === 0 ? "without a message" : `through ${plural(hops, "message")}`;
-  return `It began at ${label(root.peer)} at ${span(root.t)} (${root.kind}) and reached ${label(event.peer)} ${through}, ${span(event.t - root.t)} later.`;
+  return `The chain began at ${label(root.peer)} at ${span(root.t)} (${root.kind}) and reached ${label(event.peer)} ${through}, ${span(event.t - root.t)} later.`;
 }
 
 interface Props {
@@ -37,22 +38,14 @@ interface Props {
 export function Why({ bench, chosen, error, showPath, onlyPath }: Props) {
   if (error) return <p class="drawer-empty">{error}</p>;
   if (!chosen)
-    return (
-      <p class="drawer-empty">
-        Click an event or a message: here is then what led to it, message by message.
-      </p>
-    );
+    return <p class="drawer-empty">Click an event or a message to see its causal chain.</p>;
   const { event, cones } = chosen;
   const { path } = cones;
   return (
     <div class="drawer-list">
       <p class="drawer-words">
         <span data-testid="why-words" role="status">
-          <strong>
-            {event.peer > 0
-              ? `Why peer ${bench.peers.label(event.peer)} ${verb(event.kind)} ${event.name || "this"}`
-              : `${event.kind} ${event.name}`}
-          </strong>{" "}
+          <strong>{eventTitle(event, bench.peers.label(event.peer))}</strong>{" "}
           {pathSentence(bench, chosen)}
         </span>
         <span class="grow" />
@@ -60,28 +53,28 @@ export function Why({ bench, chosen, error, showPath, onlyPath }: Props) {
           type="button"
           class="plain"
           data-testid="go-there"
-          title="Put the cursor right after this event"
+          title="Move the cursor to just after this event"
           onClick={() => seekEvent(event.id)}
         >
-          Go there
+          Go to event
         </button>
-        <button type="button" class="plain" title="Zoom to the path" onClick={showPath}>
-          Show path
+        <button type="button" class="plain" title="Zoom to the causal chain" onClick={showPath}>
+          Zoom to chain
         </button>
         <button
           type="button"
           class="plain"
-          title="Rows of the path's peers alone"
+          title="Show only the peers in the causal chain"
           onClick={onlyPath}
         >
-          Only its peers
+          Hide other peers
         </button>
       </p>
       <Rows
         key={event.id}
         count={path.length}
         height={ROW_PX}
-        label="Path of causes"
+        label="Causal chain"
         testid="path"
         follow
         row={(i) => {
@@ -111,11 +104,9 @@ export function Why({ bench, chosen, error, showPath, onlyPath }: Props) {
   );
 }
 
-function verb(kind: string): string {
-  if (kind === "delivered") return "got";
-  if (kind === "indicated") return "reported";
-  if (kind === "progress") return "got on with";
-  return kind;
+/** `Peer 3: timer "Again".` Not every event kind is a verb, so this is a label, not a clause. */
+export function eventTitle({ peer, kind, name }: Chosen["event"], label: string): string {
+  return `${peer > 0 ? `Peer ${label}` : "Run"}: ${kind}${name ? ` ${quoted(name)}` : ""}.`;
 }
 
 /** How many events each cone holds, with the tint that it has in the diagram. */
@@ -124,16 +115,12 @@ export function ConeWords({ cones }: { cones: Cones }) {
     <span
       class="cone-words number"
       data-testid="cone-words"
-      title="Events of the past cone and of the future cone, without the event itself; its own peer counts among the peers"
+      title="Event counts exclude the event itself; peer counts include its own peer"
     >
       <i class="cone-past" />
-      led to it: {sizeWords(cones.pastEvents, cones.past.size)}
+      causal past: {coneWords(cones.pastEvents, cones.past.size)}
       <i class="cone-future" />
-      followed: {sizeWords(cones.futureEvents, cones.future.size)}
+      causal future: {coneWords(cones.futureEvents, cones.future.size)}
     </span>
   );
-}
-
-function sizeWords(events: number, peers: number): string {
-  return events === 0 ? "nothing" : `${plural(events, "event")}, ${plural(peers, "peer")}`;
 }

@@ -2,7 +2,7 @@
 
 import { Legend } from "../graph/legend";
 import type { Bench } from "../model/run";
-import { exact, plural, span as spanWords } from "../words/format";
+import { exact, outOf, plural, span as spanWords } from "../words/format";
 import type { Span } from "./geometry";
 import type { Landmarks } from "./landmarks";
 import type { Picture } from "./picture";
@@ -33,13 +33,13 @@ function PictureWords({
   const parts = [
     `${spanWords(span[0])} to ${spanWords(span[1])}`,
     picture.density
-      ? `${plural(picture.total, "event")} as counts · ${exact(picture.shown)} of ${plural(picture.of, "message")} drawn`
+      ? `${plural(picture.total, "event")} aggregated · ${outOf(picture.shown, picture.of, "message")} drawn`
       : `${plural(countIn(picture, span), "event")}, ${plural(arrowsIn(picture, span), "message")}`,
   ];
-  if (picture.quiet > 0) parts.push(`${plural(picture.quiet, "quiet peer")} folded`);
+  if (picture.quiet > 0) parts.push(`${plural(picture.quiet, "idle peer")} hidden`);
   const rowless = picture.hidden > 0 ? plural(picture.hidden, "peer") : "peers";
-  if (picture.stubs > 0) parts.push(`${exact(picture.stubs)} more with ${rowless} without a row`);
-  else if (picture.hidden > 0) parts.push(`${rowless} without a row`);
+  if (picture.stubs > 0) parts.push(`${exact(picture.stubs)} more to or from ${rowless} not shown`);
+  else if (picture.hidden > 0) parts.push(`${rowless} not shown`);
   if (landmarks.more) parts.push("only the first faults and crashes are marked");
   return (
     <p data-testid="spacetime-words" role="status">

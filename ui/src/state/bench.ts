@@ -83,7 +83,7 @@ export async function refreshRun(): Promise<void> {
 
 function whyNot(id: string, error: unknown): string {
   if (error instanceof LabError && error.status === 404)
-    return `The lab has no run ${id}. It may have been deleted, or belong to an earlier lab. Open another from the list of runs.`;
+    return `The lab has no run ${id}. It may have been deleted, or belong to an earlier lab. Open another from the Runs tab.`;
   return error instanceof LabError ? error.sentence : String(error);
 }
 

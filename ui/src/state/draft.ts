@@ -69,11 +69,12 @@ export const settingErrors = computed<Record<string, string>>(() => {
   const { seed, time_limit_s, peers_per_process } = settings.value;
   const errors: Record<string, string> = {};
   if (!/^\d{1,16}$/.test(seed.trim()) || !Number.isSafeInteger(Number(seed)))
-    errors["seed"] = "A seed is a whole number from 0 to 9,007,199,254,740,991.";
+    errors["seed"] = "The seed must be an integer from 0 to 9,007,199,254,740,991.";
   if (time_limit_s.trim() && !(Number(time_limit_s) > 0))
-    errors["time_limit_s"] = "A time limit is a number of seconds above 0, or nothing.";
+    errors["time_limit_s"] = "The time limit must be a positive number of seconds, or empty.";
   if (peers_per_process.trim() && !/^[1-9]\d{0,4}$/.test(peers_per_process.trim()))
-    errors["peers_per_process"] = "Peers per process is a whole number from 1, or nothing.";
+    errors["peers_per_process"] =
+      "Peers per process must be an integer from 1 to 99,999, or empty.";
   return errors;
 });
 

@@ -37,12 +37,12 @@ export function handsOf(run: Run, past: boolean): Hands {
   if (run.mode === "sim")
     return run.folder || run.live
       ? { can: "branch" }
-      : { can: "nothing", why: "This run keeps no recording, so no branch can begin in it." };
+      : { can: "nothing", why: "This run was not recorded, so it cannot be branched." };
   return {
     can: "nothing",
     why: going
-      ? "This is the past of real processes. Go live to break them."
-      : "These were real processes, and they have ended. Simulate the experiment to branch it.",
+      ? "Real processes cannot be rewound. Go live to inject faults."
+      : "This run has ended, and only simulations can be branched. Simulate the experiment to branch it.",
   };
 }
 

@@ -67,7 +67,7 @@ export function ChartPicture({ bench, chart, charts, layout, peer, flashes }: Pr
             cy={box.y + box.height / 2}
             r={box.width / 2}
           >
-            <title>The chart begins here</title>
+            <title>Initial state</title>
           </circle>
         ) : (
           <State
@@ -124,7 +124,7 @@ function State({ bench, box, count, active, peers, peer }: StateProps) {
       data-active={active}
     >
       <title>
-        {`${box.name}: ${plural(count, "peer")}${active && peer !== null ? `; peer ${bench.peers.label(peer)} is in it` : ""}`}
+        {`${box.name}: ${plural(count, "peer")}${active && peer !== null ? `; peer ${bench.peers.label(peer)} is in this state` : ""}`}
       </title>
       <rect x={x} y={y} width={width} height={height} rx="8" />
       <text x={x + 12} y={y + HEADER / 2 + 4} class="chart-name">

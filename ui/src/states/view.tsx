@@ -8,7 +8,7 @@ import type { Bench } from "../model/run";
 import { isNetwork, troubleOf } from "../network/remarks";
 import { experiments } from "../state/gallery";
 import { adjust, go, route, selectedPeer } from "../state/route";
-import { exact, plural, span } from "../words/format";
+import { exact, plural, quoted, span } from "../words/format";
 import { ChartPicture } from "./chart";
 import { statesOf, useCharts } from "./charts";
 import { useFlashes } from "./flash";
@@ -24,14 +24,14 @@ export function StatesView({ bench }: { bench: Bench }) {
   const wanted = route.value.at === "run" ? route.value.community : null;
   const peer = selectedPeer.value;
   if (error && !recorded) return <p class="empty">{error}</p>;
-  if (!recorded) return <p class="empty">Reading the states…</p>;
+  if (!recorded) return <p class="empty">Loading states…</p>;
   const isNow = t === null && bench.run.state !== "ended" && isNetwork(bench.run);
   const charts = isNow ? advanced(recorded, bench.journal.entries) : recorded;
   const one = charts.charts.find((chart) => chart.name === wanted);
   const shown = one ? [one] : charts.charts.slice(0, TILES_MAX);
   const [first] = shown;
   if (!first) return <NoStates bench={bench} />;
-  const when = isNow ? "Now" : t === null ? "At the end of what is recorded" : `At ${span(t)}`;
+  const when = isNow ? "Now" : t === null ? "At the end of the recording" : `At ${span(t)}`;
   return (
     <div class="states">
       <div class="states-tools">
@@ -79,20 +79,23 @@ function Stage({ titled, ...of }: StageProps) {
   );
 }
 
-/** "3 peers in follower, 1 in leader" */
-function countsSentence(chart: Chart): string {
+/** `3 peers in "follower", 1 in "leader".` */
+export function countsSentence(chart: Chart): string {
   const held = chart.states.filter((state) => state.peers_now > 0);
   if (held.length === 0) return "no peer is in any state.";
   return `${held
     .map(({ name, peers_now }, i) =>
-      i === 0 ? `${plural(peers_now, "peer")} in ${name}` : `${exact(peers_now)} in ${name}`,
+      i === 0
+        ? `${plural(peers_now, "peer")} in ${quoted(name)}`
+        : `${exact(peers_now)} in ${quoted(name)}`,
     )
     .join(", ")}.`;
 }
 
-function peerSentence(charts: Charts, peer: number, label: string): string {
+/** `peer 3 is in "up › leader".` */
+export function peerSentence(charts: Charts, peer: number, label: string): string {
   const of = charts.charts.map((chart) => statesOf(charts, chart.name, peer).join(" › "));
-  return `peer ${label} is in ${of.filter(Boolean).join(" and ") || "no state"}.`;
+  return `peer ${label} is in ${of.filter(Boolean).map(quoted).join(" and ") || "no state"}.`;
 }
 
 /** Arranges the chart, with a library that comes only now; the same states keep their places. */
@@ -168,7 +171,7 @@ function PeerChoice({ bench }: { bench: Bench }) {
         type="text"
         inputMode="numeric"
         placeholder="peer"
-        aria-label="Peer whose states are lit"
+        aria-label="Peer whose states are highlighted"
         data-testid="states-peer"
         value={peer ?? ""}
         onChange={(event) => choose(event.currentTarget.value)}
@@ -176,7 +179,7 @@ function PeerChoice({ bench }: { bench: Bench }) {
     );
   return (
     <select
-      aria-label="Peer whose states are lit"
+      aria-label="Peer whose states are highlighted"
       data-testid="states-peer"
       value={String(peer ?? "")}
       onChange={(event) => choose(event.currentTarget.value)}
@@ -198,7 +201,7 @@ function NoStates({ bench }: { bench: Bench }) {
   if (isNetwork(bench.run) && bench.run.state !== "ended")
     return (
       <p class="empty" data-testid="no-states">
-        {troubleOf(bench) ?? "Nobody has told of a state yet. Charts appear here as they do."}
+        {troubleOf(bench) ?? "No chart has reported a state yet. Each chart appears when it does."}
       </p>
     );
   const known = experiments.value?.some((e) => e.name === TELLS_STATES && !e.broken);
@@ -206,8 +209,8 @@ function NoStates({ bench }: { bench: Bench }) {
     <div class="empty" data-testid="no-states">
       <div>
         <p>
-          No peer of {bench.run.title || bench.run.name} has told of a state. A protocol does so
-          when it enters and leaves one; then its chart is drawn here.
+          No peer in this run has reported a state. A statechart appears here when the protocol
+          reports entering and exiting states.
         </p>
         {known && (
           <button
@@ -215,7 +218,7 @@ function NoStates({ bench }: { bench: Bench }) {
             class="plain"
             onClick={() => go({ at: "bench", experiment: TELLS_STATES })}
           >
-            Open one that does: election
+            Open the election example
           </button>
         )}
       </div>

@@ -201,7 +201,7 @@ function linesOf(told: readonly LineTold[]): Line[] {
   const lines = new Map<string, Line>();
   for (const [slot, most] of mostOf(told)) {
     const of = told.find((line) => slotOf(line) === slot);
-    const replica = slot === "F" ? null : String(of?.replica ?? "a replica that left");
+    const replica = slot === "F" ? null : String(of?.replica ?? "a removed replica");
     const life = of?.incarnation ? of.incarnation.toString(16) : null;
     if (most > 0) lines.set(slot, { slot, replica, life, most });
   }

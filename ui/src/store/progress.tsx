@@ -25,7 +25,7 @@ export function Progress(props: Props) {
   const members = now.rows.filter(({ member }) => member);
   const spares = now.rows.filter(({ member }) => !member);
   return (
-    <table class="replicas-table store-table progress" aria-label="How far each replica is">
+    <table class="replicas-table store-table progress" aria-label="Replica progress">
       <colgroup>
         <col class="column-name" />
         <col class="column-switch" />
@@ -33,7 +33,7 @@ export function Progress(props: Props) {
       <thead>
         <tr>
           <th scope="col">Replica</th>
-          <th scope="col">Answers calls</th>
+          <th scope="col">Availability</th>
           <LineHeads lines={now.lines} />
         </tr>
       </thead>
@@ -130,9 +130,9 @@ function Name({ row, now }: { row: StoreRow; now: StoreNow }) {
 }
 
 const SERVICES: [Service, string, string][] = [
-  ["online", "Online", "It answers calls"],
-  ["offline", "Offline", "It answers no calls; gossip goes on"],
-  ["overloaded", "Overloaded", "It says that it has too much to do"],
+  ["online", "Online", "Serves calls"],
+  ["offline", "Offline", "Serves no calls, but still gossips"],
+  ["overloaded", "Overloaded", "Rejects calls as overloaded"],
 ];
 
 /** Has the replica answer calls, or not. */
@@ -149,7 +149,7 @@ function Switch({ address, row, look, live }: Props & { row: StoreRow }) {
     look();
   };
   return (
-    <fieldset class="segments" aria-label={`Replica ${row.peer} answers calls`}>
+    <fieldset class="segments" aria-label={`Availability of replica ${row.peer}`}>
       {SERVICES.map(([service, text, what]) => (
         <button
           type="button"

@@ -28,7 +28,7 @@ export function Spark({ looks, of, now, span, most }: Props) {
       preserveAspectRatio="none"
       aria-hidden="true"
     >
-      <title>The top is {rate(most)}</title>
+      <title>Scale maximum: {rate(most)}</title>
       {parts.map(({ line, area }) => (
         <g key={line}>
           <path class="spark-area" d={area} />

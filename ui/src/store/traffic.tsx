@@ -10,13 +10,10 @@ import { Spark } from "./spark";
 import { rateWords } from "./words";
 
 const TITLES: Record<Counter, [title: string, what: string]> = {
-  gossip_sent: ["gossip sent", "Gossip messages that it sends in a second"],
-  gossip_received: ["gossip received", "Gossip messages that it receives in a second"],
-  executed: [
-    "updates executed",
-    "Updates that it executes in a second, those that came by gossip among them",
-  ],
-  queries: ["queries answered", "Queries that it answers in a second"],
+  gossip_sent: ["gossip sent", "Gossip messages sent per second"],
+  gossip_received: ["gossip received", "Gossip messages received per second"],
+  executed: ["updates executed", "Updates executed per second, including those received by gossip"],
+  queries: ["queries answered", "Queries answered per second"],
 };
 
 /** What each replica does in a second, over the last minutes, and what it keeps. */
@@ -27,10 +24,7 @@ export function Traffic(props: Props) {
   const most = Object.fromEntries(COUNTERS.map((of) => [of, mostOf(members, of)]));
   const span = spanOf(now);
   return (
-    <table
-      class="replicas-table store-table traffic"
-      aria-label="What each replica does in a second"
-    >
+    <table class="replicas-table store-table traffic" aria-label="Replica throughput">
       <colgroup>
         <col class="column-name" />
         {COUNTERS.map((of) => (
@@ -47,17 +41,17 @@ export function Traffic(props: Props) {
               {TITLES[of][0]}
             </th>
           ))}
-          <th scope="col" class="number" title="Updates that it still keeps for others">
+          <th scope="col" class="number" title="Updates retained in the log for other replicas">
             log
           </th>
-          <th scope="col" class="number" title="Sessions whose calls it remembers">
+          <th scope="col" class="number" title="Sessions in the call deduplication table">
             sessions
           </th>
-          <th scope="col" class="number" title="Calls that wait for updates that they depend on">
+          <th scope="col" class="number" title="Calls waiting for their causal dependencies">
             waiting
           </th>
           <th scope="col">
-            <span class="unseen">Do</span>
+            <span class="unseen">Actions</span>
           </th>
         </tr>
       </thead>
@@ -92,7 +86,7 @@ function TrafficRow({
         return (
           <td key={of} data-head={TITLES[of][0]} data-counter={of} data-rate={rate ?? ""}>
             <div class="spark-cell">
-              <span class="number">{rateWords(rate) || <span class="unseen">not known</span>}</span>
+              <span class="number">{rateWords(rate) || <span class="unseen">unknown</span>}</span>
               <Spark looks={row.looks} of={of} now={now.at} span={span} most={most[of] ?? 1} />
             </div>
           </td>
@@ -119,7 +113,7 @@ function Gossip({ address, row, look, live }: Omit<Props, "now"> & { row: StoreR
   const gossip = async () => {
     try {
       await stores.gossip(address, row.peer);
-      tell(`Replica ${row.peer} has told the others its news.`);
+      tell(`Replica ${row.peer} sent gossip to the other replicas.`);
     } catch (error) {
       complain(error instanceof LabError ? error.sentence : String(error));
     }
@@ -130,7 +124,7 @@ function Gossip({ address, row, look, live }: Omit<Props, "now"> & { row: StoreR
       type="button"
       class="plain"
       aria-label={`Gossip now: replica ${row.peer}`}
-      title="It tells the others its news at once, in place of at the next tick"
+      title="Gossip to the other replicas without waiting for the next interval"
       data-testid={`gossip-${row.peer}`}
       disabled={!row.reached || !live}
       onClick={() => void gossip()}

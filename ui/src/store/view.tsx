@@ -38,7 +38,7 @@ export function StoreView({ address }: { address: string }) {
           <HowFar address={address} now={now} />
           <Progress address={address} now={now} look={look} live={live} />
           <h2>
-            What they do <span class="quiet">in the last {lengthWords(spanOf(now))}</span>
+            Throughput <span class="quiet">in the last {lengthWords(spanOf(now))}</span>
           </h2>
           <Traffic address={address} now={now} look={look} live={live} />
         </section>
@@ -59,7 +59,7 @@ function HowFar({ address, now }: { address: string; now: StoreNow }) {
         {words.charAt(0).toUpperCase() + words.slice(1)} {unknownSentence(members)}
         {gap.all === 0 && (
           <>
-            <span class="quiet">Give it one:</span>{" "}
+            <span class="quiet">To write one:</span>{" "}
             <code>
               curl -X PUT http://{address}/v1/keys/fruit -d {`'{"value": "apple"}'`}
             </code>

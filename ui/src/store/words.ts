@@ -5,19 +5,27 @@ import { ago } from "../services/words";
 import { exact, plural } from "../words/format";
 import type { StoreRow } from "./model";
 
+/** Labels for the states whose internal name is not the standard term. */
+const LABELS: Partial<Record<StoreRow["standing"], string>> = {
+  "not reached": "unreachable",
+  "out of touch": "isolated",
+  stopped: "blocked",
+};
+
 /** How a replica is, in a word; that it is online is what its switch says. */
 export function standingWords({ standing }: StoreRow): string {
-  return standing === "online" ? "up" : standing;
+  return standing === "online" ? "up" : (LABELS[standing] ?? standing);
 }
 
 /** What else is worth knowing of a replica, if anything. */
 export function asideWords(row: StoreRow, now: number, primary: number | null): string {
   const parts = row.peer === primary ? ["primary"] : [];
-  if (!row.reached) parts.push(row.seen === null ? "never yet" : `last ${ago(now - row.seen)}`);
-  else if (row.behind > 0) parts.push(`${plural(row.behind, "update")} to go`);
-  else if (row.standing === "stopped") parts.push("all stop until they agree");
-  else if (row.fenced || row.standing === "out of touch") parts.push("takes no calls");
-  else if (row.again !== null) parts.push(`started again ${ago(now - row.again)}`);
+  if (!row.reached)
+    parts.push(row.seen === null ? "never seen" : `last seen ${ago(now - row.seen)}`);
+  else if (row.behind > 0) parts.push(`${plural(row.behind, "update")} behind`);
+  else if (row.standing === "stopped") parts.push("waiting at a barrier");
+  else if (row.fenced || row.standing === "out of touch") parts.push("rejects calls");
+  else if (row.again !== null) parts.push(`restarted ${ago(now - row.again)}`);
   return parts.join(" · ");
 }
 
@@ -40,20 +48,20 @@ export function changeWords(
 }
 
 function changeSentence({ peer, standing }: StoreRow): string {
-  return `Replica ${peer} is ${standing === "spare" ? "a spare" : standing}.`;
+  return `Replica ${peer} is ${standing === "spare" ? "a spare" : (LABELS[standing] ?? standing)}.`;
 }
 
 /** Of whom nothing is known, which the sentence over the bars leaves out. */
 export function unknownSentence(members: readonly StoreRow[]): string {
   const silent = members.filter((row) => row.silent).map(({ peer }) => peer);
   if (silent.length === 0) return "";
-  return `Nothing is known of ${silent.length === 1 ? "replica" : "replicas"} ${silent.join(", ")}.`;
+  return `No status from ${silent.length === 1 ? "replica" : "replicas"} ${silent.join(", ")}.`;
 }
 
 /** What a spare is, and what to type to have it do something. */
 export function spareWords({ reached, fenced }: StoreRow): string {
-  if (!reached) return "does not answer";
-  return fenced ? "holds nothing until it is added" : "was let go, and has not heard of it yet";
+  if (!reached) return "not responding";
+  return fenced ? "has no data until it is added" : "removed, but not yet aware of it";
 }
 
 /** What to type to take a spare in: the command finds the store of its own accord when it is this machine's only one. */

@@ -6,7 +6,7 @@ import { watchRun } from "../state/bench";
 import { cursor, inPast, wanted } from "../state/cursor";
 import { adjust } from "../state/route";
 import { runEnd, timeline, timelineError } from "../state/timeline";
-import { bytes, count, exact, span } from "../words/format";
+import { bytes, count, exact, plural, span } from "../words/format";
 
 export function Band({ of }: { of: Bench }) {
   return (
@@ -23,11 +23,8 @@ function Place({ of }: { of: Bench }) {
   watchRun();
   const at = cursor.value;
   if (timeline.value?.recorded === false)
-    return (
-      <span class="quiet">This run keeps no recording, so there is no past to go back to.</span>
-    );
-  if (!at)
-    return <span class="quiet">{timelineError.value ?? "Asking for the run's course…"}</span>;
+    return <span class="quiet">This run has no recording, so it cannot be rewound.</span>;
+  if (!at) return <span class="quiet">{timelineError.value ?? "Loading the timeline…"}</span>;
   const t = wanted.value ?? at.t;
   const event = at.event;
   const where = inPast.value
@@ -50,7 +47,7 @@ function Place({ of }: { of: Bench }) {
           class="band-event"
           data-testid="cursor-event"
           data-event={event.id}
-          title="Look into this event"
+          title="Inspect this event"
           onClick={() => adjust({ event: event.id, peer: null, link: null })}
         >
           <b>{event.kind}</b> {event.peer > 0 && `at peer ${of.peers.label(event.peer)}`}{" "}
@@ -77,14 +74,14 @@ function Figures({ of }: { of: Bench }) {
       <Figure
         name="lost"
         value={count(messages.dropped)}
-        title={`${exact(messages.dropped)} messages lost`}
+        title={`${plural(messages.dropped, "message")} lost`}
         testid="messages-dropped"
         data={messages.dropped}
       />
       <Figure
         name=""
         value={bytes(messages.bytes)}
-        title={`${exact(messages.bytes)} bytes sent`}
+        title={`${plural(messages.bytes, "byte")} sent`}
         testid="messages-bytes"
         data={messages.bytes}
       />

@@ -1,6 +1,8 @@
 // Marks on the timeline: those too close to tell apart share one.
 
 import type { Mark, MarkKind } from "../api/past";
+import { plural, quoted } from "../words/format";
+import { violationWords } from "../words/sentences";
 
 /** The order in which marks matter: the first wins where several share a place. */
 export const MARK_KINDS: readonly MarkKind[] = [
@@ -13,16 +15,22 @@ export const MARK_KINDS: readonly MarkKind[] = [
   "note",
 ];
 
-/** What a kind of mark is called. */
-export const MARK_WORDS: Record<MarkKind, string> = {
-  violated: "property violated",
-  fault: "fault",
-  crash: "crash",
-  restart: "restart",
-  target: "target met",
-  done: "peer done",
-  note: "note",
+/** The name of each kind of mark, singular and plural. */
+const MARK_WORDS: Record<MarkKind, [one: string, many: string]> = {
+  violated: ["violation", "violations"],
+  fault: ["fault", "faults"],
+  crash: ["crash", "crashes"],
+  restart: ["restart", "restarts"],
+  target: ["target met", "targets met"],
+  done: ["peer done", "peers done"],
+  note: ["note", "notes"],
 };
+
+/** "2 more crashes" */
+export function moreMarks(count: number, kind: MarkKind): string {
+  const [one, many] = MARK_WORDS[kind];
+  return plural(count, `more ${one}`, `more ${many}`);
+}
 
 /** Marks of one kind at about one place. */
 export interface MarkGroup {
@@ -94,11 +102,11 @@ export function markSentence(mark: Mark): string {
     case "restart":
       return `${who || "peers"} restarted${mark.text ? `: ${mark.text}` : ""}`;
     case "target":
-      return who ? `${who} met its target ${mark.name}` : `all peers have all ${mark.name}`;
+      return `${who || "all peers"} met target ${quoted(mark.name)}`;
     case "done":
       return mark.text || (who ? `${who} is done` : "every peer is done");
     case "violated":
-      return `${mark.name} does not hold${who ? ` at ${who}` : ""}${mark.text ? `: ${mark.text}` : ""}`;
+      return `${violationWords(mark.name)}${who ? ` at ${who}` : ""}${mark.text ? `: ${mark.text}` : ""}`;
     default:
       return [who, what].filter(Boolean).join(": ") || "a note";
   }

@@ -9,7 +9,7 @@ import { runEnd, timeline } from "../state/timeline";
 import { exact, span } from "../words/format";
 import { Glyph } from "./glyph";
 import { area, columns, ticks, WIDE } from "./lanes";
-import { groupMarks, MARK_WORDS, type MarkGroup, markSentence } from "./marks";
+import { groupMarks, type MarkGroup, markSentence, moreMarks } from "./marks";
 
 const DONE_HIGH = 16;
 const SENT_HIGH = 20;
@@ -56,7 +56,7 @@ export function Scrubber({ of }: { of: Bench }) {
         ref={host}
         role="slider"
         tabIndex={0}
-        aria-label="Time of the run"
+        aria-label="Run time"
         aria-valuemin={0}
         aria-valuemax={end}
         aria-valuenow={t}
@@ -137,7 +137,7 @@ function Marks({ groups }: { groups: MarkGroup[] }) {
         if (!first) return null;
         const more = group.marks.length - 1;
         const name = `${span(first.t)}: ${markSentence(first)}${
-          more > 0 ? `, and ${exact(more)} more ${MARK_WORDS[group.kind]}` : ""
+          more > 0 ? `, and ${moreMarks(more, group.kind)}` : ""
         }`;
         return (
           <button

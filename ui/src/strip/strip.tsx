@@ -10,7 +10,7 @@ export function Strip() {
   if (!of) return null;
   watchRun();
   return (
-    <section class="strip" aria-label="Course of the run">
+    <section class="strip" aria-label="Timeline">
       <Transport />
       <div class="strip-course">
         <Band of={of} />

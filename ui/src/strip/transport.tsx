@@ -15,11 +15,11 @@ export function Transport() {
   const going = playing.value || (!inPast.value && !ended);
   const verb = going ? "Pause" : inPast.value ? "Play" : "Play from the start";
   return (
-    <fieldset class="transport" aria-label="Time" disabled={!moves}>
+    <fieldset class="transport" aria-label="Playback" disabled={!moves}>
       <div class="transport-row">
         <Button
           name="step-back"
-          label="One event back"
+          label="Step back one event"
           keys="←"
           path="M12 3 5 8l7 5ZM3.5 3v10"
           press={() => step(-1)}
@@ -33,7 +33,7 @@ export function Transport() {
         />
         <Button
           name="step-forward"
-          label="One event forward"
+          label="Step forward one event"
           keys="→"
           path="M4 3l7 5-7 5ZM12.5 3v10"
           press={() => step(1)}
@@ -54,7 +54,7 @@ export function Transport() {
         <span class="quiet">speed</span>
         <select
           data-testid="play-speed"
-          title="Seconds of the run in a second (− and +)"
+          title="Playback speed, in seconds of run time per second (− and +)"
           value={String(playSpeed.value)}
           onChange={(event) => setPlaySpeed(Number(event.currentTarget.value))}
         >

@@ -12,7 +12,7 @@ const UNITS: Record<string, string> = {
   ms: "ms",
   kbit: "kbit/s",
   ppb: "parts per billion",
-  min: "a minute",
+  min: "per minute",
 };
 
 /** A measure in words: messages_sent is "messages sent", cost_us "cost, µs". */

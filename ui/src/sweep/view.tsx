@@ -8,7 +8,7 @@ import { PlotFigure } from "../plot/figure";
 import { inUnit } from "../plot/units";
 import { usePolled } from "../state/polled";
 import { theme } from "../state/preferences";
-import { exact, percent, plural } from "../words/format";
+import { outOf, percent } from "../words/format";
 import { measureName, sweepPlot } from "./points";
 import "../metrics/metrics.css";
 import "../compare/compare.css";
@@ -25,7 +25,7 @@ export function SweepView({ job }: { job: string }) {
   );
   const [chosen, setChosen] = useState<string | null>(null);
   const [refused, setRefused] = useState<string | null>(null);
-  if (!value) return <p class="empty">{error ?? "Asking the lab for this sweep…"}</p>;
+  if (!value) return <p class="empty">{error ?? "Loading the sweep…"}</p>;
   const measure = chosen ?? value.measures[0] ?? null;
   const stop = async () => {
     try {
@@ -49,7 +49,7 @@ export function SweepView({ job }: { job: string }) {
       {measure ? (
         <>
           <label class="sweep-choice">
-            Measure
+            Metric
             <select
               data-testid="sweep-measure"
               value={measure}
@@ -68,13 +68,13 @@ export function SweepView({ job }: { job: string }) {
             data={sweepPlot(value, measure, kindColor(0, theme.value === "dark"))}
           />
           <p class="quiet">
-            The line is the mean over seeds, the band reaches from the least to the most, a dot is
-            one run.
+            The line is the mean over seeds, the band spans minimum to maximum, and each dot is one
+            run.
           </p>
           <Points of={value} measure={measure} />
         </>
       ) : (
-        <p class="empty">No run of it has ended yet.</p>
+        <p class="empty">No run has finished yet.</p>
       )}
     </div>
   );
@@ -89,7 +89,7 @@ function Progress({ of, stop }: { of: Sweep; stop: () => void }) {
       <div
         class="bar"
         role="progressbar"
-        aria-label="Runs of the sweep that have ended"
+        aria-label="Runs finished"
         aria-valuemin={0}
         aria-valuemax={runs}
         aria-valuenow={done}
@@ -97,7 +97,7 @@ function Progress({ of, stop }: { of: Sweep; stop: () => void }) {
         <i class="job-bar" style={{ width: `${share * 100}%` }} />
       </div>
       <span class="number">
-        {exact(done)} of {plural(runs, "run")}, {percent(share)}
+        {outOf(done, runs, "run")}, {percent(share)}
       </span>
       {of.state === "running" && (
         <button type="button" class="plain" onClick={stop}>

@@ -40,13 +40,13 @@ export function Kinds({ bench }: { bench: Bench }) {
       </tbody>
       <tfoot>
         <tr>
-          <th scope="row">all</th>
+          <th scope="row">total</th>
           <td class="number">{exact(messages.sent)}</td>
           <td class="number">{bytes(messages.bytes)}</td>
         </tr>
         <tr>
           <th scope="row" class="quiet">
-            lost on the way
+            lost
           </th>
           <td class="number quiet">{exact(messages.dropped)}</td>
           <td />

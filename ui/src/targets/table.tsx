@@ -6,7 +6,7 @@ import { Status, statusWord } from "../model/peers";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { adjust, selectedPeer } from "../state/route";
-import { exact } from "../words/format";
+import { exact, quoted } from "../words/format";
 import { Bar } from "./bar";
 import { type Column, type Order, sorted } from "./order";
 
@@ -59,7 +59,7 @@ function Head({ text, by, order, sort }: HeadProps) {
       type="button"
       class="table-sort"
       aria-pressed={here}
-      title={`Sort by ${text.toLowerCase()}`}
+      title={`Sort by ${typeof by === "number" ? `target ${quoted(text)}` : by}`}
       onClick={() => sort(by)}
     >
       {text} {here ? (order.down ? "↓" : "↑") : ""}
@@ -90,7 +90,7 @@ function PeerRow({ bench, id, columns }: { bench: Bench; id: number; columns: nu
           <span key={target} class="bar-cell">
             <Bar
               share={goal > 0 ? current / goal : 1}
-              label={`${bench.targets[target] ?? ""} of peer ${peers.label(id)}`}
+              label={`Target ${quoted(bench.targets[target] ?? "")} of peer ${peers.label(id)}`}
             />
             <span class="number">
               {exact(current)}/{exact(goal)}

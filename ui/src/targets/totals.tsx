@@ -3,6 +3,7 @@
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { exact, percent } from "../words/format";
+import { metWords } from "../words/sentences";
 import { Bar } from "./bar";
 
 export function Totals({ bench }: { bench: Bench }) {
@@ -36,10 +37,8 @@ function Total({ name, bench, sum }: { name: string; bench: Bench; sum: Sum | un
     <li class="total" data-testid={`target-row-${name}`} data-met={met} data-peers={peers}>
       <div class="total-words">
         <strong>{name}</strong>
-        <span class="number">
-          {exact(met)} of {exact(peers)} peers have all
-        </span>
-        {sum && (
+        <span class="number">{metWords({ met, peers })}</span>
+        {sum && sum.goal > 0 && (
           <span class="number quiet">
             {exact(sum.current)} of {exact(sum.goal)}
           </span>

@@ -25,7 +25,7 @@ const isBranch = (of: Bench | null) => of?.run.parent != null;
 export const STEPS: readonly Step[] = [
   {
     title: "Choose an experiment",
-    text: "An experiment is a protocol with its parameters, a network and its faults. Take the flood community: every peer passes on what it hears.",
+    text: "An experiment is a protocol with its parameters, a network and its faults. Start with flood, in which every peer forwards the messages it receives.",
     at: ['[data-testid="experiment-flood"]', ".gallery"],
     side: "right",
     // Whoever runs another one goes on with that.
@@ -33,28 +33,28 @@ export const STEPS: readonly Step[] = [
   },
   {
     title: "Run it",
-    text: "Press Run, or Enter. It is simulated with a seed: the same seed gives the same run. As processes, the same protocol runs for real.",
+    text: "Press Run or Enter. The simulation is deterministic: the same seed gives the same run. Choose processes to run the same protocol over real sockets.",
     at: ['[data-testid="run"]'],
     side: "right",
     done: () => bench.value !== null,
   },
   {
-    title: "Watch a peer",
-    text: "Each disc is a peer, and the ring around it fills as its target does. Click one: its targets, its state and its messages are on the right.",
+    title: "Inspect a peer",
+    text: "Each disc is a peer, and its ring shows progress toward its targets. Click one to see its targets, state and messages on the right.",
     at: [".pictures", '[data-testid="graph-canvas"]'],
     side: "inside",
     done: peerSelected,
   },
   {
-    title: "Drag time back",
-    text: "The timeline holds the whole run. Drag its cursor, or press ← for one event back: the picture and the peer's state are those of that moment.",
+    title: "Rewind the run",
+    text: "The timeline covers the whole run. Drag the cursor, or press ← to step back one event. The graph and the peer's state follow the cursor.",
     at: ['[data-testid="timeline"]'],
     side: "above",
     done: () => inPast.value,
   },
   {
-    title: "Break something",
-    text: "Kill the peer, pause it, or cut a link. In a run under way it happens now; in the past it begins a branch, and you can compare the two.",
+    title: "Inject a fault",
+    text: "Kill the peer, pause it, or cut a link. In a live run the fault applies immediately. At an earlier time it starts a branch, which you can compare with the original.",
     at: ['[data-testid="breaking"]', ".panel.right"],
     side: "left",
     done: () =>

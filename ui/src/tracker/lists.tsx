@@ -63,19 +63,19 @@ function NodeRow({ node, silence_s, chosen, choose }: RowProps) {
         {node.node}
       </button>
       <span class="node-standing" data-standing={standing}>
-        {standing === "alive" ? "up" : "may be gone"}
+        {standing === "alive" ? "up" : "suspect"}
       </span>
       <span
         class="node-life"
-        title={`It may be silent for ${span(silence_s)}; then it is asked whether it lives`}
+        title={`The tracker probes a node after ${span(silence_s)} of silence`}
       >
         <i style={{ transform: `scaleX(${lifeOf(node, silence_s)})` }} />
       </span>
-      <span class="number">heard {ago(silent_s * 1000)}</span>
+      <span class="number">seen {ago(silent_s * 1000)}</span>
       <span class="quiet number node-aside">
         {linksWords(node)}
         {incarnation > 1 && ` · registered ${incarnation} times`}
-        {reporters.length > 0 && ` · reported by ${plural(reporters.length, "other")}`}
+        {reporters.length > 0 && ` · reported by ${plural(reporters.length, "node")}`}
       </span>
     </li>
   );
@@ -87,7 +87,7 @@ export function Happened({ now: { log }, choose }: Omit<Props, "chosen">) {
     <Rows
       count={log.length}
       height={LINE_PX}
-      label="What happened"
+      label="Membership events"
       testid="tracker-log"
       row={(i) => {
         const line = log[i];

@@ -69,7 +69,7 @@ export function Picture({ now, chosen, choose }: Props) {
         data-nodes={report?.units ?? 0}
         data-links={report?.edges ?? 0}
         role="img"
-        aria-label={`${plural(report?.units ?? 0, "node")} and ${plural(report?.edges ?? 0, "link")}; the list of nodes says the same in words`}
+        aria-label={`${plural(report?.units ?? 0, "node")} and ${plural(report?.edges ?? 0, "link")}; the node list is the text alternative`}
       />
       <svg class="overlay" ref={svg} aria-hidden="true" />
       {tip && <Tooltip {...tip} size={shown?.stage.size ?? { width: 0, height: 0 }} />}

@@ -35,8 +35,9 @@ function Stage({ now }: { now: OverlayNow }) {
           {now.totals.nodes === 0 && (
             <p class="graph-empty">
               <span>
-                Nobody is there. <code>rumormill overlay node --tracker HOST:PORT</code> starts a
-                node; others send <code>REG@host:port</code>.
+                No nodes are registered. Start one with{" "}
+                <code>rumormill overlay node --tracker HOST:PORT</code>, or send{" "}
+                <code>REG@host:port</code> from another program.
               </span>
             </p>
           )}
@@ -47,7 +48,7 @@ function Stage({ now }: { now: OverlayNow }) {
         <h2 data-testid="tracker-words">{overlaySentence(now)}</h2>
         <Nodes now={now} chosen={chosen} choose={choose} />
         <GoneWords now={now} />
-        <h2>What happened</h2>
+        <h2>Membership events</h2>
         <Happened now={now} choose={choose} />
       </section>
     </div>
@@ -58,8 +59,7 @@ function Stage({ now }: { now: OverlayNow }) {
 function Reading() {
   return (
     <figcaption class="quiet">
-      The less a link costs, the wider it is and the nearer its ends. A ring empties when its node
-      should have been heard.
+      Cheaper links are wider and shorter. A node's ring empties while its heartbeat is overdue.
     </figcaption>
   );
 }
@@ -90,7 +90,7 @@ function GoneWords({ now: { gone } }: { now: OverlayNow }) {
   const more = gone.length > NAMED_MAX ? `, and ${gone.length - NAMED_MAX} more` : "";
   return (
     <p class="tracker-gone quiet number" data-testid="tracker-gone">
-      Gone: {names.join(", ")}
+      Removed: {names.join(", ")}
       {more}
     </p>
   );

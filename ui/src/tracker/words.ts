@@ -7,11 +7,11 @@ import type { OverlayNode, OverlayNow } from "./model";
 const HAPPENED: Record<NodeEvent, string> = {
   REGISTER: "registered",
   UPDATE: "announced its links",
-  REMOVE: "reported to be gone",
-  PROBE_OK: "answered when it was asked",
-  PROBE_FAIL: "did not answer when it was asked",
-  LEAVE: "said that it goes",
-  GONE: "removed: it was silent for too long",
+  REMOVE: "reported as failed",
+  PROBE_OK: "answered a probe",
+  PROBE_FAIL: "did not answer a probe",
+  LEAVE: "left",
+  GONE: "removed after a timeout",
 };
 
 /** What happened to a node. */
@@ -19,13 +19,13 @@ export function happenedWords({ event, by }: Pick<HappenedTold, "event" | "by">)
   return by === null ? HAPPENED[event] : `reported by ${by}`;
 }
 
-/** "5 nodes and 20 links; 1 node may be gone" */
+/** "5 nodes and 20 links; 1 node suspected" */
 export function overlaySentence({ totals, nodes, links }: OverlayNow): string {
   const { suspects } = totals;
   const all = `${plural(totals.nodes, "node")} and ${plural(totals.links, "link")}`;
-  const doubt = suspects > 0 ? `; ${plural(suspects, "node")} may be gone` : "";
+  const doubt = suspects > 0 ? `; ${plural(suspects, "node")} suspected` : "";
   const isPart = nodes.length < totals.nodes || links.length < totals.links;
-  const part = `. Shown are ${plural(nodes.length, "node")} and ${plural(links.length, "link")}`;
+  const part = `. Showing ${plural(nodes.length, "node")} and ${plural(links.length, "link")}`;
   return `${all}${doubt}${isPart ? part : ""}.`;
 }
 
@@ -50,11 +50,11 @@ export function changeWords(before: OverlayNow | null, now: OverlayNow): string 
   const was = new Map(before.nodes.map(({ node, standing }) => [node, standing]));
   const is = new Set(now.nodes.map(({ node }) => node));
   const news = [
-    ...now.nodes.filter(({ node }) => !was.has(node)).map(({ node }) => `${node} is there.`),
+    ...now.nodes.filter(({ node }) => !was.has(node)).map(({ node }) => `${node} joined.`),
     ...now.nodes
       .filter(({ node, standing }) => standing === "suspect" && was.get(node) === "alive")
-      .map(({ node }) => `${node} may be gone.`),
-    ...[...was.keys()].filter((node) => !is.has(node)).map((node) => `${node} has gone.`),
+      .map(({ node }) => `${node} is suspected.`),
+    ...[...was.keys()].filter((node) => !is.has(node)).map((node) => `${node} was removed.`),
   ];
   if (news.length > NAMED_MAX) return `${news.slice(0, NAMED_MAX).join(" ")} And more.`;
   return news.length > 0 ? news.join(" ") : null;

@@ -96,7 +96,7 @@ function parameterWords(value: Parameter): string {
   const runs = value.per_peer;
   const total = runs.reduce((sum, [each, peers]) => sum + each * peers, 0);
   const peers = runs.reduce((sum, [, peers]) => sum + peers, 0);
-  return `${exact(total)} in all, of ${plural(peers, "peer")}`;
+  return `${exact(total)} in total across ${plural(peers, "peer")}`;
 }
 
 const KINDS = ["count", "number", "flag", "text", "span", "per_peer"];
@@ -125,7 +125,7 @@ function act(peers: Peers, [several, one]: [string, string], rest = ""): string 
 
 /** What a fault does, in a line. */
 export function faultWords(fault: Fault): string {
-  if (fault === "heal") return "all links are whole again";
+  if (fault === "heal") return "all links heal";
   if (fault === "drop_in_flight") return "partitions also drop messages in flight";
   if (fault === "wait") return "the run may complete from now on";
   if ("intercept" in fault) {
@@ -140,7 +140,7 @@ export function faultWords(fault: Fault): string {
   }
   if ("link" in fault) {
     const { from, to, conditions } = fault.link;
-    const holds = conditions ? conditionsWords(conditions) : "as everywhere";
+    const holds = conditions ? conditionsWords(conditions) : "default conditions";
     return `from ${peersWords(from)} to ${peersWords(to)}: ${holds}`;
   }
   if ("conditions" in fault) return `network: ${conditionsWords(fault.conditions)}`;
@@ -157,18 +157,18 @@ export function faultWords(fault: Fault): string {
   if ("slow" in fault) {
     const by = secondsOf(fault.slow.by);
     return by === 0
-      ? act(fault.slow.peers, ["are", "is"], " fast again")
+      ? act(fault.slow.peers, ["are", "is"], " back to normal speed")
       : act(fault.slow.peers, ["take", "takes"], ` ${spanWords(by)} for each message or timer`);
   }
   if ("clock" in fault) {
     const { peers, offset_ns, drift_ppm } = fault.clock;
     const sign = offset_ns < 0 ? "-" : "+";
     const jump = spanWords(Math.abs(offset_ns) / 1e9);
-    return `clocks of ${peersWords(peers)}: ${sign}${jump}, ${drift_ppm} ppm`;
+    return `clock skew on ${peersWords(peers)}: ${sign}${jump}, ${drift_ppm} ppm`;
   }
   if ("join" in fault) return act(fault.join.peers, ["join", "joins"]);
   if ("request" in fault)
-    return act(fault.request.peers, ["are", "is"], ` asked: ${fault.request.text}`);
+    return act(fault.request.peers, ["receive", "receives"], ` request: ${fault.request.text}`);
   return Object.entries(fault.set.parameters)
     .map(([name, value]) => `${name} is now ${parameterWords(value)}`)
     .join(", ");
@@ -180,5 +180,5 @@ function diskWords(fault: DiskFault): string {
       fault
     ];
   if ("lose_tail" in fault) return `last commits lost (${fault.lose_tail.commits})`;
-  return fault.roll_back.detected ? "rolled back" : "rolled back unnoticed";
+  return fault.roll_back.detected ? "rolled back" : "rolled back undetected";
 }

@@ -86,9 +86,29 @@ export function percent(share: number): string {
   return `${share >= 1 ? 100 : rounded >= 10 ? Math.floor(rounded) : rounded} %`;
 }
 
-/** "1 peer", "2 peers". */
-export function plural(n: number, noun: string): string {
-  return `${exact(n)} ${noun}${n === 1 ? "" : "s"}`;
+/** "1 peer", "2 peers". Pass `many` for a noun whose plural does not just add an s. */
+export function plural(n: number, noun: string, many = `${noun}s`): string {
+  return `${exact(n)} ${n === 1 ? noun : many}`;
+}
+
+/** "3 of 10 peers", "1 of 1 peer", or "no peers" instead of "0 of 0 peers". */
+export function outOf(part: number, total: number, noun: string): string {
+  return part === 0 && total === 0 ? `no ${noun}s` : `${exact(part)} of ${plural(total, noun)}`;
+}
+
+/** A protocol-supplied name inside a sentence. It can be any text, so it is never used as a noun. */
+export function quoted(name: string): string {
+  return name.trim() === "" ? "(unnamed)" : `"${name}"`;
+}
+
+/** Whether `text` equals `name` or starts with it as a whole word, as `Retry(3)` does with `Retry`. */
+export function startsWithName(text: string, name: string): boolean {
+  return text.startsWith(name) && !/^[\p{L}\p{N}_]/u.test(text.slice(name.length));
+}
+
+/** Joins a name and its text, omitting whichever is empty or redundant. */
+export function nameAndText(name: string, text: string, separator: string): string {
+  return startsWithName(text, name) ? text : [name, text].filter(Boolean).join(separator);
 }
 
 /** A moment, as a person would say it: the time today, the date before. */

@@ -1,12 +1,12 @@
 // What the page says in whole sentences: how a run ended, what is wrong with a value.
 
-import type { FieldError, Run } from "../api/types";
+import type { FieldError, Run, TargetCount } from "../api/types";
 import { isNetwork } from "../network/remarks";
-import { exact, plural, span } from "./format";
+import { outOf, plural, quoted, span } from "./format";
 
-/** "10 of 10 peers have all messages", for the least advanced target of the run. */
+/** `10 of 10 peers met target "messages"`, for the least advanced target of the run. */
 export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
-  const entries = Object.entries(run.targets);
+  const entries = Object.entries(run.targets).filter(([, { peers }]) => peers > 0);
   const least = entries.reduce<[string, { met: number; peers: number }] | undefined>(
     (worst, entry) =>
       !worst || entry[1].met / entry[1].peers < worst[1].met / worst[1].peers ? entry : worst,
@@ -14,14 +14,35 @@ export function targetsSentence(run: Pick<Run, "targets" | "peers">): string {
   );
   if (!least) return `${plural(run.peers, "peer")}, no target`;
   const [name, { met, peers }] = least;
-  const verb = met === 1 ? "has" : "have";
-  return `${exact(met)} of ${plural(peers, "peer")} ${verb} all ${name}`;
+  return `${outOf(met, peers, "peer")} met target ${quoted(name)}`;
+}
+
+/** "3 of 10 peers met it", next to the name of a target. */
+export function metWords({ met, peers }: TargetCount): string {
+  return `${outOf(met, peers, "peer")} met it`;
+}
+
+/** The error for a peer number or name that the run does not have. */
+export function noPeerSentence(wanted: string | number, peers: number): string {
+  return `There is no peer ${wanted}: this run has ${peers === 0 ? "no peers yet" : plural(peers, "peer")}.`;
+}
+
+/** The size of a causal past or future, which excludes the event itself but includes its peer. */
+export function coneWords(events: number, peers: number): string {
+  return events === 0 ? "empty" : `${plural(events, "event")} on ${plural(peers, "peer")}`;
+}
+
+/** `property "agreement" violated` */
+export function violationWords(property: string): string {
+  return `property ${quoted(property)} violated`;
 }
 
 /** How a run ended, and what to do when it did not end well. */
 export function outcomeSentence(run: Run): string {
   const after = `after ${span(run.virtual_seconds)}`;
   const targets = targetsSentence(run);
+  // The error may be a sentence with its own full stop.
+  const error = run.error?.trim().replace(/(?<!\.)\.$/, "");
   switch (run.outcome) {
     case "completed":
       return `Completed: ${targets} ${after}.`;
@@ -30,11 +51,11 @@ export function outcomeSentence(run: Run): string {
     case "stopped":
       return `Stopped ${after}: ${targets}.`;
     case "violated":
-      return `Violated ${after}: ${run.error ?? "a property did not hold"}. The log shows what led to it.`;
+      return `Violated ${after}: ${error || "a property did not hold"}. The log shows what led to it.`;
     case "failed":
-      return `Failed ${after}: ${run.error ?? "the lab gave no reason"}.`;
+      return `Failed ${after}: ${error || "no reason was reported"}.`;
     default:
-      return run.error ?? `Ended ${after}: ${targets}.`;
+      return run.error || `Ended ${after}: ${targets}.`;
   }
 }
 
@@ -60,10 +81,18 @@ export function errorSentence(error: FieldError): string {
 export function runTitle(run: Run): string {
   // What programs elsewhere do, nobody seeds.
   if (isNetwork(run)) return plural(run.peers, "chart");
-  const what = run.mode === "processes" ? "process" : "peer";
-  const many = run.peers === 1 ? what : what === "process" ? "processes" : "peers";
   const seed = run.seed == null ? [] : [`seed ${run.seed}`];
-  return [...seed, `${exact(run.peers)} ${many}`, modeWords(run.mode)].filter(Boolean).join(" · ");
+  return [...seed, sizeWords(run), modeWords(run.mode)].filter(Boolean).join(" · ");
+}
+
+/** "1 peer", "10 processes" */
+export function sizeWords({ mode, peers }: Pick<Run, "mode" | "peers">): string {
+  return mode === "processes" ? plural(peers, "process", "processes") : plural(peers, "peer");
+}
+
+/** Appends ", seed 42" to a description of a run, if the run has a seed. */
+export function withSeed(text: string, { seed }: Pick<Run, "seed">): string {
+  return seed == null ? text : `${text}, seed ${seed}`;
 }
 
 function modeWords(mode: string): string {

@@ -157,6 +157,6 @@ describe("sweeps", () => {
 
 it("measures are named with their units", () => {
   const names = ["messages_sent", "cost_us", "efficiency_per_min", "min", "width_kbit"];
-  const words = ["messages sent", "cost, µs", "efficiency, a minute", "min", "width, kbit/s"];
+  const words = ["messages sent", "cost, µs", "efficiency, per minute", "min", "width, kbit/s"];
   expect(names.map(measureName)).toEqual(words);
 });

@@ -173,7 +173,7 @@ describe("groups", () => {
     const { of, counts, names } = connected(bench.edges, 6);
     expect([...of.slice(1)]).toEqual([0, 1, 1, 1, 2, 2]);
     expect(counts).toEqual([1, 3, 2]);
-    expect(names[1]).toBe("With peer 2");
+    expect(names[1]).toBe("Component of peer 2");
   });
 
   it("do not hold those whose messages were all lost", () => {

@@ -65,7 +65,7 @@ describe("faults", () => {
     expect(faultWords({ cut: { from: { numbers: [1, 2] }, to: "all", both: false } })).toBe(
       "cut from peers 1, 2 to all peers",
     );
-    expect(faultWords("heal")).toBe("all links are whole again");
+    expect(faultWords("heal")).toBe("all links heal");
     expect(faultWords({ set: { parameters: { loss: { number: 0.5 } } } })).toBe("loss is now 0.5");
   });
 
@@ -74,7 +74,7 @@ describe("faults", () => {
       [1, 1],
       [0, 39],
     ];
-    expect(shortly({ per_peer: runs })).toBe("1 in all, of 40 peers");
+    expect(shortly({ per_peer: runs })).toBe("1 in total across 40 peers");
     expect(shortly({ span: { secs: 0, nanos: 20_000_000 } })).toBe("20 ms");
     expect(shortly({ flag: true })).toBe("true");
     expect(["100 if peerid == 1 else 0", 3, { a: 1, b: 2 }].map(shortly)).toEqual([
@@ -87,7 +87,9 @@ describe("faults", () => {
     expect(slowBy(peers, "50ms")).toEqual({
       faults: [{ slow: { peers, by: { secs: 0, nanos: 50_000_000 } } }],
     });
-    expect(slowBy(peers, "soon")).toMatchObject({ wrong: expect.stringContaining("by: expected") });
+    expect(slowBy(peers, "soon")).toMatchObject({
+      wrong: expect.stringContaining("delay: expected"),
+    });
     expect(clockOff(peers, "-1s", "200")).toEqual({
       faults: [{ clock: { peers, offset_ns: -1_000_000_000, drift_ppm: 200 } }],
     });

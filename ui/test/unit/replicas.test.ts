@@ -85,9 +85,9 @@ describe("replicas", () => {
     const { lines } = replicasOf(gauges([1, 5, 1], [1, 4, 1], [1, 0, 1], [1, 2, 1]));
     expect(lines.map(({ slot }) => slot)).toEqual(["1", "1.3fa", "2", "F"]);
     expect(lines.map(lineTitle)).toEqual([
-      "updates taken by 1",
-      "updates taken by 1, life 3fa",
-      "updates taken by 2",
+      "updates from replica 1",
+      "updates from replica 1, incarnation 3fa",
+      "updates from replica 2",
       "forced updates",
     ]);
   });
@@ -144,7 +144,7 @@ describe("replicas", () => {
     const replicas = replicasOf(of);
     expect(gapOf(replicas)).toEqual({ all: 5, missing: [[2, 1]], pending: [[1, 2]] });
     expect(gapSentence(gapOf(replicas), 2, label)).toBe(
-      "5 updates; replica 2 lacks 1; replica 1 has not executed 2.",
+      "5 updates; replica 2 is missing 1; replica 1 has yet to execute 2.",
     );
     of.take(
       [
@@ -158,16 +158,16 @@ describe("replicas", () => {
       "5 updates, executed at all 2 replicas.",
     );
     expect(gapSentence({ all: 0, missing: [], pending: [] }, 3, label)).toBe(
-      "no replica holds an update yet.",
+      "no replica has an update yet.",
     );
     const many = [1, 2, 3, 4, 5].map((peer): [number, number] => [peer, 1]);
     expect(gapSentence({ all: 9, missing: many, pending: [] }, 6, label)).toBe(
-      "9 updates; 5 replicas lack some.",
+      "9 updates; 5 replicas are missing updates.",
     );
-    expect(cellSentence({ held: 5, executed: 3 }, 7)).toBe("holds 5 of 7, has executed 3");
-    expect(cellSentence({ held: 7, executed: 7 }, 7)).toBe("holds all 7, has executed them");
-    expect(cellSentence({ held: 0, executed: 0 }, 7)).toBe("holds none of 7");
-    expect(cellSentence({ held: 0, executed: 0 }, 0)).toBe("nothing yet");
+    expect(cellSentence({ held: 5, executed: 3 }, 7)).toBe("received 5 of 7, executed 3");
+    expect(cellSentence({ held: 7, executed: 7 }, 7)).toBe("received 7 of 7, executed 7");
+    expect(cellSentence({ held: 0, executed: 0 }, 7)).toBe("received 0 of 7");
+    expect(cellSentence({ held: 0, executed: 0 }, 0)).toBe("no updates yet");
   });
 });
 

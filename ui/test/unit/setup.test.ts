@@ -75,11 +75,11 @@ describe("several runs", () => {
   it("have values of the parameter's kind", () => {
     expect(listedPoints(peers, "10, 20,50")).toEqual({ points: [10, 20, 50] });
     expect(listedPoints(peers, "10,,20")).toHaveProperty("wrong");
-    expect(listedPoints(peers, "10,many")).toEqual({ wrong: 'values: "many" is no number' });
+    expect(listedPoints(peers, "10,many")).toEqual({ wrong: 'values: "many" is not a number' });
     const flag: Param = { name: "f", kind: "flag", default: true };
     expect(listedPoints(flag, "true, false")).toEqual({ points: [true, false] });
     const choice: Param = { name: "c", kind: "choice", default: "a", choices: ["a", "b"] };
-    expect(listedPoints(choice, "a,c")).toEqual({ wrong: 'values: "c" is none of a, b' });
+    expect(listedPoints(choice, "a,c")).toEqual({ wrong: 'values: "c" is not one of a, b' });
     const span: Param = { name: "s", kind: "span", default: "1s" };
     expect(listedPoints(span, "1s, 5s")).toEqual({ points: ["1s", "5s"] });
   });

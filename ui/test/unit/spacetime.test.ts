@@ -235,7 +235,7 @@ describe("rows", () => {
     expect(readPeers(" ", 20)).toBeNull();
     expect(readPeers("3-1", 20)).toBeInstanceOf(Error);
     expect(readPeers("x", 20)).toBeInstanceOf(Error);
-    expect(readPeers("21", 20)).toEqual(new Error("there is no peer 21: this run has 20"));
+    expect(readPeers("21", 20)).toEqual(new Error("there is no peer 21: this run has 20 peers"));
     expect(readPeers("1-1000000", 1_000_000)).toBeInstanceOf(Error);
   });
 

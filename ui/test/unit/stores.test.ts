@@ -103,15 +103,15 @@ describe("a store", () => {
     expect([standing, cells, log, seen, silent]).toEqual([
       ...["not reached", [{ held: 6, executed: 5 }], 3, 0, false],
     ]);
-    expect(asideWords(row(watch, 2), 13_000, null)).toBe("last 13 s ago");
+    expect(asideWords(row(watch, 2), 13_000, null)).toBe("last seen 13 s ago");
   });
 
   it("knows nothing of a replica that it never reached", () => {
     const watch = new Watch();
     watch.take(0, [replica(1), lost(2)]);
     expect(row(watch, 2).silent).toBe(true);
-    expect(unknownSentence(now(watch).rows)).toBe("Nothing is known of replica 2.");
-    expect(asideWords(row(watch, 2), 1000, null)).toBe("never yet");
+    expect(unknownSentence(now(watch).rows)).toBe("No status from replica 2.");
+    expect(asideWords(row(watch, 2), 1000, null)).toBe("never seen");
   });
 
   it("lets one that is back catch up to where the others were then", () => {
@@ -121,9 +121,9 @@ describe("a store", () => {
     watch.take(1000, [replica(1, { lines: [line(1, 50)] }), lost(2)]);
     watch.take(2000, [replica(1, { lines: [line(1, 60)] }), at(10)]);
     expect(standingWords(row(watch, 2))).toBe("catching up");
-    expect(asideWords(row(watch, 2), 2000, null)).toBe("50 updates to go");
+    expect(asideWords(row(watch, 2), 2000, null)).toBe("50 updates behind");
     watch.take(3000, [replica(1, { lines: [line(1, 90)] }), at(59)]);
-    expect(asideWords(row(watch, 2), 3000, null)).toBe("1 update to go");
+    expect(asideWords(row(watch, 2), 3000, null)).toBe("1 update behind");
     watch.take(4000, [replica(1, { lines: [line(1, 99)] }), at(60)]);
     expect(standingWords(row(watch, 2))).toBe("up");
   });
@@ -133,7 +133,7 @@ describe("a store", () => {
     watch.take(0, [replica(1, { gossip_sent: 500 })]);
     watch.take(1000, [replica(1, { gossip_sent: 3 })]);
     expect(row(watch, 1).now?.gossip_sent).toBeNull();
-    expect(asideWords(row(watch, 1), 6000, null)).toBe("started again 5 s ago");
+    expect(asideWords(row(watch, 1), 6000, null)).toBe("restarted 5 s ago");
     watch.take(2000, [replica(1, { gossip_sent: 23 })]);
     expect(row(watch, 1).now?.gossip_sent).toBe(20);
     watch.take(70_000, [replica(1, { gossip_sent: 24 })]);
@@ -171,8 +171,8 @@ describe("a store", () => {
     watch.take(0, [replica(1), spare(2), spare(3, { reached: false, fenced: false })]);
     expect(row(watch, 2)).toMatchObject({ member: false, standing: "spare", reached: true });
     expect(gapOf(now(watch)).missing).toEqual([]);
-    expect(spareWords(row(watch, 2))).toBe("holds nothing until it is added");
-    expect(spareWords(row(watch, 3))).toBe("does not answer");
+    expect(spareWords(row(watch, 2))).toBe("has no data until it is added");
+    expect(spareWords(row(watch, 3))).toBe("not responding");
   });
 
   it("sees a spare become a member, which catches up, and a member a spare", () => {
@@ -182,7 +182,7 @@ describe("a store", () => {
     watch.take(0, [replica(1), spare(2)]);
     watch.take(1000, [replica(1), has(4, { fenced: true })]);
     expect(row(watch, 2).standing).toBe("catching up");
-    expect(asideWords(row(watch, 2), 1000, null)).toBe("6 updates to go");
+    expect(asideWords(row(watch, 2), 1000, null)).toBe("6 updates behind");
     watch.take(2000, [replica(1), has(10)]);
     expect(row(watch, 2).standing).toBe("online");
     // What it counted before it was let go says nothing of it now: nobody has started it again.
@@ -195,7 +195,7 @@ describe("a store", () => {
     const watch = new Watch();
     watch.take(0, [replica(1), spare(2, { fenced: false, lines: [line(2, 99)] })]);
     expect(now(watch).lines.map(({ slot }) => slot)).toEqual(["1"]);
-    expect(spareWords(row(watch, 2))).toBe("was let go, and has not heard of it yet");
+    expect(spareWords(row(watch, 2))).toBe("removed, but not yet aware of it");
   });
 
   it("remembers who is a spare while nobody can be asked", () => {
@@ -210,14 +210,14 @@ describe("a store", () => {
     watch.take(0, [replica(1), replica(2)]);
     watch.take(1000, [replica(1, { fenced: true }), replica(2, { stopped: true })]);
     expect(standingWords(row(watch, 1))).toBe("catching up");
-    expect(asideWords(row(watch, 1), 1000, null)).toBe("takes no calls");
+    expect(asideWords(row(watch, 1), 1000, null)).toBe("rejects calls");
     // Replicas stop for a moment all the time; longer, somebody is waited for.
     expect(standingWords(row(watch, 2))).toBe("up");
     watch.take(2000, [replica(1, { out_of_touch: true }), replica(2, { stopped: true })]);
-    expect(standingWords(row(watch, 1))).toBe("out of touch");
-    expect(asideWords(row(watch, 1), 1000, null)).toBe("takes no calls");
-    expect(standingWords(row(watch, 2))).toBe("stopped");
-    expect(asideWords(row(watch, 2), 2000, 2)).toBe("primary · all stop until they agree");
+    expect(standingWords(row(watch, 1))).toBe("isolated");
+    expect(asideWords(row(watch, 1), 1000, null)).toBe("rejects calls");
+    expect(standingWords(row(watch, 2))).toBe("blocked");
+    expect(asideWords(row(watch, 2), 2000, 2)).toBe("primary · waiting at a barrier");
     watch.take(3000, [replica(1), replica(2)]);
     expect(now(watch).rows.map(({ standing }) => standing)).toEqual(["online", "online"]);
   });
@@ -316,7 +316,7 @@ describe("words of a store", () => {
     const first = now(watch).rows;
     expect(changeWords(null, first)).toBeNull();
     watch.take(1000, [replica(1, { service: "offline" }), lost(2)]);
-    const words = "Replica 1 is offline. Replica 2 is not reached.";
+    const words = "Replica 1 is offline. Replica 2 is unreachable.";
     expect(changeWords(first, now(watch).rows)).toBe(words);
     expect(changeWords(first, first)).toBeNull();
     watch.take(2000, [replica(1), spare(2)]);

@@ -147,7 +147,7 @@ describe("marks", () => {
   it("say what happened", () => {
     expect(markSentence(mark({ kind: "crash", peer: 3 }))).toBe("peer 3 crashed");
     expect(markSentence(mark({ kind: "target", name: "messages" }))).toBe(
-      "all peers have all messages",
+      'all peers met target "messages"',
     );
     expect(markSentence(mark({ kind: "fault", text: "cut between peer 1 and peer 2" }))).toBe(
       "cut between peer 1 and peer 2",

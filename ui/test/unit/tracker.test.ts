@@ -38,9 +38,9 @@ describe("an overlay", () => {
       { to: "127.0.0.1:7000", cost_ms: 30 },
     ]);
     expect(now.links[2]).toEqual([0, 2, 20]);
-    expect(overlaySentence(now)).toBe("3 nodes and 3 links; 1 node may be gone.");
+    expect(overlaySentence(now)).toBe("3 nodes and 3 links; 1 node suspected.");
     expect(overlaySentence({ ...now, totals: { nodes: 5000, suspects: 0, links: 3 } })).toBe(
-      "5,000 nodes and 3 links. Shown are 3 nodes and 3 links.",
+      "5,000 nodes and 3 links. Showing 3 nodes and 3 links.",
     );
   });
 
@@ -105,7 +105,7 @@ describe("an overlay", () => {
     expect(changeWords(null, now)).toBeNull();
     expect(changeWords(now, now)).toBeNull();
     expect(changeWords(before, now)).toBe(
-      "127.0.0.1:4 is there. 127.0.0.1:2 may be gone. 127.0.0.1:3 has gone.",
+      "127.0.0.1:4 joined. 127.0.0.1:2 is suspected. 127.0.0.1:3 was removed.",
     );
     expect(happenedWords({ event: "REMOVE", by: "10.0.0.1:7000" })).toBe(
       "reported by 10.0.0.1:7000",

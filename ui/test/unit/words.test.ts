@@ -54,10 +54,12 @@ describe("sentences", () => {
   };
 
   it("say how a run ended", () => {
-    expect(outcomeSentence(run)).toBe("Completed: 10 of 10 peers have all messages after 0.420 s.");
+    expect(outcomeSentence(run)).toBe(
+      'Completed: 10 of 10 peers met target "messages" after 0.420 s.',
+    );
     const some = { ...run, targets: { a: { met: 10, peers: 10 }, b: { met: 1, peers: 10 } } };
     expect(outcomeSentence({ ...some, outcome: "time-limit" })).toMatch(
-      /^Time limit: 1 of 10 peers has all b after 0.420 s\. Raise the time limit/,
+      /^Time limit: 1 of 10 peers met target "b" after 0.420 s\. Raise the time limit/,
     );
     expect(outcomeSentence({ ...run, outcome: "failed", error: "no room" })).toBe(
       "Failed after 0.420 s: no room.",

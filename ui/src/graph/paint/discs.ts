@@ -63,7 +63,7 @@ export class Discs {
     const side = Math.ceil(this.half * 2 * this.ratio);
     const canvas = new OffscreenCanvas(side, side);
     const g = canvas.getContext("2d", { willReadFrequently: true });
-    if (!g) throw new Error("this browser cannot draw in two dimensions");
+    if (!g) throw new Error("this browser does not support 2D canvas");
     g.scale(this.ratio, this.ratio);
     g.translate(this.half, this.half);
     if (this.radius < GAUGE_RADIUS) this.dot(g, look);

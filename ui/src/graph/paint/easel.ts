@@ -86,7 +86,7 @@ export class Easel {
 
   constructor() {
     const pen = this.canvas.getContext("2d", { willReadFrequently: true });
-    if (!pen) throw new Error("this browser cannot draw in two dimensions");
+    if (!pen) throw new Error("this browser does not support 2D canvas");
     this.pen = pen;
   }
 

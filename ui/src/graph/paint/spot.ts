@@ -10,7 +10,7 @@ export function spot(radius: number, color: string, ratio: number, rim?: string)
   const reach = radius + (rim ? RIM_PX : 0);
   const side = Math.ceil(reach * 2 * ratio) + 2;
   const g = new OffscreenCanvas(side, side).getContext("2d", { willReadFrequently: true });
-  if (!g) throw new Error("this browser cannot draw in two dimensions");
+  if (!g) throw new Error("this browser does not support 2D canvas");
   const disc = (size: number, fill: string) => {
     g.fillStyle = fill;
     g.beginPath();

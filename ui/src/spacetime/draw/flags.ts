@@ -2,6 +2,7 @@
 // properties that did not hold.
 
 import type { LogLine } from "../../api/types";
+import { nameAndText } from "../../words/format";
 import { AXIS_PX, type Frame, top, xOf } from "../geometry";
 import { flags } from "../landmarks";
 import { faded, fitted, type Look, SMALL_FONT } from "./look";
@@ -73,7 +74,7 @@ function placed(g: CanvasRenderingContext2D, frame: Frame, look: Look): Placed[]
 
 function wordsOf({ kind, name, text }: LogLine): string {
   if (kind !== "violated") return text || name;
-  return [name, text].filter(Boolean).join(": ");
+  return nameAndText(name, text, ": ");
 }
 
 /** A triangle, as on the timeline. */
