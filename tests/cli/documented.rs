@@ -56,7 +56,7 @@ fn runs_and_searches_succeed_unless_they_inject_a_bug() {
     let mut wrong = Vec::new();
     for words in commands {
         let has = |part| words.iter().any(|word| word.contains(part));
-        let has_bug = has("flaw=") || has("write-back") || has("entropy") || has("attack=") && !has("signed=true");
+        let has_bug = has("bug=") || has("write-back") || has("entropy") || has("attack=") && !has("signed=true");
         // Finding and shrinking a bug is left to a full run.
         let is_unchecked = has_bug && words[0] == "explore" && !is_full();
         let words = [shortened(&words), if is_unchecked { vec!["--check=none".into()] } else { Vec::new() }].concat();

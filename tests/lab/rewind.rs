@@ -34,7 +34,7 @@ async fn a_page_sees_a_peer_as_it_was() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_with_a_nemesis_shows_its_concrete_faults() {
     let lab = Lab::new().await;
-    let values = json!({ "peers": 3, "lines": "2", "nemesis": "1s" });
+    let values = json!({ "peers": 3, "entries": "2", "nemesis": "1s" });
     let run = lab.start(json!({ "experiment": "raft", "values": values })).await;
     let plan = lab.end(&run).await["plan"].to_string();
     assert!(plan.contains("\"wait\"") && !plan.contains("nemesis"), "{plan}");

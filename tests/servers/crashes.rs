@@ -32,7 +32,7 @@ fn with_fsync_nothing_is_lost() {
 
 #[test]
 fn with_one_replica_more_and_front_ends_apart_nothing_is_lost() {
-    survives(&["--ack", "f+1", "--apart"], 5, 2);
+    survives(&["--ack", "f+1", "--separate-front-ends"], 5, 2);
 }
 
 fn survives(arguments: &[&str], processes: usize, seed: u64) {

@@ -167,6 +167,8 @@ fn what_is_wrong_is_named() {
         ("POST", "/v1/keys/a/add", r#"{"by": 1.5}"#, "by"),
         ("GET", "/v1/keys?count=many", "", "count"),
         ("GET", "/v1/keys?cursor=-1", "", "cursor"),
+        ("GET", "/v1/keys/a?timeout_ms=long", "", "timeout_ms"),
+        ("GET", "/v1/keys/a?timeout_ms=99999999", "", "timeout_ms"),
         ("GET", "/v1/keys/a?patience_ms=long", "", "patience_ms"),
         ("GET", "/v1/keys/a?patience_ms=99999999", "", "patience_ms"),
         ("GET", "/v1/keys/a?order=any", "", "order"),

@@ -35,7 +35,8 @@ fn row(store: &Store, number: u64) -> Value {
 fn replicas_come_and_go_under_load() {
     const WRITERS: usize = 3;
     let folder = folder();
-    let store = Store::up(folder.path(), &["--front-ends", "2", "--apart", "--spares", "1", "--ack", "f+1"]);
+    let store =
+        Store::up(folder.path(), &["--front-ends", "2", "--separate-front-ends", "--spares", "1", "--ack", "f+1"]);
     assert_eq!(members(&store), [1, 2, 3]);
     let addresses: Vec<String> = [0, 1].map(|place| store.redis(place)).into();
     let over = AtomicBool::new(false);
@@ -136,9 +137,9 @@ fn who_is_a_member_stays_when_the_store_comes_back() {
 #[test]
 fn with_a_lease_a_replica_that_is_out_of_touch_takes_no_calls() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--lease", "2s", "--apart"]);
+    let store = Store::up(folder.path(), &["--lease", "2s", "--separate-front-ends"]);
     let write = |patience| {
-        let path = format!("/v1/keys/a?patience_ms={patience}");
+        let path = format!("/v1/keys/a?timeout_ms={patience}");
         send(&store.http(0), "PUT", &path, &[], r#"{"value": "1"}"#).status
     };
     assert_eq!(write(30_000), 200);

@@ -90,7 +90,7 @@ fn immediate_updates_are_seen_at_once_and_counted_once() {
 #[test]
 fn forced_updates_go_on_when_the_primary_is_killed() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--front-ends", "2", "--apart"]);
+    let store = Store::up(folder.path(), &["--front-ends", "2", "--separate-front-ends"]);
     let (over, count) = (AtomicBool::new(false), AtomicUsize::new(0));
     let told: Vec<u64> = thread::scope(|scope| {
         let counting = |place| {
@@ -149,8 +149,8 @@ fn number_of(pid: u32) -> Option<u64> {
 #[test]
 fn an_immediate_call_needs_all_replicas() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--apart"]);
-    let path = "/v1/keys/a?order=immediate&patience_ms=4000";
+    let store = Store::up(folder.path(), &["--separate-front-ends"]);
+    let path = "/v1/keys/a?order=immediate&timeout_ms=4000";
     assert_eq!(send(&store.http(0), "PUT", path, &[], r#"{"value": "1"}"#).status, 200);
     let primary = store.rows().iter().find_map(|row| row["primary"].as_u64()).expect("there is a primary");
     let other = primary % 3 + 1;

@@ -130,7 +130,7 @@ fn what_the_store_has_is_not_taken_in_twice() {
 #[test]
 fn a_crashed_server_is_not_noticed() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--sample", "--apart"]);
+    let store = Store::up(folder.path(), &["--sample", "--separate-front-ends"]);
     movies(folder.path(), &store, &["rate", "#1", "3"]).expect(0);
     for replica in store.line["replicas"].as_array().unwrap().iter().take(2) {
         let pid: u32 = replica["pid"].as_u64().unwrap().try_into().unwrap();

@@ -130,7 +130,7 @@ fn memory(store: &Store) -> u64 {
 #[test]
 fn a_client_that_does_not_read_gets_everything_in_order_and_piles_up_little() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--apart"]);
+    let store = Store::up(folder.path(), &["--separate-front-ends"]);
     let mut client = Client::to(&store.redis(0));
     const VALUES: usize = 7;
     const GETS: usize = 3_000;

@@ -127,7 +127,7 @@ impl System {
             }
             Source::Experiment(source, is_valid) => {
                 let experiment = Experiment::read(self.name, *source, None).expect("the experiment is valid");
-                let chosen = Values::from([("flaw".into(), bug.into())]);
+                let chosen = Values::from([("bug".into(), bug.into())]);
                 let variants = if strategy == Strategy::Listed { vec![chosen] } else { experiment.variants(&chosen) };
                 let setups = variants.iter().filter_map(|values| experiment.resolve(values).ok());
                 let settings = setups.filter(|setup| is_valid(&setup.parameters)).map(|setup| Settings {

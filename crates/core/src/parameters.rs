@@ -1,12 +1,72 @@
-//! Parameters that an experiment need not declare: then the usual value holds.
+//! Reads optional parameters with their defaults, and resolves the former names of renamed parameters.
 
+use std::collections::BTreeMap;
 use std::ops::RangeInclusive;
 use std::time::Duration;
 
 use crate::{ParameterError, Parameters};
 
+/// The parameters that were renamed after a release, as (former name, current name). Current names are unique.
+const RENAMED: &[(&str, &str)] = &[
+    ("answer_within", "response_timeout"),
+    ("beat", "heartbeat_every"),
+    ("chance", "optimistic_unchoke_every"),
+    ("copies", "disjoint_paths"),
+    ("copies", "duplication"),
+    ("copies", "replication_factor"),
+    ("council_timeout", "election_timeout"),
+    ("doubt", "verify_successors"),
+    ("flaw", "bug"),
+    ("founders", "bootstrap_peers"),
+    ("founding", "bootstrap_window"),
+    ("holders", "seeders"),
+    ("intake", "rate_limit"),
+    ("lines", "entries"),
+    ("parcels", "packets"),
+    ("patience", "request_timeout"),
+    ("pause", "operation_interval"),
+    ("places", "virtual_nodes"),
+    ("read", "read_quorum"),
+    ("remember_deleted", "tombstone_ttl"),
+    ("roam_after", "migrate_after"),
+    ("round", "rechoke_every"),
+    ("selfish", "free_riders"),
+    ("write", "write_quorum"),
+];
+
+/// Returns the name under which a run has a parameter: the former one if it comes from an older experiment file or
+/// recording, and otherwise `name`.
+#[must_use]
+pub fn declared_name<'a>(parameters: &Parameters, name: &'a str) -> &'a str {
+    let has = |name: &str| parameters.0.contains_key(name);
+    let former = RENAMED.iter().find(|&&(former, current)| current == name && has(former) && !has(current));
+    former.map_or(name, |&(former, _)| former)
+}
+
+/// Returns the declared parameter whose former name is `name`, unless `name` itself is declared.
+#[must_use]
+pub fn current_name(name: &str, is_declared: impl Fn(&str) -> bool) -> Option<&'static str> {
+    let found = RENAMED.iter().find(|&&(former, current)| former == name && is_declared(current));
+    found.filter(|_| !is_declared(name)).map(|&(_, current)| current)
+}
+
+/// Moves each value that is given under a former name to the declared parameter. If both names have a value, both stay,
+/// so that the former one is rejected instead of one value being ignored.
+#[must_use]
+pub fn with_current_names<T: Clone>(
+    values: &BTreeMap<String, T>,
+    is_declared: impl Fn(&str) -> bool,
+) -> BTreeMap<String, T> {
+    let renamed = values.iter().map(|(name, value)| {
+        let current = current_name(name, &is_declared).filter(|current| !values.contains_key(*current));
+        (current.unwrap_or(name).to_string(), value.clone())
+    });
+    renamed.collect()
+}
+
 /// Yes or no; no when it is not given.
 pub fn flag(parameters: &Parameters, name: &str) -> Result<bool, ParameterError> {
+    let name = declared_name(parameters, name);
     if parameters.0.contains_key(name) { parameters.flag(name) } else { Ok(false) }
 }
 
@@ -17,6 +77,7 @@ pub fn count(
     usual: u64,
     range: RangeInclusive<u64>,
 ) -> Result<u64, ParameterError> {
+    let name = declared_name(parameters, name);
     let count = if parameters.0.contains_key(name) { parameters.count(name)? } else { usual };
     if range.contains(&count) {
         return Ok(count);
@@ -27,6 +88,7 @@ pub fn count(
 
 /// A span of time of at least a millisecond.
 pub fn span(parameters: &Parameters, name: &str, usual: Duration) -> Result<Duration, ParameterError> {
+    let name = declared_name(parameters, name);
     let span = if parameters.0.contains_key(name) { parameters.span(name)? } else { usual };
     if span >= Duration::from_millis(1) {
         return Ok(span);

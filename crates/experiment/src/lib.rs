@@ -129,6 +129,7 @@ impl Experiment {
     /// for the other parameters.
     #[must_use]
     pub fn variants(&self, chosen: &Values) -> Vec<Values> {
+        let chosen = self.with_current_names(chosen);
         let explore = language::define(&self.file(), &self.source).map(|definition| definition.explore);
         let open = explore.into_iter().flatten().filter(|(name, _)| !chosen.contains_key(name));
         open.fold(vec![chosen.clone()], |variants, (name, values)| {
@@ -137,6 +138,12 @@ impl Experiment {
             };
             values.iter().flat_map(|value| variants.iter().map(|variant| with(value, variant))).collect()
         })
+    }
+
+    /// The same values, with the former names of renamed parameters replaced by those that the file declares.
+    #[must_use]
+    pub fn with_current_names(&self, values: &Values) -> Values {
+        rumormill_core::parameters::with_current_names(values, |name| self.parameter(name).is_some())
     }
 
     /// The parameter of this name.

@@ -5,6 +5,7 @@ use std::path::{Component, Path};
 use std::sync::Arc;
 use std::time::Duration;
 
+use rumormill_core::parameters::current_name;
 use rumormill_core::plan::{Fault, Latency, Network, Peers, Plan, Timed};
 use rumormill_core::{MAX_PEERS, Parameters, Topology, Value};
 
@@ -54,7 +55,7 @@ impl Experiment {
     /// Everything that is wrong with the values, or the first thing that is wrong with the world that the
     /// file makes of them.
     pub fn resolve(&self, chosen: &Values) -> Result<Setup, Problems> {
-        let parameters = self.parameters(chosen)?;
+        let parameters = self.parameters(&self.with_current_names(chosen))?;
         let peers = parameters.peers().map_err(|error| Problem::field("peers", error.to_string()))?;
         let file = self.file();
         let world = language::world(&file, &self.source, &parameters.0)?;
@@ -87,6 +88,10 @@ impl Experiment {
     fn parameters(&self, chosen: &Values) -> Result<Parameters, Problems> {
         let mut problems = Vec::new();
         for name in chosen.keys().filter(|name| self.parameter(name).is_none()) {
+            if let Some(current) = current_name(name, |name| self.parameter(name).is_some()) {
+                problems.push(Problem::field(name, format!("is the former name of {current}")).next("set only one"));
+                continue;
+            }
             let known = self.parameters.iter().map(|parameter| parameter.name.as_str());
             let next = match did_you_mean(name, known.clone()) {
                 Some(meant) => format!("did you mean {meant}?"),

@@ -4,6 +4,7 @@ use std::collections::BTreeMap;
 use std::time::Duration;
 
 use crate::rewind::At;
+use rumormill_core::parameters::with_current_names;
 use rumormill_core::plan::{Fault, Timed};
 use rumormill_core::{Instant, Parameters, Value};
 use rumormill_sim::SettingsError;
@@ -55,9 +56,10 @@ impl Workbench {
             setup.stop.time_limit = time_limit;
         }
         let planned = setup.plan.faults.len();
-        let parameters = changed(&experiment, parent, &change.values)?;
+        let values = with_current_names(&change.values, |name| parent.parameters.0.contains_key(name));
+        let parameters = changed(&experiment, parent, &values)?;
         let set = (!parameters.0.is_empty()).then_some(Fault::Set { parameters });
-        let added = set.into_iter().chain(change.faults.iter().cloned());
+        let added = set.into_iter().chain(change.faults.iter().map(|fault| renamed(fault.clone(), &parent.parameters)));
         setup.plan.faults.extend(added.map(|fault| Timed { at, fault }));
         let order = Order {
             values: values_of(parent),
@@ -101,6 +103,14 @@ impl Workbench {
         let at = simulation.fault_time(At::Time(Instant::ZERO + after), Instant::MAX);
         at.map(|at| at.since(Instant::ZERO)).map_err(|error| Problem::field("at", error.to_string()))
     }
+}
+
+/// The fault, with the former names of the parameters that it sets replaced by those of the run.
+pub(crate) fn renamed(mut fault: Fault, of_run: &Parameters) -> Fault {
+    if let Fault::Set { parameters } = &mut fault {
+        parameters.0 = with_current_names(&parameters.0, |name| of_run.0.contains_key(name));
+    }
+    fault
 }
 
 /// The experiment as it was when the parent ran; its file may have changed since.

@@ -146,6 +146,7 @@ impl RunController {
     /// # Errors
     /// When the run cannot have it, or is over.
     pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
+        let fault = crate::branch::renamed(fault, &self.settings.parameters);
         self.check(&fault)?;
         let answer = self.control.ask(fault)?;
         match answer.recv_timeout(INJECT_TIMEOUT) {

@@ -112,13 +112,14 @@ impl Resolved {
     ///
     /// # Errors
     /// Everything that is wrong with it, each with its field.
-    pub fn of(experiment: Experiment, order: Order, registry: &Registry) -> Result<Self, Problems> {
+    pub fn of(experiment: Experiment, mut order: Order, registry: &Registry) -> Result<Self, Problems> {
         if !experiment.modes.contains(&order.mode) {
             let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
             let message = format!("{} does not run as {}", experiment.name, order.mode);
             return Err(Problem::field("as", message).next(format!("choose: {}", modes.join(", "))).into());
         }
         let protocol = registry.protocol_of(&experiment)?;
+        order.values = experiment.with_current_names(&order.values);
         let mut setup = experiment.resolve(&order.values)?;
         if let Some(time_limit) = order.time_limit {
             if time_limit.is_zero() {

@@ -75,9 +75,9 @@ fn values_stay_on_disk_and_their_space_is_reclaimed() {
 fn collection_keeps_what_a_key_refers_to_even_on_absent_nodes() {
     let folder = folder();
     let path = folder.path();
-    let mut nodes = vec![Node::start(path, &["--dir", "0", "--copies", "2"])];
+    let mut nodes = vec![Node::start(path, &["--dir", "0", "--replication-factor", "2"])];
     for number in ["1", "2", "3"] {
-        nodes.push(Node::start(path, &["--dir", number, "--copies", "2", "--join", nodes[0].address()]));
+        nodes.push(Node::start(path, &["--dir", number, "--replication-factor", "2", "--join", nodes[0].address()]));
     }
     await_ring(&nodes);
     for (name, seed, bytes) in

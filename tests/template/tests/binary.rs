@@ -46,12 +46,12 @@ fn the_template_completes_simulated_and_as_processes() {
 /// Between them these use timers, the disk, signatures, requests, and properties with a memory.
 #[test]
 fn runs_have_the_same_digests_and_violations() {
-    let raft = "run --peers 3 --lines 3 --nemesis 2s --seed 3";
+    let raft = "run --peers 3 --entries 3 --nemesis 2s --seed 3";
     for (system, file, line, outcome) in [
         ("flood", "flood-faults", "run --peers 6 --messages 2", "completed"),
         ("flood", "flood", "run --peers 4 --messages 1 --signed yes", "completed"),
         ("raft", "raft", raft, "completed"),
-        ("raft", "raft", &format!("{raft} --flaw commits-unchecked-entries"), ""),
+        ("raft", "raft", &format!("{raft} --bug commits-unchecked-entries"), ""),
     ] {
         let experiment = format!("../../systems/{system}/service/experiments/{file}.star");
         let [linked, served] = [format!("'{system}'"), child(&[LAB, &format!("serve-{system}")])]

@@ -69,8 +69,11 @@ impl Exploring {
         let search = Search { seeds, threads: super::threads(), folder: &places.experiments, all: true };
         // The page reruns a seed with these values, so the experiment's `explore` must not replace the defaults.
         let mut order = order.clone();
-        for parameter in workbench.gallery.find(&order.experiment).iter().flat_map(|found| &found.parameters) {
-            order.values.entry(parameter.name.clone()).or_insert_with(|| parameter.default.clone());
+        if let Ok(experiment) = workbench.gallery.find(&order.experiment) {
+            order.values = experiment.with_current_names(&order.values);
+            for parameter in experiment.parameters {
+                order.values.entry(parameter.name).or_insert(parameter.default);
+            }
         }
         let found = workbench.explore(&order, &search, |step| self.hear(step), job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;

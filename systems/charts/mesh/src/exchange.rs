@@ -384,14 +384,14 @@ impl Launch for Exchange {
         }
     }
 
-    /// `hear light.*` and `say light.east GO`, on network 0.
+    /// `subscribe light.*` and `publish light.east GO`, on network 0. The second word of each pair is its former name.
     fn request(text: &str) -> Option<Request> {
         let (word, rest) = text.trim().split_once(' ')?;
         let topic = || Topic { network: 0, pattern: rest.into() };
         match word {
-            "hear" => Some(Request::Hear(topic())),
-            "ignore" => Some(Request::Ignore(topic())),
-            "say" => {
+            "subscribe" | "hear" => Some(Request::Hear(topic())),
+            "unsubscribe" | "ignore" => Some(Request::Ignore(topic())),
+            "publish" | "say" => {
                 let (key, body) = rest.split_once(' ').unwrap_or((rest, ""));
                 Some(Request::Say(Letter { network: 0, key: key.into(), body: body.into() }))
             }

@@ -1,19 +1,18 @@
-# A ring is split in two, longer than nodes have patience: each half closes a circle of its own, and both answer for all
-# keys. When the network is whole again, nodes look around by way of others whom they knew before, and the two circles
-# become one.
+# A partition lasts longer than the failure timeout, so each half forms its own ring and claims all keys. After the
+# partition heals, nodes contact former members, and the two rings merge.
 
 experiment(
-    title = "The ring: two halves become one",
-    about = "While the network is split, each half closes a circle of its own. Then nodes of one meet nodes of the other, and both circles become one.",
+    title = "Ring: partition recovery",
+    about = "During a partition, each half forms its own ring. After it heals, the two rings merge.",
     protocol = "ring",
     parameters = [
         count("peers", 20, min = 2, max = 2000, help = "Number of peers"),
-        choice("overlay", "chord", choices = ["chord", "kademlia"], help = "How nodes know each other: Chord's successors and fingers, or Kademlia's buckets"),
-        count("successors", 4, min = 1, max = 64, help = "Chord: nodes after it that each node knows"),
-        count("split_for", 20, min = 1, max = 400, help = "For how many seconds the network is split"),
-        count("lookups", 60, min = 0, max = 100000, help = "Random keys that each node looks up; while the network is split, the halves find different owners"),
-        span("think", "1s", min = "1ms", max = "10m", help = "Pause between two lookups of a node, on average"),
-        span("stabilize_every", "500ms", min = "1ms", max = "10m", help = "How often a node looks after its successors and one finger or bucket, on average"),
+        choice("overlay", "chord", choices = ["chord", "kademlia"], help = "Routing algorithm: Chord (successors and fingers) or Kademlia (k-buckets)"),
+        count("successors", 4, min = 1, max = 64, help = "Chord: length of the successor list"),
+        count("split_for", 20, min = 1, max = 400, help = "Duration of the partition, in seconds"),
+        count("lookups", 60, min = 0, max = 100000, help = "Random keys that each node looks up; during the partition, the halves find different owners"),
+        span("think", "1s", min = "1ms", max = "10m", help = "Mean think time between a node's lookups"),
+        span("stabilize_every", "500ms", min = "1ms", max = "10m", help = "Mean interval between stabilization rounds, each of which also refreshes one finger or bucket"),
     ],
     network = latency(uniform = ("5ms", "50ms")),
     topology = full(),

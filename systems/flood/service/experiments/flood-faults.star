@@ -1,5 +1,5 @@
-# The flood under all that usually goes wrong: it still completes, because peers compare what they have
-# with each other. Switch anti_entropy off and it does not: everyone_has_all is violated.
+# The flood under message loss, a partition and crashes. Anti-entropy lets it complete; with anti_entropy off,
+# everyone_has_all is violated.
 
 def faults(p):
     victims = random_peers(p.crashes, draw = 1)
@@ -13,16 +13,16 @@ def faults(p):
 
 experiment(
     title = "Flood under faults",
-    about = "30 % of the messages are lost, the peers are split in halves for six seconds, and some crash and restart from disk.",
+    about = "30 % of the messages are lost, the network is partitioned for six seconds, and some peers crash and restart from disk.",
     protocol = "flood",
     parameters = [
         count("peers", 20, min = 2, help = "Number of peers"),
         expression("messages", "5", variables = ["peerid", "peers"], help = "Messages per peer; may use peerid (1 to peers)"),
         count("crashes", 3, min = 0, max = 1000, help = "Peers that crash after 1 s and restart from disk at 3 s"),
         number("loss", 0.3, min = 0.0, max = 0.9, help = "Probability that a message is lost"),
-        count("degree", 8, min = 2, max = 1000, help = "Neighbors of each peer"),
+        count("degree", 8, min = 2, max = 1000, help = "Neighbors per peer"),
         choice("signed", "auto", choices = ["auto", "yes", "no"], help = "Authors sign their messages; auto: up to 1,000 peers"),
-        flag("anti_entropy", True, help = "Peers compare what they have with a random neighbor; without, the run does not complete"),
+        flag("anti_entropy", True, help = "Peers periodically reconcile their messages with a random neighbor; without it, the run does not complete"),
         span("nemesis", "0s", max = "30s", help = "How long a nemesis causes random faults as well"),
     ],
     explore = {"nemesis": "5s"},

@@ -1,7 +1,6 @@
-# Peers know of each other, and notice who is gone. Some crash for good, one crashes and comes back, one leaves and
-# says so. Now and then a few are slow: what they send and hear is late, for their timers it is not. They take others
-# for failed, and others them. Without lha_probe, lha_suspicion and buddy this is SWIM as it was published, with them
-# it has Lifeguard.
+# Peers maintain a membership list and detect failures. Some crash permanently, one crashes and restarts, and one leaves
+# gracefully. A few are periodically slow: their messages are delayed, but their timers are not, which causes false
+# positives. With lha_probe, lha_suspicion and buddy off this is SWIM as published; with them it is Lifeguard.
 
 def seconds(n):
     return str(n) + "s"
@@ -23,25 +22,25 @@ def faults(p):
     return crashes + back + left + late
 
 experiment(
-    title = "SWIM: who is up?",
-    about = "Each peer pings another one now and then, and news rides along: crashes are noticed by all, whoever comes back or leaves too.",
+    title = "SWIM: failure detection",
+    about = "Each peer probes one other per period and piggybacks membership updates, so all peers learn of crashes, restarts and leaves.",
     protocol = "swim",
     parameters = [
         count("peers", 24, min = 16, max = 2000, help = "Number of peers"),
-        count("gone", 2, max = 8, help = "How many of the last peers crash for good"),
-        count("slow", 2, max = 8, help = "How many peers are slow for six seconds, three times"),
-        span("slow_by", "1500ms", min = "1ms", max = "1m", help = "How late what they send and hear arrives then"),
-        choice("detector", "probes", choices = ["probes", "heartbeats"], help = "How a peer finds out that another one does not answer: SWIM's pings, or heartbeats and phi accrual"),
-        span("period", "1s", min = "10ms", max = "10m", help = "The protocol period: how often a peer pings, or sends heartbeats"),
-        span("ping_timeout", "300ms", min = "1ms", max = "5m", help = "How long a ping may go unanswered before others ping too; at most half the period"),
-        count("indirect", 3, max = 16, help = "How many others these are"),
-        flag("suspicion", True, help = "May a peer refute that it failed?"),
-        count("suspicion_factor", 3, min = 1, max = 100, help = "Periods that it has for that, for each doubling of peers"),
-        flag("lha_probe", True, help = "Lifeguard: a peer that hears nothing waits longer for others"),
-        flag("lha_suspicion", True, help = "Lifeguard: the more peers suspect one, the less time it has; it begins with six times as much"),
-        flag("buddy", True, help = "Lifeguard: a suspected peer is the first to hear of it"),
-        number("threshold", 8.0, min = 1.0, max = 16.0, help = "With heartbeats: from this phi on a peer is suspected"),
-        span("settle", "15s", max = "10m", help = "A peer is done when it has counted the right number of members for so long"),
+        count("gone", 2, max = 8, help = "Number of peers that crash permanently"),
+        count("slow", 2, max = 8, help = "Number of peers that are slow for six seconds, three times"),
+        span("slow_by", "1500ms", min = "1ms", max = "1m", help = "Delay of all messages to and from a slow peer"),
+        choice("detector", "probes", choices = ["probes", "heartbeats"], help = "Failure detector: SWIM's probes, or heartbeats with phi accrual"),
+        span("period", "1s", min = "10ms", max = "10m", help = "Protocol period: the interval between a peer's probes or heartbeats"),
+        span("ping_timeout", "300ms", min = "1ms", max = "5m", help = "Timeout of a direct ping, after which others probe indirectly; at most half the period"),
+        count("indirect", 3, max = 16, help = "Number of peers that probe indirectly"),
+        flag("suspicion", True, help = "Suspect a peer before declaring it failed, so that it can refute"),
+        count("suspicion_factor", 3, min = 1, max = 100, help = "Suspicion timeout in protocol periods, per doubling of the number of peers"),
+        flag("lha_probe", True, help = "Lifeguard: a peer that misses acks lengthens its probe timeouts"),
+        flag("lha_suspicion", True, help = "Lifeguard: the suspicion timeout starts six times longer and shrinks with each confirmation"),
+        flag("buddy", True, help = "Lifeguard: a ping to a suspected peer tells it of the suspicion"),
+        number("threshold", 8.0, min = 1.0, max = 16.0, help = "With heartbeats: the phi at which a peer is suspected"),
+        span("settle", "15s", max = "10m", help = "A peer is done when its member count has been correct for this long"),
         number("loss", 0.01, min = 0.0, max = 0.9, help = "Probability that a message is lost"),
     ],
     network = lambda p: latency(uniform = ("5ms", "50ms")) + loss(p.loss),

@@ -1,5 +1,4 @@
-# Peers elect a leader; again and again one of them crashes, sooner or later the leader, and for a while the
-# peers are split in halves.
+# Peers elect a leader. Random peers crash, including the leader, and then the network is partitioned into halves.
 
 def seconds(n):
     return str(n) + "s"
@@ -18,13 +17,13 @@ def faults(p):
 
 experiment(
     title = "Leader election",
-    about = "Followers become candidates, one becomes leader; peers crash and are split, and elect another. At most one leads a term.",
+    about = "Raft's leader election under crashes and a partition. Each term has at most one leader.",
     protocol = "election",
     parameters = [
-        count("peers", 5, min = 1, max = 100, help = "Number of peers; more than half of them elect a leader"),
-        span("timeout", "300ms", min = "20ms", max = "1m", help = "How long a follower waits for its leader, at least"),
+        count("peers", 5, min = 1, max = 100, help = "Number of peers; a majority elects the leader"),
+        span("timeout", "300ms", min = "20ms", max = "1m", help = "Minimum election timeout"),
         count("crashes", 3, min = 0, max = 100, help = "How many times a random peer crashes for a second"),
-        span("settle", "10s", max = "10m", help = "A peer is done when its leader has not changed for so long"),
+        span("settle", "10s", max = "10m", help = "A peer is done when its leader has not changed for this long"),
         number("loss", 0.0, min = 0.0, max = 0.9, help = "Probability that a message is lost"),
         span("nemesis", "0s", max = "30s", help = "How long a nemesis causes random faults as well"),
     ],

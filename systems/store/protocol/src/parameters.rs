@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use rumormill_core::parameters::declared_name;
 use rumormill_core::{Instant, ParameterError, Parameters};
 
 use super::{Ack, Change, Config, InjectedBug, Load};
@@ -40,13 +41,13 @@ impl Config {
             replicas: replicas as u32,
             front_ends: front_ends as u32,
             spares: spares as u32,
-            founding: Instant::ZERO + read.span("founding", Duration::from_millis(500), Duration::ZERO)?,
+            founding: Instant::ZERO + read.span("bootstrap_window", Duration::from_millis(500), Duration::ZERO)?,
             gossip_every: read.span("gossip_every", Duration::from_millis(500), Duration::from_millis(1))?,
             gossip_after: read.count("gossip_after", 1_000, 1..=u64::MAX)? as usize,
             checkpoint_after: read.count("checkpoint_after", CHECKPOINT_AFTER, 1..=u64::MAX)?,
             delta,
             ack: read.ack(replicas)?,
-            council: consensus_config(read.span("council_timeout", ELECTION_TIMEOUT, Duration::from_millis(10))?),
+            council: consensus_config(read.span("election_timeout", ELECTION_TIMEOUT, Duration::from_millis(10))?),
             lease: (!lease.is_zero()).then_some(lease),
             retry_after: read.span("retry_after", Duration::from_millis(250), Duration::from_millis(1))?,
             overload: read.share("overload", 0.0)?,
@@ -72,6 +73,7 @@ impl Reader<'_> {
     }
 
     fn count(&self, name: &str, usual: u64, range: std::ops::RangeInclusive<u64>) -> Result<u64, ParameterError> {
+        let name = declared_name(self.0, name);
         let count = if self.has(name) { self.0.count(name)? } else { usual };
         if range.contains(&count) {
             return Ok(count);
@@ -92,6 +94,7 @@ impl Reader<'_> {
     }
 
     fn span(&self, name: &str, usual: Duration, least: Duration) -> Result<Duration, ParameterError> {
+        let name = declared_name(self.0, name);
         let span = if self.has(name) { self.0.span(name)? } else { usual };
         if span >= least {
             return Ok(span);
@@ -132,7 +135,7 @@ impl Reader<'_> {
             keys: self.count("keys", 10, 1..=1 << 20)? as u32,
             think: self.span("think", Duration::from_millis(100), Duration::ZERO)?,
             changes: self.changes()?,
-            roam_after: self.count("roam_after", 0, 0..=MAX_CALLS)? as u32,
+            roam_after: self.count("migrate_after", 0, 0..=MAX_CALLS)? as u32,
         })
     }
 
@@ -145,16 +148,17 @@ impl Reader<'_> {
         })
     }
 
-    /// `flaw`: a mistake by its name, or `none`.
+    /// `bug`: a mistake by its name, or `none`.
     fn flaw(&self) -> Result<Option<InjectedBug>, ParameterError> {
-        let name = self.text("flaw", "none")?;
+        let parameter = declared_name(self.0, "bug");
+        let name = self.text(parameter, "none")?;
         if name == "none" {
             return Ok(None);
         }
         let found = InjectedBug::ALL.into_iter().find(|(_, known)| *known == name);
         found.map(|(flaw, _)| Some(flaw)).ok_or_else(|| {
             let names = InjectedBug::ALL.map(|(_, name)| name).join(", ");
-            ParameterError::Range { name: "flaw".into(), why: format!("\"{name}\" is not none, {names}") }
+            ParameterError::Range { name: parameter.into(), why: format!("\"{name}\" is not none, {names}") }
         })
     }
 }

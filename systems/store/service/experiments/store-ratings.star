@@ -1,8 +1,7 @@
-# A rating travels: somebody rates a film at one front end, and it is seen there at once; at the other front end,
-# which asks another server, it is seen only when gossip has come by. Then servers go offline, one and all, and
-# come back.
+# A client rates a movie at one front end and sees the rating there immediately. The other front end uses another
+# replica, and sees it only after gossip. Then one replica and later all replicas go offline and come back.
 #
-# Look at the view "Replicas" and play it slowly, or type on: peer 4 "rate 1 3", then peer 5 "view 1".
+# Play the run slowly in the Replicas tab, or send requests: "rate 1 3" to peer 4, then "view 1" to peer 5.
 
 def faults(p):
     servers = range(1, p.replicas + 1)
@@ -24,20 +23,20 @@ def faults(p):
     ]
 
 experiment(
-    title = "A rating travels",
-    about = "Three servers gossip every two seconds. A rating is seen at one of them and not yet at another, and then it is; servers go offline and come back.",
+    title = "Store: propagation of a rating",
+    about = "Three replicas gossip every two seconds, so a rating is visible at one before the others. Then replicas go offline and come back.",
     protocol = "store",
     parameters = [
-        count("peers", 5, min = 3, max = 20, help = "Number of peers: the servers first, then the front ends"),
-        count("replicas", 3, min = 1, max = 18, help = "Servers that hold the data; leave two peers or more for front ends"),
-        span("gossip_every", "2s", min = "1ms", max = "10m", help = "How often servers tell each other what is new, on average"),
-        count("clients", 0, max = 100, help = "Made-up clients at each front end, besides whoever types"),
-        count("calls", 100, max = 10000, help = "Calls of each made-up client"),
+        count("peers", 5, min = 3, max = 20, help = "Number of peers: first the replicas, then the front ends"),
+        count("replicas", 3, min = 1, max = 18, help = "Number of replicas; leave at least two peers for front ends"),
+        span("gossip_every", "2s", min = "1ms", max = "10m", help = "Mean interval between gossip rounds"),
+        count("clients", 0, max = 100, help = "Synthetic clients per front end, in addition to typed requests"),
+        count("calls", 100, max = 10000, help = "Calls per synthetic client"),
     ],
     network = latency(uniform = ("5ms", "50ms")),
     topology = full(),
     faults = faults,
-    # All promises but "answered": here calls are to be refused, while all servers are offline.
+    # All properties except "answered": calls are expected to fail while all replicas are offline.
     check = [
         "causal", "read_your_writes", "monotonic_reads", "monotonic_writes", "writes_follow_reads", "causal_delivery",
         "exactly_once", "nothing_lost", "convergence", "log_empties",

@@ -283,7 +283,7 @@ fn spawn(
         command.args([option, &place.number.to_string()]);
     }
     if spec.founding && cluster.replicas.contains(&places[0]) {
-        command.arg("--found");
+        command.arg("--bootstrap");
     }
     if on_damage == OnDamage::Refuse {
         command.arg("--keep-damaged");

@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use rumormill_core::parameters::declared_name;
 use rumormill_core::{Launch, ParameterError, Parameters};
 
 use super::attack::Attack;
@@ -78,11 +79,11 @@ pub enum InjectedBug {
 }
 
 impl Config {
-    /// The configuration from the ring's parameters, and where declared `copies`, `read`, `write`, `answer_within`,
-    /// `patience`, `sync_every`, `remember_deleted`, `leave_within`, `intake` (0: no limit), `attack`, `attackers` (their
-    /// share), `flaw`, and the load's.
+    /// The configuration from the ring's parameters, and where declared `replication_factor`, `read_quorum`,
+    /// `write_quorum`, `response_timeout`, `request_timeout`, `sync_every`, `tombstone_ttl`, `leave_within`,
+    /// `rate_limit` (0: no limit), `attack`, `attackers` (their share), `bug`, and the load's.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
-        let copies = count(parameters, "copies", 3, 1, REPLICATION_FACTOR_MAX)?;
+        let copies = count(parameters, "replication_factor", 3, 1, REPLICATION_FACTOR_MAX)?;
         let mut ring = Ring::config(parameters)?;
         ring.reforms = true;
         if ring.overlay != ring::Overlay::Chord {
@@ -93,18 +94,18 @@ impl Config {
             ring,
             copies,
             // A ring with fewer copies asks fewer.
-            read: count(parameters, "read", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
-            write: count(parameters, "write", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
-            answer_within: span(parameters, "answer_within", Duration::from_millis(300))?,
-            patience: span(parameters, "patience", Duration::from_secs(10))?,
+            read: count(parameters, "read_quorum", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
+            write: count(parameters, "write_quorum", copies / 2 + 1, 1, REPLICATION_FACTOR_MAX)?.min(copies),
+            answer_within: span(parameters, "response_timeout", Duration::from_millis(300))?,
+            patience: span(parameters, "request_timeout", Duration::from_secs(10))?,
             sync_every: span(parameters, "sync_every", Duration::from_secs(2))?,
             remember_deleted: match flaw(parameters)? {
                 Some(InjectedBug::ForgetsTombstones) => Duration::from_millis(100),
-                _ => span(parameters, "remember_deleted", Duration::from_secs(24 * 60 * 60))?,
+                _ => span(parameters, "tombstone_ttl", Duration::from_secs(24 * 60 * 60))?,
             },
             leave_within: span(parameters, "leave_within", Duration::from_secs(30))?,
             load: load::Config::from_parameters(parameters)?,
-            intake: Some(count(parameters, "intake", 0, 0, usize::MAX)? as u64).filter(|bytes| *bytes > 0),
+            intake: Some(count(parameters, "rate_limit", 0, 0, usize::MAX)? as u64).filter(|bytes| *bytes > 0),
             cache_bytes: None,
             quota: None,
             attack: attack(parameters)?,
@@ -122,7 +123,7 @@ fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> 
         ("no-coverage", InjectedBug::NoCoverage),
         ("forgets-tombstones", InjectedBug::ForgetsTombstones),
     ];
-    one_of(parameters, "flaw", &bugs)
+    one_of(parameters, "bug", &bugs)
 }
 
 /// An attack by its name, or `none`.
@@ -132,6 +133,7 @@ fn attack(parameters: &Parameters) -> Result<Option<Attack>, ParameterError> {
 
 /// What one of these words stands for; nothing for `none`, and when the parameter is left out.
 fn one_of<T: Copy>(parameters: &Parameters, name: &str, known: &[(&str, T)]) -> Result<Option<T>, ParameterError> {
+    let name = declared_name(parameters, name);
     let word = if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" };
     match known.iter().find(|(known, _)| *known == word) {
         Some((_, meant)) => Ok(Some(*meant)),
@@ -152,6 +154,7 @@ pub(super) fn count(
     least: usize,
     most: usize,
 ) -> Result<usize, ParameterError> {
+    let name = declared_name(parameters, name);
     let count = if parameters.0.contains_key(name) { parameters.count(name)? } else { usual as u64 };
     match usize::try_from(count) {
         Ok(count) if (least..=most).contains(&count) => Ok(count),
@@ -164,6 +167,7 @@ pub(super) fn count(
 
 /// A span that may be left out.
 pub(super) fn span(parameters: &Parameters, name: &str, usual: Duration) -> Result<Duration, ParameterError> {
+    let name = declared_name(parameters, name);
     let span = if parameters.0.contains_key(name) { parameters.span(name)? } else { usual };
     if span >= Duration::from_millis(1) {
         return Ok(span);

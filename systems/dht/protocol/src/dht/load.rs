@@ -74,7 +74,7 @@ impl Config {
             stale_siblings: flag(parameters, "stale_siblings")?,
             operations: count(parameters, "operations", 0, 0, 1 << 20)?,
             keys: count(parameters, "keys", 4, 1, 1 << 20)?,
-            pause: span(parameters, "pause", Duration::from_millis(200))?,
+            pause: span(parameters, "operation_interval", Duration::from_millis(200))?,
             peers: parameters.peers()?,
             writers: count(parameters, "writers", usize::MAX, 0, usize::MAX)?,
         })

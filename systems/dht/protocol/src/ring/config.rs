@@ -9,7 +9,7 @@ use rumormill_core::{Instant, ParameterError, Parameters, PeerId, Value};
 use super::chord::SUCCESSORS_MAX;
 use super::kademlia::{self, BUCKET_MAX};
 use super::{BITS, Id, Node};
-use rumormill_core::parameters::{count, flag, span};
+use rumormill_core::parameters::{count, declared_name, flag, span};
 
 /// The most made-up lookups of a node.
 const LOOKUPS_MAX: u64 = 1 << 20;
@@ -96,16 +96,17 @@ pub enum Routing {
 
 impl Config {
     /// The configuration from `peers`, and where declared from the parameters that are called as the fields are; and
-    /// `overlay` ("chord" or "kademlia"), `routing` ("iterative" or "recursive"), `bucket`, `alpha`, `paths`, `places` (a
-    /// count, or an expression for each peer), `liars` (the share of peers that lead lookups astray) and `eclipsers` (the
-    /// share of peers that tell their neighbors of nobody but each other).
+    /// `overlay` ("chord" or "kademlia"), `routing` ("iterative" or "recursive"), `bucket`, `alpha`, `paths`,
+    /// `bootstrap_peers`, `bootstrap_window`, `verify_successors`, `virtual_nodes` (a count, or an expression for each
+    /// peer), `liars` (the share of peers that misroute lookups) and `eclipsers` (the share of peers that mount an
+    /// eclipse attack).
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let peers = parameters.peers()?;
-        let founders = match count(parameters, "founders", 0, 0..=u64::from(peers))? as u32 {
+        let founders = match count(parameters, "bootstrap_peers", 0, 0..=u64::from(peers))? as u32 {
             0 => peers,
             founders => founders,
         };
-        let founding = span(parameters, "founding", Duration::from_secs(1))?;
+        let founding = span(parameters, "bootstrap_window", Duration::from_secs(1))?;
         let overlay = choice(parameters, "overlay", [("chord", Overlay::Chord), ("kademlia", Overlay::Kademlia)])?;
         let ways = [("iterative", Routing::Iterative), ("recursive", Routing::Recursive)];
         let usual = kademlia::Settings::default();
@@ -114,7 +115,7 @@ impl Config {
             alpha: count(parameters, "alpha", usual.alpha as u64, 1..=16)? as usize,
             paths: count(parameters, "paths", usual.paths as u64, 1..=16)? as usize,
         };
-        let places = each(parameters, "places", 1, 1..=VIRTUAL_NODES_MAX)?;
+        let places = each(parameters, "virtual_nodes", 1, 1..=VIRTUAL_NODES_MAX)?;
         let (liars, eclipsers) = (share_from(parameters, "liars")?, share_from(parameters, "eclipsers")?);
         let nodes = |peers: std::ops::RangeInclusive<u32>| -> Arc<[Node]> {
             let mut nodes: Vec<Node> =
@@ -138,7 +139,7 @@ impl Config {
             refresh: count(parameters, "refresh", 1, 1..=BITS.into())? as usize,
             timeout: span(parameters, "timeout", Duration::from_millis(500))?,
             tries: count(parameters, "tries", 2, 1..=100)? as u32,
-            doubt: flag(parameters, "doubt")?,
+            doubt: flag(parameters, "verify_successors")?,
             load_after: span(parameters, "load_after", Duration::from_millis(1))?,
             think: span(parameters, "think", Duration::from_millis(500))?,
             places,
@@ -209,6 +210,7 @@ fn each(
     usual: u64,
     range: RangeInclusive<u64>,
 ) -> Result<Arc<[u64]>, ParameterError> {
+    let name = declared_name(parameters, name);
     let numbers: Arc<[u64]> = match parameters.0.get(name) {
         None => [usual].into(),
         Some(Value::Count(count)) => [*count].into(),

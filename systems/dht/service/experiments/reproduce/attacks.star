@@ -1,23 +1,23 @@
-# What `rumormill reproduce attacks` runs, with many values: a hash table in which some nodes do harm. Each honest node writes
-# keys of its own and reads them back, so it knows whether an answer is right.
+# The experiment behind `rumormill reproduce attacks`: a hash table with malicious nodes. Each honest node writes its
+# own keys and reads them back, so it can verify every result.
 
 experiment(
-    title = "A hash table among attackers, measured",
-    about = "Nodes read back what they wrote, while some of those who keep it drop it, forge it, or write as much as they can.",
+    title = "Attacks on a hash table, measured",
+    about = "Nodes read back their own writes, while malicious replicas drop values, forge responses or flood with writes.",
     protocol = "dht",
     parameters = [
         count("peers", 200, min = 4, max = 100000, help = "Number of peers"),
-        count("copies", 3, min = 1, max = 16, help = "N: so many peers hold each key"),
-        count("read", 2, min = 1, max = 16, help = "R: so many of them must answer a read"),
-        count("write", 2, min = 1, max = 16, help = "W: so many of them must have written"),
-        count("operations", 40, min = 0, max = 1000000, help = "Writes and reads of each node"),
-        flag("own", True, help = "Does each node read only what it wrote?"),
-        flag("signed", False, help = "Does each node sign what it writes?"),
-        choice("attack", "none", choices = ["none", "drop", "forge", "flood"], help = "What attackers do"),
-        number("attackers", 0.0, min = 0.0, max = 0.9, help = "Share of the nodes that do it"),
-        number("eclipsers", 0.0, min = 0.0, max = 0.9, help = "Share of the nodes that tell their neighbors only of each other"),
-        flag("doubt", False, help = "Is a successor asked whether it is there, when its neighbor does not name it any more?"),
-        count("intake", 0, min = 0, max = 1000000000, help = "Bytes a second that a node keeps for each other one; 0: no limit"),
+        count("replication_factor", 3, min = 1, max = 16, help = "N: number of replicas of each key"),
+        count("read_quorum", 2, min = 1, max = 16, help = "R: replicas that must respond to a read"),
+        count("write_quorum", 2, min = 1, max = 16, help = "W: replicas that must acknowledge a write"),
+        count("operations", 40, min = 0, max = 1000000, help = "Reads and writes per node"),
+        flag("own", True, help = "Each node reads only its own keys"),
+        flag("signed", False, help = "Each node signs its values"),
+        choice("attack", "none", choices = ["none", "drop", "forge", "flood"], help = "Attack: drop stored values, forge responses, or flood with writes"),
+        number("attackers", 0.0, min = 0.0, max = 0.9, help = "Fraction of nodes that attack"),
+        number("eclipsers", 0.0, min = 0.0, max = 0.9, help = "Fraction of nodes that mount an eclipse attack: their successor lists name only each other"),
+        flag("verify_successors", False, help = "Ping a successor before dropping it because a neighbor's list omits it"),
+        count("rate_limit", 0, min = 0, max = 1000000000, help = "Bytes per second that a node accepts from each other node; 0: unlimited"),
     ],
     network = latency(uniform = ("5ms", "50ms")),
     topology = full(),

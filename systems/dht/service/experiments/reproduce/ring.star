@@ -1,5 +1,5 @@
-# What `rumormill reproduce chord` and `rumormill reproduce kademlia` run, with many values. Nodes begin as an ideal ring
-# and look random keys up; some fail at once, some lie, or some come and go all the time.
+# The experiment behind `rumormill reproduce chord` and `rumormill reproduce kademlia`. Nodes start as an ideal ring and
+# look up random keys, under simultaneous failures, malicious routing or churn.
 
 SITES = 16
 
@@ -7,7 +7,7 @@ def between(one, other):
     apart = min((one - other) % SITES, (other - one) % SITES)
     return str(2 + 8 * apart) + "ms"
 
-# Sites around the world: the next one is 10 ms away, the farthest 66 ms.
+# Sites around the world: adjacent sites are 10 ms apart, the farthest 66 ms.
 def world():
     names = ["site " + str(n) for n in range(SITES)]
     pairs = [(one, other) for one in range(SITES) for other in range(one, SITES)]
@@ -15,29 +15,29 @@ def world():
 
 experiment(
     title = "Lookups in a ring, measured",
-    about = "Nodes look up who owns random keys, while others fail, lie, or come and go.",
+    about = "Nodes look up the owners of random keys, under failures, malicious routing or churn.",
     protocol = "ring",
     parameters = [
         count("peers", 64, min = 2, max = 1000000, help = "Number of peers"),
-        choice("overlay", "chord", choices = ["chord", "kademlia"], help = "How nodes know each other"),
-        choice("routing", "iterative", choices = ["iterative", "recursive"], help = "Does who looks up ask each node itself, or does each hand the lookup on?"),
-        count("places", 1, min = 1, max = 1024, help = "Places of each peer on the circle"),
-        count("successors", 8, min = 1, max = 64, help = "Nodes after it that each node knows"),
-        count("proximity", 0, max = 64, help = "Nodes that are measured for each finger, to take one that answers soon"),
-        count("bucket", 20, min = 1, max = 64, help = "Kademlia: nodes in a bucket, and nodes that a lookup finds"),
-        count("alpha", 3, min = 1, max = 16, help = "Kademlia: nodes that each path asks at the same time"),
-        count("paths", 1, min = 1, max = 16, help = "Paths of a lookup that have no node in common"),
-        number("liars", 0.0, min = 0.0, max = 0.9, help = "Share of the nodes that name only each other"),
-        number("fail", 0.0, min = 0.0, max = 0.9, help = "Share of the nodes that fail at once, for good, after a second"),
+        choice("overlay", "chord", choices = ["chord", "kademlia"], help = "Routing algorithm: Chord (successors and fingers) or Kademlia (k-buckets)"),
+        choice("routing", "iterative", choices = ["iterative", "recursive"], help = "Chord: the origin queries each hop (iterative), or each hop forwards the lookup (recursive)"),
+        count("virtual_nodes", 1, min = 1, max = 1024, help = "Virtual nodes per peer"),
+        count("successors", 8, min = 1, max = 64, help = "Chord: length of the successor list"),
+        count("proximity", 0, max = 64, help = "Chord: candidates measured for each finger (proximity neighbor selection); 0: off"),
+        count("bucket", 20, min = 1, max = 64, help = "Kademlia: k, the size of a bucket and of a lookup's result"),
+        count("alpha", 3, min = 1, max = 16, help = "Kademlia: concurrent requests per lookup path"),
+        count("paths", 1, min = 1, max = 16, help = "Disjoint paths per lookup"),
+        number("liars", 0.0, min = 0.0, max = 0.9, help = "Fraction of nodes that misroute lookups to each other"),
+        number("fail", 0.0, min = 0.0, max = 0.9, help = "Fraction of nodes that crash permanently at 1 s"),
         count("lookups", 1, min = 0, max = 100000, help = "Random keys that each node looks up"),
-        span("load_after", "2s", min = "1ms", max = "1h", help = "When it begins with that"),
-        span("think", "1s", min = "1ms", max = "10h", help = "Pause between two lookups of a node, on average"),
-        span("stabilize_every", "10h", min = "1ms", max = "10h", help = "How often a node looks after its successors and one finger, on average"),
-        count("refresh", 1, min = 1, max = 256, help = "Fingers that it looks after each time"),
-        span("timeout", "500ms", min = "1ms", max = "1m", help = "How long it waits for an answer"),
-        count("tries", 1, min = 1, max = 100, help = "How often it asks before it takes a node for dead"),
-        number("rate", 0.0, min = 0.0, max = 10.0, help = "Nodes that fail in a second, and as many that come back"),
-        flag("sites", False, help = "Are the nodes at sites, some near to each other and some far?"),
+        span("load_after", "2s", min = "1ms", max = "1h", help = "Time at which the lookups start"),
+        span("think", "1s", min = "1ms", max = "10h", help = "Mean think time between a node's lookups"),
+        span("stabilize_every", "10h", min = "1ms", max = "10h", help = "Mean interval between stabilization rounds"),
+        count("refresh", 1, min = 1, max = 256, help = "Fingers refreshed in each round"),
+        span("timeout", "500ms", min = "1ms", max = "1m", help = "Response timeout"),
+        count("tries", 1, min = 1, max = 100, help = "Attempts before a node is declared dead"),
+        number("rate", 0.0, min = 0.0, max = 10.0, help = "Churn: failures per second, and as many rejoins"),
+        flag("sites", False, help = "Place the nodes at 16 sites with different latencies"),
     ],
     network = lambda p: world() if p.sites else latency(uniform = ("5ms", "50ms")),
     topology = random_graph(8),

@@ -127,7 +127,7 @@ is revoked.
 
 Examples:
   rumormill ring invite
-  rumormill ring invite --right read --for 1h --json")]
+  rumormill ring invite --permission read --for 1h --json")]
     Invite(InviteArgs),
     /// Let somebody in no more: a node, or all who came by an invitation
     #[command(after_help = "\
@@ -214,7 +214,7 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
     /// Found a new ring with the data in the folder, when the other nodes of its ring are gone for good
-    #[arg(long, conflicts_with = "join")]
+    #[arg(long = "bootstrap", alias = "found", conflicts_with = "join")]
     pub(crate) found: bool,
     /// Begin a ring to which only those can come who are invited: see `rumormill ring invite`
     #[arg(long, conflicts_with_all = ["join", "allow"])]
@@ -223,7 +223,8 @@ pub(crate) struct NodeArgs {
     #[arg(long, value_name = "FILE")]
     pub(crate) allow: Option<PathBuf>,
     /// Number of nodes that hold each key: the same for all nodes of a ring [default: as before in --dir, or 3]
-    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u8).range(1..=16))]
+    #[arg(long = "replication-factor", alias = "copies", value_name = "N")]
+    #[arg(value_parser = clap::value_parser!(u8).range(1..=16))]
     pub(crate) copies: Option<u8>,
     /// The most KiB a second that it sends of what it shares [default: as fast as it can]
     #[arg(long, value_name = "KIB")]
@@ -285,7 +286,7 @@ pub(crate) struct WatchArgs {
 #[derive(Args, Clone, Debug)]
 pub(crate) struct InviteArgs {
     /// What the guest may do: read; write, also with a node; admin: invite others, too
-    #[arg(long, value_name = "RIGHT", value_enum, default_value = "write")]
+    #[arg(long = "permission", alias = "right", value_name = "LEVEL", value_enum, default_value = "write")]
     pub(crate) right: Allowed,
     /// For how long
     #[arg(long = "for", value_name = "SPAN", default_value = "7d", value_parser = humantime::parse_duration)]

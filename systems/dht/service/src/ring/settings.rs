@@ -71,8 +71,9 @@ impl Settings {
         // Each node stands for itself: it knows no others by number.
         let count = |name: &str, count: usize| (name.to_string(), Value::Count(count as u64));
         let copies = self.copies;
-        let intake = count("intake", INTAKE);
-        let parameters = [count("peers", 1), count("copies", copies), count("write", copies), intake];
+        let intake = count("rate_limit", INTAKE);
+        let parameters =
+            [count("peers", 1), count("replication_factor", copies), count("write_quorum", copies), intake];
         let mut config = <StorageNode as Launch>::config(&Parameters(parameters.into()))?;
         config.swarm.upload_limit = self.upload_limit;
         config.table.ring.doubt = true;

@@ -1,5 +1,5 @@
-# What `rumormill reproduce swim` runs, with many values. One peer after the other crashes and comes back once that is
-# known; or some are slow again and again: what they send and hear is late, for their timers it is not.
+# The experiment behind `rumormill reproduce swim`. Peers crash one at a time and restart after the crash is detected,
+# or some peers are periodically slow: their messages are delayed, but their timers are not.
 
 def millis(n):
     return str(n) + "ms"
@@ -27,19 +27,19 @@ def faults(p):
 
 experiment(
     title = "SWIM, measured",
-    about = "Peers keep a list of members; crashes are noticed, slow members are taken for failed or not.",
+    about = "Peers maintain a membership list. The run measures detection times, and false positives caused by slow members.",
     protocol = "swim",
     parameters = [
         count("peers", 32, min = 8, max = 2000, help = "Number of peers"),
         count("crashes", 0, max = 1000, help = "How many times a peer crashes for 13 seconds, every 14.3 seconds"),
-        count("slow", 0, max = 100, help = "How many peers are slow"),
-        count("cycles", 8, max = 1000, help = "How many times these are slow, for 16 of 32 seconds"),
-        span("slow_by", "8s", min = "1ms", max = "1m", help = "How late what they send and hear arrives then"),
-        flag("suspicion", True, help = "May a peer refute that it failed?"),
-        count("suspicion_factor", 3, min = 1, max = 100, help = "Periods that it has for that, for each doubling of peers"),
-        flag("lha_probe", False, help = "Lifeguard: a peer that hears nothing waits longer for others"),
-        flag("lha_suspicion", False, help = "Lifeguard: the more peers suspect one, the less time it has; it begins with six times as much"),
-        flag("buddy", False, help = "Lifeguard: a suspected peer is the first to hear of it"),
+        count("slow", 0, max = 100, help = "Number of slow peers"),
+        count("cycles", 8, max = 1000, help = "Number of 32 s cycles; peers are slow for 16 s of each"),
+        span("slow_by", "8s", min = "1ms", max = "1m", help = "Delay of all messages to and from a slow peer"),
+        flag("suspicion", True, help = "Suspect a peer before declaring it failed, so that it can refute"),
+        count("suspicion_factor", 3, min = 1, max = 100, help = "Suspicion timeout in protocol periods, per doubling of the number of peers"),
+        flag("lha_probe", False, help = "Lifeguard: a peer that misses acks lengthens its probe timeouts"),
+        flag("lha_suspicion", False, help = "Lifeguard: the suspicion timeout starts six times longer and shrinks with each confirmation"),
+        flag("buddy", False, help = "Lifeguard: a ping to a suspected peer tells it of the suspicion"),
     ],
     network = latency(uniform = ("5ms", "50ms")),
     topology = full(),

@@ -93,8 +93,8 @@ impl Config {
             metric,
             loads: if has("load") { parameters.per_peer("load")? } else { Arc::default() },
             epoch: span(parameters, "epoch", Duration::from_millis(60_000))?,
-            beat: span(parameters, "beat", Duration::from_millis(20_000))?,
-            answer_within: span(parameters, "answer_within", Duration::from_millis(3_000))?,
+            beat: span(parameters, "heartbeat_every", Duration::from_millis(20_000))?,
+            answer_within: span(parameters, "response_timeout", Duration::from_millis(3_000))?,
             repairs_at_once: flag("repairs_at_once", false)? || donated > 0,
             coordinates,
             probes,
@@ -102,9 +102,9 @@ impl Config {
             cheaters: count(parameters, "cheaters", 0, 0..=peers.into())? as u32,
             exaggeration: number("exaggeration", 2.0)?,
             steady: count(parameters, "steady", 3, 0..=1_000_000)?,
-            parcels: count(parameters, "parcels", 0, 0..=1_000_000)?,
+            parcels: count(parameters, "packets", 0, 0..=1_000_000)?,
             think: span(parameters, "think", Duration::from_millis(1_000))?,
-            copies: count(parameters, "copies", 1, 1..=16)? as usize,
+            copies: count(parameters, "disjoint_paths", 1, 1..=16)? as usize,
         })
     }
 

@@ -36,7 +36,7 @@ pub(crate) struct TrackerArgs {
     #[arg(long, value_name = "N", default_value_t = Config::default().nodes_max)]
     nodes: usize,
     /// Tell a newcomer of so many others at most [default: all]
-    #[arg(long, value_name = "N")]
+    #[arg(long = "reply-nodes", alias = "told", value_name = "N")]
     told: Option<usize>,
     /// Show what a tracker with this --dir was told, and what became of it
     #[arg(long, value_name = "DIR", conflicts_with_all = ["dir", "http", "listen", "told", "nodes"])]

@@ -71,8 +71,8 @@ impl Settings {
             ("repairs_at_once", Value::Flag(true)),
             ("degree", Value::Count(self.degree as u64)),
             ("epoch", Value::Span(self.epoch)),
-            ("beat", Value::Span(self.epoch / 5)),
-            ("answer_within", Value::Span((self.epoch / 10).min(Duration::from_secs(3)))),
+            ("heartbeat_every", Value::Span(self.epoch / 5)),
+            ("response_timeout", Value::Span((self.epoch / 10).min(Duration::from_secs(3)))),
         ];
         <Router as Launch>::config(&Parameters(values.map(|(name, value)| (name.into(), value)).into()))
     }

@@ -56,8 +56,8 @@ fn order(peers: u32, policy: &str) -> (Order, Tally) {
     set("crashes", 0.into());
     // The papers' own times.
     set("epoch", "60s".into());
-    set("beat", "20s".into());
-    set("answer_within", "3s".into());
+    set("heartbeat_every", "20s".into());
+    set("response_timeout", "3s".into());
     (order, Tally::default())
 }
 

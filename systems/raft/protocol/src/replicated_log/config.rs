@@ -3,6 +3,7 @@
 use std::sync::Arc;
 use std::time::Duration;
 
+use rumormill_core::parameters::declared_name;
 use rumormill_core::{ParameterError, Parameters};
 
 use crate::{self as raft, InjectedBug, MEMBERS_MAX};
@@ -29,25 +30,27 @@ pub struct Config {
 }
 
 impl Config {
-    /// The configuration from `peers`, `lines`, and where declared `founders` (0: all), `timeout`,
-    /// `create_every`, `compact_every`, `batch_bytes` and `flaw`.
+    /// The configuration from `peers`, `entries`, and where declared `bootstrap_peers` (0: all), `timeout`,
+    /// `create_every`, `compact_every`, `batch_bytes` and `bug`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let range = |name: &str, why: String| ParameterError::Range { name: name.into(), why };
         let peers = parameters.peers()?;
-        let shares = parameters.per_peer("lines")?;
+        let entries = declared_name(parameters, "entries");
+        let shares = parameters.per_peer(entries)?;
         if shares.len() != peers as usize {
-            return Err(range("lines", format!("{} values for {peers} peers", shares.len())));
+            return Err(range(entries, format!("{} values for {peers} peers", shares.len())));
         }
         if let Some(many) = shares.iter().find(|&&share| share > u64::from(u32::MAX)) {
-            return Err(range("lines", format!("{many} lines of one peer; at most {} are possible", u32::MAX)));
+            return Err(range(entries, format!("{many} lines of one peer; at most {} are possible", u32::MAX)));
         }
-        let founders = match optional(parameters, "founders", Parameters::count)?.unwrap_or(0) {
+        let bootstrap_peers = declared_name(parameters, "bootstrap_peers");
+        let founders = match optional(parameters, bootstrap_peers, Parameters::count)?.unwrap_or(0) {
             0 => u64::from(peers),
             founders => founders,
         };
         if founders > u64::from(peers) || peers as usize > MEMBERS_MAX {
             return Err(range(
-                "founders",
+                bootstrap_peers,
                 format!("{founders} of {peers} peers; at most {MEMBERS_MAX} can be members"),
             ));
         }
@@ -79,11 +82,12 @@ impl Config {
 }
 
 fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
-    let name = optional(parameters, "flaw", |parameters, name| parameters.text(name).map(str::to_owned))?;
+    let parameter = declared_name(parameters, "bug");
+    let name = optional(parameters, parameter, |parameters, name| parameters.text(name).map(str::to_owned))?;
     let Some(name) = name.filter(|name| name != "none") else { return Ok(None) };
     InjectedBug::ALL.into_iter().find(|(_, known)| *known == name).map(|(bug, _)| Some(bug)).ok_or_else(|| {
         let why = format!("\"{name}\" is none of none, {}", InjectedBug::ALL.map(|(_, name)| name).join(", "));
-        ParameterError::Range { name: "flaw".into(), why }
+        ParameterError::Range { name: parameter.into(), why }
     })
 }
 

@@ -165,9 +165,9 @@ impl Launch for ReplicatedLog {
     fn request(text: &str) -> Option<Request> {
         let words: Vec<&str> = text.split_whitespace().collect();
         match words.as_slice() {
-            ["found"] => Some(Request::Found),
+            ["bootstrap" | "found"] => Some(Request::Found),
             ["campaign"] => Some(Request::Campaign),
-            ["hand", "over", "to", peerid] => peerid.parse().ok().map(Request::HandOver),
+            ["transfer", "to", peerid] | ["hand", "over", "to", peerid] => peerid.parse().ok().map(Request::HandOver),
             ["remove", peerid] => peerid.parse().ok().map(Request::Remove),
             ["read"] => Some(Request::Read(0)),
             ["read", id] => id.parse().ok().map(Request::Read),

@@ -107,7 +107,10 @@ fn only_sound_lines_and_snapshots_are_taken() {
 
 #[test]
 fn people_ask_in_words_and_parameters_are_checked() {
-    let asked = ["found", " campaign ", "hand over to 3", "remove 2", "read", "read 7"].map(ReplicatedLog::request);
+    for (former, current) in [("found", "bootstrap"), ("hand over to 3", "transfer to 3")] {
+        assert_eq!(ReplicatedLog::request(former), ReplicatedLog::request(current));
+    }
+    let asked = ["bootstrap", " campaign ", "transfer to 3", "remove 2", "read", "read 7"].map(ReplicatedLog::request);
     let wanted = [
         Request::Found,
         Request::Campaign,

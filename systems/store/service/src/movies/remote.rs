@@ -80,11 +80,11 @@ impl Servers for Remote {
         // Every server is asked once; the front end says when none takes the call.
         let (method, path, body) = match &update {
             Update::Rate { user, movie, score } => {
-                let path = format!("/v1/movies/{}/ratings/{}?patience_ms=0", movie.0, user.0);
+                let path = format!("/v1/movies/{}/ratings/{}?timeout_ms=0", movie.0, user.0);
                 (Method::PUT, path, Some(json!({ "stars": score.stars() })))
             }
             Update::Delete { user, movie } => {
-                (Method::DELETE, format!("/v1/movies/{}/ratings/{}?patience_ms=0", movie.0, user.0), None)
+                (Method::DELETE, format!("/v1/movies/{}/ratings/{}?timeout_ms=0", movie.0, user.0), None)
             }
             Update::Import { movies, ratings } => {
                 let movies = movies.iter().map(|movie| {
@@ -104,13 +104,13 @@ impl Servers for Remote {
 
     fn query(&mut self, query: Query) -> Result<Answer, ServersError> {
         let path = match &query {
-            Query::Find(title) => format!("/v1/movies?patience_ms=0&title={}", escaped(title)),
-            Query::Movie(movie) | Query::Average(movie) => format!("/v1/movies/{}?patience_ms=0", movie.0),
-            Query::View { user, movie } => format!("/v1/movies/{}/ratings/{}?patience_ms=0", movie.0, user.0),
+            Query::Find(title) => format!("/v1/movies?timeout_ms=0&title={}", escaped(title)),
+            Query::Movie(movie) | Query::Average(movie) => format!("/v1/movies/{}?timeout_ms=0", movie.0),
+            Query::View { user, movie } => format!("/v1/movies/{}/ratings/{}?timeout_ms=0", movie.0, user.0),
             Query::Titles { prefix, most } => {
-                format!("/v1/titles?patience_ms=0&most={most}&prefix={}", escaped(prefix))
+                format!("/v1/titles?timeout_ms=0&most={most}&prefix={}", escaped(prefix))
             }
-            Query::Counts => "/v1/movies?patience_ms=0".to_string(),
+            Query::Counts => "/v1/movies?timeout_ms=0".to_string(),
             _ => return Err(ServersError::Other("this cannot be asked over HTTP".into())),
         };
         let Some(answer) = self.call(Method::GET, &path, None)? else { return Ok(Answer::UnknownMovie) };

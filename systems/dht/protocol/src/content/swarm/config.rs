@@ -7,7 +7,7 @@ use rumormill_core::{ParameterError, Parameters, Seat};
 use serde::Serialize;
 
 use super::example::Example;
-use rumormill_core::parameters::{count, span};
+use rumormill_core::parameters::{count, declared_name, span};
 
 /// What all peers of a swarm share. The defaults are those of Cohen 2003.
 #[derive(Clone, Debug)]
@@ -58,18 +58,18 @@ pub(super) enum Behavior {
 }
 
 impl Config {
-    /// The configuration from `peers`, and where declared `mib`, `holders`, `selfish`, `liars`, `slots`, `round`,
-    /// `chance`, `upload_limit` (0: none) and `flaw`.
+    /// The configuration from `peers`, and where declared `kib`, `seeders`, `free_riders`, `liars`, `slots`,
+    /// `rechoke_every`, `optimistic_unchoke_every`, `upload_limit` (0: none) and `bug`.
     pub(super) fn from_parameters(parameters: &Parameters) -> Result<Self, ParameterError> {
         let (peers, usual) = (u64::from(parameters.peers()?), Self::default());
-        let holders = count(parameters, "holders", 1, 1..=peers)?;
-        let selfish = count(parameters, "selfish", 0, 0..=peers - holders)?;
+        let holders = count(parameters, "seeders", 1, 1..=peers)?;
+        let selfish = count(parameters, "free_riders", 0, 0..=peers - holders)?;
         let liars = count(parameters, "liars", 0, 0..=peers - holders - selfish)?;
         let kib = count(parameters, "kib", 16 << 10, 0..=16 << 20)?;
         Ok(Self {
             slots: count(parameters, "slots", usual.slots.into(), 1..=1_000)? as u32,
-            round: span(parameters, "round", usual.round)?,
-            chance: span(parameters, "chance", usual.chance)?,
+            round: span(parameters, "rechoke_every", usual.round)?,
+            chance: span(parameters, "optimistic_unchoke_every", usual.chance)?,
             upload_limit: NonZeroU64::new(count(parameters, "upload_limit", 0, 0..=u64::MAX)?),
             flaw: flaw(parameters)?,
             example: Some(Example::new(kib << 10, [holders, selfish, liars].map(|count| count as u32))),
@@ -87,11 +87,12 @@ impl Config {
 
 /// A mistake by its name, or `none`.
 fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> {
-    match if parameters.0.contains_key("flaw") { parameters.text("flaw")? } else { "none" } {
+    let name = declared_name(parameters, "bug");
+    match if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" } {
         "none" => Ok(None),
         "trusts-blocks" => Ok(Some(InjectedBug::TrustsBlocks)),
         other => {
-            Err(ParameterError::Range { name: "flaw".into(), why: format!("\"{other}\" is not none, trusts-blocks") })
+            Err(ParameterError::Range { name: name.into(), why: format!("\"{other}\" is not none, trusts-blocks") })
         }
     }
 }

@@ -39,12 +39,12 @@ impl Setting {
             ("attack", self.attack.into()),
             ("attackers", if self.attack == "none" { 0.0 } else { self.share }.into()),
             ("eclipsers", if self.eclipse { self.share } else { 0.0 }.into()),
-            ("doubt", self.doubt.into()),
+            ("verify_successors", self.doubt.into()),
             ("signed", self.signed.into()),
-            ("copies", self.copies.into()),
-            ("read", quorum.into()),
-            ("write", quorum.into()),
-            ("intake", self.intake.into()),
+            ("replication_factor", self.copies.into()),
+            ("read_quorum", quorum.into()),
+            ("write_quorum", quorum.into()),
+            ("rate_limit", self.intake.into()),
         ];
         order.values.extend(values.map(|(name, value)| (name.to_string(), value)));
         let honest = self.peers - (f64::from(self.peers) * self.share) as u32;

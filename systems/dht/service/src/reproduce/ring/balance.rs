@@ -13,7 +13,7 @@ const NEAR: f64 = 0.3;
 /// The runs.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
     let peers = if quick { 2_000 } else { 10_000 };
-    let of = |places| Setting::new(peers, 0).with("places", places).with("lookups", 0).lasting(1);
+    let of = |places| Setting::new(peers, 0).with("virtual_nodes", places).with("lookups", 0).lasting(1);
     PAPER.iter().map(|&(places, _)| of(places)).collect()
 }
 

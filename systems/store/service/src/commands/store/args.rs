@@ -105,7 +105,7 @@ pub(crate) struct UpArgs {
     #[arg(long, conflicts_with = "data")]
     pub(crate) sample: bool,
     /// Give each front end a process of its own, which outlives its replica
-    #[arg(long)]
+    #[arg(long = "separate-front-ends", alias = "apart")]
     pub(crate) apart: bool,
     /// Where the first front end speaks HTTP; port 0 takes a free one, further front ends take free ones anyway
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:0")]
@@ -162,7 +162,7 @@ pub(crate) struct OneArgs {
     #[arg(long, value_name = "N")]
     pub(crate) number: u32,
     /// The store has never run before: an empty disk is how it begins, not a lost one
-    #[arg(long)]
+    #[arg(long = "bootstrap", alias = "found")]
     pub(crate) found: bool,
     /// If the database is damaged, exit instead of setting it aside and recovering from the other replicas
     #[arg(long)]

@@ -1,0 +1,84 @@
+//! The former name of an experiment parameter has the same effect as the current one.
+
+use std::fs;
+use std::path::Path;
+
+use serde_json::Value;
+
+use crate::support::{folder, only_entry, run};
+
+/// For each protocol: a short run, and its renamed parameters as `former>current=value`. No value is a default.
+const RENAMED: [(&str, &str, &str); 6] = [
+    ("raft", "", "lines>entries=3 founders>bootstrap_peers=3 flaw>bug=forgets-votes"),
+    (
+        "dht",
+        "--peers=8",
+        "copies>replication_factor=4 read>read_quorum=1 write>write_quorum=4 pause>operation_interval=50ms",
+    ),
+    ("ring", "--peers=8", "places>virtual_nodes=2 founders>bootstrap_peers=4"),
+    ("swarm", "--kib=256", "holders>seeders=2 selfish>free_riders=1 round>rechoke_every=100ms"),
+    (
+        "overlay",
+        "--peers=8",
+        "beat>heartbeat_every=500ms answer_within>response_timeout=200ms parcels>packets=3 copies>disjoint_paths=2",
+    ),
+    ("store", "", "roam_after>migrate_after=2 council_timeout>election_timeout=200ms flaw>bug=no-prev"),
+];
+
+/// Runs a command and returns its JSON. Exit code 1 is a run that reached its time limit.
+fn json(directory: &Path, line: &str) -> Value {
+    let said = run(directory, line.split_whitespace().chain(["--json"]));
+    assert!(matches!(said.code, Some(0 | 1)), "{line}\n{said:#?}");
+    said.json()
+}
+
+#[test]
+fn former_names_work_as_flags_and_in_older_files() {
+    let directory = folder();
+    let listed = json(directory.path(), "list");
+    let digest = |arguments: String| {
+        let line = format!("run {arguments} --time-limit=5s --check=none --no-record");
+        json(directory.path(), &line)["digest"].as_str().unwrap().to_string()
+    };
+    for (experiment, options, renamed) in RENAMED {
+        let found = listed["experiments"].as_array().unwrap().iter().find(|one| one["name"] == experiment);
+        let mut older = found.unwrap()["source"].as_str().unwrap().to_string();
+        let (mut former_flags, mut current_flags) = (options.to_string(), options.to_string());
+        for word in renamed.split(' ') {
+            let (former, assignment) = word.split_once('>').unwrap();
+            let (current, value) = assignment.split_once('=').unwrap();
+            former_flags += &format!(" --{former}={value}");
+            current_flags += &format!(" --set {assignment}");
+            older = older.replace(&format!("\"{current}\""), &format!("\"{former}\""));
+            older = older.replace(&format!("p.{current}"), &format!("p.{former}"));
+        }
+        fs::write(directory.path().join("older.star"), older).unwrap();
+        let expected = digest(format!("{experiment} {current_flags}"));
+        assert_ne!(digest(format!("{experiment} {options}")), expected, "{experiment}");
+        assert_eq!(digest(format!("{experiment} {former_flags}")), expected, "{experiment}");
+        assert_eq!(digest(format!("older.star {former_flags}")), expected, "{experiment}");
+    }
+}
+
+#[test]
+fn former_names_work_in_sweeps_searches_and_branches() {
+    let directory = folder();
+    json(directory.path(), "run raft --sweep lines=1,2");
+    json(directory.path(), "explore raft --lines 3 --seeds 1..1 --no-guidance");
+    json(directory.path(), "run raft --lines 20 --record runs");
+    let parent = only_entry(&directory.path().join("runs"));
+    let parent = parent.file_name().unwrap().to_str().unwrap();
+    let digest = |change: &str| {
+        let line = format!("branch {parent} --at 1s --time-limit 2s --no-record {change}");
+        json(directory.path(), &line)["digest"].as_str().unwrap().to_string()
+    };
+    let expected = digest("--set bug=forgets-votes");
+    assert_ne!(digest(""), expected);
+    assert_eq!(digest("--set flaw=forgets-votes"), expected);
+    assert_eq!(digest("--fault set(flaw='forgets-votes')"), expected);
+}
+
+#[test]
+fn a_parameter_cannot_be_set_under_both_names() {
+    run(folder().path(), ["run", "raft", "--lines=1", "--entries=2"]).expect(2).complains(&["former name of entries"]);
+}
