@@ -175,7 +175,11 @@ async fn a_chart_lights_the_states_that_peers_are_in() {
     let elected = events.iter().filter(|event| event.kind == Kind::Entered && event.name == "leader");
     let ways = chart["transitions"].as_array().unwrap();
     let way = ways.iter().find(|way| way["from"] == "candidate" && way["to"] == "leader").unwrap();
-    assert_eq!((&way["count"], &way["trigger"]), (&json!(elected.clone().count()), &json!("vote")), "{way}");
+    assert_eq!(
+        (&way["count"], &way["trigger"]),
+        (&json!(elected.clone().count()), &json!("RequestVoteResponse")),
+        "{way}"
+    );
     let t = elected.clone().next().unwrap().time.as_secs_f64();
     let before = lab.get(&format!("{run}/chart?t={}", t - 0.001)).await;
     assert_eq!(now(&before, "leader"), Some(0), "nobody leads yet");

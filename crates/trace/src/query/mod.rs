@@ -9,6 +9,7 @@ mod chart;
 mod cone;
 mod density;
 mod find;
+mod labels;
 mod link;
 mod messages;
 mod pattern;

@@ -110,13 +110,13 @@ impl Pattern {
 }
 
 impl Part {
-    /// Is the event like this?
-    pub(super) fn fits(&self, event: &EventRef<'_>) -> bool {
+    /// Is the event like this? It may also have one of the `renamed` labels instead of the name.
+    pub(super) fn fits(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
         self.kind.is_none_or(|kind| event.kind == kind)
             && self.peer.is_none_or(|peer| is(event.peer.0, peer))
             && self.other.is_none_or(|peer| event.other.is_some_and(|other| is(other.0, peer)))
-            && self.name.as_deref().is_none_or(|name| event.name == name)
+            && self.name.as_deref().is_none_or(|name| event.name == name || renamed.contains(&event.name))
             && self.texts.iter().all(|text| has(event, text))
     }
 }

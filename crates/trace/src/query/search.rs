@@ -8,7 +8,7 @@ use rumormill_core::time::nanos;
 use rumormill_core::trace::{Event, EventId};
 
 use super::pattern::{Follow, Part, Pattern};
-use super::{count, each};
+use super::{count, each, labels};
 use crate::batch::EventRef;
 use crate::segment::Need;
 use crate::{Run, State};
@@ -122,6 +122,9 @@ type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
 struct Search<'a> {
     first: &'a Part,
     follow: Option<&'a Follow>,
+    /// The current labels for `first` and `follow`, where those name a former one.
+    first_renamed: Vec<&'static str>,
+    follow_renamed: Vec<&'static str>,
     cause: Option<EventId>,
     /// The result that comes right before the first one that is wanted.
     passes: Option<EventId>,
@@ -154,6 +157,8 @@ impl<'a> Search<'a> {
         Self {
             first,
             follow: second.as_ref(),
+            first_renamed: labels::renamed(first),
+            follow_renamed: second.as_ref().map(|follow| labels::renamed(&follow.part)).unwrap_or_default(),
             cause: query.cause,
             passes: None,
             found: Vec::new(),
@@ -168,7 +173,7 @@ impl<'a> Search<'a> {
         self.last = Some(event.id);
         self.expire(event.time);
         self.follow(event);
-        let is_first = self.first.fits(event)
+        let is_first = self.first.fits(event, &self.first_renamed)
             && self.cause.is_none_or(|cause| event.cause == Some(cause))
             && self.passes.is_none();
         if self.passes == Some(event.id) {
@@ -192,7 +197,7 @@ impl<'a> Search<'a> {
 
     /// Is this what some first events wait for?
     fn follow(&mut self, event: &EventRef<'_>) {
-        let Some(follow) = self.follow.filter(|follow| follow.part.fits(event)) else { return };
+        let Some(follow) = self.follow.filter(|follow| follow.part.fits(event, &self.follow_renamed)) else { return };
         let Some(open) = self.open.get_mut(&key(follow, event)) else { return };
         let (left, waiting) = (self.left, &mut self.waiting);
         open.retain(|&number| {

@@ -353,9 +353,9 @@ impl Wire for Message {
     fn kind(&self) -> &'static str {
         match self {
             Self::Hello { .. } => "hello",
-            Self::Others(_) => "others",
-            Self::Said(..) => "said",
-            Self::Taken(_) => "taken",
+            Self::Others(_) => "peer_list",
+            Self::Said(..) => "publish",
+            Self::Taken(_) => "publish_ack",
         }
     }
 

@@ -121,7 +121,7 @@ pub enum Role {
 }
 
 /// What a timer hands back.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// Election timeout check. Exactly one such timer is always set.
     #[doc(alias = "ElectionTimeout")]
@@ -129,6 +129,16 @@ pub enum Timer {
     /// Heartbeat of the leader of this term.
     #[doc(alias = "Heartbeat")]
     Beat(u64),
+}
+
+/// Traces label a timer with this text, so it uses the standard terms.
+impl std::fmt::Debug for Timer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Patience => f.write_str("ElectionTimeout"),
+            Self::Beat(term) => f.debug_tuple("HeartbeatTimeout").field(term).finish(),
+        }
+    }
 }
 
 impl Role {

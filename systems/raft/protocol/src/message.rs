@@ -166,13 +166,13 @@ pub enum Body<C> {
 impl<C: Command> Wire for Message<C> {
     fn kind(&self) -> &'static str {
         match &self.body {
-            Body::Hello => "hello",
-            Body::Ask { .. } => "ask",
-            Body::Vote { .. } => "vote",
-            Body::Append { entries, .. } if entries.is_empty() => "beat",
-            Body::Append { .. } => "append",
-            Body::Appended { .. } | Body::Missing { .. } => "answer",
-            Body::TakeOver => "take over",
+            Body::Hello => "JoinRequest",
+            Body::Ask { .. } => "RequestVote",
+            Body::Vote { .. } => "RequestVoteResponse",
+            Body::Append { entries, .. } if entries.is_empty() => "Heartbeat",
+            Body::Append { .. } => "AppendEntries",
+            Body::Appended { .. } | Body::Missing { .. } => "AppendEntriesResponse",
+            Body::TakeOver => "TimeoutNow",
         }
     }
 

@@ -311,17 +311,17 @@ impl<A: Application> Wire for Message<A> {
             Self::Gossip(_) | Self::Pull { .. } => "gossip",
             Self::WantPiece { .. } | Self::Piece(_) | Self::Behind => "snapshot",
             Self::Council(message) => match &message.body {
-                raft::Body::Append { entries, .. } if entries.is_empty() => "beat",
-                raft::Body::Append { .. } => "order",
-                raft::Body::Appended { .. } | raft::Body::Missing { .. } => "ordered",
+                raft::Body::Append { entries, .. } if entries.is_empty() => "Heartbeat",
+                raft::Body::Append { .. } => "AppendEntries",
+                raft::Body::Appended { .. } | raft::Body::Missing { .. } => "AppendEntriesResponse",
                 _ => "election",
             },
-            Self::Stop(_) => "stop",
-            Self::Stopped { .. } => "stopped",
-            Self::Dismissed { .. } => "dismissed",
-            Self::Alive { .. } => "alive",
-            Self::Roam(_) | Self::Arrived { .. } => "roam",
-            Self::Manage { .. } | Self::Told { .. } => "manage",
+            Self::Stop(_) => "barrier",
+            Self::Stopped { .. } => "barrier_ack",
+            Self::Dismissed { .. } => "retired",
+            Self::Alive { .. } => "lease",
+            Self::Roam(_) | Self::Arrived { .. } => "migration",
+            Self::Manage { .. } | Self::Told { .. } => "admin",
         }
     }
 }

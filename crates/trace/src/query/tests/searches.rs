@@ -126,3 +126,16 @@ fn a_peer_is_found_among_those_that_others_know() {
     let found = |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search).unwrap()))).len();
     assert_eq!((found("related finger \"17\""), found("related \"3\""), found("related finger \"7\"")), (1, 1, 0));
 }
+
+#[test]
+fn a_former_label_finds_events_with_either_label() {
+    let sent = |count, name: &'static str| {
+        let mut event = Event::new(EventId::new(1, count), Instant::from_nanos(count), PeerId(1), Kind::Sent);
+        event.name = name.into();
+        event
+    };
+    let (_runs, run, _) = recorded(&[sent(1, "ask"), sent(2, "RequestVote"), sent(3, "Heartbeat")], 1);
+    let found = |search: &str| ids(&run.search(&SearchQuery::new(Pattern::parse(search).unwrap()))).len();
+    assert_eq!((found("sent ask"), found("sent RequestVote"), found("sent vote")), (2, 1, 0));
+    assert_eq!(found("sent RequestVote then sent beat"), 1);
+}

@@ -203,7 +203,7 @@ impl Dht {
             }
             Outcome::Got(Ok(content)) if cx.config.load.own => {
                 if let Some(is_right) = self.load.is_right(key, content) {
-                    cx.measure("right", u64::from(is_right));
+                    cx.measure("correct", u64::from(is_right));
                 }
             }
             Outcome::Got(Ok(Content::Values { values, .. })) => cx.measure("values", values.len() as u64),

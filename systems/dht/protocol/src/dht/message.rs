@@ -204,12 +204,12 @@ impl Wire for Message {
         match self {
             Self::Ring(message) => message.kind(),
             Self::Read { .. } => "read",
-            Self::Have { .. } => "have",
+            Self::Have { .. } => "read_response",
             Self::Write { .. } => "write",
-            Self::Spread { .. } | Self::Keep { .. } => "keep",
-            Self::Kept { .. } | Self::Crowded { .. } => "kept",
-            Self::Charge { .. } | Self::Compare { .. } | Self::Compared { .. } => "compare",
-            Self::Fetch { .. } | Self::Fetched { .. } | Self::Take { .. } | Self::Taken { .. } => "copy",
+            Self::Spread { .. } | Self::Keep { .. } => "replicate",
+            Self::Kept { .. } | Self::Crowded { .. } => "replicate_ack",
+            Self::Charge { .. } | Self::Compare { .. } | Self::Compared { .. } => "anti_entropy",
+            Self::Fetch { .. } | Self::Fetched { .. } | Self::Take { .. } | Self::Taken { .. } => "key_transfer",
         }
     }
 

@@ -89,7 +89,7 @@ impl Dht {
         self.update_coverage(cx, Vec::new());
         self.expire_collection(cx.now);
         self.key_store.sweep(cx, cx.config.remember_deleted);
-        cx.measure("kept_bytes", self.key_store.bytes());
+        cx.measure("stored_bytes", self.key_store.bytes());
         // A long round must not let the replicas' leases expire.
         for &(peer, range) in self.charges.round.iter().flat_map(|round| &round.with) {
             cx.send(peer, Message::Charge { range, whole: false });

@@ -136,16 +136,16 @@ impl Step {
 impl Wire for Message {
     fn kind(&self) -> &'static str {
         match self {
-            Self::Ask { .. } => "ask",
-            Self::Tell { .. } => "tell",
-            Self::Before { .. } => "before",
-            Self::Find { .. } => "find",
-            Self::Found { .. } => "found",
+            Self::Ask { .. } => "stabilize",
+            Self::Tell { .. } => "successor_list",
+            Self::Before { .. } => "notify",
+            Self::Find { .. } => "lookup",
+            Self::Found { .. } => "lookup_response",
             Self::Leaving { .. } => "leaving",
             Self::Ping { .. } => "ping",
             Self::Pong { .. } => "pong",
-            Self::Relay { .. } => "relay",
-            Self::Arrived { .. } => "arrived",
+            Self::Relay { .. } => "recursive_lookup",
+            Self::Arrived { .. } => "recursive_lookup_response",
         }
     }
 

@@ -92,11 +92,11 @@ impl Launch for Swim {
     }
 
     fn chart() -> Option<Chart> {
-        let chart = Chart::new("swim", "joining").state("joining").state("inside").state("left");
+        let chart = Chart::new("swim", "joining").state("joining").state("member").state("left");
         let ways = [
-            ("joining", "inside", "state"),
+            ("joining", "member", "state"),
             ("joining", "left", "request"),
-            ("inside", "left", "request"),
+            ("member", "left", "request"),
             ("left", "joining", "request"),
         ];
         Some(ways.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
@@ -199,7 +199,7 @@ fn name(stage: Stage) -> Option<&'static str> {
     match stage {
         Stage::Outside => None,
         Stage::Joining => Some("joining"),
-        Stage::Inside => Some("inside"),
+        Stage::Inside => Some("member"),
         Stage::Left => Some("left"),
     }
 }

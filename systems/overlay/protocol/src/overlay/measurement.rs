@@ -80,7 +80,7 @@ impl Overlay {
             let name = match metric {
                 Metric::Delay => "cost_us",
                 Metric::Load => "load_thousandths",
-                Metric::Bandwidth => "width_kbit",
+                Metric::Bandwidth => "bandwidth_kbit",
             };
             cx.measure(name, metric.said(costs.iter().sum::<f64>() / costs.len() as f64).into());
         }
@@ -97,8 +97,8 @@ impl Overlay {
                 && self.doubted.insert(state.node, said).is_none()
             {
                 cx.indicate(Indication::Doubted { peer: state.node, said, measured });
-                cx.measure("doubted", self.doubted.len() as u64);
-                cx.relate("doubt", self.doubted.keys().copied());
+                cx.measure("suspected_cheaters", self.doubted.len() as u64);
+                cx.relate("suspected_cheater", self.doubted.keys().copied());
             }
         }
     }

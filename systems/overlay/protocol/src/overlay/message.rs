@@ -89,11 +89,11 @@ impl Wire for Message {
             Self::Ping { .. } => "ping",
             Self::Pong { .. } => "pong",
             Self::Probe { .. } => "probe",
-            Self::Probed { .. } => "probed",
-            Self::Links(_) => "links",
-            Self::Have { .. } => "have",
-            Self::Parcel { .. } => "parcel",
-            Self::Arrived { .. } => "arrived",
+            Self::Probed { .. } => "probe_ack",
+            Self::Links(_) => "link_state",
+            Self::Have { .. } => "link_state_summary",
+            Self::Parcel { .. } => "packet",
+            Self::Arrived { .. } => "packet_ack",
         }
     }
 

@@ -107,7 +107,7 @@ pub struct Overlay {
 }
 
 /// What a timer hands back.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, Copy, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// Choose links anew, and ping all.
     Epoch,
@@ -121,6 +121,20 @@ pub enum Timer {
     Parcel(u64),
     /// Send the next parcel of the load.
     Think,
+}
+
+/// Traces label a timer with this text, so it uses the standard terms.
+impl std::fmt::Debug for Timer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Epoch => f.write_str("Epoch"),
+            Self::Beat => f.write_str("HeartbeatTimeout"),
+            Self::Late(round) => f.debug_tuple("PingTimeout").field(round).finish(),
+            Self::Probe => f.write_str("Probe"),
+            Self::Parcel(number) => f.debug_tuple("PacketTimeout").field(number).finish(),
+            Self::Think => f.write_str("Think"),
+        }
+    }
 }
 
 /// What a person or the layer above may ask.

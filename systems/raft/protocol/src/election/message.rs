@@ -43,9 +43,9 @@ impl Wire for Message {
 
     fn kind(&self) -> &'static str {
         match self {
-            Self::Ask { .. } => "ask",
-            Self::Vote { .. } => "vote",
-            Self::Beat { .. } => "beat",
+            Self::Ask { .. } => "RequestVote",
+            Self::Vote { .. } => "RequestVoteResponse",
+            Self::Beat { .. } => "Heartbeat",
         }
     }
 }

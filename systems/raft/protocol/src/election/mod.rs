@@ -63,7 +63,7 @@ pub struct Vote {
 }
 
 /// What a timer hands back.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// Election timeout. The number identifies the timeout, so that a superseded one is ignored.
     #[doc(alias = "ElectionTimeout")]
@@ -73,6 +73,17 @@ pub enum Timer {
     Beat(u64),
     /// The leader has not changed, since this many changes.
     Calm(u32),
+}
+
+/// Traces label a timer with this text, so it uses the standard terms.
+impl std::fmt::Debug for Timer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Patience(number) => f.debug_tuple("ElectionTimeout").field(number).finish(),
+            Self::Beat(term) => f.debug_tuple("HeartbeatTimeout").field(term).finish(),
+            Self::Calm(changes) => f.debug_tuple("LeaderStable").field(changes).finish(),
+        }
+    }
 }
 
 /// What a person may ask of a voter.
@@ -137,15 +148,15 @@ impl Launch for Election {
     fn chart() -> Option<Chart> {
         let chart = Chart::new("election", "follower").state("follower").state("candidate").state("leader");
         let ways = [
-            ("follower", "candidate", "Patience"),
-            ("candidate", "candidate", "Patience"),
-            ("candidate", "leader", "vote"),
-            ("candidate", "follower", "beat"),
-            ("candidate", "follower", "ask"),
-            ("candidate", "follower", "vote"),
-            ("leader", "follower", "beat"),
-            ("leader", "follower", "ask"),
-            ("leader", "follower", "vote"),
+            ("follower", "candidate", "ElectionTimeout"),
+            ("candidate", "candidate", "ElectionTimeout"),
+            ("candidate", "leader", "RequestVoteResponse"),
+            ("candidate", "follower", "Heartbeat"),
+            ("candidate", "follower", "RequestVote"),
+            ("candidate", "follower", "RequestVoteResponse"),
+            ("leader", "follower", "Heartbeat"),
+            ("leader", "follower", "RequestVote"),
+            ("leader", "follower", "RequestVoteResponse"),
             ("leader", "follower", "request"),
         ];
         Some(ways.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))

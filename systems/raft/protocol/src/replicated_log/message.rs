@@ -47,8 +47,8 @@ impl Wire for Message {
     fn kind(&self) -> &'static str {
         match self {
             Self::Raft(message) => message.kind(),
-            Self::Lines(_) => "lines",
-            Self::Snapshot { .. } => "snapshot",
+            Self::Lines(_) => "ClientEntries",
+            Self::Snapshot { .. } => "InstallSnapshot",
         }
     }
 

@@ -186,20 +186,20 @@ impl Launch for ReplicatedLog {
     fn chart() -> Option<Chart> {
         let chart = Chart::new("raft", "learner").state("learner").state("follower").state("candidate").state("leader");
         let ways = [
-            ("learner", "follower", "found"),
-            ("learner", "follower", "append"),
-            ("follower", "learner", "append"),
-            ("follower", "candidate", "Patience"),
-            ("follower", "candidate", "take over"),
-            ("candidate", "candidate", "vote"),
-            ("candidate", "leader", "vote"),
-            ("candidate", "follower", "append"),
-            ("candidate", "follower", "ask"),
-            ("leader", "follower", "append"),
-            ("leader", "follower", "answer"),
-            ("leader", "follower", "ask"),
-            ("leader", "follower", "Beat"),
-            ("leader", "learner", "answer"),
+            ("learner", "follower", "bootstrap"),
+            ("learner", "follower", "AppendEntries"),
+            ("follower", "learner", "AppendEntries"),
+            ("follower", "candidate", "ElectionTimeout"),
+            ("follower", "candidate", "TimeoutNow"),
+            ("candidate", "candidate", "RequestVoteResponse"),
+            ("candidate", "leader", "RequestVoteResponse"),
+            ("candidate", "follower", "AppendEntries"),
+            ("candidate", "follower", "RequestVote"),
+            ("leader", "follower", "AppendEntries"),
+            ("leader", "follower", "AppendEntriesResponse"),
+            ("leader", "follower", "RequestVote"),
+            ("leader", "follower", "HeartbeatTimeout"),
+            ("leader", "learner", "AppendEntriesResponse"),
         ];
         Some(ways.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
     }

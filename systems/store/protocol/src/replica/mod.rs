@@ -94,7 +94,7 @@ pub struct Replica<A: Application> {
 }
 
 /// What a replica's timer hands back.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize)]
+#[derive(Clone, PartialEq, Eq, Serialize)]
 pub enum Timer {
     /// It is time to gossip.
     Gossip,
@@ -108,6 +108,19 @@ pub enum Timer {
     /// Consensus: a Raft timer.
     #[doc(alias = "Consensus")]
     Council(raft::Timer),
+}
+
+/// Traces label a timer with this text, so it uses the standard terms.
+impl std::fmt::Debug for Timer {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Gossip => f.write_str("Gossip"),
+            Self::Flush => f.write_str("Flush"),
+            Self::Save => f.write_str("Checkpoint"),
+            Self::Recover => f.write_str("Recover"),
+            Self::Council(timer) => f.debug_tuple("Consensus").field(timer).finish(),
+        }
+    }
 }
 
 impl<A: Application> Replica<A> {

@@ -132,7 +132,7 @@ impl Tally {
             "query" => Message::Call(false),
             "update" => Message::Call(true),
             "reply" => Message::Reply,
-            "order" | "stop" => Message::Order,
+            "AppendEntries" | "barrier" => Message::Order,
             // Whether a majority still answers, and what it has agreed on, is said in the same way.
             _ if is_agreeing => Message::Order,
             "gossip" => {
@@ -254,13 +254,13 @@ mod tests {
     #[test]
     fn what_an_order_leads_to_is_not_by_the_clock() {
         let tally = play(&[
-            (20, 1, 2, "order", None),
-            (21, 2, 1, "ordered", Some(0)),
-            (22, 1, 2, "beat", Some(1)),
-            (23, 2, 1, "ordered", Some(2)),
-            (30, 1, 2, "beat", None),
-            (31, 2, 1, "ordered", Some(4)),
-            (40, 1, 2, "stop", None),
+            (20, 1, 2, "AppendEntries", None),
+            (21, 2, 1, "AppendEntriesResponse", Some(0)),
+            (22, 1, 2, "Heartbeat", Some(1)),
+            (23, 2, 1, "AppendEntriesResponse", Some(2)),
+            (30, 1, 2, "Heartbeat", None),
+            (31, 2, 1, "AppendEntriesResponse", Some(4)),
+            (40, 1, 2, "barrier", None),
             (41, 2, 1, "gossip", Some(6)),
         ]);
         assert_eq!((tally.orders, tally.by_clock), (6, 2));

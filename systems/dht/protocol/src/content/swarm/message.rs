@@ -122,9 +122,9 @@ impl Wire for Message {
 
     fn kind(&self) -> &'static str {
         match self {
-            Self::Hello { .. } => "hello",
+            Self::Hello { .. } => "handshake",
             Self::Status { .. } => "status",
-            Self::Ask { .. } => "ask",
+            Self::Ask { .. } => "block_request",
             Self::Block { .. } => "block",
             Self::Unknown { .. } => "unknown",
         }

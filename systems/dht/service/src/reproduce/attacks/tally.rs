@@ -61,11 +61,11 @@ impl Sink for Tally {
             return;
         }
         match (event.kind, &*event.name) {
-            (Kind::Measured, "right") => {
+            (Kind::Measured, "correct") => {
                 self.answered += 1;
                 self.right += event.value;
             }
-            (Kind::Measured, "kept_bytes") => _ = self.kept.insert(event.peer.0, event.value),
+            (Kind::Measured, "stored_bytes") => _ = self.kept.insert(event.peer.0, event.value),
             (Kind::Related, "successor") => {
                 self.successors.insert(event.peer, related_peers(&event.text).collect());
             }
@@ -91,9 +91,9 @@ mod tests {
             tally.event(&event);
         };
         for peer in 1..=3 {
-            tell(&mut tally, peer, Kind::Measured, "right", u64::from(peer == 1), "");
-            tell(&mut tally, peer, Kind::Measured, "kept_bytes", 7, "");
-            tell(&mut tally, peer, Kind::Measured, "kept_bytes", 3 << 20, "");
+            tell(&mut tally, peer, Kind::Measured, "correct", u64::from(peer == 1), "");
+            tell(&mut tally, peer, Kind::Measured, "stored_bytes", 7, "");
+            tell(&mut tally, peer, Kind::Measured, "stored_bytes", 3 << 20, "");
         }
         tell(&mut tally, 2, Kind::Indicated, "Got", 0, "Got { call: 3, result: Err(NotLocated) }");
         tell(&mut tally, 2, Kind::Indicated, "Got", 0, "Got { call: 4, result: Ok(Missing) }");

@@ -69,13 +69,13 @@ fn who_has_stopped_keeps_calls_until_the_round_is_over_also_after_a_crash() {
     let mut replicas = three(Ack::Fsync);
     make_primary(&mut replicas, 0);
     let effects = replicas[0].message(FRONT, ordered(Order::Immediate, update(id(1, 1), 100)));
-    assert_eq!(sent(&effects, "stop"), 2);
+    assert_eq!(sent(&effects, "barrier"), 2);
     let stop = effects.iter().find_map(|effect| match effect {
         Effect::Send { to: PeerId(2), message: message @ Message::Stop(_) } => Some(message.clone()),
         _ => None,
     });
     let stopped = replicas[1].message(PeerId(1), stop.unwrap());
-    assert_eq!(sent(&stopped, "stopped"), 1);
+    assert_eq!(sent(&stopped, "barrier_ack"), 1);
     let probes = reboot(&mut replicas[1]);
     talk(&mut replicas, 1, probes);
     assert!(inner(&replicas[1]).is_stopped());
@@ -133,7 +133,7 @@ fn nobody_stops_for_a_round_that_cannot_be_held() {
     pass(&mut replicas, Duration::from_secs(3));
     let effects = replicas[0].message(FRONT, ordered(Order::Immediate, update(id(1, 1), 103)));
     assert_eq!(answers(&effects)[0].0.result, Err(Refusal::Missing(PeerId(2))), "none was heard of for seconds");
-    assert_eq!(sent(&effects, "stop"), 0);
+    assert_eq!(sent(&effects, "barrier"), 0);
     assert!(!inner(&replicas[0]).is_stopped());
 }
 
