@@ -52,7 +52,7 @@ fn a_recorded_run_is_checked_for_what_its_trace_tells() {
     let one = run(folder.path(), ["check", name, "--property", "down_is_silent", "--json"]).expect(0).json();
     assert_eq!(one["checked"].as_array().unwrap().len(), 1, "{one:#}");
     let of_state = ["check", name, "--property", "everyone_has_all"];
-    run(folder.path(), of_state).expect(2).complains(&["none of everyone_has_all is about the trace"]);
+    run(folder.path(), of_state).expect(2).complains(&["no trace property among everyone_has_all"]);
     let slip = ["check", name, "--property", "down_is_slient"];
     run(folder.path(), slip).expect(2).complains(&["down_is_slient", "did you mean down_is_silent?"]);
     run(folder.path(), ["check", "nothing"]).expect(2).complains(&["nothing"]);
@@ -65,7 +65,7 @@ fn a_property_that_does_not_exist_is_refused() {
     let file = folder();
     let text = rumormill_test_kit::FLOOD_EXPERIMENTS[0].1.replace("check = []", "check = [\"unity\"]");
     std::fs::write(file.path().join("mine.star"), text).unwrap();
-    run(file.path(), ["run", "mine.star"]).expect(2).complains(&["mine.star", "there is no property \"unity\""]);
+    run(file.path(), ["run", "mine.star"]).expect(2).complains(&["mine.star", "unknown property \"unity\""]);
 }
 
 #[test]

@@ -24,7 +24,7 @@ fn two_runs_of_one_seed_agree_and_of_two_seeds_differ() {
     assert!(words.contains("A and B agree") && words.contains("messages sent"), "{words}");
 
     let words = run(folder.path(), ["compare", &one, &other]).expect(1).out;
-    assert!(words.contains("A and B differ after") && words.contains("asked differently"), "{words}");
+    assert!(words.contains("A and B differ after") && words.contains("differing settings"), "{words}");
     let compared = run(folder.path(), ["compare", &one, &again, &other, "--json"]).expect(1).json();
     assert_eq!(compared["differences"][0], Value::Null);
     assert_eq!(compared["difference"]["with"], other.as_str());

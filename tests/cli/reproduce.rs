@@ -33,11 +33,11 @@ fn a_reproduction_that_there_is_not_is_refused() {
     run(folder().path(), ["reproduce", "lazy-replicas"]).expect(2).complains(&["did you mean lazy-replication?"]);
     run(folder().path(), ["reproduce", "zebra"])
         .expect(2)
-        .complains(&["there are: attacks, chord, egoist, kademlia, lazy-replication, swarm, swim"]);
+        .complains(&["available: attacks, chord, egoist, kademlia, lazy-replication, swarm, swim"]);
     run(folder().path(), ["reproduce", "swim", "cost"])
         .expect(2)
-        .complains(&["swim has no part \"cost\"", "it has only one"]);
-    run(folder().path(), ["reproduce", "egoist", "coast"]).expect(2).complains(&["there are: cost, social, newcomer"]);
+        .complains(&["swim has no part \"cost\"", "has only one"]);
+    run(folder().path(), ["reproduce", "egoist", "coast"]).expect(2).complains(&["available: cost, social, newcomer"]);
 }
 
 #[test]
@@ -61,8 +61,8 @@ fn lazy_replication_costs_what_the_paper_says_except_for_ordered_updates() {
         assert_eq!(rows.iter().filter(|row| row[0] == operation).count(), 3, "{operation}");
     }
     // What the claims mean, from the numbers.
-    let costs = column(&found, "Messages for each operation", "ours");
-    let formula = column(&found, "Messages for each operation", "formula");
+    let costs = column(&found, "Messages per operation", "ours");
+    let formula = column(&found, "Messages per operation", "formula");
     assert_eq!(costs.len(), formula.len());
     assert!((costs[0] - 2.0).abs() < 0.05, "a query is two messages: {costs:?}");
     // With Raft, an ordered update costs two or three rounds to all other replicas.
@@ -71,9 +71,9 @@ fn lazy_replication_costs_what_the_paper_says_except_for_ordered_updates() {
             assert!((cost / (2.0 + 2.0 * rounds * others) - 1.0).abs() <= 0.05, "{costs:?}");
         }
     }
-    let queries = column(&found, "Capacity against one replica, when messages are the work", "0 % updates");
+    let queries = column(&found, "Capacity relative to one replica, counting messages as work", "0 % updates");
     assert!(queries.windows(2).all(|pair| pair[1] > pair[0] + 1.0), "{queries:?}");
-    let by_batch = column(&found, "Messages for each causal update", "ours");
+    let by_batch = column(&found, "Messages per causal update", "ours");
     assert!(by_batch.windows(2).all(|pair| pair[1] < pair[0]), "{by_batch:?}");
     if is_full() {
         assert_eq!(run(folder.path(), arguments).expect(1).out, said.out);
@@ -103,9 +103,9 @@ fn swim_notices_failures_as_soon_as_the_papers_say() {
     let errors = column(&found, "First detection", "± error");
     assert!(periods.len() >= 3 && periods.iter().all(|mean| (1.2..2.0).contains(mean)), "{periods:?}");
     assert!(errors.iter().all(|error| (0.01..0.3).contains(error)), "{errors:?}");
-    let loads = column(&found, "Messages that a peer sends", "ours");
+    let loads = column(&found, "Messages sent per peer", "ours");
     assert!(loads.iter().all(|load| (1.9..2.4).contains(load)), "{loads:?}");
-    let failures = column(&found, "Reports of failures of peers that are up", "about peers that are well");
+    let failures = column(&found, "False failure reports", "about healthy peers");
     assert!(failures[0] > 10.0 * failures[4], "{failures:?}");
     if is_full() {
         assert_eq!(run(folder.path(), arguments).expect(0).out, said.out, "a seed decides the output");
@@ -115,7 +115,7 @@ fn swim_notices_failures_as_soon_as_the_papers_say() {
 #[test]
 fn chord_balances_keys_and_finds_owners_in_half_the_logarithm_of_hops() {
     let found = reproduced("chord", "balance");
-    let tops = column(&found, "Keys of a node", "99 % have less than");
+    let tops = column(&found, "Keys per node", "99th percentile");
     assert!(tops[0] > 3.5 && tops[4] < 2.0, "{tops:?}");
     // Kademlia's test also measures Chord's hops, with fewer sizes.
     if is_full() {
@@ -132,7 +132,7 @@ fn kademlia_finds_its_way_among_liars() {
     let found = reproduced("kademlia", "liars");
     let hops = column(&reproduced("kademlia", "hops"), "Hops against", "hops");
     assert!(hops.iter().all(|hops| (0.1..6.0).contains(hops)), "{hops:?}");
-    let right = column(&found, "Lookups among liars", "8 paths");
+    let right = column(&found, "Correct lookups among colluding liars", "8 paths");
     assert!(right[1] >= 0.99, "{right:?}");
 }
 
@@ -149,8 +149,8 @@ fn selfish_neighbors_are_better_off() {
     let found = run(folder().path(), [&["reproduce", "egoist"], part, &["--quick", "--json"]].concat()).json();
     let is_known = |claim: &&str| claim.starts_with("the paper's values") || claim.starts_with("HybridBR overtakes");
     assert!(not_reproduced(&found).iter().all(is_known), "{found:#}");
-    let costs = column(&found, "Delay, as pings measure it", "ours");
-    let paper = column(&found, "Delay, as pings measure it", "paper");
+    let costs = column(&found, "Delay, measured by ping", "ours");
+    let paper = column(&found, "Delay, measured by ping", "paper");
     assert!(costs.len() == 8 && paper[0] == 2.92, "{found:#}");
     // Random, regular, closest and all, with two links.
     assert!(costs[3] < 1.0 && 1.0 < costs[2] && costs[2] < costs[0] && costs[0] < costs[1], "{costs:?}");
@@ -175,7 +175,7 @@ fn reproduced(name: &str, part: &str) -> Value {
 #[test]
 fn a_person_reads_tables_claims_and_notes() {
     let said = run(folder().path(), ["reproduce", "chord", "balance", "--quick"]).expect(0);
-    for words in ["Keys of a node", "99 % have less than", "✓ ", "Stoica", " hold"] {
+    for words in ["Keys per node", "99th percentile", "✓ ", "Stoica", " hold"] {
         assert!(said.out.contains(words), "no {words:?} in {}", said.out);
     }
     assert!(!said.out.contains('✗'), "{}", said.out);

@@ -74,7 +74,7 @@ fn who_has_a_broker_in_the_subnet_is_found_and_nobody_is_said_to_be_there() {
     let found = run(folder.path(), asked.into_iter().chain(["--for", "10ms"])).expect(0);
     assert!(!found.err.contains("no broker"), "{found:#?}");
     drop(listener);
-    run(folder.path(), asked).expect(1).complains(&["no broker answers", "127.0.0.1", "--join"]);
+    run(folder.path(), asked).expect(1).complains(&["no broker responds", "127.0.0.1", "--join"]);
 }
 
 #[test]

@@ -65,8 +65,8 @@ fn sweeps_that_cannot_run_are_refused() {
         (&["--sweep", "peers=10,0"][..], &["at peers = 0", "between 1"][..]),
         (&["--sweep", "pears=10"], &["pears", "no such parameter", "did you mean"]),
         (&["--sweep", "peers"], &["has no \"=\""]),
-        (&["--sweep", "peers=9..1"], &["has no values"]),
-        (&["--sweep", "peers=1..999", "--seeds", "1..999"], &["more than 20000 runs"]),
+        (&["--sweep", "peers=9..1"], &["is empty"]),
+        (&["--sweep", "peers=1..999", "--seeds", "1..999"], &["the limit of 20000 runs"]),
         (&["--seeds", "1..3"], &["--sweep"]),
     ] {
         run(folder().path(), [&["run", "flood"], arguments].concat()).expect(2).complains(words);

@@ -171,5 +171,5 @@ fn a_tracker_journal_of_format_2_is_replayed_across_its_restart() {
     let directory = folder();
     fs::copy(fixture::path("tracker-2.jsonl"), directory.path().join("tracker.jsonl")).unwrap();
     let replayed = run(directory.path(), ["tracker", "--replay", "."]).expect(0).out;
-    assert!(replayed.contains("REG@127.0.0.1:7000") && replayed.contains("2 nodes in the end"), "{replayed}");
+    assert!(replayed.contains("REG@127.0.0.1:7000") && replayed.contains("2 nodes at the end"), "{replayed}");
 }

@@ -151,7 +151,7 @@ async fn what_cannot_be_worked_on_is_said_at_once() {
         assert!(error["message"].as_str().unwrap().contains(says), "{error}");
     };
     let seeds = [1, 5];
-    wrong("explore", json!({ "experiment": "flood", "seeds": [5, 1] }), "seeds", "none").await;
+    wrong("explore", json!({ "experiment": "flood", "seeds": [5, 1] }), "seeds", "is empty").await;
     wrong("explore", json!({ "experiment": "flood", "seeds": [0, u64::MAX] }), "seeds", "more than 10000").await;
     wrong("explore", json!({ "experiment": "flod", "seeds": seeds }), "experiment", "flod").await;
     wrong("explore", json!({ "experiment": "flood", "seeds": seeds, "time_limit_s": -1.0 }), "time-limit", "-1").await;
@@ -159,10 +159,10 @@ async fn what_cannot_be_worked_on_is_said_at_once() {
     wrong("sweeps", sweep("peers", json!([10, 0])), "peers", "at peers = 0").await;
     wrong("sweeps", sweep("pears", json!([10])), "pears", "no such parameter").await;
     wrong("sweeps", sweep("peers", json!([])), "points", "nothing to run").await;
-    wrong("sweeps", sweep("peers", json!(vec![1; 201])), "points", "more than 200").await;
+    wrong("sweeps", sweep("peers", json!(vec![1; 201])), "points", "the limit of 200").await;
     let crowd =
         json!({ "experiment": "flood", "parameter": "peers", "points": [5_000], "seeds": seeds, "as": "processes" });
-    wrong("sweeps", crowd, "peers", "more than 1000").await;
+    wrong("sweeps", crowd, "peers", "the limit of 1000").await;
     for missing in ["/api/explore/j9", "/api/sweeps/j9", "/api/sweeps/9/csv"] {
         assert_eq!(lab.ask("GET", missing, None).await.status, 404, "{missing}");
     }

@@ -63,13 +63,13 @@ async fn what_cannot_be_shown_or_branched_is_said() {
     let lab = Lab::new().await;
     let (run, _) = faults_run(&lab).await;
     for (question, status, says) in [
-        ("state", 400, "peer: say which"),
+        ("state", 400, "peer: specify a peer"),
         ("state?peer=x", 400, "peer: expected a whole number"),
         ("state?peer=21", 404, "there is no peer 21"),
         ("state?peer=3&t=soon", 400, "t: "),
         ("state?peer=3&event=7", 404, "no event 7"),
-        ("message?event=x", 400, "is no event's id"),
-        ("message?event=1", 400, "about no message"),
+        ("message?event=x", 400, "is not an event id"),
+        ("message?event=1", 400, "has no message"),
     ] {
         let answer = lab.ask("GET", &format!("/api/runs/{run}/{question}"), None).await;
         assert_eq!(answer.status, status, "{question}: {}", answer.body);

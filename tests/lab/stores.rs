@@ -134,14 +134,14 @@ async fn a_store_that_is_away_is_a_calm_answer() {
     let nobody = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
     let told = lab.get(&status(&nobody.to_string())).await;
     assert_eq!(told["answers"], false);
-    assert!(told["why"].as_str().unwrap().contains("nobody listens there"), "{told}");
+    assert!(told["why"].as_str().unwrap().contains("connection refused"), "{told}");
     let path = format!("{}/replicas/1/gossip", status(&nobody.to_string()));
     let refused = lab.ask("POST", &path, None).await;
     assert_eq!(refused.status, 504);
     let silent = TcpListener::bind("127.0.0.1:0").await.unwrap();
     let path = status(&silent.local_addr().unwrap().to_string());
     let told = tokio::time::timeout(Duration::from_secs(15), lab.get(&path)).await.unwrap();
-    assert!(told["why"].as_str().unwrap().contains("no answer within 6 s"), "{told}");
+    assert!(told["why"].as_str().unwrap().contains("timed out after 6 s"), "{told}");
 }
 
 #[tokio::test(flavor = "multi_thread")]

@@ -26,10 +26,10 @@ experiment(
 "#;
 
 /// What the link layer says of a message between peers that are apart.
-const CUT: &str = "the network is cut here";
+const CUT: &str = "partitioned";
 
 /// What it says of one that is lost by chance.
-const LOST: &str = "lost on the way";
+const LOST: &str = "random loss";
 
 /// A run under way.
 struct Hands {

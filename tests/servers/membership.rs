@@ -68,9 +68,9 @@ fn replicas_come_and_go_under_load() {
         let [added, removed] = said.map(|said| said.expect(0).out);
         assert_eq!(
             (added.as_str(), removed.as_str()),
-            ("replica 6 is a member\n", "replica 1 is no member any more\n")
+            ("replica 6 is a member\n", "replica 1 is no longer a member\n")
         );
-        assert_eq!(evicted.expect(0).out, "the store goes on without replica 2\n");
+        assert_eq!(evicted.expect(0).out, "replica 2 is evicted\n");
         writers
     });
     assert_eq!(members(&store), [3, 6]);
@@ -177,7 +177,7 @@ fn what_cannot_be_is_said() {
     signal(store.process_of(3), "CONT");
     said.expect(1).complains(&["replica 3"]);
     for (server, code, words) in [
-        ("http://127.0.0.1:1", 1, "does not answer"),
+        ("http://127.0.0.1:1", 1, "does not respond"),
         ("https://127.0.0.1:1", 2, "--server"),
         ("no address", 2, "--server"),
         (&store.redis(0), 1, "http://"),

@@ -81,7 +81,7 @@ fn immediate_updates_are_seen_at_once_and_counted_once() {
         assert_eq!(increment(&mut clients[nth as usize % 2]), nth);
     }
     let refused = clients[0].ask(&["SESSION", "ORDER", "any"]);
-    assert!(refused.starts_with("-ERR SESSION ORDER: 'any' is none; say causal"), "{refused}");
+    assert!(refused.starts_with("-ERR SESSION ORDER: 'any' is unknown; use causal"), "{refused}");
     assert_eq!(clients[0].ask(&["SESSION", "ORDER"]), "+immediate", "a wrong one changes nothing");
     let answer = send(&store.http(1), "POST", "/v1/keys/counter/add?order=immediate", &[], r#"{"by": 2}"#);
     assert!(answer.body.contains("32"), "{answer:?}");
@@ -158,7 +158,7 @@ fn an_immediate_call_needs_all_replicas() {
     let refused = send(&store.http(0), "PUT", path, &[], r#"{"value": "2"}"#);
     signal(store.process_of(other), "CONT");
     // Whoever asked others meanwhile does not know what became of it.
-    let is_named = refused.status == 503 && refused.body.contains(&format!("it needs replica {other}"));
+    let is_named = refused.status == 503 && refused.body.contains(&format!("the request needs replica {other}"));
     assert!(is_named || refused.status == 504, "{refused:?}");
     let path = path.replace("4000", "30000");
     assert_eq!(send(&store.http(0), "PUT", &path, &[], r#"{"value": "3"}"#).status, 200);

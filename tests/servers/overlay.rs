@@ -138,7 +138,7 @@ fn only_what_is_exposed_is_reached() {
     // It ends or is reset, and brings nothing.
     assert!(!matches!(connection.read(&mut [0; 10]), Ok(1..)));
     let wrong = ["overlay", "forward", "0", "to", "nobody:80", "--server", second.says("http")];
-    run(folder.path(), wrong).expect(1).complains(&["no node is called nobody"]);
+    run(folder.path(), wrong).expect(1).complains(&["unknown node nobody"]);
 }
 
 #[test]

@@ -105,7 +105,7 @@ fn the_walk_at_the_prompt() {
         "server 2: ",
         "server 3: ",
         "you rated it 4.5",
-        "quit      leave",
+        "quit      exit",
     ] {
         from = at(words, from);
     }

@@ -52,7 +52,7 @@ fn the_session_checks_of_the_guide() {
     assert_eq!(ask("DBSIZE"), "4");
     assert_eq!(ask("CONFIG GET appendonly"), "appendonly\nyes");
     for other in ["CONFIG GET", "CONFIG GET maxmemory", "CONFIG SET save save"] {
-        assert!(ask(other).starts_with("ERR there is only CONFIG GET"), "{other}");
+        assert!(ask(other).starts_with("ERR CONFIG GET supports only"), "{other}");
     }
     // 6: what is refused.
     assert!(ask("LPUSH list 1").starts_with("ERR unknown command 'LPUSH'"), "{}", ask("LPUSH list 1"));
@@ -238,11 +238,11 @@ fn an_answer_that_no_message_carries_is_refused() {
     }
     client.send(&["SMEMBERS", "crowd"]).unwrap();
     client.send(&["SCARD", "crowd"]).unwrap();
-    assert_eq!(client.read().unwrap(), "-ERR refused: the answer has more than 2 MiB; ask for less at once");
+    assert_eq!(client.read().unwrap(), "-ERR refused: the response exceeds 2 MiB; request less at once");
     assert_eq!(client.read().unwrap(), format!(":{MEMBERS}"), "what comes after it goes on");
     let answer = send(&store.http(0), "GET", "/v1/keys/crowd/members", &[], "");
     assert_eq!(answer.status, 422, "{answer:?}");
-    assert!(answer.body.contains("ask for less at once"), "{answer:?}");
+    assert!(answer.body.contains("request less at once"), "{answer:?}");
 }
 
 #[test]

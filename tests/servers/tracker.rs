@@ -76,7 +76,7 @@ fn the_overlay_outlives_a_tracker_that_is_killed() {
     drop(tracker);
 
     let told = run(folder.path(), ["tracker", "--replay", "kept"]).expect(0).out;
-    assert!(told.contains("127.0.0.1 said REG@127.0.0.1:7002") && told.contains("2 nodes in the end"), "{told}");
+    assert!(told.contains("127.0.0.1 sent REG@127.0.0.1:7002") && told.contains("2 nodes at the end"), "{told}");
 }
 
 #[test]
@@ -91,7 +91,9 @@ fn it_ends_in_good_order_and_says_what_is_wrong() {
     signal(child.id(), "INT");
     assert_eq!(child.wait().unwrap().code(), Some(130));
     std::fs::write(folder.path().join("kept/tracker.jsonl"), "{}\n").unwrap();
-    run(folder.path(), ["tracker", "--dir", "kept", "--listen", "127.0.0.1:0"]).expect(2).complains(&["move it away"]);
+    run(folder.path(), ["tracker", "--dir", "kept", "--listen", "127.0.0.1:0"])
+        .expect(2)
+        .complains(&["move the file away"]);
     let plain = rumormill(folder.path()).args(["tracker", "--listen", "127.0.0.1:0"]).spawn().unwrap();
     std::thread::sleep(Duration::from_secs(1));
     signal(plain.id(), "INT");

@@ -131,7 +131,7 @@ fn what_makes_no_sense_is_refused_before_anything_starts() {
         (&["--ack", "f+3"], "f+3 needs at least 4 replicas"),
         (&["--ack", "maybe"], "fsync"),
         (&["--overload", "2"], "between 0 and 1"),
-        (&["--overload", "1", "--sample"], "take in no movies"),
+        (&["--overload", "1", "--sample"], "cannot import movies"),
         (&["--lease", "1s"], "--lease must be between 2000ms"),
         (&["--lease", "1h"], "--lease must be between 2000ms"),
         (&["--busy-poll", "1s"], "at most 1000us"),

@@ -61,7 +61,7 @@ impl Monitor for DeliveredWasSent {
 
     fn end(&mut self) -> Result<(), String> {
         match self.pending.values().next() {
-            Some(letter) => Err(format!("{}; no trace tells of its sending", letter.arrived())),
+            Some(letter) => Err(format!("{}, but the trace has no matching send", letter.arrived())),
             None => Ok(()),
         }
     }
@@ -98,7 +98,7 @@ impl DeliveredWasSent {
             return Ok(());
         }
         if cause <= known.up_to {
-            return Err(format!("{}; what is said to have led to that is no sending", arrived.arrived()));
+            return Err(format!("{}, but its cause is not a send", arrived.arrived()));
         }
         if self.pending.len() == PENDING_MAX {
             self.pending.pop_first();
@@ -113,12 +113,17 @@ impl Letter {
         if self == sent {
             return Ok(());
         }
-        let to = sent.to.map_or_else(|| "nobody".into(), |to| format!("peer {to}"));
-        Err(format!("{}; but it was a {} from peer {} to {to} that was sent", self.arrived(), sent.name, sent.from))
+        let to = sent.to.map_or_else(|| "an unknown peer".into(), |to| format!("peer {to}"));
+        Err(format!(
+            "{}, but the message that was sent was a {} from peer {} to {to}",
+            self.arrived(),
+            sent.name,
+            sent.from
+        ))
     }
 
     fn arrived(&self) -> String {
         let to = self.to.unwrap_or_default();
-        format!("a {} that is said to come from peer {} arrived at peer {to}", self.name, self.from)
+        format!("a {} from peer {} was delivered to peer {to}", self.name, self.from)
     }
 }

@@ -46,7 +46,7 @@ impl Monitor for DoneMeansTargetsMet {
     fn end(&mut self) -> Result<(), String> {
         for (peerid, peer) in self.peers.iter().filter(|(_, peer)| peer.is_done) {
             if let Some((name, (value, goal))) = peer.targets.iter().find(|(_, (value, goal))| value < goal) {
-                return Err(format!("peer {peerid} said that it is done, but {name} stands at {value} of {goal}"));
+                return Err(format!("peer {peerid} reported done, but its target {name} is at {value} of {goal}"));
             }
         }
         Ok(())

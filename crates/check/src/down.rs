@@ -24,7 +24,11 @@ impl Monitor for NobodyActsWhileDown {
             Kind::Dropped | Kind::Measured | Kind::Fault | Kind::Violated => {}
             kind => {
                 if self.crashed.get(&peerid).is_some_and(|&crashed| event.id > crashed) {
-                    return Err(format!("peer {peerid} is down, but its trace says: {} {}", kind.name(), event.name));
+                    return Err(format!(
+                        "peer {peerid} is down, but its trace has the event {} {}",
+                        kind.name(),
+                        event.name
+                    ));
                 }
             }
         }

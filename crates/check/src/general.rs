@@ -14,17 +14,17 @@ pub fn general<P: Protocol>() -> Vec<Property<P>> {
     vec![
         Property::on_trace(
             "delivered_was_sent",
-            "every message that arrives was sent, to this peer and by the one that it is said to come from",
+            "every delivered message was sent, with the same sender and receiver",
             DeliveredWasSent::default,
         ),
         Property::on_trace(
             "down_is_silent",
-            "a peer that crashed does nothing until it boots again",
+            "a crashed peer does nothing until it restarts",
             NobodyActsWhileDown::default,
         ),
         Property::on_trace(
             "done_means_targets_met",
-            "at the end, a peer that said that it is done meets its targets",
+            "at the end, every peer that reported done meets its targets",
             DoneMeansTargetsMet::default,
         ),
     ]

@@ -98,10 +98,10 @@ pub enum Malformed {
     #[error("operation {0} was invoked before {1} of the same session returned: give each its own session")]
     Overlapping(OperationId, OperationId),
     /// A session token covers an operation that never returned or is not in the history.
-    #[error("{0} is said to come after {1} of another session, but that was never answered")]
+    #[error("{0} depends on {1} of another session, which never completed")]
     After(OperationId, OperationId),
     /// A read names as its source an operation that did not write the value that was read.
-    #[error("the read {0} is said to return what {1} wrote, but that is not an operation that wrote this value there")]
+    #[error("the read {0} names {1} as its source, but that operation did not write this value to this key")]
     Source(OperationId, OperationId),
 }
 

@@ -44,11 +44,11 @@ fn what_was_not_sent_may_not_arrive() {
     let wrong = |events: &[Event]| check(DeliveredWasSent::default(), events).unwrap_err();
     let never = wrong(&[delivered(2, 1, 1, 1)]);
     assert_eq!(never.0, 1, "found at the end");
-    assert!(never.1.contains("no trace tells of its sending"), "{}", never.1);
+    assert!(never.1.contains("the trace has no matching send"), "{}", never.1);
     let to_another = wrong(&[sent(1, 1, 3), delivered(2, 1, 1, 1)]);
     assert_eq!(to_another.0, 1);
-    let says = "a push that is said to come from peer 1 arrived at peer 2; \
-                but it was a push from peer 1 to peer 3 that was sent";
+    let says =
+        "a push from peer 1 was delivered to peer 2, but the message that was sent was a push from peer 1 to peer 3";
     assert_eq!(to_another.1, says);
     let no_sending = wrong(&[event(1, 1, Kind::Timer), event(1, 2, Kind::Timer), delivered(2, 1, 1, 1)]);
     assert_eq!(no_sending.0, 2);
@@ -67,7 +67,7 @@ fn the_dead_are_silent() {
     assert_eq!(check(NobodyActsWhileDown::default(), &acts_again), Ok(()));
     assert_eq!(check(NobodyActsWhileDown::default(), &[crash(9), sent(1, 5, 2)]), Ok(()), "it was done before");
     let walks = check(NobodyActsWhileDown::default(), &[crash(9), sent(1, 10, 2)]).unwrap_err();
-    assert_eq!(walks, (1, "peer 1 is down, but its trace says: sent push".into()));
+    assert_eq!(walks, (1, "peer 1 is down, but its trace has the event sent push".into()));
 }
 
 #[test]
@@ -79,5 +79,5 @@ fn who_is_done_meets_its_targets_at_the_end() {
     let crashed = [progress(1, 1), done(2), event(1, 3, Kind::Crashed)];
     assert_eq!(check(DoneMeansTargetsMet::default(), &crashed), Ok(()));
     let wrong = check(DoneMeansTargetsMet::default(), &[progress(1, 3), done(2), progress(3, 2)]).unwrap_err();
-    assert_eq!(wrong, (3, "peer 1 said that it is done, but all stands at 2 of 3".into()));
+    assert_eq!(wrong, (3, "peer 1 reported done, but its target all is at 2 of 3".into()));
 }

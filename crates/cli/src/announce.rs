@@ -13,5 +13,5 @@ pub fn announce(service: &RunningService) -> Option<Announcement> {
         return None;
     }
     let announced = Announcement::new(service, &announcements());
-    announced.map_err(|error| output::note(&format!("labs do not find this service by themselves: {error}"))).ok()
+    announced.map_err(|error| output::note(&format!("cannot announce this service to local labs: {error}"))).ok()
 }

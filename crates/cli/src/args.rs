@@ -16,7 +16,7 @@ use rumormill_run::Mode;
     max_term_width = 100,
     after_help = "\
 Examples:
-  rumormill                                    the lab, with its page opened
+  rumormill                                    start the lab and open its page
   rumormill run flood --peers 1000             a thousand peers in the simulator
   rumormill run flood --as processes           ten real processes over encrypted sockets
   rumormill explore flood-faults --seeds 1..100"
@@ -34,7 +34,7 @@ pub(crate) struct Cli {
 #[derive(Args, Clone, Debug)]
 #[command(next_help_heading = "Folders")]
 pub struct Folders {
-    /// A folder of experiments, beside the built-in ones
+    /// A folder of additional experiments
     #[arg(long, global = true, value_name = "DIR", default_value = "experiments")]
     pub experiments: PathBuf,
     /// The folder of recorded runs
@@ -45,7 +45,7 @@ pub struct Folders {
 /// The commands.
 #[derive(Debug, Subcommand)]
 pub(crate) enum Builtin {
-    /// Start the lab: the page on which experiments are run and watched
+    /// Start the lab: a web page for running and watching experiments
     #[command(after_help = "\
 Examples:
   rumormill lab
@@ -60,8 +60,8 @@ Examples:
     List(JsonArgs),
     /// Run an experiment
     #[command(after_help = "\
-Every parameter of the experiment is an option too: --loss 0.3 is --set loss=0.3.
-The exit code is 0 when the run completed, 1 when it did not, 2 when it could not begin.
+Every parameter of the experiment is also an option: --loss 0.3 is --set loss=0.3.
+The exit code is 0 when the run completed, 1 when it did not, 2 when it could not start.
 
 Examples:
   rumormill run flood --peers 10 --messages \"100 if peerid == 1 else 0\" --seed 7
@@ -78,22 +78,22 @@ Examples:
   rumormill explore flood-faults --seeds 1..1000
   rumormill explore flood-faults --seeds 1..100 --anti-entropy no")]
     Explore(ExploreArgs),
-    /// Show what happened in a recorded run; without a run, list the recorded ones
+    /// Summarize a recorded run, or list all recorded runs
     #[command(after_help = "\
 Examples:
   rumormill show
   rumormill show 2026-11-20T03-31-07Z-flood-42")]
     Show(ShowArgs),
-    /// Run a recorded simulation again and compare
+    /// Replay a recorded simulation and compare the digests
     #[command(after_help = "\
-The exit code is 0 when everything happened again as it did, 1 when not.
+The exit code is 0 when the replay is identical, and 1 when it differs.
 
 Examples:
   rumormill replay 2026-11-20T03-31-07Z-flood-42")]
     Replay(ReplayArgs),
     /// Check the properties of a recorded run's trace, or a Jepsen history against a model
     #[command(after_help = "\
-The exit code is 0 when all of it holds, 1 when something does not, 2 for bad input, and 3 when a
+The exit code is 0 when everything holds, 1 on a violation, 2 for invalid input, and 3 when a
 history is undecided.
 
 Examples:
@@ -111,16 +111,16 @@ Examples:
   rumormill maelstrom serve"
     )]
     Maelstrom(super::maelstrom::Maelstrom),
-    /// Go on from a moment of a recorded simulation as a new run, with something done to it there
+    /// Start a new run from a point in a recorded simulation, with added faults or other parameters
     #[command(after_help = "\
-The new run is the same up to the moment, and remembers where it came from. With nothing done, it has the
-digest of the other. Faults are written as in an experiment.
+The new run is identical to its parent up to the branch point, and records its origin. Without
+changes, it has the parent's digest.
 
 Examples:
   rumormill branch 2026-11-20T03-31-07Z-flood-42 --at 1.5s --fault \"crash([3, 4])\"
   rumormill branch latest --at 500ms --set fanout=2 --request \"3: sync\"")]
     Branch(BranchArgs),
-    /// Compare recorded runs: totals, what was asked differently, the first event that differs
+    /// Compare recorded runs: totals, settings, and the first event that differs
     #[command(after_help = "\
 The exit code is 0 when nothing differs, 1 when something does, 2 when a run cannot be read.
 
@@ -128,10 +128,9 @@ Examples:
   rumormill compare 2026-11-20T03-31-07Z-flood-42 2026-11-20T03-35-40Z-flood-43
   rumormill compare --json 2026-11-20T03-31-07Z-flood-42 latest")]
     Compare(CompareArgs),
-    /// Reproduce a published table or figure: ours beside the paper's
+    /// Reproduce a published table or figure, and compare it with the paper
     #[command(after_help = "\
-The exit code is 0 when all holds that the tables are to show, 1 when something does not, 2 when
-there is no such reproduction.
+The exit code is 0 when every claim holds, 1 when one does not, and 2 for an unknown reproduction.
 
 Examples:
   rumormill reproduce
@@ -139,28 +138,28 @@ Examples:
   rumormill reproduce lazy-replication --quick --seed 7 --json
   rumormill reproduce egoist cost --csv cost.csv")]
     Reproduce(super::reproduce::ReproduceArgs),
-    /// Turn a recorded run into what other tools read
+    /// Export a recorded run for other tools
     #[command(after_help = "\
 Examples:
   rumormill export 2026-11-20T03-31-07Z-flood-42 --format perfetto --output trace.json
   rumormill export 2026-11-20T03-31-07Z-flood-42 --format dot | dot -Tsvg > flood.svg")]
     Export(ExportArgs),
-    /// Write a new Rust crate or Python project with a protocol and its tests
+    /// Create a Rust crate or Python project with a protocol and its tests
     #[command(after_help = "\
 Examples:
   rumormill new gossip
   cd gossip && cargo test
   rumormill new gossip --python")]
     New(NewArgs),
-    /// Write completions for a shell
+    /// Generate shell completions
     #[command(after_help = "\
 Examples:
   rumormill completions bash > ~/.local/share/bash-completion/completions/rumormill")]
     Completions {
-        /// Which shell
+        /// The shell
         shell: clap_complete::Shell,
     },
-    /// Be a peer of a run: started by others, reads what to be from standard input
+    /// Run peers for a supervisor, which passes the assignment on standard input
     #[command(hide = true)]
     Peer,
 }
@@ -168,7 +167,7 @@ Examples:
 /// Where the page is served.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct LabArgs {
-    /// Where the page is served; only this machine can reach it, and port 0 takes a free one
+    /// The address of the page; it must be a loopback address, and port 0 picks a free port
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:7117")]
     pub(crate) listen: SocketAddr,
     /// Do not open a browser; the address is printed
@@ -180,11 +179,10 @@ pub(crate) struct LabArgs {
     /// Write the page's token to this file, which only this user can read, for programs such as Prometheus
     #[arg(long, value_name = "FILE")]
     pub(crate) token_file: Option<PathBuf>,
-    /// Watch the store whose front end is here; can be given several times. Stores that this user runs on this
-    /// machine are found without it
+    /// Watch the store with this front end; repeatable. This user's stores on this machine are discovered automatically
     #[arg(long, value_name = "URL")]
     pub(crate) store: Vec<ServiceAddress>,
-    /// Watch the tracker whose page is here; as for stores
+    /// Watch the tracker with this HTTP address; repeatable. Local trackers are also discovered
     #[arg(long, value_name = "URL")]
     pub(crate) tracker: Vec<ServiceAddress>,
 }
@@ -208,17 +206,17 @@ pub(crate) struct Choice {
     /// Messages per peer: an expression that may use peerid, which runs from 1 to the number of peers
     #[arg(long, value_name = "EXPR", allow_hyphen_values = true)]
     pub(crate) messages: Option<String>,
-    /// Set a parameter of the experiment; as often as needed
+    /// Set a parameter of the experiment; repeatable
     #[arg(long, value_name = "NAME=VALUE", allow_hyphen_values = true)]
     pub(crate) set: Vec<String>,
-    /// Threads of the simulator; the result is the same for any number [default: as many as help]
+    /// Simulator threads; the result is the same for any number [default: depends on the number of peers]
     #[arg(long, value_name = "N")]
     pub(crate) threads: Option<u32>,
-    /// Check this property in place of those that the experiment names; all and none are names too
+    /// Check this property instead of the experiment's; also accepts all and none
     #[arg(long, value_name = "PROPERTY")]
     pub(crate) check: Vec<String>,
-    /// End the run at the latest then, on its own clock
-    #[arg(long, value_name = "SPAN")]
+    /// Stop the run at this time on its own clock
+    #[arg(long, value_name = "DURATION")]
     pub(crate) time_limit: Option<String>,
 }
 
@@ -227,34 +225,34 @@ pub(crate) struct Choice {
 pub(crate) struct RunArgs {
     #[command(flatten)]
     pub(crate) choice: Choice,
-    /// Decides every random draw: the same seed gives the same run [default: the experiment's, or 1]
+    /// The random seed: the same seed gives the same run [default: the experiment's, or 1]
     #[arg(long, value_name = "N")]
     pub(crate) seed: Option<u64>,
     /// How to run it [default: sim, if the experiment allows it]
     #[arg(long = "as", value_name = "MODE", value_enum)]
     pub(crate) mode: Option<ModeArg>,
-    /// How fast a simulation goes: max, 1 for real time, or a factor
+    /// Simulation speed: max, 1 for real time, or a factor
     #[arg(long, default_value = "max")]
     pub(crate) speed: String,
-    /// Peers in each process [default: 1 for up to 50 peers, then as many as make 20 processes]
+    /// Peers per process [default: 1 for up to 50 peers, otherwise enough for 20 processes]
     #[arg(long, value_name = "N", default_value_t = 0, hide_default_value = true)]
     pub(crate) peers_per_process: u32,
-    /// Record the run in this folder of runs [default: the folder of --runs, for up to 10,000 peers]
+    /// Record the run in this folder [default: that of --runs, for up to 10,000 peers]
     #[arg(long, value_name = "DIR", conflicts_with = "no_record")]
     pub(crate) record: Option<PathBuf>,
     /// Do not record the run
     #[arg(long)]
     pub(crate) no_record: bool,
-    /// Open the page on this run
+    /// Open the run in the lab
     #[arg(long)]
     pub(crate) watch: bool,
-    /// Run it with each of these values of a parameter, and tell what that changes: 10,100,1000 or 0..0.5:0.1
+    /// Run once for each of these values of a parameter, and compare the results: 10,100,1000 or 0..0.5:0.1
     #[arg(long, value_name = "NAME=VALUES", conflicts_with_all = ["record", "watch", "speed"])]
     pub(crate) sweep: Option<String>,
-    /// The seeds of a sweep, as in 1..20 (both included) [default: the one of --seed]
+    /// The seeds of a sweep, as in 1..20 (inclusive) [default: that of --seed]
     #[arg(long, value_name = "FIRST..LAST", requires = "sweep", value_parser = seeds)]
     pub(crate) seeds: Option<(u64, u64)>,
-    /// Write every run of a sweep as a line into this file
+    /// Write a sweep's results to this file, one row per run
     #[arg(long, value_name = "FILE", requires = "sweep")]
     pub(crate) csv: Option<PathBuf>,
     #[command(flatten)]
@@ -284,16 +282,16 @@ impl From<ModeArg> for Mode {
 pub(crate) struct ExploreArgs {
     #[command(flatten)]
     pub(crate) choice: Choice,
-    /// The seeds to try, as in 1..1000 (both included) [default: 1..100, or as many as the time budget allows]
+    /// The seeds to try, as in 1..1000 (inclusive) [default: 1..100, or as many as the time budget allows]
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
     pub(crate) seeds: Option<(u64, u64)>,
     /// Stop searching after this much wall time, as in 60s
-    #[arg(long, value_name = "SPAN", value_parser = budget)]
+    #[arg(long, value_name = "DURATION", value_parser = budget)]
     pub(crate) time_budget: Option<std::time::Duration>,
     /// Run only the seeds, without branching from moments of rare coverage
     #[arg(long)]
     pub(crate) no_guidance: bool,
-    /// Where a failing run is kept as an experiment
+    /// The folder in which a failing run is saved as an experiment
     #[arg(long, value_name = "DIR", default_value = "failures")]
     pub(crate) failures: PathBuf,
     #[command(flatten)]
@@ -314,7 +312,7 @@ pub(crate) struct ShowArgs {
 pub(crate) struct ReplayArgs {
     /// The run's name, or a path to its folder
     pub(crate) run: String,
-    /// Threads of the simulator; the result is the same for any number
+    /// Simulator threads; the result is the same for any number
     #[arg(long, value_name = "N")]
     pub(crate) threads: Option<u32>,
     #[command(flatten)]
@@ -326,19 +324,19 @@ pub(crate) struct ReplayArgs {
 pub(crate) struct BranchArgs {
     /// The run's name, or a path to its folder
     pub(crate) run: String,
-    /// The moment on the run's clock, for example 1.5s: what happens up to it stays
+    /// The branch point on the run's clock, such as 1.5s; all events up to it are unchanged
     #[arg(long, value_name = "TIME")]
     pub(crate) at: String,
-    /// A fault that happens then, as experiments write it; can be given several times
+    /// Inject this fault at the branch point, written as in an experiment; repeatable
     #[arg(long, value_name = "FAULT")]
     pub(crate) fault: Vec<String>,
-    /// A parameter's value from then on; can be given several times
+    /// Change a parameter from the branch point on; repeatable
     #[arg(long, value_name = "NAME=VALUE")]
     pub(crate) set: Vec<String>,
-    /// Something to ask of a peer then, after its number; * asks all
+    /// Send a request to the peer with this number at the branch point; * is all peers
     #[arg(long, value_name = "PEER: TEXT")]
     pub(crate) request: Vec<String>,
-    /// End at this time on the run's clock, in place of the other run's limit
+    /// Stop at this time on the run's clock, instead of at the parent run's limit
     #[arg(long, value_name = "TIME")]
     pub(crate) time_limit: Option<String>,
     /// Do not record the new run
@@ -354,7 +352,7 @@ pub(crate) struct CheckArgs {
     /// The run's name or a path to its folder; with --model, a history's file or - for standard input
     #[arg(value_name = "RUN|FILE")]
     pub(crate) run: String,
-    /// Check this property; as often as needed [default: all that are about a trace]
+    /// Check this property; repeatable [default: all trace properties]
     #[arg(long, conflicts_with = "model")]
     pub(crate) property: Vec<String>,
     #[command(flatten)]
@@ -366,7 +364,7 @@ pub(crate) struct CheckArgs {
 /// `rumormill compare`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct CompareArgs {
-    /// Names of runs, or paths to their folders: 2 to 8; the first is what the others are compared with
+    /// The names or folders of 2 to 8 runs; the others are compared with the first
     #[arg(required = true, num_args = 2..=rumormill_lab_server::compare::RUNS_MAX, value_name = "RUN")]
     pub(crate) names: Vec<String>,
     #[command(flatten)]
@@ -378,10 +376,10 @@ pub(crate) struct CompareArgs {
 pub(crate) struct ExportArgs {
     /// The run's name, or a path to its folder
     pub(crate) run: String,
-    /// What to make: perfetto, shiviz, graphml, dot, csv or mermaid
+    /// The format: perfetto, shiviz, graphml, dot, csv or mermaid
     #[arg(long)]
     pub(crate) format: rumormill_trace::Format,
-    /// Write to this file, in place of standard output
+    /// Write to this file instead of standard output
     #[arg(long, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
 }
@@ -394,7 +392,7 @@ pub(crate) struct NewArgs {
     /// Write the protocol in Python, with nothing to compile
     #[arg(long, conflicts_with_all = ["path", "git"])]
     pub(crate) python: bool,
-    /// The folder in which its own folder is made
+    /// The folder in which to create the project
     #[arg(long = "in", value_name = "DIR", default_value = ".")]
     pub(crate) parent: PathBuf,
     /// Depend on this checkout of Rumormill [default: the source that this program was installed from]
@@ -420,7 +418,10 @@ fn seeds(text: &str) -> Result<(u64, u64), String> {
 }
 
 fn budget(text: &str) -> Result<std::time::Duration, &'static str> {
-    humantime::parse_duration(text).ok().filter(|span| !span.is_zero()).ok_or("write a span above 0, for example 60s")
+    humantime::parse_duration(text)
+        .ok()
+        .filter(|span| !span.is_zero())
+        .ok_or("write a duration above 0, for example 60s")
 }
 
 #[cfg(test)]

@@ -68,7 +68,7 @@ impl Observer for RunBar {
         self.bar.set(done, total, || {
             let rate = progress.events as f64 / progress.wall_seconds.max(1e-3);
             let (time, events) = (output::seconds(progress.virtual_seconds), output::count(progress.events));
-            format!("{time} of the run, {events} events, {} a second", output::count(rate as u64))
+            format!("{time} simulated, {events} events, {} per second", output::count(rate as u64))
         });
     }
 

@@ -41,7 +41,7 @@ fn change(args: &BranchArgs) -> Result<Change, Problem> {
 /// `3: sync`, or `*: sync` for all.
 fn request(asked: &str) -> Result<Fault, Problem> {
     let wrong = || {
-        Problem::field("request", format!("\"{asked}\" does not say who is asked what"))
+        Problem::field("request", format!("\"{asked}\" is not of the form PEER: TEXT"))
             .next("for example: --request \"3: sync\", or \"*: sync\" for all peers")
     };
     let (peer, text) = asked.split_once(':').ok_or_else(wrong)?;
@@ -53,7 +53,7 @@ fn request(asked: &str) -> Result<Fault, Problem> {
 }
 
 fn span(field: &str, text: &str) -> Result<Duration, Problem> {
-    let wrong = || Problem::field(field, format!("\"{text}\" is not a span of time")).next("for example: 1.5s");
+    let wrong = || Problem::field(field, format!("\"{text}\" is not a duration")).next("for example: 1.5s");
     // Fractions are how a person reads them from the page.
     let seconds = text.trim().strip_suffix('s').and_then(|seconds| seconds.parse::<f64>().ok());
     match seconds {
@@ -73,7 +73,7 @@ mod tests {
         assert_eq!(nanos("0.123456789s"), Ok(123_456_789));
         assert_eq!(nanos("250ms"), Ok(250_000_000));
         assert_eq!(nanos("1m 30s"), Ok(90_000_000_000));
-        assert_eq!(nanos("soon"), Err("at: \"soon\" is not a span of time (for example: 1.5s)".into()));
+        assert_eq!(nanos("soon"), Err("at: \"soon\" is not a duration (for example: 1.5s)".into()));
     }
 
     #[test]

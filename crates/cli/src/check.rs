@@ -37,7 +37,10 @@ fn show(checked: &Rechecked) {
     checked.violations.iter().for_each(violation);
     output::line(&output::quiet(&format!("{} read", output::plural(checked.events, "event"))));
     for property in &checked.not_checked {
-        output::note(&format!("{} is about {}: run the experiment again to check it", property.name, property.of));
+        output::note(&format!(
+            "{} is evaluated on {}: run the experiment again to check it",
+            property.name, property.of
+        ));
     }
 }
 

@@ -28,7 +28,7 @@ const JSON_BYTES_MAX: u64 = 16 << 20;
 #[derive(Debug, thiserror::Error)]
 pub enum ClientError {
     /// The server is unreachable, or the response does not come from a Rumormill node.
-    #[error("{url}: {why}; is a node there?")]
+    #[error("{url}: {why}; is a node running there?")]
     Silent {
         /// The address that was tried.
         url: String,
@@ -130,7 +130,7 @@ impl Server {
     pub fn parsed<T: DeserializeOwned>(&self, mut answer: Response<Body>) -> Result<T, ClientError> {
         let text = answer.body_mut().with_config().limit(JSON_BYTES_MAX).read_to_string();
         let text = text.map_err(|error| self.silent(error))?;
-        serde_json::from_str(&text).map_err(|error| self.silent(format!("it answers something else: {error}")))
+        serde_json::from_str(&text).map_err(|error| self.silent(format!("unexpected response: {error}")))
     }
 
     /// Returns a successful response, and converts any other result to a [`ClientError`].
@@ -147,7 +147,7 @@ impl Server {
                 Err(ClientError::Missing(why.into()))
             }
             Some(why) => Err(ClientError::Refused(why.into())),
-            None => Err(self.silent(format!("it answers {status}"))),
+            None => Err(self.silent(format!("HTTP status {status}"))),
         }
     }
 

@@ -82,7 +82,7 @@ fn asked(compared: &Compared) {
     if compared.parameters.is_empty() {
         return;
     }
-    output::line(&format!("\n{}", output::strong("asked differently")));
+    output::line(&format!("\n{}", output::strong("differing settings")));
     let mut table = output::plain_table();
     for asked in &compared.parameters {
         let words = |value: &Value| match value {
@@ -98,7 +98,7 @@ fn asked(compared: &Compared) {
 
 fn differ(letter: char, difference: &Difference, how: &str) {
     let same = output::plural(difference.same, "event");
-    output::line(&format!("\nA and {letter} {} after {same} that agree  {how}", output::strong("differ")));
+    output::line(&format!("\nA and {letter} {} after {same} in common  {how}", output::strong("differ")));
     for event in &difference.before {
         output::line(&output::quiet(&format!("    {}", words(event))));
     }

@@ -24,7 +24,7 @@ impl Interrupt {
             heard.stops.lock().unwrap_or_else(PoisonError::into_inner).iter().for_each(|stop| stop());
         });
         if let Err(error) = listening {
-            tracing::warn!("Ctrl-C will end everything at once: {error}");
+            tracing::warn!("cannot handle Ctrl-C, so it will exit immediately: {error}");
         }
         interrupt
     }

@@ -16,7 +16,7 @@ pub(crate) fn list(args: JsonArgs, workbench: &Workbench) -> CommandResult {
         output::json(&json!({ "experiments": experiments }));
         return Ok(Exit::Success);
     }
-    let mut table = output::table(&["experiment", "what it is", "runs as", "options"], &[]);
+    let mut table = output::table(&["experiment", "title", "modes", "options"], &[]);
     for entry in &entries {
         if let Ok(experiment) = &entry.experiment {
             let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();

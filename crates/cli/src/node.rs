@@ -47,7 +47,7 @@ pub fn listen_addresses(
     match listen {
         Some(listen) if listen.ip().is_unspecified() && advertise.is_none() => {
             let why =
-                "is no address that others can call; give the one by which they reach this machine, or --advertise it";
+                "is not an address that other nodes can dial; use this machine's reachable address, or set --advertise";
             Err(Failure::Input(anyhow!("{listen} {why}")))
         }
         Some(listen) if listen.port() == 0 => Ok(vec![listen; ANY_PORT_TRIES]),

@@ -26,7 +26,7 @@ pub fn raw(bytes: &[u8]) {
 pub fn json(document: &impl Serialize) {
     match serde_json::to_string_pretty(document) {
         Ok(text) => line(&text),
-        Err(error) => note(&format!("no JSON: {error}")),
+        Err(error) => note(&format!("cannot encode JSON: {error}")),
     }
 }
 
@@ -34,7 +34,7 @@ pub fn json(document: &impl Serialize) {
 pub fn json_line(document: &impl Serialize) {
     match serde_json::to_string(document) {
         Ok(text) => line(&text),
-        Err(error) => note(&format!("no JSON: {error}")),
+        Err(error) => note(&format!("cannot encode JSON: {error}")),
     }
 }
 

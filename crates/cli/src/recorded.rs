@@ -50,7 +50,7 @@ fn list(args: &ShowArgs, folders: &Folders) -> CommandResult {
     if runs.is_empty() {
         output::line(&format!("there is no run in {}", folders.runs.display()));
     }
-    let mut table = output::table(&["run", "as", "peers", "how it ended"], &[2]);
+    let mut table = output::table(&["run", "as", "peers", "outcome"], &[2]);
     for listed in &runs {
         if let Ok(file) = &listed.run {
             let ended = file.outcome.map_or_else(|| file.state.to_string(), |outcome| outcome.to_string());
@@ -125,7 +125,7 @@ fn moments(summary: &Summary) {
         })
         .collect();
     if !waiting.is_empty() {
-        output::line(&output::quiet(&format!("\ndone last: {}", waiting.join(", "))));
+        output::line(&output::quiet(&format!("\nslowest peers: {}", waiting.join(", "))));
     }
 }
 
@@ -136,7 +136,7 @@ pub(crate) fn replay(args: &ReplayArgs, workbench: &Workbench, folders: &Folders
     let (interrupt, bar) = (Interrupt::listen(), Bar::new());
     let (all, threads) = ((file.virtual_seconds * 1e3) as u64, args.threads.unwrap_or(file.threads).max(1));
     let mut progress = |now: std::time::Duration| {
-        bar.set(now.as_millis() as u64, all, || format!("{} of the run", output::seconds(now.as_secs_f64())));
+        bar.set(now.as_millis() as u64, all, || format!("{} simulated", output::seconds(now.as_secs_f64())));
     };
     let replayed = workbench.replay(file, threads, &mut progress, interrupt.flag());
     bar.clear();
@@ -145,14 +145,14 @@ pub(crate) fn replay(args: &ReplayArgs, workbench: &Workbench, folders: &Folders
         output::json(&replayed);
     } else if replayed.same {
         output::line(&format!(
-            "{} again: {}, digest {}",
-            output::strong("the same"),
+            "{} replay: {}, digest {}",
+            output::strong("identical"),
             output::outcome(replayed.replayed_outcome),
             replayed.replayed
         ));
     } else {
         let then = replayed.recorded_outcome.map_or("unknown", Outcome::name);
-        output::line(&output::strong("not the same"));
+        output::line(&output::strong("the replay differs"));
         output::line(&format!("recorded  {}  {then}", replayed.recorded));
         output::line(&format!("replayed  {}  {}", replayed.replayed, replayed.replayed_outcome));
         if !replayed.same_version {

@@ -112,8 +112,7 @@ pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
         values.insert(name.trim().into(), value.into());
     }
     let span = |text: &String| -> Result<Duration, Problem> {
-        let wrong =
-            || Problem::field("time-limit", format!("\"{text}\" is not a span of time")).next("for example: 60s");
+        let wrong = || Problem::field("time-limit", format!("\"{text}\" is not a duration")).next("for example: 60s");
         humantime::parse_duration(text).map_err(|_| wrong())
     };
     let time_limit = choice.time_limit.as_ref().map(span).transpose()?;
@@ -155,7 +154,7 @@ fn record(args: &RunArgs, resolved: &Resolved, folders: &Folders) -> Option<Path
     }
     if resolved.setup.peers > RECORDED_PEERS_MAX {
         output::note(&format!(
-            "not recorded: more than {} peers; --record DIR does it",
+            "not recorded: more than {} peers; pass --record DIR to record it",
             output::count(RECORDED_PEERS_MAX.into())
         ));
         return None;
@@ -209,7 +208,7 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&std::pat
     output::line(&format!(
         "{} after {virtual_time}  {}",
         output::outcome(outcome),
-        output::quiet(&format!("it took {wall}"))
+        output::quiet(&format!("wall time {wall}"))
     ));
     let mut table = output::plain_table();
     let mut row = |name: &str, value: String| _ = table.add_row([output::quiet_cell(name), value.into()]);
@@ -232,7 +231,7 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&std::pat
     row(
         "events",
         format!(
-            "{}, {} a second",
+            "{}, {} per second",
             output::count(file.events),
             output::count((file.events as f64 / file.wall_seconds.max(1e-6)) as u64)
         ),
@@ -241,13 +240,13 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&std::pat
         row("digest", digest.clone());
     }
     if let Some(memory) = file.peak_memory_bytes {
-        row("memory", format!("{} at most", output::bytes(memory)));
+        row("memory", format!("{} peak", output::bytes(memory)));
     }
     if let Some(folder) = folder {
         row("recorded", folder.display().to_string());
     }
     if file.trace_dropped > 0 {
-        row("not recorded", format!("{} events, for lack of time", output::count(file.trace_dropped)));
+        row("not recorded", format!("{} events, dropped under load", output::count(file.trace_dropped)));
     }
     if file.trace_forgotten > 0 {
         row(

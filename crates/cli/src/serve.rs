@@ -46,7 +46,7 @@ pub(crate) fn lab(args: &LabArgs, workbench: Workbench, folders: &Folders) -> Co
         if let Some(reporter) = serving.reporter() {
             output::line(&format!("programs report to {reporter}"));
         }
-        output::line(&output::quiet("Ctrl-C ends it, with all its runs"));
+        output::line(&output::quiet("Ctrl-C stops the lab and its runs"));
         if !args.no_open {
             open(&first.map_or(address, |service| serving.address_of_service(service)));
         }
@@ -60,7 +60,7 @@ pub(crate) fn join(network: Box<dyn Network>, workbench: Workbench, folders: &Fo
         let run = serving.join(network).await.map_err(Failure::run)?;
         let address = serving.address_of_states(&run);
         output::line(&format!("the network is at {}", output::strong(&address)));
-        output::line(&output::quiet("Ctrl-C ends it"));
+        output::line(&output::quiet("Ctrl-C stops it"));
         open(&address);
         Ok(())
     })
@@ -103,7 +103,7 @@ pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> Co
         })?;
         let address = serving.address_of(&run);
         output::line(&format!("the run is at {}", output::strong(&address)));
-        output::line(&output::quiet("Ctrl-C ends it"));
+        output::line(&output::quiet("Ctrl-C stops it"));
         open(&address);
         Ok(())
     })
@@ -120,9 +120,9 @@ fn until_stopped(options: LabOptions, begin: impl AsyncFnOnce(&Serving) -> Resul
         });
         begin(&serving).await?;
         asked.notified().await;
-        output::note("ending the runs");
+        output::note("stopping the runs");
         if !serving.stop().await {
-            output::note("a run did not end in time; its processes end with this one");
+            output::note("a run did not stop in time; its processes exit with this one");
         }
         Ok(Exit::Interrupted)
     })

@@ -60,7 +60,8 @@ fn show(swept: &Swept) {
     let Swept { experiment, mode, parameter, seeds, .. } = swept;
     let how = format!("as {mode}, seeds {} to {}; mean ± standard deviation", seeds[0], seeds[1]);
     output::line(&format!("{}  {}", output::strong(experiment), output::quiet(&how)));
-    let head = [parameter, "completed", "after", "sent a peer", "bytes a peer", "dropped", "events", "took"];
+    let head =
+        [parameter, "completed", "virtual time", "sent per peer", "bytes per peer", "dropped", "events", "wall time"];
     let mut table = output::table(&head, &[0, 1, 2, 3, 4, 5, 6, 7]);
     for point in &swept.points {
         let spread = |name: &str, word: fn(f64) -> String| {
@@ -100,7 +101,7 @@ fn show_gauges(swept: &Swept) {
     if gauges.is_empty() {
         return;
     }
-    output::line(&format!("\n{}", output::quiet("what peers measured last, on average")));
+    output::line(&format!("\n{}", output::quiet("final metrics, mean over peers")));
     let head: Vec<&str> = std::iter::once(&swept.parameter).chain(gauges.iter().copied()).map(String::as_str).collect();
     let mut table = output::table(&head, &(0..head.len()).collect::<Vec<_>>());
     for point in &swept.points {
@@ -169,12 +170,12 @@ fn range(part: &str) -> Result<Option<Vec<serde_json::Value>>, String> {
     let decimal = |text: &str| {
         let text = text.trim();
         let number = text.parse::<f64>().ok().filter(|number| number.is_finite());
-        let number = number.ok_or_else(|| format!("\"{text}\" in the range \"{part}\" is no number"))?;
+        let number = number.ok_or_else(|| format!("\"{text}\" in the range \"{part}\" is not a number"))?;
         Ok::<_, String>((number, text.split_once('.').map_or(0, |(_, decimals)| decimals.len())))
     };
     let ((first, a), (last, b), (step, c)) = (decimal(first)?, decimal(last)?, decimal(step)?);
     if step <= 0.0 || last < first {
-        return Err(format!("the range \"{part}\" has no values: it goes up, by a step above 0"));
+        return Err(format!("the range \"{part}\" is empty: it must ascend, with a step above 0"));
     }
     // A step of 0.1 is not exactly that: the last value may be missed by a hair.
     let count = ((last - first) / step + 1e-9).floor() + 1.0;
@@ -212,10 +213,10 @@ mod tests {
             ("peers", "has no \"=\""),
             ("peers=", "a value is missing"),
             ("peers=1,,2", "a value is missing"),
-            ("peers=9..1", "has no values"),
-            ("peers=1..9:0", "has no values"),
-            ("peers=a..b", "is no number"),
-            ("peers=1..inf", "is no number"),
+            ("peers=9..1", "is empty"),
+            ("peers=1..9:0", "is empty"),
+            ("peers=a..b", "is not a number"),
+            ("peers=1..inf", "is not a number"),
             ("peers=0..1000000", "more than 1000"),
         ] {
             let said = listed(asked).unwrap_err();

@@ -176,7 +176,7 @@ impl std::fmt::Display for Value {
             Self::Flag(flag) => flag.fmt(f),
             Self::Text(text) => text.fmt(f),
             Self::Span(span) => f.write_str(&crate::plan::words::span(*span)),
-            Self::PerPeer(values) => write!(f, "{} in all", values.iter().sum::<u64>()),
+            Self::PerPeer(values) => write!(f, "{} in total", values.iter().sum::<u64>()),
         }
     }
 }
@@ -274,7 +274,7 @@ impl Parameters {
     pub fn span(&self, name: &str) -> Result<Duration, ParameterError> {
         match self.get(name)? {
             Value::Span(span) => Ok(*span),
-            _ => Err(Self::wrong(name, "a span of time such as \"250ms\"")),
+            _ => Err(Self::wrong(name, "a duration such as \"250ms\"")),
         }
     }
 

@@ -111,7 +111,7 @@ impl<P: Protocol> Property<P> {
         about: &'static str,
         check: impl Fn(&World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
-        let check = move |world: &World<'_, P>| check(world).verdict().map_err(|why| said(why, "not so", about));
+        let check = move |world: &World<'_, P>| check(world).verdict().map_err(|why| said(why, "does not hold", about));
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
     }
 
@@ -122,7 +122,7 @@ impl<P: Protocol> Property<P> {
         about: &'static str,
         check: impl Fn(&Peer<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
-        let check = move |peer: &Peer<'_, P>| check(peer).verdict().map_err(|why| said(why, "not so", about));
+        let check = move |peer: &Peer<'_, P>| check(peer).verdict().map_err(|why| said(why, "does not hold", about));
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
     }
 
@@ -135,7 +135,7 @@ impl<P: Protocol> Property<P> {
         check: impl Fn(&mut S, &Peer<'_, P>, &World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
         let check = move |memory: &mut S, peer: &Peer<'_, P>, world: &World<'_, P>| {
-            check(memory, peer, world).verdict().map_err(|why| said(why, "not so", about))
+            check(memory, peer, world).verdict().map_err(|why| said(why, "does not hold", about))
         };
         Self { name, about, rule: Rule::Incremental(Arc::new(Remembering(S::default(), Arc::new(check)))) }
     }
@@ -148,7 +148,7 @@ impl<P: Protocol> Property<P> {
         seen: impl Fn(&World<'_, P>) -> S + Send + Sync + 'static,
     ) -> Self {
         let check = move |world: &World<'_, P>| match seen(world).sighting() {
-            Some(what) => Err(said(what, "it happened", about)),
+            Some(what) => Err(said(what, "forbidden state reached", about)),
             None => Ok(()),
         };
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
@@ -162,7 +162,7 @@ impl<P: Protocol> Property<P> {
         seen: impl Fn(&Peer<'_, P>) -> S + Send + Sync + 'static,
     ) -> Self {
         let check = move |peer: &Peer<'_, P>| match seen(peer).sighting() {
-            Some(what) => Err(said(what, "it happened", about)),
+            Some(what) => Err(said(what, "forbidden state reached", about)),
             None => Ok(()),
         };
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
@@ -176,7 +176,7 @@ impl<P: Protocol> Property<P> {
         check: impl Fn(&World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
         let check = move |world: &World<'_, P>| {
-            check(world).verdict().map_err(|why| said(why, "it did not come to that", about))
+            check(world).verdict().map_err(|why| said(why, "does not hold at the end", about))
         };
         Self { name, about, rule: Rule::Eventually(Arc::new(check)) }
     }
@@ -193,7 +193,7 @@ impl<P: Protocol> Property<P> {
                 let tell = |why: String| {
                     let peerid = peer.seat.peerid;
                     if why.is_empty() {
-                        format!("not of peer {peerid}: {about}")
+                        format!("does not hold for peer {peerid}: {about}")
                     } else {
                         format!("peer {peerid}: {why}")
                     }
@@ -454,12 +454,15 @@ mod tests {
         assert_eq!(judged(&bounded, &[1, 10, 99]), Ok(()), "peer 3 is down");
         assert_eq!(judged(&bounded, &[1, 11]), Err("11 is large".into()));
         let same = |world: &World<'_, Number>| world.peers().all(|peer| peer.state.0 == 1);
-        assert_eq!(judged(&Property::always("same", "all are one", same), &[2]), Err("not so: all are one".into()));
+        assert_eq!(
+            judged(&Property::always("same", "all are one", same), &[2]),
+            Err("does not hold: all are one".into())
+        );
         let never = Property::never("none", "all are one", same);
-        assert_eq!(judged(&never, &[1]), Err("it happened: all are one".into()));
+        assert_eq!(judged(&never, &[1]), Err("forbidden state reached: all are one".into()));
         assert_eq!(judged(&never, &[2]), Ok(()));
         let end = Property::eventually_each("end", "it is one", |peer: &Peer<'_, Number>| peer.state.0 == 1);
-        assert_eq!(judged(&end, &[1, 2]), Err("not of peer 2: it is one".into()));
+        assert_eq!(judged(&end, &[1, 2]), Err("does not hold for peer 2: it is one".into()));
         assert_eq!((end.rule.name(), bounded.rule.name()), ("the end", "each peer"));
     }
 }

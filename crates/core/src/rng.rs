@@ -51,7 +51,7 @@ impl Rng {
     /// When `bound` is 0.
     #[inline]
     pub fn below(&mut self, bound: u64) -> u64 {
-        assert!(bound > 0, "a number below 0 does not exist");
+        assert!(bound > 0, "the upper bound must be greater than 0");
         ((u128::from(self.next_u64()) * u128::from(bound)) >> 64) as u64
     }
 

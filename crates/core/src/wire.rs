@@ -101,7 +101,7 @@ pub struct Measure {
 #[non_exhaustive]
 pub enum WireError {
     /// The input is longer than the message type allows.
-    #[error("message of {bytes} bytes where at most {limit} are allowed")]
+    #[error("message of {bytes} bytes exceeds the limit of {limit}")]
     TooLong {
         /// The number of bytes received.
         bytes: usize,
@@ -115,6 +115,6 @@ pub enum WireError {
         bytes: usize,
     },
     /// The input is not an encoding of this message type.
-    #[error("not a message: {0}")]
+    #[error("malformed message: {0}")]
     Malformed(#[from] postcard::Error),
 }

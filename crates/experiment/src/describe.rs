@@ -21,13 +21,11 @@ pub(super) fn faults(plan: &Plan) -> Vec<FaultDescription> {
         Some(Churn::Exponential { mean_up, mean_down, peers, until, .. }) => {
             let (up, down, until) = (say(*mean_up), say(*mean_down), say(*until));
             let who = peers;
-            words.push(timed(
-                Duration::ZERO,
-                format!("{who} come and go: {up} up, {down} down on average, until {until}"),
-            ));
+            words
+                .push(timed(Duration::ZERO, format!("churn of {who}: {up} up, {down} down on average, until {until}")));
         }
         Some(Churn::Schedule { absences, .. }) => {
-            words.push(timed(Duration::ZERO, format!("{} absences as scheduled", absences.len())));
+            words.push(timed(Duration::ZERO, format!("{} scheduled absences", absences.len())));
         }
         _ => {}
     }
@@ -37,9 +35,5 @@ pub(super) fn faults(plan: &Plan) -> Vec<FaultDescription> {
 /// When it ends.
 pub(super) fn stop(stop: &Stop) -> String {
     let limit = say(stop.time_limit);
-    if stop.targets_met {
-        format!("when all targets are met, at the latest after {limit}")
-    } else {
-        format!("after {limit}")
-    }
+    if stop.targets_met { format!("when all targets are met, or after {limit}") } else { format!("after {limit}") }
 }

@@ -19,7 +19,9 @@ pub fn read_fault(text: &str) -> Result<Fault, Problem> {
     })?;
     match <[_; 1]>::try_from(world.faults) {
         Ok([timed]) => Ok(timed.fault),
-        Err(faults) => Err(Problem::field("fault", format!("\"{text}\" says {} faults, not one", faults.len()))),
+        Err(faults) => {
+            Err(Problem::field("fault", format!("\"{text}\" describes {} faults; expected one", faults.len())))
+        }
     }
 }
 

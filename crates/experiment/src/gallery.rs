@@ -106,11 +106,11 @@ impl Gallery {
         let names: Vec<String> = self.names();
         let known = names.iter().map(String::as_str);
         let next = match did_you_mean(name, known) {
-            Some(meant) => format!("did you mean {meant}? rumormill list shows all"),
-            None if names.is_empty() => "there are none; see --experiments".into(),
-            None => format!("there are: {}", names.join(", ")),
+            Some(meant) => format!("did you mean {meant}? `rumormill list` shows all"),
+            None if names.is_empty() => "none were found; see --experiments".into(),
+            None => format!("available: {}", names.join(", ")),
         };
-        Err(Problem::field("experiment", format!("there is no experiment \"{name}\"")).next(next))
+        Err(Problem::field("experiment", format!("unknown experiment \"{name}\"")).next(next))
     }
 
     fn names(&self) -> Vec<String> {

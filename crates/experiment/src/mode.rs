@@ -44,7 +44,7 @@ impl FromStr for Mode {
 
     fn from_str(name: &str) -> Result<Self, Problem> {
         let known = Self::ALL.into_iter().find(|mode| mode.name() == name);
-        known.ok_or_else(|| Problem::new(format!("there is no mode \"{name}\"")).next("there are: sim, processes"))
+        known.ok_or_else(|| Problem::new(format!("unknown mode \"{name}\"")).next("available: sim, processes"))
     }
 }
 

@@ -122,7 +122,7 @@ impl Parameter {
     }
 
     fn span(&self, value: &Json) -> Result<Duration, Problem> {
-        let span = super::units::span(text(value, "a span of time such as \"250ms\"")?).map_err(Problem::new)?;
+        let span = super::units::span(text(value, "a duration such as \"250ms\"")?).map_err(Problem::new)?;
         self.within(span.as_secs_f64(), &humantime::format_duration(span).to_string())?;
         Ok(span)
     }

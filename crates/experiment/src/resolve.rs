@@ -95,7 +95,7 @@ impl Experiment {
             let known = self.parameters.iter().map(|parameter| parameter.name.as_str());
             let next = match did_you_mean(name, known.clone()) {
                 Some(meant) => format!("did you mean {meant}?"),
-                None => format!("it has: {}", known.collect::<Vec<_>>().join(", ")),
+                None => format!("available: {}", known.collect::<Vec<_>>().join(", ")),
             };
             problems.push(Problem::field(name, format!("{} has no such parameter", self.name)).next(next));
         }
@@ -143,7 +143,7 @@ impl Experiment {
                 }
                 Value::PerPeer(each) => {
                     let message = format!("set(): {name}: {} values for {peers} peers", each.len());
-                    return Err(Problem::new(message).next("write an expression, as a text"));
+                    return Err(Problem::new(message).next("write an expression, as a string"));
                 }
                 Value::Span(span) => serde_json::Value::from(humantime::format_duration(*span).to_string()),
                 other => serde_json::Value::from(other.to_string()),
@@ -184,7 +184,7 @@ impl Experiment {
 
     fn own(&self, name: &str) -> Result<String, String> {
         let folder = self.path.as_ref().and_then(|path| path.parent());
-        let folder = folder.ok_or("an experiment inside the program has no files beside it")?;
+        let folder = folder.ok_or("a built-in experiment cannot read files")?;
         if Path::new(name).components().any(|part| !matches!(part, Component::Normal(_))) {
             return Err("only a file in the experiment's own folder can be read".into());
         }

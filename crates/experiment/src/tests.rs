@@ -135,7 +135,9 @@ fn a_search_alternates_among_the_values_that_the_user_leaves_open() {
     assert_eq!(experiment.variants(&Values::new()), [peers(3), peers(5)]);
     assert_eq!((experiment.variants(&peers(7)), experiment.seed()), (vec![peers(7)], Some(9)));
     assert!(wrong("explore = {\"piers\": 3}").contains("piers"));
-    assert!(wrong("faults = [at(\"0s\", nemesis(\"1s\", kinds = [\"fire\"]))]").contains("no kind \"fire\""));
+    assert!(
+        wrong("faults = [at(\"0s\", nemesis(\"1s\", kinds = [\"fire\"]))]").contains("unknown nemesis kind \"fire\"")
+    );
     assert!(wrong("faults = [at(\"0s\", when(crash(1)))]").contains("such as after_write()"));
 }
 
@@ -157,7 +159,7 @@ fn what_is_wrong_in_a_file_has_a_line_and_a_column() {
         read("experiment(\n  title = \n)").unwrap_err(),
         "it.star:3:1: unexpected symbol ')', expected expression"
     );
-    assert!(read("x = 1").unwrap_err().starts_with("it.star: the file says no experiment"));
+    assert!(read("x = 1").unwrap_err().starts_with("it.star: the file does not call experiment()"));
     assert_eq!(read("x = [\n  nothing,\n]").unwrap_err(), "it.star:2:3: Variable `nothing` not found");
     assert!(wrong("faults = [crash(1)]").contains("expected at(\"3s\", ...)"));
     assert!(wrong("faults = [crash(1)]").starts_with("it.star:1:1: "));
@@ -166,7 +168,7 @@ fn what_is_wrong_in_a_file_has_a_line_and_a_column() {
     assert!(wrong("network = lambda p: p.los").contains("los"));
     assert!(wrong("faults = [at(\"3s\", crash(11))]").contains("names peer 11, but there are only 10"));
     assert!(wrong("modes = [\"cloud\"]").contains("cloud"));
-    assert!(wrong("network = latency(matrix = \"rtt.csv\")").contains("has no files beside it"));
+    assert!(wrong("network = latency(matrix = \"rtt.csv\")").contains("cannot read files"));
     assert!(read("load(\"a.star\", \"b\")\n").unwrap_err().contains("load"));
     assert!(read("print(1)").unwrap_err().contains("print"));
 }
@@ -189,13 +191,13 @@ fn files_cannot_run_away() {
     ];
     for bomb in bombs {
         let why = read(bomb).unwrap_err();
-        assert!(why.starts_with("it.star") && !why.contains("says no experiment"), "{bomb}: {why}");
+        assert!(why.starts_with("it.star") && !why.contains("does not call experiment()"), "{bomb}: {why}");
     }
     for deep in ["(", "-", "not ", "lambda: ", "[", "{1:", "1 if 1 else ", "x(", "1+", "x.", "if 1:\n "] {
         assert!(read(&deep.repeat(5_000)).is_err(), "{deep}");
     }
     let chain = format!("x = 1{}", " + 1".repeat(250));
-    assert!(read(&chain).unwrap_err().contains("says no experiment"));
+    assert!(read(&chain).unwrap_err().contains("does not call experiment()"));
     assert!(read(&"#".repeat(70_000)).unwrap_err().contains("has 70000 bytes"));
 }
 

@@ -15,9 +15,8 @@ pub fn span(text: &str) -> Result<Duration, String> {
         return Ok(Duration::ZERO);
     }
     let shown: String = trimmed.chars().take(40).collect();
-    let span = humantime::parse_duration(trimmed).map_err(|_| {
-        format!("\"{shown}\" is not a span of time; write for example \"250ms\", \"10s\" or \"1m 30s\"")
-    })?;
+    let span = humantime::parse_duration(trimmed)
+        .map_err(|_| format!("\"{shown}\" is not a duration; write for example \"250ms\", \"10s\" or \"1m 30s\""))?;
     if span > SPAN_MAX {
         return Err(format!("\"{shown}\" is more than a year"));
     }

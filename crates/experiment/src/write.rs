@@ -169,7 +169,7 @@ fn csv(matrix: &Matrix) -> String {
     let row =
         |row: &[u32]| row.iter().map(|us| format!("{:?}", f64::from(*us) / 1e3)).collect::<Vec<_>>().join(",") + "\n";
     let rows: String = matrix.round_trip_us.chunks(matrix.sites.max(1) as usize).map(row).collect();
-    format!("# round-trip times in milliseconds, a line a site\n{rows}")
+    format!("# round-trip times in milliseconds, one row per site\n{rows}")
 }
 
 /// Conditions as a sum of parts; empty when there are none.

@@ -101,7 +101,7 @@ impl ExternalRun {
 impl Drop for ExternalRun {
     fn drop(&mut self) {
         if !self.run.has_ended() {
-            self.run.fail("the lab is at fault: nobody tells how it goes on");
+            self.run.fail("internal error: the run's source ended without a result");
         }
     }
 }

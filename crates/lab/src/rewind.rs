@@ -29,7 +29,7 @@ struct Open {
 #[non_exhaustive]
 pub(crate) enum RewindStartError {
     /// It was no simulation.
-    #[error("{run} ran as {mode}, and only a simulation can be run again to see its state")]
+    #[error("{run} ran as {mode}, and only a simulation can be re-executed to show its state")]
     NotSimulated {
         /// The run.
         run: String,
@@ -40,7 +40,7 @@ pub(crate) enum RewindStartError {
     #[error(transparent)]
     Protocol(#[from] rumormill_experiment::Problem),
     /// This program cannot run it.
-    #[error("this program cannot run it again: {0}")]
+    #[error("this program cannot re-execute the run: {0}")]
     Simulate(#[from] SimulateError),
 }
 

@@ -82,25 +82,25 @@ enum Giver {
 #[non_exhaustive]
 pub enum CapabilityError {
     /// Not an encoded chain or invitation.
-    #[error("that is no pass")]
+    #[error("malformed capability chain")]
     Malformed,
     /// Of another network.
-    #[error("the pass is for another network")]
+    #[error("the capability chain is for another network")]
     Network,
     /// Its last grant is not for who shows it.
-    #[error("the pass is somebody else's")]
+    #[error("the capability chain was issued to another key")]
     Holder,
     /// A grant that nobody could give: not signed, or more than the giver has.
-    #[error("a grant in the pass was not anybody's to give")]
+    #[error("the capability chain has a grant that its issuer was not allowed to make")]
     Forged,
     /// Too late.
-    #[error("the pass has expired; ask for another invitation")]
+    #[error("the capability chain has expired; request a new invitation")]
     Expired,
     /// A key in the chain has been revoked.
-    #[error("the pass was revoked")]
+    #[error("the capability chain was revoked")]
     Revoked,
     /// It does not give enough.
-    #[error("the pass gives the right to {}, and this takes the right to {}", .has.name(), .needs.name())]
+    #[error("the capability chain grants {} permission, but this needs {} permission", .has.name(), .needs.name())]
     Right {
         /// What it gives.
         has: Right,
@@ -108,7 +108,7 @@ pub enum CapabilityError {
         needs: Right,
     },
     /// No room for another grant.
-    #[error("so many have handed the right on already that nobody can be invited by it")]
+    #[error("the capability chain has reached its maximum length, so its holder cannot invite others")]
     Long,
     /// No fresh key.
     #[error(transparent)]

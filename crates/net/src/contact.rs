@@ -21,7 +21,7 @@ pub struct Contact {
 
 /// Text is no contact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("write the KEY@HOST:PORT that the node says when it is up, with 64 hexadecimal digits and numbers")]
+#[error("write the KEY@HOST:PORT that the node prints at startup, with 64 hexadecimal digits and a numeric address")]
 pub struct ContactError;
 
 impl fmt::Display for Contact {

@@ -67,7 +67,7 @@ pub struct Hello {
 #[non_exhaustive]
 pub enum FrameError {
     /// Longer than the protocol allows.
-    #[error("frame of {bytes} bytes where at most {limit} are allowed")]
+    #[error("frame of {bytes} bytes exceeds the limit of {limit}")]
     TooLong {
         /// Announced or received.
         bytes: usize,
@@ -75,7 +75,7 @@ pub enum FrameError {
         limit: usize,
     },
     /// It ends too early.
-    #[error("frame that ends in the middle")]
+    #[error("truncated frame")]
     Truncated,
     /// Another version of the framing.
     #[error("frame of version {0}; this is version {VERSION}")]
@@ -84,13 +84,13 @@ pub enum FrameError {
     #[error("frame of unknown kind or with unknown flags")]
     Unknown,
     /// More than [`MAX_RECORDS`] records.
-    #[error("frame with {0} peer records where at most {MAX_RECORDS} are allowed")]
+    #[error("frame with {0} peer records exceeds the limit of {MAX_RECORDS}")]
     Records(u8),
     /// A record that is not valid.
     #[error("frame with a {0}")]
     Record(#[from] RecordError),
     /// Bytes after the end of a hello.
-    #[error("bytes after the end of a frame")]
+    #[error("trailing bytes after a frame")]
     Trailing,
 }
 

@@ -75,7 +75,7 @@ pub struct Identity {
 #[non_exhaustive]
 pub enum IdentityError {
     /// The operating system gave no randomness.
-    #[error("no randomness for a new key: {0}")]
+    #[error("cannot get randomness for a new key: {0}")]
     Randomness(getrandom::Error),
     /// The key file could not be read or written.
     #[error("key file {}: {source}; is its folder writable?", path.display())]

@@ -8,10 +8,10 @@ use rumormill_core::plan::{Conditions, Fault, Latency, Network, Peers};
 use rumormill_core::{Instant, Rng};
 
 /// Why a message is lost between peers that are apart.
-const CUT: &str = "the network is cut here";
+const CUT: &str = "partitioned";
 
 /// Why a message is lost by chance.
-const LOST: &str = "lost on the way";
+const LOST: &str = "random loss";
 
 /// The network's state in one process.
 #[derive(Debug)]

@@ -28,7 +28,7 @@ const LISTEN_ON: Duration = Duration::from_millis(300);
 
 /// A network takes no multicast, so that nobody can be asked there.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("cannot ask who is on the local network of {at}: {why}; name an address instead")]
+#[error("cannot browse the local network of {at}: {why}; specify an address instead")]
 pub struct NoMulticast {
     /// This machine's address there.
     pub at: IpAddr,
@@ -146,6 +146,9 @@ mod tests {
 
         // An address for documentation: no machine has it.
         let error = super::nodes(service, [192, 0, 2, 1].into()).await.unwrap_err().to_string();
-        assert!(error.contains("local network of 192.0.2.1") && error.ends_with("name an address instead"), "{error}");
+        assert!(
+            error.contains("local network of 192.0.2.1") && error.ends_with("specify an address instead"),
+            "{error}"
+        );
     }
 }

@@ -51,13 +51,13 @@ const LEAVING: Duration = Duration::from_secs(1);
 #[non_exhaustive]
 pub enum PeerError {
     /// The process that started this one is gone.
-    #[error("the process that started this one is gone")]
+    #[error("the parent process has exited")]
     Orphaned,
     /// The protocol does not accept the parameters.
     #[error(transparent)]
     Parameters(#[from] ParameterError),
     /// The connection to the supervisor failed.
-    #[error("lost the supervisor: {0}")]
+    #[error("lost the connection to the supervisor: {0}")]
     Control(#[from] io::Error),
     /// A peer cannot be set up.
     #[error("peer {peerid}: {error}")]
@@ -346,7 +346,7 @@ impl Starting {
 /// What a panic said.
 pub(crate) fn words_of(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
-    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no words")
+    text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }
 
 /// Writes reports as they come, and trace and statuses every [`REPORT_EVERY`], until all is said.

@@ -35,22 +35,22 @@ pub struct PeerRecord {
 #[non_exhaustive]
 pub enum RecordError {
     /// Longer than [`MAX_RECORD_BYTES`].
-    #[error("peer record of {bytes} bytes where at most {MAX_RECORD_BYTES} are allowed")]
+    #[error("peer record of {bytes} bytes exceeds the limit of {MAX_RECORD_BYTES}")]
     TooLong {
         /// Its length.
         bytes: usize,
     },
     /// Not an encoded record.
-    #[error("not a peer record")]
+    #[error("malformed peer record")]
     Malformed,
     /// None or more than [`MAX_ADDRESSES`].
-    #[error("peer record with {count} addresses where 1 to {MAX_ADDRESSES} are allowed")]
+    #[error("peer record with {count} addresses; it must have 1 to {MAX_ADDRESSES}")]
     Addresses {
         /// How many.
         count: usize,
     },
     /// The peer did not sign it.
-    #[error("peer record that its peer did not sign")]
+    #[error("peer record with an invalid signature")]
     Signature,
 }
 

@@ -90,12 +90,13 @@ impl Workbench {
     pub fn branch_time(&self, parent: &RunFile, after: Duration) -> Result<Duration, Problem> {
         let protocol = self.protocol_of_run(parent).ok();
         let protocol = protocol.filter(|_| parent.mode == rumormill_trace::Mode::Sim).ok_or_else(|| {
-            Problem::new(format!("{} cannot be run again here", parent.name)).next("only a simulation can be branched")
+            Problem::new(format!("{} cannot be re-executed by this program", parent.name))
+                .next("only a simulation can be branched")
         })?;
         let ended = parent.outcome.is_some() && after.as_secs_f64() > parent.virtual_seconds;
         if ended {
             let message = format!("the run ended after {} s", parent.virtual_seconds);
-            return Err(Problem::field("at", message).next("choose an earlier moment"));
+            return Err(Problem::field("at", message).next("choose an earlier time"));
         }
         let simulation = protocol.rewind(&parent.parameters, super::settings_of(parent, 1));
         let mut simulation =
@@ -176,7 +177,7 @@ fn read(experiment: &Experiment, parent: &RunFile, name: &str, value: &Json) -> 
     let Some(known) = parent.parameters.0.get(name) else {
         let known: Vec<&str> = parent.parameters.0.keys().map(String::as_str).collect();
         let problem = Problem::field(name, "the run has no such parameter");
-        return Err(problem.next(format!("it has: {}", known.join(", "))));
+        return Err(problem.next(format!("available: {}", known.join(", "))));
     };
     let parameter = experiment.parameter(name).cloned().unwrap_or_else(|| of_type(name, known));
     match parameter.read(value)? {

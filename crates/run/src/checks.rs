@@ -16,9 +16,9 @@ pub fn resolve(wanted: &[String], known: &[PropertyLine]) -> Result<Vec<String>,
         if !names().any(|known| known == name) {
             let next = match did_you_mean(name, names()) {
                 Some(meant) => format!("did you mean {meant}?"),
-                None => format!("there are: {}", names().collect::<Vec<_>>().join(", ")),
+                None => format!("available: {}", names().collect::<Vec<_>>().join(", ")),
             };
-            return Err(Problem::field("check", format!("there is no property \"{name}\"")).next(next));
+            return Err(Problem::field("check", format!("unknown property \"{name}\"")).next(next));
         }
     }
     let is_wanted = |known: &&str| wanted.iter().any(|name| name == ALL || name == known);
@@ -44,7 +44,7 @@ mod tests {
         assert_eq!(resolve(&["everyone_has_all", "everyone_has_all"]).unwrap(), ["everyone_has_all"]);
         assert!(resolve(&[]).unwrap().is_empty());
         let said = resolve(&["everyone_has_al"]).unwrap_err().to_string();
-        assert_eq!(said, "check: there is no property \"everyone_has_al\" (did you mean everyone_has_all?)");
-        assert!(resolve(&["zzz"]).unwrap_err().to_string().contains("(there are: "));
+        assert_eq!(said, "check: unknown property \"everyone_has_al\" (did you mean everyone_has_all?)");
+        assert!(resolve(&["zzz"]).unwrap_err().to_string().contains("(available: "));
     }
 }

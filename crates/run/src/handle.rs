@@ -92,16 +92,16 @@ pub struct RunController {
 #[non_exhaustive]
 pub enum InjectError {
     /// It has not begun.
-    #[error("the run has not begun yet")]
+    #[error("the run has not started yet")]
     Early,
     /// It is over, or was before it heard.
-    #[error("the run is over")]
+    #[error("the run has ended")]
     Over,
     /// It takes too long.
-    #[error("the run did not answer within {} s", INJECT_TIMEOUT.as_secs())]
+    #[error("the run did not respond within {} s", INJECT_TIMEOUT.as_secs())]
     Late,
     /// There was too much of it.
-    #[error("{MANUAL_FAULTS_MAX} things were done by hand to this run, and no more can be")]
+    #[error("the run has reached the limit of {MANUAL_FAULTS_MAX} manual faults")]
     Full,
     /// What is asked for is wrong.
     #[error("{field}: {why}")]

@@ -23,7 +23,7 @@ const SUPPORTED: &str = "a program with its own sockets can only crash, restart,
 pub(super) fn check(resolved: &Resolved) -> Result<(), Problem> {
     let (peers, plan) = (resolved.setup.peers, &resolved.setup.plan);
     if peers > PROCESSES_MAX {
-        return Err(Problem::field("peers", format!("{peers} processes are more than {PROCESSES_MAX}")));
+        return Err(Problem::field("peers", format!("{peers} processes exceed the limit of {PROCESSES_MAX}")));
     }
     let unsupported =
         plan.faults.iter().find(|timed| !Launcher::supports(&timed.fault)).map(|timed| timed.fault.name());

@@ -31,12 +31,12 @@ pub(super) fn check(resolved: &Resolved, state_bytes: usize) -> Result<(), Probl
             Some(Problem::field("as", message).next("run it as sim, or remove that fault"))
         }
         _ if peers > REAL_PEERS_MAX => {
-            let message = format!("{peers} real peers are more than {REAL_PEERS_MAX}");
-            Some(Problem::field("peers", message).next("run it as sim for more"))
+            let message = format!("{peers} real peers exceed the limit of {REAL_PEERS_MAX}");
+            Some(Problem::field("peers", message).next("run it as sim, or use fewer peers"))
         }
         _ => {
             let processes = peers.div_ceil(peers_per_process(resolved));
-            let message = format!("{processes} processes are more than {PROCESSES_MAX}");
+            let message = format!("{processes} processes exceed the limit of {PROCESSES_MAX}");
             let next = format!("put {} peers or more in each process", peers.div_ceil(PROCESSES_MAX));
             (processes > PROCESSES_MAX).then(|| Problem::field("peers-per-process", message).next(next))
         }

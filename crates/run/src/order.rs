@@ -83,7 +83,7 @@ impl std::str::FromStr for Speed {
         }
         let times = text.parse::<f64>().ok().filter(|times| (1e-6..=1e6).contains(times));
         let next = "write max, 1 for real time, or a factor such as 0.1";
-        times.map(Self::Times).ok_or_else(|| Problem::field("speed", format!("\"{text}\" is no speed")).next(next))
+        times.map(Self::Times).ok_or_else(|| Problem::field("speed", format!("\"{text}\" is not a speed")).next(next))
     }
 }
 

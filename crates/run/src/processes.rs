@@ -24,7 +24,7 @@ impl Running {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
         match runtime {
             Ok(runtime) => runtime.block_on(self.supervise()),
-            Err(error) => failure(format!("no threads for the run: {error}")),
+            Err(error) => failure(format!("cannot start the run's threads: {error}")),
         }
     }
 

@@ -47,7 +47,7 @@ impl Workbench {
         let (checked, not_checked): (Vec<_>, Vec<_>) =
             known.iter().filter(is_chosen).copied().partition(|line| names_checked.contains(&line.name));
         if checked.is_empty() {
-            let message = format!("none of {} is about the trace", chosen.join(", "));
+            let message = format!("no trace property among {}", chosen.join(", "));
             return Err(Problem::field("property", message).next("run the experiment again to check it").into());
         }
         whole(run)?;
@@ -75,14 +75,14 @@ fn whole(run: &Run) -> Result<(), Problem> {
         return Err(Problem::new(message).next("run it again with fewer messages"));
     }
     if file.trace_forgotten > 0 {
-        let message = format!("the oldest events of {} made room for later ones", file.name);
+        let message = format!("the oldest events of {} were removed by the size limit", file.name);
         return Err(Problem::new(message).next("record it with a larger limit"));
     }
     if let Some(damage) = damage.first() {
         return Err(Problem::new(format!("{}: {}: {}", file.name, damage.file, damage.why)));
     }
     if file.state == State::Running {
-        return Err(Problem::new(format!("{} is still under way", file.name)).next("wait for its end"));
+        return Err(Problem::new(format!("{} is still running", file.name)).next("wait until it ends"));
     }
     Ok(())
 }

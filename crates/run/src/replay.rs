@@ -43,11 +43,12 @@ impl Workbench {
         cancel: &AtomicBool,
     ) -> Result<Option<Replayed>, Problem> {
         if run.mode != rumormill_trace::Mode::Sim {
-            return Err(Problem::new(format!("{} ran as {}", run.name, run.mode))
-                .next("only a simulation happens twice the same"));
+            return Err(
+                Problem::new(format!("{} ran as {}", run.name, run.mode)).next("only a simulation can be replayed")
+            );
         }
         let recorded = run.digest.clone().filter(|_| run.outcome != Some(Outcome::Stopped)).ok_or_else(|| {
-            Problem::new(format!("{} did not come to its end", run.name)).next("only a complete run can be compared")
+            Problem::new(format!("{} did not finish", run.name)).next("only a finished run can be replayed")
         })?;
         let protocol = self.protocol_of_run(run)?;
         let checked = Checked { names: &run.checks, exactly_from: None };

@@ -162,8 +162,11 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
             return Ok(file);
         }
     }
-    Err(Problem::new(format!("{} holds {NAME_SUFFIX_MAX} finds of {name} with seed {seed}", folder.display()))
-        .next("delete those that are no longer needed"))
+    Err(Problem::new(format!(
+        "{} already has {NAME_SUFFIX_MAX} counterexamples of {name} with seed {seed}",
+        folder.display()
+    ))
+    .next("delete those that are no longer needed"))
 }
 
 fn write(folder: &Path, file: &Path, written: &rumormill_experiment::Written, json: &str) -> std::io::Result<()> {

@@ -26,7 +26,7 @@ pub enum StartError {
     #[error(transparent)]
     Protocol(#[from] Problem),
     /// The system gives no thread.
-    #[error("no thread for the run: {0}")]
+    #[error("cannot start the run's thread: {0}")]
     Thread(#[source] std::io::Error),
 }
 
@@ -97,7 +97,7 @@ impl Running {
         }));
         let end = ran.unwrap_or_else(|panic| {
             let why = panic.downcast_ref::<String>().map(String::as_str).or(panic.downcast_ref::<&str>().copied());
-            let error = format!("the protocol or the runtime panicked: {}", why.unwrap_or("without a reason"));
+            let error = format!("the protocol or the runtime panicked: {}", why.unwrap_or("no message"));
             End { outcome: Outcome::Failed, digest: None, error: Some(error) }
         });
         self.control.close();
@@ -106,7 +106,7 @@ impl Running {
         let file = match out.recorder.take() {
             None => file,
             Some(recorder) => recorder.finish(file.clone()).unwrap_or_else(|error| {
-                let error = format!("{}the recording is not complete: {error}", prefix(&file));
+                let error = format!("{}the recording is incomplete: {error}", prefix(&file));
                 RunFile { error: Some(error), ..file }
             }),
         };

@@ -120,8 +120,8 @@ impl Workbench {
         let runs = seeds.saturating_mul(sweep.points.len() as u64);
         if runs > RUNS_MAX {
             let message =
-                format!("{} points with {seeds} seeds each are more than {RUNS_MAX} runs", sweep.points.len());
-            return Err(Problem::field("seeds", message).next("take fewer of either").into());
+                format!("{} points with {seeds} seeds each exceed the limit of {RUNS_MAX} runs", sweep.points.len());
+            return Err(Problem::field("seeds", message).next("use fewer points or seeds").into());
         }
         let resolve = |value: &serde_json::Value| {
             let mut order = Order { threads: 1, record: None, ..sweep.order.clone() };

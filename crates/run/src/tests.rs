@@ -111,7 +111,7 @@ fn what_cannot_run_is_said_before_it_runs() {
     assert!(wrong(order(&[("peers", json!(0))])).starts_with("peers: 0 is not between 1 and 16777215"));
     assert!(wrong(order(&[("peers", json!(1_000_000_000))])).starts_with("peers: "));
     let crowd = Order { mode: Mode::Processes, ..order(&[("peers", json!(5_000))]) };
-    assert_eq!(wrong(crowd), "peers: 5000 real peers are more than 1000 (run it as sim for more)");
+    assert_eq!(wrong(crowd), "peers: 5000 real peers exceed the limit of 1000 (run it as sim, or use fewer peers)");
     let lonely = Order { mode: Mode::Processes, peers_per_process: 1, ..order(&[("peers", json!(500))]) };
     assert!(wrong(lonely).starts_with("peers-per-process: 500 processes"));
     assert!(wrong(Order { threads: 0, ..order(&[]) }).starts_with("threads: "));

@@ -36,7 +36,7 @@ pub async fn serve(listener: TcpListener, router: Router, limits: Limits) {
             let mut builder = http1::Builder::new();
             builder.timer(TokioTimer::new()).header_read_timeout(limits.head_within);
             if let Err(error) = builder.serve_connection(stream, service).await {
-                tracing::debug!(%error, "a client is gone");
+                tracing::debug!(%error, "a client disconnected");
             }
             drop((permit, descriptor));
         });
@@ -85,7 +85,7 @@ mod tests {
             said(&mut connect().await, head).await;
         }
         let body = said(&mut connect().await, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nwell").await;
-        assert!(body.starts_with("HTTP/1.1 408 ") && body.contains("did not come within"), "{body}");
+        assert!(body.starts_with("HTTP/1.1 408 ") && body.contains("did not arrive within"), "{body}");
     }
 
     #[tokio::test]

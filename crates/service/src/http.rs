@@ -25,9 +25,7 @@ pub fn router<S: Clone + Send + Sync + 'static>(
 ) -> Router {
     let (router, _) = openapi::finish(routes);
     let mut router = router
-        .fallback(|| async {
-            Problem::not_found("there is nothing at this address; GET /openapi.json lists what there is")
-        })
+        .fallback(|| async { Problem::not_found("no such route; GET /openapi.json lists the routes") })
         .method_not_allowed_fallback(|| async { Problem::method() });
     if let Some(limit) = body_limit {
         router = router.layer(from_fn_with_state((BODY_WITHIN, limit), middleware::read_body));

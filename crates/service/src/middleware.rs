@@ -30,7 +30,7 @@ pub async fn read_body(State((within, bytes_max)): State<(Duration, usize)>, req
         Ok(Err(rejection)) if rejection.status() == StatusCode::PAYLOAD_TOO_LARGE => {
             Problem::too_large(bytes_max).into_response()
         }
-        Ok(Err(_)) => Problem::bad("body", "the body breaks off").into_response(),
+        Ok(Err(_)) => Problem::bad("body", "the request body is truncated").into_response(),
         Err(_) => Problem::slow(within).into_response(),
     }
 }
@@ -40,7 +40,7 @@ pub async fn json_errors(request: Request, next: Next) -> Response {
     let response = next.run(request).await;
     let is_json = response.headers().get(CONTENT_TYPE).is_some_and(|kind| kind == "application/json");
     if response.status() == StatusCode::BAD_REQUEST && !is_json {
-        return Problem::bad("address", "the address is no text in UTF-8").into_response();
+        return Problem::bad("address", "the URL is not valid UTF-8").into_response();
     }
     response
 }

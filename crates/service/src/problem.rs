@@ -47,7 +47,7 @@ impl Problem {
 
     /// 413: the body has more than `most` bytes.
     pub fn too_large(most: usize) -> Self {
-        let message = format!("the body has more than {most} bytes; send less at once");
+        let message = format!("the request body exceeds {most} bytes; send less per request");
         Self { status: StatusCode::PAYLOAD_TOO_LARGE, message, field: Some("body".into()) }
     }
 
@@ -63,19 +63,19 @@ impl Problem {
 
     /// 405.
     pub fn method() -> Self {
-        let message = "this address has no such method; GET /openapi.json lists what there is".into();
+        let message = "this route does not allow this method; GET /openapi.json lists the routes".into();
         Self { status: StatusCode::METHOD_NOT_ALLOWED, message, field: None }
     }
 
     /// 403: a cross-site request.
     pub fn forbidden() -> Self {
-        let message = "pages of other sites may not talk to this server; call it by its number, such as 127.0.0.1";
+        let message = "cross-site requests are refused; use the server's IP address, such as 127.0.0.1";
         Self { status: StatusCode::FORBIDDEN, message: message.into(), field: None }
     }
 
     /// 408: the body did not arrive within the timeout.
     pub fn slow(timeout: Duration) -> Self {
-        let message = format!("the body did not come within {} s", timeout.as_secs());
+        let message = format!("the request body did not arrive within {} s", timeout.as_secs());
         Self { status: StatusCode::REQUEST_TIMEOUT, message, field: Some("body".into()) }
     }
 }

@@ -21,12 +21,12 @@ pub async fn accept(listener: &TcpListener) -> TcpStream {
                 let set = stream.set_nodelay(true).and_then(|()| SockRef::from(&stream).set_tcp_keepalive(&alive));
                 if let Err(error) = set {
                     // The client is gone already, as reading will show.
-                    tracing::debug!(%error, "a connection's options cannot be set");
+                    tracing::debug!(%error, "cannot set a connection's options");
                 }
                 return stream;
             }
             Err(error) => {
-                tracing::warn!(%error, "cannot take a connection");
+                tracing::warn!(%error, "cannot accept a connection");
                 tokio::time::sleep(PAUSE).await;
             }
         }

@@ -125,7 +125,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
             !self.shards[shard].joins_later(index)
         });
         early.map_or(Ok(()), |number| {
-            let why = format!("peer {number} has joined already; only peers that the plan lets join later can join");
+            let why = format!("peer {number} has already joined; only peers whose start the plan defers can join");
             Err(SettingsError::Value { field: "fault.peers".into(), why })
         })
     }
@@ -214,7 +214,7 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
         self.settings.check_fault("fault", &fault)?;
         self.check_join(&fault)?;
         if fault.is_adaptive() || needs_one_shard(&fault) && self.shards.len() > 1 {
-            let why = "it cannot be injected into this run; put it into the plan".into();
+            let why = "this fault cannot be injected into a running simulation; add it to the plan".into();
             return Err(SettingsError::Value { field: "fault".into(), why });
         }
         // In a plan it would come before everything that peers do at its time. What has happened cannot come

@@ -74,13 +74,13 @@ impl Loss {
     /// For a person.
     pub(crate) const fn text(self) -> &'static str {
         match self {
-            Self::Link => "lost on the way",
-            Self::Cut => "the network is cut here",
-            Self::Full => "too much waits before the link",
-            Self::Nobody => "there is no such peer",
-            Self::TooLong => "longer than the protocol allows",
-            Self::Down => "the peer is down",
-            Self::Waiting => "too much waits for the peer",
+            Self::Link => "random loss",
+            Self::Cut => "partitioned",
+            Self::Full => "link queue full",
+            Self::Nobody => "unknown receiver",
+            Self::TooLong => "message too large",
+            Self::Down => "receiver down",
+            Self::Waiting => "receiver queue full",
             Self::Intercepted => "dropped by the plan",
         }
     }

@@ -89,7 +89,7 @@ pub enum SettingsError {
         threads: u32,
     },
     /// The topology has too many edges.
-    #[error("topology: {peers} peers with up to {degree} neighbors each are too many; take fewer of either")]
+    #[error("topology: {peers} peers with up to {degree} neighbors each are too many; reduce the peers or the degree")]
     Topology {
         /// The number of peers.
         peers: u32,

@@ -8,13 +8,11 @@ pub(crate) fn next_step(error: &Error) -> &'static str {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge => {
             "free some space, record elsewhere with --record DIR, or do not record with --no-record"
         }
-        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => {
-            "choose a folder that you may write to with --record DIR"
-        }
+        ErrorKind::PermissionDenied | ErrorKind::ReadOnlyFilesystem => "choose a writable folder with --record DIR",
         ErrorKind::NotADirectory | ErrorKind::AlreadyExists => {
-            "something that is no folder stands there; choose another place with --record DIR"
+            "the path exists and is not a folder; choose another with --record DIR"
         }
-        ErrorKind::NotFound => "the folder is gone; was it removed while the run went on?",
+        ErrorKind::NotFound => "the folder no longer exists; was it removed during the run?",
         _ => "check the disk, or record elsewhere with --record DIR",
     }
 }

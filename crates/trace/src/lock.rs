@@ -20,7 +20,9 @@ impl Lock {
         match file.try_lock() {
             // Where the file system has no locks, nobody can tell; then a run that says so is running.
             Ok(()) | Err(TryLockError::Error(_)) => Ok(Self { _file: file, path }),
-            Err(TryLockError::WouldBlock) => Err(io::Error::new(io::ErrorKind::ResourceBusy, "somebody records here")),
+            Err(TryLockError::WouldBlock) => {
+                Err(io::Error::new(io::ErrorKind::ResourceBusy, "another process is recording in this folder"))
+            }
         }
     }
 }

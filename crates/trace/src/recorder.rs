@@ -31,7 +31,7 @@ const SEGMENTS_MANY: u32 = 1000;
 #[non_exhaustive]
 pub enum RecordError {
     /// The folder for the run cannot be made.
-    #[error("{}: cannot make a folder for the run: {source}; {}", path.display(), next_step(source))]
+    #[error("{}: cannot create the run's folder: {source}; {}", path.display(), next_step(source))]
     Folder {
         /// The folder of runs.
         path: PathBuf,
@@ -47,7 +47,7 @@ pub enum RecordError {
         source: Arc<io::Error>,
     },
     /// The description of the run is larger than would be read again.
-    #[error("{}: {bytes} bytes, more than the {} that can be read; use a simpler expression", path.display(), RunFile::BYTES_MAX)]
+    #[error("{}: {bytes} bytes exceed the limit of {}; use a simpler expression", path.display(), RunFile::BYTES_MAX)]
     TooLarge {
         /// The file.
         path: PathBuf,
@@ -187,7 +187,7 @@ impl Recorder {
             let open = self.queue.lock();
             (open.dropped, open.error.clone())
         };
-        let lost = error.as_ref().map(|error| format!("its trace ends early: {error}"));
+        let lost = error.as_ref().map(|error| format!("its trace is truncated: {error}"));
         let file = RunFile {
             format: RunFile::FORMAT,
             name: self.file.name.clone(),

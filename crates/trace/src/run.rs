@@ -64,7 +64,7 @@ pub struct Damage {
 #[non_exhaustive]
 pub enum OpenError {
     /// There is no such run.
-    #[error("{name}: no such run in {}; `rumormill list` and the lab show those that there are", runs.display())]
+    #[error("{name}: no such run in {}; `rumormill show` and the lab list the recorded runs", runs.display())]
     NotFound {
         /// What was asked for.
         name: String,

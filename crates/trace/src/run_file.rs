@@ -142,14 +142,14 @@ impl RunFile {
         struct Version {
             format: u32,
         }
-        let Version { format } = serde_json::from_slice(bytes).map_err(|error| format!("no run: {error}"))?;
+        let Version { format } = serde_json::from_slice(bytes).map_err(|error| format!("not a run: {error}"))?;
         if format > Self::FORMAT {
             return Err(format!(
                 "written in format {format} by a newer version; this one reads up to {}",
                 Self::FORMAT
             ));
         }
-        serde_json::from_slice(bytes).map_err(|error| format!("not readable: {error}"))
+        serde_json::from_slice(bytes).map_err(|error| format!("unreadable: {error}"))
     }
 }
 

@@ -14,7 +14,7 @@ pub(crate) struct Scan {
 impl Scan {
     pub(crate) fn new(run: &Run) -> Self {
         let damage = run.damage().iter();
-        let notes = damage.map(|damage| format!("{}: {}; its events are left out", damage.file, damage.why));
+        let notes = damage.map(|damage| format!("{}: {}; its events are skipped", damage.file, damage.why));
         Self { events: run.events(), count: 0, notes: notes.collect() }
     }
 
@@ -25,7 +25,7 @@ impl Scan {
                     self.count += 1;
                     return self.events.pick(place);
                 }
-                Err(error) => self.notes.push(format!("{error}; the rest of its events are left out")),
+                Err(error) => self.notes.push(format!("{error}; the rest of its events are skipped")),
             }
         }
     }

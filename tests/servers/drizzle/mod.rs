@@ -65,7 +65,7 @@ fn what_cannot_be_is_refused() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     node(&["--listen", &address]).expect(2).complains(&["cannot listen on", &address]);
-    node(&["--listen", "0.0.0.0:0"]).expect(2).complains(&["no address that others can call"]);
+    node(&["--listen", "0.0.0.0:0"]).expect(2).complains(&["not an address that other nodes can dial"]);
     node(&["--join", "nowhere"]).expect(2).complains(&["127.0.0.1:20000"]);
     node(&["--listen", "127.0.0.1:0", "--join", "127.0.0.1:1"]).expect(1).complains(&["no BitDrizzle node answers"]);
 }

@@ -82,6 +82,6 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
     // A link inside the output folder may lead anywhere.
     fs::remove_file(path("copy/short")).unwrap();
     symlink("../other", path("copy/short")).unwrap();
-    ring(&["get", "tree", "-o", "copy"]).expect(2).complains(&["copy/short exists and is no regular file"]);
+    ring(&["get", "tree", "-o", "copy"]).expect(2).complains(&["copy/short exists and is not a regular file"]);
     assert_eq!(fs::read(path("other")).unwrap(), b"other");
 }

@@ -118,7 +118,7 @@ fn a_script_counts_small_rings_and_keeps_pieces() {
                   put colour light|blue\nget colour\nD colour\nget colour\nQQ\nX\n";
     let mut child = rumormill(folder.path()).arg("ring").stdin(Stdio::piped()).spawn().unwrap();
     child.stdin.take().unwrap().write_all(script.as_bytes()).unwrap();
-    let said = finish(child).expect(1).complains(&["colour was deleted", "no command \"QQ\""]);
+    let said = finish(child).expect(1).complains(&["colour was deleted", "unknown command \"QQ\""]);
     let sizes: Vec<&str> = said.out.lines().filter(|line| line.ends_with("node") || line.ends_with("nodes")).collect();
     assert_eq!(sizes, ["1 node", "2 nodes", "3 nodes"], "{said:#?}");
     assert!(said.out.contains("3,000 bytes in 6 pieces") && said.out.contains("\nlight|blue\n"), "{said:#?}");
@@ -268,7 +268,7 @@ fn a_closed_ring() {
     let size = |server: &Node| ring(server, &["size"]).json()["nodes"].clone();
     assert!(eventually(Duration::from_secs(20), || (size(&one) == 2).then_some(())).is_some());
     for refused in [&["invite"][..], &["revoke", invited["key"].as_str().unwrap()]] {
-        ring(&two, refused).expect(1).complains(&["the right to write, and this takes the right to admin"]);
+        ring(&two, refused).expect(1).complains(&["grants write permission, but this needs admin permission"]);
     }
 
     // What one node signs another one reads, and cannot replace.
@@ -277,7 +277,7 @@ fn a_closed_ring() {
     let key = put["key"].as_str().unwrap();
     assert_eq!(run(folder.path(), ["ring", "get", key, "--server", two.http()]).expect(0).out, "signed");
     ring(&two, &["get", key, "--output", "copy"]).expect(0);
-    ring(&two, &["put", "page", "--key", key]).expect(1).complains(&["only the author of this key can write there"]);
+    ring(&two, &["put", "page", "--key", key]).expect(1).complains(&["only the key's author can write it"]);
 
     // A node that comes back needs no invitation, until it is not wanted any more.
     drop(two);
@@ -285,7 +285,7 @@ fn a_closed_ring() {
     assert!(eventually(Duration::from_secs(20), || (size(&two) == 2).then_some(())).is_some());
     ring(&one, &["revoke", invited["key"].as_str().unwrap()]).expect(0);
     assert!(eventually(Duration::from_secs(30), || (size(&one) == 1).then_some(())).is_some(), "it is still there");
-    stranger.retries_because(&["A closed ring lets in who has an invitation"]);
+    stranger.retries_because(&["A closed ring needs an invitation"]);
 }
 
 /// Nodes on a list talk to each other, and to nobody else.
@@ -318,21 +318,21 @@ fn a_ring_that_goes_by_a_list() {
 fn what_cannot_be_is_refused() {
     let folder = folder();
     let ring = |arguments: &[&str]| run(folder.path(), [&["ring"], arguments].concat());
-    ring(&["node", "--listen", "0.0.0.0:0"]).expect(2).complains(&["no address that others can call"]);
+    ring(&["node", "--listen", "0.0.0.0:0"]).expect(2).complains(&["not an address that other nodes can dial"]);
     ring(&["node", "--join", "nowhere"]).expect(2).complains(&["127.0.0.1:7300"]);
-    ring(&["node", "--join", "rmi1.nothing"]).expect(2).complains(&["that is no invitation"]);
-    ring(&["node", "--wire", "bitdrizzle", "--closed"]).expect(2).complains(&["knows no --closed"]);
+    ring(&["node", "--join", "rmi1.nothing"]).expect(2).complains(&["invalid invitation"]);
+    ring(&["node", "--wire", "bitdrizzle", "--closed"]).expect(2).complains(&["does not support --closed"]);
     ring(&["node", "--allow", "no such file"]).expect(2).complains(&["cannot read no such file"]);
-    Joining::start(folder.path(), "127.0.0.1:1").retries_because(&["is a node there?", "KEY@HOST:PORT"]);
-    ring(&["size", "--server", "127.0.0.1:1"]).expect(1).complains(&["is a node there?"]);
+    Joining::start(folder.path(), "127.0.0.1:1").retries_because(&["is a node running there?", "KEY@HOST:PORT"]);
+    ring(&["size", "--server", "127.0.0.1:1"]).expect(1).complains(&["is a node running there?"]);
     ring(&["size", "--server", "https://127.0.0.1"]).expect(2).complains(&["http://127.0.0.1:7300"]);
 
     let node = Node::start(folder.path(), &["--dir", "node"]);
     let ring = |arguments: &[&str]| ring(&[arguments, &["--server", node.http()]].concat());
     ring(&["put", "no such file"]).expect(2).complains(&["cannot read no such file"]);
-    ring(&["get", "nothing"]).expect(1).complains(&["nothing is under nothing"]);
+    ring(&["get", "nothing"]).expect(1).complains(&["nothing has no value"]);
     ring(&["get", "nothing", "--json"]).expect(2).complains(&["--output"]);
-    ring(&["delete", "nothing"]).expect(1).complains(&["nothing is under nothing"]);
+    ring(&["delete", "nothing"]).expect(1).complains(&["nothing has no value"]);
     ring(&["invite"]).expect(1).complains(&["this ring is open"]);
     ring(&["revoke", "key"]).expect(2).complains(&["a key is 64 hexadecimal digits"]);
 

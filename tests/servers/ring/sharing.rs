@@ -47,5 +47,5 @@ fn who_gets_something_shares_it_too() {
     get(&fourth, "four");
 
     let nobodys = "00".repeat(32);
-    here(&fourth, &["get", &nobodys, "--output", "five"]).expect(1).complains(&["nobody who answers shares it"]);
+    here(&fourth, &["get", &nobodys, "--output", "five"]).expect(1).complains(&["no reachable node shares it"]);
 }

@@ -110,6 +110,6 @@ fn overwritten(order: &Relation<'_, '_>, read: Node, source: Source) -> Option<N
 
 pub(super) fn too_large(index: &Index<'_>) -> Verdict {
     let (operations, chains) = (index.len(), index.chains.len());
-    let why = format!("{operations} operations in {chains} sessions are too many; judge a part of the history");
+    let why = format!("{operations} operations in {chains} sessions are too many; check a part of the history");
     Verdict::Undecided { why }
 }

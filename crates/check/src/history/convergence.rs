@@ -23,13 +23,13 @@ pub fn convergence(history: &History) -> Verdict {
     for &read in &reads {
         let other = *first.entry(read.key()).or_insert(read);
         if answer(&other.kind) != answer(&read.kind) {
-            let text = format!("when all was quiet, {other}, but {read}");
+            let text = format!("after quiescence, {other}, but {read}");
             return Verdict::violated("Divergence", text, &[other, read]);
         }
     }
     if up.len() < 2 && reads.is_empty() {
-        let why = "neither are the states of two replicas known at the end, nor was anything read when all was quiet; \
-                   record digests, or read every key at the end";
+        let why = "the history has neither the final states of two replicas nor a read after quiescence; record \
+                   digests, or read every key at the end";
         return Verdict::Undecided { why: why.into() };
     }
     Verdict::Holds { judged: up.len() + reads.len() }
@@ -78,7 +78,7 @@ fn differ(history: &History, one: &Replica, two: &Replica) -> Verdict {
         let (first, second) = (named(first, tell(first)), named(second, tell(second)));
         format!("replica {} executed {first} where replica {} executed {second}", names.0, names.1)
     } else {
-        "as far as is known, they executed the same calls in the same order".into()
+        "their recorded calls are the same and in the same order".into()
     };
     let text = format!("replicas {} and {} ended in different states: {why}", names.0, names.1);
     Verdict::violated("Divergence", text, &shown)

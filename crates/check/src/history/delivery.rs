@@ -30,7 +30,7 @@ pub fn causal_delivery(history: &History) -> Verdict {
     let executed = |step: &Step| matches!(step, Step::Executed(_));
     let judged = history.replicas.iter().flat_map(|replica| &replica.steps).filter(|step| executed(step)).count();
     if judged == 0 && history.operations.iter().any(super::Operation::is_update) {
-        let why = "of no replica it is known what it executed; record the calls that replicas execute".into();
+        let why = "no replica's executed calls are known; record the calls that replicas execute".into();
         return Verdict::Undecided { why };
     }
     check(history, &index, Needs::Everything).err().unwrap_or(Verdict::Holds { judged })

@@ -60,8 +60,8 @@ impl<'a> Sequence<'a> {
             }
             if later.len() == open.len() {
                 let why = format!(
-                    "replica {} got a state from others with forced updates in an order that no replica tells; \
-                     keep what replicas executed that are gone",
+                    "replica {} installed a snapshot with forced updates whose order no replica recorded; also \
+                     record the calls that removed replicas executed",
                     later[0].replica
                 );
                 return Err(Verdict::Undecided { why });
@@ -100,8 +100,7 @@ impl<'a> Sequence<'a> {
             Some(&known) if known == call => Ok(()),
             Some(&known) => {
                 let text = format!(
-                    "after {at} forced updates that they have in common, replica {} executed {}, but replica {} \
-                     executed {}",
+                    "after a common prefix of {at} forced updates, replica {} executed {}, but replica {} executed {}",
                     replica.replica,
                     self.tell(call),
                     self.names[at],
@@ -129,7 +128,7 @@ impl<'a> Sequence<'a> {
         let missing = self.order[..self.place[&last]].iter().find(|call| !calls.contains(call));
         let Some(&missing) = missing else { return Ok(calls.len()) };
         let text = format!(
-            "replica {} got a state with {} but without {}, which comes before it in the forced order",
+            "replica {} installed a snapshot with {} but without {}, which precedes it in the forced order",
             replica.replica,
             self.tell(last),
             self.tell(missing)
@@ -171,7 +170,7 @@ impl<'a> Sequence<'a> {
         let Some(pair) = told.windows(2).find(|pair| pair[0].0 >= pair[1].0) else { return Ok(()) };
         let (first, second) = (pair[0].1, pair[1].1);
         let text = format!(
-            "{} comes after {} in the forced order, but the store holds the first for the newer",
+            "{} follows {} in the forced order, but has the lower version",
             self.tell(second),
             self.tell(first)
         );

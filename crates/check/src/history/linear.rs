@@ -64,7 +64,8 @@ pub fn linearizability_of<M: Model>(model: &M, operations: &[Timed<M::Operation>
         Some((name, count)) => {
             let of = name.map_or_else(String::new, |name| format!(" of {name}"));
             let why = format!(
-                "the {count} operations{of} can be ordered in too many ways to try; judge fewer, or let fewer overlap"
+                "the {count} operations{of} have too many possible orders to search; check fewer operations, or \
+                 reduce their concurrency"
             );
             Verdict::Undecided { why }
         }

@@ -38,7 +38,7 @@ pub fn exactly_once(history: &History) -> Verdict {
 #[must_use]
 pub fn nothing_lost(history: &History) -> Verdict {
     let Some(quiet) = history.quiet else {
-        let why = "it is not known from when on all was quiet; record it";
+        let why = "the start of quiescence is unknown; record it";
         return Verdict::Undecided { why: why.into() };
     };
     let answered = |operation: &&Operation| operation.returned.is_some_and(|returned| returned <= quiet);
@@ -46,13 +46,13 @@ pub fn nothing_lost(history: &History) -> Verdict {
         history.operations.iter().filter(|operation| operation.is_update()).filter(answered).collect();
     let up: Vec<&Replica> = history.replicas.iter().filter(|replica| replica.digest.is_some()).collect();
     if up.is_empty() && !updates.is_empty() {
-        let why = "of no replica that is up it is known what it executed; record the calls that replicas execute";
+        let why = "no live replica's executed calls are known; record the calls that replicas execute";
         return Verdict::Undecided { why: why.into() };
     }
     for replica in &up {
         let has = replica.has();
         if let Some(lost) = updates.iter().find(|update| !has.contains(&update.id)) {
-            let text = format!("\"{lost}\" was answered, but replica {} never executed it", replica.replica);
+            let text = format!("\"{lost}\" was acknowledged, but replica {} never executed it", replica.replica);
             return Verdict::violated("Lost", text, &[lost]);
         }
     }
@@ -86,7 +86,8 @@ fn executed_once(replica: &Replica, calls: &BTreeMap<OperationId, &Operation>) -
         };
         judged += 1;
         let Some(operation) = calls.get(&call) else {
-            let text = format!("replica {} executed the call {call}, an update that nobody asked for", replica.replica);
+            let text =
+                format!("replica {} executed the call {call}, an update that no client invoked", replica.replica);
             return Err(Verdict::violated("NobodyAsked", text, &[]));
         };
         if !has.insert(call) {
@@ -149,7 +150,7 @@ fn counter<'a>(
         0 => String::new(),
         count => format!(" ({count} with an unknown outcome)"),
     };
-    let text = format!("{read}, but all that was asked for{unknown} makes {between}");
+    let text = format!("{read}, but the invoked additions{unknown} sum to {between}");
     Err(Verdict::violated("WrongTotal", text, &[read]))
 }
 
@@ -172,7 +173,7 @@ fn newest<'a>(
     if writes.iter().any(|(write, _)| explains(write)) {
         return Ok(());
     }
-    let text = format!("{read} when all was quiet, though {newest}, which is newer, and was answered");
+    let text = format!("{read} after quiescence, although {newest}, which is newer and was acknowledged");
     Err(Verdict::violated("Lost", text, &[newest, read]))
 }
 
@@ -204,14 +205,14 @@ impl Knowledge for Asked {
 fn set(read: &Operation, sets: &Sets<'_>, asked: &Asked) -> Result<(), Verdict> {
     for (member, is_there, reason) in sets.reasons(read, asked) {
         let Reason::None(update) = reason else { continue };
-        let with = if is_there { format!(", {member} among them,") } else { format!(" without {member}") };
+        let with = if is_there { format!(", including {member},") } else { format!(" without {member}") };
         return Err(match update {
             Some(Update { operation: update, .. }) => {
-                let text = format!("{read}{with} when all was quiet, though {update} and was answered");
+                let text = format!("{read}{with} after quiescence, although {update} and that was acknowledged");
                 Verdict::violated("Lost", text, &[update, read])
             }
             None => {
-                let text = format!("{read}{with} but nobody had put that there");
+                let text = format!("{read}{with} but no operation inserted it");
                 Verdict::violated("ThinAirRead", text, &[read])
             }
         });

@@ -176,7 +176,7 @@ impl Operation {
     /// Describes the operation as a verb phrase: `wrote x = 5`.
     #[must_use]
     pub fn deed(&self) -> String {
-        let tried = if self.is_answered() { "" } else { " (its outcome unknown)" };
+        let tried = if self.is_answered() { "" } else { " (outcome unknown)" };
         self.done() + tried
     }
 

@@ -42,7 +42,7 @@ pub enum Promise {
 
 /// No guarantee has this name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("no promise is called {0:?}; there are: {names}", names = Promise::ALL.map(Promise::name).join(", "))]
+#[error("unknown guarantee {0:?}; choose one of: {names}", names = Promise::ALL.map(Promise::name).join(", "))]
 pub struct NoSuchPromise(pub String);
 
 impl Promise {
@@ -89,20 +89,24 @@ impl Promise {
     #[must_use]
     pub fn about(self) -> &'static str {
         match self {
-            Self::ReadYourWrites => "A session's reads know what it wrote before.",
-            Self::MonotonicReads => "A session's reads know what it read before.",
-            Self::MonotonicWrites => "Who sees a write knows what its session wrote before it.",
-            Self::WritesFollowReads => "Who sees a write knows what its session had read before it.",
-            Self::CausalConsistency => "Everything is seen after what was known when it was written.",
-            Self::CausalConvergence => "That, and all agree on who wins of concurrent writes.",
-            Self::CausalMemory => "Causal consistency, and no session changes its mind about concurrent writes.",
-            Self::CausalDelivery => "No replica executes an update before those on which it depends.",
-            Self::OneOrder => "Forced updates happen in one causal order everywhere.",
-            Self::Linearizability => "It is as if there were one copy that does one operation at a time.",
-            Self::ImmediateLinearizability => "Immediate operations are as if there were one copy.",
-            Self::ExactlyOnce => "No update happens twice, however often it was retried.",
-            Self::NothingLost => "Nothing that was answered is missing at the end.",
-            Self::Convergence => "When all is quiet, all replicas are the same.",
+            Self::ReadYourWrites => "A session's reads reflect its earlier writes.",
+            Self::MonotonicReads => "A session's reads reflect everything that it read earlier.",
+            Self::MonotonicWrites => "A write is visible only after its session's earlier writes.",
+            Self::WritesFollowReads => "A write is visible only after the writes that its session had read.",
+            Self::CausalConsistency => "A write is visible only after its causal dependencies.",
+            Self::CausalConvergence => {
+                "Causal consistency, and all replicas resolve concurrent writes in the same way."
+            }
+            Self::CausalMemory => "Causal consistency, and each session observes concurrent writes in one order.",
+            Self::CausalDelivery => "No replica executes an update before its dependencies.",
+            Self::OneOrder => "All replicas execute forced updates in one order that respects causality.",
+            Self::Linearizability => {
+                "Every operation appears to take effect at one instant between its call and its reply."
+            }
+            Self::ImmediateLinearizability => "Immediate operations are linearizable.",
+            Self::ExactlyOnce => "No update is executed twice, however often it is retried.",
+            Self::NothingLost => "No acknowledged update is missing at the end.",
+            Self::Convergence => "After quiescence, all replicas have the same state.",
         }
     }
 

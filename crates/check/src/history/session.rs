@@ -155,7 +155,7 @@ impl Guarantee {
 fn cyclic(violated: Verdict) -> Verdict {
     let why = match violated {
         Verdict::Violated(witness) => {
-            format!("the causal order is broken already, so that nothing says which write is older: {witness}")
+            format!("causality is already violated, so the order of the writes is undefined: {witness}")
         }
         other => return other,
     };

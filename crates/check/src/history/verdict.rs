@@ -76,7 +76,7 @@ impl From<Malformed> for Verdict {
 impl fmt::Display for Verdict {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
-            Self::Holds { judged } => write!(f, "holds ({judged} judged)"),
+            Self::Holds { judged } => write!(f, "holds ({judged} checked)"),
             Self::Violated(witness) => write!(f, "violated: {witness}"),
             Self::Undecided { why } => write!(f, "undecided: {why}"),
         }

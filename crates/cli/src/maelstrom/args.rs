@@ -36,7 +36,7 @@ Examples:
 
 #[derive(clap::Args, Debug)]
 pub(crate) struct TestArgs {
-    /// What the clients ask for
+    /// The workload
     #[arg(long, short, default_value = "lin-kv", value_parser = named(Workload::ALL))]
     workload: Workload,
     /// The node's program
@@ -84,7 +84,7 @@ pub(crate) struct TestArgs {
     /// The number of keys in use at once, for transactions and kafka [default: 10]
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=100_000))]
     key_count: Option<u32>,
-    /// The most steps of a transaction
+    /// The maximum number of steps in a transaction
     #[arg(long, value_name = "N", default_value_t = 4, value_parser = value_parser!(u32).range(1..=10_000))]
     max_txn_length: u32,
     /// The number of writes after which a key is retired
@@ -102,7 +102,7 @@ pub(crate) struct TestArgs {
     /// Repeat the test this often, or until it does not pass
     #[arg(long, value_name = "N", default_value_t = 1, value_parser = value_parser!(u32).range(1..))]
     pub(super) test_count: u32,
-    /// Decides the operations and the faults, but not their timing [default: random]
+    /// The random seed for operations and faults; it does not fix their timing [default: random]
     #[arg(long, value_name = "N")]
     seed: Option<u64>,
     #[command(flatten)]

@@ -27,7 +27,7 @@ pub struct Options {
 #[non_exhaustive]
 pub enum NewError {
     /// A crate cannot have this name.
-    #[error("no project can be called {name:?}: {why}; choose another, for example my-protocol")]
+    #[error("{name:?} is not a valid project name: {why}; choose another, for example my-protocol")]
     Name {
         /// The name asked for.
         name: String,
@@ -41,13 +41,13 @@ pub enum NewError {
         path: PathBuf,
     },
     /// The folder given as a checkout of Rumormill is none.
-    #[error("{} is no checkout of Rumormill: it has no crates/rumormill/Cargo.toml", path.display())]
+    #[error("{} is not a checkout of Rumormill: it has no crates/rumormill/Cargo.toml", path.display())]
     Checkout {
         /// The folder given.
         path: PathBuf,
     },
     /// Neither cargo nor the file system knows where this program came from.
-    #[error("cannot tell where this program was installed from; pass --git URL or --path CHECKOUT")]
+    #[error("cannot determine where this program was installed from; pass --git URL or --path CHECKOUT")]
     UnknownSource,
     /// A file or folder could not be written.
     #[error("cannot write {}", path.display())]

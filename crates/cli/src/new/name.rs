@@ -40,13 +40,13 @@ pub fn objection(name: &str) -> Option<String> {
         return Some(format!("{wrong:?} is not a lower-case letter, a digit, - or _"));
     }
     if name.len() > LENGTH_MAX {
-        return Some(format!("it has {} characters where at most {LENGTH_MAX} are allowed", name.len()));
+        return Some(format!("it has {} characters, and the limit is {LENGTH_MAX}", name.len()));
     }
     if KEYWORDS.contains(&name) {
-        return Some("it is a keyword of Rust".into());
+        return Some("it is a Rust keyword".into());
     }
     if TAKEN.contains(&name.replace('_', "-").as_str()) {
-        return Some("it is the name of something that the crate itself needs".into());
+        return Some("it is reserved by Cargo or by a dependency".into());
     }
     None
 }

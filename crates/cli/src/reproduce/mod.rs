@@ -54,20 +54,20 @@ fn all() -> Vec<&'static Reproduction> {
 /// `rumormill reproduce`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ReproduceArgs {
-    /// What to reproduce; without it, all that can be reproduced is listed
+    /// The reproduction to run; omit it to list all
     name: Option<String>,
-    /// Only this part of it, where it has several
+    /// Run only this part, if it has several
     part: Option<String>,
-    /// Decides every random draw: the same seed gives the same tables
+    /// The random seed: the same seed gives the same tables
     #[arg(long, value_name = "N", default_value_t = 1)]
     seed: u64,
-    /// Fewer and shorter runs: in seconds, and less exact
+    /// Use fewer and shorter runs: takes seconds, but is less precise
     #[arg(long)]
     quick: bool,
-    /// Also write the tables to this file: a line for each cell
+    /// Also write the tables to this file, one row per cell
     #[arg(long, value_name = "FILE")]
     csv: Option<PathBuf>,
-    /// Also draw the tables into this file, as curves (SVG); dashed lines are the paper's
+    /// Also plot the tables in this SVG file; dashed lines are the paper's
     #[arg(long, value_name = "FILE")]
     plot: Option<PathBuf>,
     #[command(flatten)]
@@ -127,9 +127,9 @@ fn find(name: &str) -> Result<&'static Reproduction, Problem> {
     all().into_iter().find(|one| one.name == name).ok_or_else(|| {
         let next = match did_you_mean(name, names()) {
             Some(meant) => format!("did you mean {meant}?"),
-            None => format!("there are: {}", names().collect::<Vec<_>>().join(", ")),
+            None => format!("available: {}", names().collect::<Vec<_>>().join(", ")),
         };
-        Problem::field("name", format!("there is no reproduction \"{name}\"")).next(next)
+        Problem::field("name", format!("unknown reproduction \"{name}\"")).next(next)
     })
 }
 
@@ -138,8 +138,8 @@ fn check_part(what: &Reproduction, part: &str) -> Result<(), Problem> {
         return Ok(());
     }
     let next = match what.parts {
-        [] => "leave that out: it has only one".into(),
-        parts => format!("there are: {}", parts.join(", ")),
+        [] => "omit the part: this reproduction has only one".into(),
+        parts => format!("available: {}", parts.join(", ")),
     };
     Err(Problem::field("part", format!("{} has no part \"{part}\"", what.name)).next(next))
 }

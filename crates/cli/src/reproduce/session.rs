@@ -106,7 +106,7 @@ impl<'a> Session<'a> {
                 return Err(anyhow!("a run of {} ended as {outcome}: {}", file.experiment, error.unwrap_or_default()));
             }
         }
-        sinks.recv().map_err(|_| anyhow!("a run of {} ended without a word", file.experiment))
+        sinks.recv().map_err(|_| anyhow!("a run of {} ended without a result", file.experiment))
     }
 }
 

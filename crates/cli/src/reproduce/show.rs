@@ -8,7 +8,7 @@ use crate::output;
 
 /// All that can be reproduced.
 pub(super) fn list(all: &[&Reproduction]) {
-    let mut table = output::table(&["name", "source", "what it shows", "takes about"], &[3]);
+    let mut table = output::table(&["name", "source", "what it shows", "duration"], &[3]);
     for one in all {
         let takes = format!("{} s", one.seconds);
         let words = [one.source, one.about, &takes].map(Written::new);
@@ -25,7 +25,7 @@ pub(super) fn findings(what: &Reproduction, findings: &Findings, seed: u64) {
     notes(&findings.notes);
     let claims = findings.tables.iter().flat_map(|table| &table.claims);
     let (all, held) = claims.fold((0, 0), |(all, held), claim| (all + 1, held + u64::from(claim.holds)));
-    output::line(&format!("\n{} of {all} hold", output::strong(&held.to_string())));
+    output::line(&format!("\n{} of {all} claims hold", output::strong(&held.to_string())));
 }
 
 fn table(table: &Table) {

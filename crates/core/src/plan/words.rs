@@ -86,9 +86,9 @@ impl fmt::Display for Fault {
             }
             Self::Cut { from, to, both: true } => write!(f, "cut between {from} and {to}"),
             Self::Cut { from, to, both: false } => write!(f, "cut from {from} to {to}"),
-            Self::Heal => f.write_str("all links are whole again"),
+            Self::Heal => f.write_str("all links are healed"),
             Self::Link { from, to, conditions: Some(holds) } => write!(f, "from {from} to {to}: {holds}"),
-            Self::Link { from, to, conditions: None } => write!(f, "from {from} to {to}: as everywhere"),
+            Self::Link { from, to, conditions: None } => write!(f, "from {from} to {to}: default conditions"),
             Self::Conditions(holds) => write!(f, "network: {holds}"),
             Self::Crash { peers } => peers.act(f, ["crash", "crashes"], ""),
             Self::Restart { peers, disk: DiskFate::Kept } => peers.act(f, ["restart", "restarts"], " from disk"),
@@ -99,15 +99,15 @@ impl fmt::Display for Fault {
             Self::Disk { peers, fault } => match fault {
                 DiskFault::Copy => write!(f, "disk of {peers}: copied"),
                 DiskFault::RollBack { detected: true } => write!(f, "disk of {peers}: rolled back"),
-                DiskFault::RollBack { detected: false } => write!(f, "disk of {peers}: rolled back unnoticed"),
+                DiskFault::RollBack { detected: false } => write!(f, "disk of {peers}: rolled back undetected"),
                 DiskFault::LoseTail { commits } => write!(f, "disk of {peers}: last commits lost ({commits})"),
                 DiskFault::Corrupt => write!(f, "disk of {peers}: a record corrupted"),
                 DiskFault::Fill => write!(f, "disk of {peers}: full"),
-                DiskFault::Free => write!(f, "disk of {peers}: has space again"),
+                DiskFault::Free => write!(f, "disk of {peers}: space freed"),
             },
             Self::Pause { peers } => peers.act(f, ["pause", "pauses"], ""),
             Self::Resume { peers } => peers.act(f, ["resume", "resumes"], ""),
-            Self::Slow { peers, by } if by.is_zero() => peers.act(f, ["are", "is"], " fast again"),
+            Self::Slow { peers, by } if by.is_zero() => peers.act(f, ["are", "is"], " no longer slow"),
             Self::Slow { peers, by } => {
                 peers.act(f, ["take", "takes"], &format!(" {} for each message or timer", span(*by)))
             }
@@ -126,7 +126,7 @@ impl fmt::Display for Fault {
             Self::Intercept { messages, action } => match *action {
                 Intercept::DropNext => write!(f, "drop the next {messages}"),
                 Intercept::DelayNext(by) => write!(f, "delay the next {messages} by {}", span(by)),
-                Intercept::DuplicateNext(by) => write!(f, "repeat the next {messages} after {}", span(by)),
+                Intercept::DuplicateNext(by) => write!(f, "duplicate the next {messages} after {}", span(by)),
                 Intercept::DropFor(length) => write!(f, "drop every {messages} for {}", span(length)),
                 Intercept::HoldFor(length) => write!(f, "hold every {messages} for {}", span(length)),
                 Intercept::Hold => write!(f, "hold every {messages}"),
@@ -220,13 +220,13 @@ impl fmt::Display for Conditions {
             words.push(format!("{} % duplicated", percent(self.duplication)));
         }
         if self.reordering > 0.0 {
-            words.push(format!("{} % held back up to {}", percent(self.reordering), span(self.reordering_by)));
+            words.push(format!("{} % reordered by up to {}", percent(self.reordering), span(self.reordering_by)));
         }
         if !self.delay.is_zero() {
             words.push(format!("{} slower", span(self.delay)));
         }
         words.extend(self.bandwidth.map(rate));
-        words.extend(self.upload.map(|bits| format!("{} from each peer", rate(bits))));
+        words.extend(self.upload.map(|bits| format!("{} upload per peer", rate(bits))));
         f.write_str(if words.is_empty() { "good" } else { "" })?;
         f.write_str(&words.join(", "))
     }
@@ -266,7 +266,7 @@ mod tests {
         let given = Conditions { loss: 0.3, delay: Duration::from_millis(5), ..Conditions::default() };
         assert_eq!(Fault::Conditions(given).to_string(), "network: 30 % loss, 5 ms slower");
         let narrow = Conditions { bandwidth: Some(10_000), upload: Some(2_000_000), ..Conditions::default() };
-        assert_eq!(narrow.to_string(), "10 kbit/s, 2 Mbit/s from each peer");
+        assert_eq!(narrow.to_string(), "10 kbit/s, 2 Mbit/s upload per peer");
         let many = Fault::Crash { peers: Peers::Numbers((1..20).collect()) };
         assert_eq!(many.to_string(), "peers 1, 2, 3, 4, 5, 6, 7, 8 and 11 more crash");
         assert_eq!(Fault::Conditions(Conditions::default()).to_string(), "network: good");

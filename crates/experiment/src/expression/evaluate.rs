@@ -76,7 +76,7 @@ pub(super) fn number(at: &Spanned, scope: &Scope) -> Result<Number, ExpressionEr
         }
         Node::Call(function, arguments) => call(*function, arguments, at.start, scope),
         Node::List(_) => {
-            Err(ExpressionError::new(at.start, "a list is no number; take one of it: [5, 3, 1][peerid % 3]"))
+            Err(ExpressionError::new(at.start, "expected a number, not a list; index it, as in [5, 3, 1][peerid % 3]"))
         }
     }
 }
@@ -99,10 +99,10 @@ fn call(function: Function, arguments: &[Spanned], at: usize, scope: &Scope) -> 
             other => Ok(Number::Int(whole(other))),
         },
         (Function::Range, _) => {
-            Err(ExpressionError::new(at, "a range is no number; write for example: peerid in range(1, 6)"))
+            Err(ExpressionError::new(at, "expected a number, not a range; write for example: peerid in range(1, 6)"))
         }
         (_, arguments) => {
-            Err(ExpressionError::new(at, format!("this function does not take {} values", arguments.len())))
+            Err(ExpressionError::new(at, format!("this function does not take {} arguments", arguments.len())))
         }
     }
 }
@@ -121,7 +121,7 @@ fn items<'a>(at: &'a Spanned, scope: &Scope) -> Result<Items<'a>, ExpressionErro
                 _ => {
                     return Err(ExpressionError::new(
                         at.start,
-                        "range takes an end, a start and an end, or those and a step",
+                        "range takes (end), (start, end) or (start, end, step)",
                     ));
                 }
             };
@@ -262,7 +262,7 @@ fn ints(operator: Binary, left: i64, right: i64) -> Result<i64, String> {
         Binary::BitOr => Some(left | right),
         Binary::BitXor => Some(left ^ right),
         Binary::BitAnd => Some(left & right),
-        Binary::ShiftLeft | Binary::ShiftRight if right < 0 => return Err("a shift by less than 0".into()),
+        Binary::ShiftLeft | Binary::ShiftRight if right < 0 => return Err("negative shift count".into()),
         Binary::ShiftLeft => shift.and_then(|shift| left.checked_mul(1 << shift)),
         _ => Some(left >> shift.unwrap_or(63)),
     };
@@ -282,7 +282,7 @@ fn floats(operator: Binary, left: f64, right: f64) -> Result<Number, String> {
     if result.is_finite() { Ok(Number::Float(result)) } else { Err(TOO_LARGE.into()) }
 }
 
-const TOO_LARGE: &str = "the number becomes too large";
+const TOO_LARGE: &str = "the number is too large";
 
 fn too_large(at: usize) -> ExpressionError {
     ExpressionError::new(at, TOO_LARGE)

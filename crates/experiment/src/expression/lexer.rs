@@ -45,11 +45,11 @@ pub(super) fn tokens(source: &str) -> Result<Vec<Token<'_>>, ExpressionError> {
                 (Kind::Name, run(rest, |c| c.is_ascii_alphanumeric() || c == '_'))
             }
             '"' | '\'' => {
-                return Err(ExpressionError::new(start, "text has no place here: the value is a number"));
+                return Err(ExpressionError::new(start, "strings are not allowed: the value must be a number"));
             }
             _ => match OPERATORS.iter().find(|operator| rest.starts_with(**operator)) {
                 Some(operator) => (Kind::Operator, operator.len()),
-                None => return Err(ExpressionError::new(start, format!("\"{first}\" means nothing here"))),
+                None => return Err(ExpressionError::new(start, format!("unexpected character \"{first}\""))),
             },
         };
         tokens.push(Token { kind, text: &rest[..len], start });

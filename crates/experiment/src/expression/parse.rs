@@ -121,7 +121,7 @@ pub(super) fn parse(source: &str, scope: &mut Scope) -> Result<Spanned, Expressi
     if let Some(unbounded) = tokens.iter().find(|token| matches!(token.text, "for" | "while" | "lambda" | "def")) {
         let wrong = ExpressionError::new(
             unbounded.start,
-            format!("there is no \"{}\" here: no loops, no functions", unbounded.text),
+            format!("\"{}\" is not supported: expressions have no loops or functions", unbounded.text),
         );
         return Err(wrong.next(EXAMPLE));
     }
@@ -220,7 +220,7 @@ impl<'a> Parser<'a, '_> {
             let binds = if membership.is_some() { Some(COMPARISON) } else { operator.map(|operator| operator.2) };
             let Some(binds) = binds.filter(|&binds| binds >= least) else { return Ok(left) };
             if binds == COMPARISON && std::mem::replace(&mut compared, true) {
-                let message = format!("a second comparison \"{}\" cannot follow the first", token.text);
+                let message = format!("comparisons cannot be chained with \"{}\"", token.text);
                 return Err(ExpressionError::new(token.start, message).next("write: 1 <= peerid and peerid <= 5"));
             }
             self.place += 1 + usize::from(membership == Some(true));
@@ -260,7 +260,7 @@ impl<'a> Parser<'a, '_> {
                     value = Spanned { node: Node::Index(Box::new([value, index])), start };
                 }
                 "**" => {
-                    let wrong = ExpressionError::new(token.start, "there is no ** here");
+                    let wrong = ExpressionError::new(token.start, "the operator ** is not supported");
                     return Err(wrong.next("write peerid * peerid, or 1 << peerid for a power of two"));
                 }
                 _ => return Ok(value),
@@ -275,7 +275,7 @@ impl<'a> Parser<'a, '_> {
             (Kind::Number, text) => {
                 self.advance();
                 Node::Number(
-                    number(text).ok_or_else(|| ExpressionError::new(start, format!("\"{text}\" is no number")))?,
+                    number(text).ok_or_else(|| ExpressionError::new(start, format!("\"{text}\" is not a number")))?,
                 )
             }
             (Kind::Operator, "(") => return self.brackets(),
@@ -314,18 +314,18 @@ impl<'a> Parser<'a, '_> {
         if open.text == "(" {
             let Some((_, function)) = FUNCTIONS.iter().find(|(name, _)| *name == token.text) else {
                 let known = FUNCTIONS.map(|(name, _)| name).join(", ");
-                let wrong = ExpressionError::new(token.start, format!("there is no function \"{}\"", token.text));
-                return Err(wrong.next(format!("there are: {known}")));
+                let wrong = ExpressionError::new(token.start, format!("unknown function \"{}\"", token.text));
+                return Err(wrong.next(format!("available: {known}")));
             };
             self.advance();
             let arguments = self.items(")", open)?;
             return Ok(Spanned { node: Node::Call(*function, arguments), start: token.start });
         }
         let place = self.scope.find(token.text).ok_or_else(|| {
-            let wrong = ExpressionError::new(token.start, format!("there is no variable \"{}\"", token.text));
+            let wrong = ExpressionError::new(token.start, format!("unknown variable \"{}\"", token.text));
             match self.scope.names() {
                 names if names.is_empty() => wrong.next("write a number"),
-                names => wrong.next(format!("there is: {names}")),
+                names => wrong.next(format!("available: {names}")),
             }
         })?;
         Ok(Spanned { node: Node::Variable(place), start: token.start })
@@ -370,18 +370,18 @@ impl<'a> Parser<'a, '_> {
     /// A whole expression stands there, and then something more.
     fn surplus(&self) -> ExpressionError {
         let token = self.peek();
-        let wrong = ExpressionError::new(token.start, format!("\"{}\" cannot stand here", token.text));
+        let wrong = ExpressionError::new(token.start, format!("unexpected \"{}\"", token.text));
         match token.text {
             "=" => wrong.next("to compare, write =="),
-            "else" => wrong.next("an \"if\" comes first; ".to_string() + EXAMPLE),
-            "," => wrong.next("one number is asked for"),
+            "else" => wrong.next("\"else\" needs an \"if\" before it; ".to_string() + EXAMPLE),
+            "," => wrong.next("write a single number"),
             _ => wrong.next(EXAMPLE),
         }
     }
 
     fn deeper<T>(&mut self, parse: impl FnOnce(&mut Self) -> Result<T, ExpressionError>) -> Result<T, ExpressionError> {
         if self.depth == DEPTH_MAX {
-            let message = format!("more than {DEPTH_MAX} levels stand in each other");
+            let message = format!("the expression is nested more than {DEPTH_MAX} levels deep");
             return Err(ExpressionError::new(self.peek().start, message));
         }
         self.depth += 1;

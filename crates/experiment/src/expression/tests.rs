@@ -47,9 +47,9 @@ fn what_is_wrong_has_a_place_and_an_example() {
     assert_eq!(wrong("100 if peerid=="), after);
     assert_eq!(wrong(""), format!("line 1, column 1: expected an expression {example}"));
     assert_eq!(wrong("1 if peerid == 1"), format!("line 1, column 3: \"if\" needs an \"else\" {example}"));
-    assert_eq!(wrong("peerid = 1"), "line 1, column 8: \"=\" cannot stand here (to compare, write ==)");
+    assert_eq!(wrong("peerid = 1"), "line 1, column 8: unexpected \"=\" (to compare, write ==)");
     assert_eq!(wrong("(1 + 2"), "line 1, column 1: \"(\" is never closed");
-    assert_eq!(wrong("peer + 1"), "line 1, column 1: there is no variable \"peer\" (there is: peerid, peers)");
+    assert_eq!(wrong("peer + 1"), "line 1, column 1: unknown variable \"peer\" (available: peerid, peers)");
     assert_eq!(wrong("1 +\n * 2"), format!("line 1, column 3: expected an expression after \"+\" {example}"));
     assert_eq!(wrong("peerid - 2"), "line 1, column 1: the value is -1, less than 0 (for peerid 1)");
     assert_eq!(wrong("8 // (peerid - 3)"), "line 1, column 1: the value is -4, less than 0 (for peerid 1)");
@@ -57,11 +57,11 @@ fn what_is_wrong_has_a_place_and_an_example() {
         wrong("peerid / 2"),
         "line 1, column 1: the value is 0.5, not a whole number; use // or int() (for peerid 1)"
     );
-    assert_eq!(wrong("\u{e4} + 1"), "line 1, column 1: \"\u{e4}\" means nothing here");
+    assert_eq!(wrong("\u{e4} + 1"), "line 1, column 1: unexpected character \"\u{e4}\"");
     assert!(wrong("1 < peerid < 3").contains("write: 1 <= peerid and peerid <= 5"));
-    assert!(wrong("open(\"/etc/passwd\")").contains("no place"));
-    assert!(wrong("2 ** peerid").contains("there is no **"));
-    assert!(wrong("open(1)").contains("there is no function \"open\""));
+    assert!(wrong("open(\"/etc/passwd\")").contains("strings are not allowed"));
+    assert!(wrong("2 ** peerid").contains("** is not supported"));
+    assert!(wrong("open(1)").contains("unknown function \"open\""));
     assert!(wrong("[x for x in range(9)]").contains("no loops"));
 }
 

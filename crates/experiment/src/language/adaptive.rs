@@ -132,7 +132,7 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
         let kind = |name: &String| {
             let known = FaultKind::ALL.map(FaultKind::name).join(", ");
             let found = FaultKind::ALL.into_iter().find(|kind| kind.name() == name);
-            found.ok_or_else(|| anyhow::anyhow!("a nemesis has no kind \"{name}\"; there are: {known}"))
+            found.ok_or_else(|| anyhow::anyhow!("unknown nemesis kind \"{name}\"; choose one of: {known}"))
         };
         let usual = Nemesis::new(time(duration)?);
         fault(Fault::Nemesis(Nemesis {

@@ -42,14 +42,14 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
 
     fn _remainder<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
         if left.unpack_str().is_some() {
-            return Err(native("% makes no text here: write it out"));
+            return Err(native("string formatting with % is not supported; use + and str()"));
         }
         left.percent(right, heap)
     }
 
     fn _shift<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
         if !right.unpack_i32().is_some_and(|by| (0..=62).contains(&by)) {
-            return Err(native("a shift is by 0 to 62"));
+            return Err(native("a shift count must be 0 to 62"));
         }
         small(left.left_shift(right, heap)?)
     }
@@ -67,7 +67,7 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
         heap: Heap<'v>,
     ) -> anyhow::Result<Value<'v>> {
         let (first, end) = end.map_or((0, first), |end| (first, end));
-        anyhow::ensure!(step != 0, "the step of a range is not 0");
+        anyhow::ensure!(step != 0, "the step of a range must not be 0");
         let (span, stride) = (i128::from(end) - i128::from(first), i128::from(step));
         let len = if (span > 0) == (stride > 0) { (span.abs() + stride.abs() - 1) / stride.abs() } else { 0 };
         anyhow::ensure!(len <= i128::from(LENGTH_MAX), "a range of {len} is longer than {LENGTH_MAX}");
@@ -77,19 +77,19 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
     /// A number or a text as text.
     fn str<'v>(value: Value<'v>) -> anyhow::Result<String> {
         let plain = ["int", "float", "string", "bool"].contains(&value.get_type());
-        anyhow::ensure!(plain, "str() takes a number or a text here");
+        anyhow::ensure!(plain, "str() takes only a number or a string");
         Ok(value.to_str())
     }
 
     /// Not here: what it prints can be longer than what it is given.
     fn repr<'v>(#[allow(unused_variables)] value: Value<'v>) -> anyhow::Result<String> {
-        anyhow::bail!("there is no repr() here")
+        anyhow::bail!("repr() is not supported")
     }
 
     /// Not here: methods are called by their names.
     fn getattr<'v>(#[starlark(args)] arguments: Value<'v>) -> anyhow::Result<String> {
         let _ = arguments;
-        anyhow::bail!("there is no getattr() here")
+        anyhow::bail!("getattr() is not supported")
     }
 }
 
@@ -107,8 +107,8 @@ fn bound(length: u64) -> starlark::Result<()> {
 /// Whole numbers stay within 64 bits, or they could grow without end.
 fn small<'v>(value: Value<'v>) -> starlark::Result<Value<'v>> {
     match i64::unpack_value(value) {
-        Ok(None) if value.get_type() == "int" => Err(native("the number becomes too large")),
-        Err(_) if value.get_type() == "int" => Err(native("the number becomes too large")),
+        Ok(None) if value.get_type() == "int" => Err(native("the number is too large")),
+        Err(_) if value.get_type() == "int" => Err(native("the number is too large")),
         _ => Ok(value),
     }
 }

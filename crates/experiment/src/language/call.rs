@@ -31,7 +31,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         eval: &mut Evaluator<'v, '_, '_>,
     ) -> anyhow::Result<NoneType> {
         anyhow::ensure!(!title.is_empty(), "the experiment needs a title");
-        anyhow::ensure!(eval.module().extra_value().is_none(), "a file says one experiment only");
+        anyhow::ensure!(eval.module().extra_value().is_none(), "a file can call experiment() only once");
         // Looked at here, so that the error stands at this call.
         read::explore(explore, &read::parameters(Some(parameters))?)?;
         super::programs::protocol(protocol)?;

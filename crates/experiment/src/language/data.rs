@@ -110,7 +110,7 @@ pub(crate) fn matrix(csv: &str) -> Result<Matrix, String> {
             let ms =
                 cell.trim().parse::<f64>().ok().filter(|ms| (0.0..=3_600_000.0).contains(ms)).ok_or_else(|| {
                     let shown: String = cell.chars().take(20).collect();
-                    format!("line {}: \"{shown}\" is no round-trip time in milliseconds", index + 1)
+                    format!("line {}: \"{shown}\" is not a round-trip time in milliseconds", index + 1)
                 })?;
             round_trip_us.push((ms * 1_000.0) as u32);
             if round_trip_us.len() > SITES_MAX * SITES_MAX {
@@ -119,7 +119,7 @@ pub(crate) fn matrix(csv: &str) -> Result<Matrix, String> {
         }
     }
     if sites == 0 || round_trip_us.len() != sites * sites {
-        return Err(format!("{} numbers in {sites} lines; a matrix has as many lines as columns", round_trip_us.len()));
+        return Err(format!("{} numbers in {sites} rows; the matrix must be square", round_trip_us.len()));
     }
     Ok(Matrix { sites: sites as u32, round_trip_us })
 }
@@ -131,7 +131,7 @@ impl Datum {
             Self::Parameter(_) => "a parameter",
             Self::Network(_) => "a part of the network",
             Self::Topology(_) => "a topology",
-            Self::Peers(_) => "a choice of peers",
+            Self::Peers(_) => "a selection of peers",
             Self::Groups(_) => "groups of peers",
             Self::Messages(_) => "a selection of messages",
             Self::Trigger(_) => "a moment",
@@ -139,7 +139,7 @@ impl Datum {
             Self::Timed(_) => "a fault with its time",
             Self::Churn(_) => "churn",
             Self::Disk(_) => "a disk",
-            Self::Stop(_) => "a rule for the end",
+            Self::Stop(_) => "a stop rule",
             Self::Program(_) => "a program",
         }
     }

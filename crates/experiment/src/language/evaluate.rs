@@ -133,11 +133,12 @@ fn run<R: Send>(
     let evaluated = std::thread::scope(|scope| {
         let thread = std::thread::Builder::new().name("experiment".into()).stack_size(STACK_BYTES);
         let thread = thread.spawn_scoped(scope, move || evaluate().map_err(|error| problem(file, &error)));
-        let thread = thread.map_err(|error| unusual(&format!("no thread to read it with: {error}")))?;
-        thread.join().map_err(|_| unusual("the interpreter gave up on this file"))?
+        let thread =
+            thread.map_err(|error| unusual(&format!("cannot start a thread to evaluate the file: {error}")))?;
+        thread.join().map_err(|_| unusual("the interpreter panicked on this file"))?
     })?;
-    let next = "the file ends with experiment(title = ..., protocol = ..., ...)";
-    evaluated.ok_or_else(|| unusual("the file says no experiment").next(next))
+    let next = "end the file with experiment(title = ..., protocol = ..., ...)";
+    evaluated.ok_or_else(|| unusual("the file does not call experiment()").next(next))
 }
 
 /// All functions that a file may call.
@@ -189,14 +190,14 @@ fn problem(file: &str, error: &starlark::Error) -> Problem {
     let said = said.strip_prefix("Parse error: ").unwrap_or(&said);
     let (message, next) = match error.kind() {
         _ if said.contains("ticks has been exceeded") => {
-            (format!("the file takes more than {STEPS_MAX} steps"), Some("an experiment is data: make it smaller"))
+            (format!("the file takes more than {STEPS_MAX} steps"), Some("simplify the experiment"))
         }
         _ if said.contains("Heap memory limit") => {
             let mib = HEAP_MAX >> 20;
-            (format!("the file takes more than {mib} MiB of memory"), Some("an experiment is data: make it smaller"))
+            (format!("the file takes more than {mib} MiB of memory"), Some("simplify the experiment"))
         }
-        ErrorKind::StackOverflow(_) => (format!("more than {CALLS_MAX} calls stand in each other"), None),
-        _ => (said.lines().next().unwrap_or("it cannot be read").to_string(), None),
+        ErrorKind::StackOverflow(_) => (format!("calls are nested more than {CALLS_MAX} deep"), None),
+        _ => (said.lines().next().unwrap_or("the file cannot be evaluated").to_string(), None),
     };
     let mut problem = Problem::new(message).in_file(file);
     problem.next = next.map(Into::into);

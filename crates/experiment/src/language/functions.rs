@@ -105,7 +105,7 @@ pub(super) fn world(builder: &mut GlobalsBuilder) {
             (Some(constant), None, None, None, None) => LatencyPart::Given(Latency::Constant(time(constant)?)),
             (None, Some((min, max)), None, None, None) => {
                 let (min, max) = (time(min)?, time(max)?);
-                anyhow::ensure!(min <= max, "the least latency is more than the greatest");
+                anyhow::ensure!(min <= max, "the minimum latency is greater than the maximum");
                 LatencyPart::Given(Latency::Uniform { min, max })
             }
             (None, None, Some((min, median, sigma)), None, None) => {
@@ -204,7 +204,7 @@ pub(super) fn peers(builder: &mut GlobalsBuilder) {
     /// Those from one fraction of all to another.
     fn share(start: UnpackFloat, end: UnpackFloat) -> anyhow::Result<Data> {
         let (from, to) = (probability("share", start.0)?, probability("share", end.0)?);
-        anyhow::ensure!(from <= to, "the share begins at {from} after it ends at {to}");
+        anyhow::ensure!(from <= to, "the share's start {from} is after its end {to}");
         Ok(Data(Datum::Peers(Peers::Share { from, to })))
     }
 
@@ -347,7 +347,7 @@ pub(super) fn faults(builder: &mut GlobalsBuilder) {
 
     /// Parameters have other values from now on.
     fn set<'v>(#[starlark(kwargs)] values: SmallMap<String, Value<'v>>) -> anyhow::Result<Data> {
-        anyhow::ensure!(!values.is_empty(), "set() names no parameter: for example set(messages = 5)");
+        anyhow::ensure!(!values.is_empty(), "set() needs a parameter, as in set(messages = 5)");
         let values = values.into_iter().map(|(name, value)| {
             let read = read::parameter_value(value);
             Ok((name.clone(), read.map_err(|why| anyhow::anyhow!("set(): {name}: {why}"))?))
@@ -421,7 +421,7 @@ fn checked(parameter: Parameter) -> anyhow::Result<Data> {
     let begins = name.bytes().next().is_some_and(|byte| byte.is_ascii_lowercase());
     anyhow::ensure!(
         plain && begins && name.len() <= 40,
-        "\"{name}\" cannot name a parameter: use a to z, 0 to 9 and _, beginning with a letter"
+        "\"{name}\" is not a valid parameter name: use a to z, 0 to 9 and _, beginning with a letter"
     );
     parameter.read(&parameter.default).map_err(|problem| anyhow::anyhow!("the default of {problem}"))?;
     Ok(Data(Datum::Parameter(parameter)))
@@ -443,7 +443,7 @@ fn fate(disk: &str) -> anyhow::Result<DiskFate> {
     match disk {
         "kept" => Ok(DiskFate::Kept),
         "lost" => Ok(DiskFate::Lost),
-        other => anyhow::bail!("disk is \"kept\" or \"lost\", not \"{other}\""),
+        other => anyhow::bail!("disk must be \"kept\" or \"lost\", not \"{other}\""),
     }
 }
 

@@ -34,12 +34,10 @@ pub(super) fn check(file: &str, source: &str, dialect: &Dialect) -> Result<(), P
         let Ok((start, token, _)) = lexeme else { return Ok(()) };
         let refused = match &token {
             Token::Identifier(name) if after_dot && GROWING.contains(&name.as_str()) => {
-                Some((format!("an experiment cannot use {name}()"), "it is data: write it out"))
+                Some((format!("an experiment cannot use {name}()"), "write the value as a literal"))
             }
-            _ if is_assignment(&token) => {
-                Some(("this kind of assignment cannot be used here".into(), "write x = x + 1"))
-            }
-            _ => pile(&token, &mut piles, &mut elifs).map(|message| (message, "make it simpler")),
+            _ if is_assignment(&token) => Some(("this kind of assignment is not supported".into(), "write x = x + 1")),
+            _ => pile(&token, &mut piles, &mut elifs).map(|message| (message, "simplify it")),
         };
         after_dot = token == Token::Dot;
         if let Some((message, next)) = refused {
@@ -66,11 +64,11 @@ fn pile(token: &Token, piles: &mut Vec<usize>, elifs: &mut usize) -> Option<Stri
         }
     }
     if *elifs > ELIF_MAX {
-        return Some(format!("there are more than {ELIF_MAX} elif"));
+        return Some(format!("there are more than {ELIF_MAX} elif branches"));
     }
     // An opened bracket weighs more: it takes the parser through all levels of precedence.
     let weight = piles.iter().sum::<usize>() + 5 * piles.len();
-    (weight > PILE_MAX).then(|| "too much stands in each other here".into())
+    (weight > PILE_MAX).then(|| "the code is nested too deeply".into())
 }
 
 /// Assignments with an operator would pass by the bounded operators.

@@ -55,6 +55,9 @@ pub(super) fn protocol(value: Value<'_>) -> anyhow::Result<(String, Option<Progr
     match (value.unpack_str(), Data::from_value(value)) {
         (Some(name), _) => Ok((name.into(), None)),
         (_, Some(Data(Datum::Program(program)))) => Ok((program.name.clone(), Some(program))),
-        _ => anyhow::bail!("protocol is a name, python(..), lock_step(..) or program(..), not {}", read::what(value)),
+        _ => anyhow::bail!(
+            "protocol must be a name, python(..), lock_step(..) or program(..), not {}",
+            read::what(value)
+        ),
     }
 }

@@ -59,14 +59,14 @@ pub(super) fn conditions(value: Value<'_>) -> anyhow::Result<Conditions> {
     let Some(Data(Datum::Network(parts))) = Data::from_value(value) else {
         anyhow::bail!("expected conditions such as loss(0.3) + delay(\"50ms\"), not {}", what(value));
     };
-    anyhow::ensure!(parts.latency.is_none(), "a latency holds for the whole run; on a link use delay(\"50ms\")");
+    anyhow::ensure!(parts.latency.is_none(), "a latency applies to the whole run; on a link use delay(\"50ms\")");
     Ok(parts.conditions())
 }
 
 /// Regions from one-way latencies between each two names: `{("eu", "us"): "40ms", ...}`.
 pub(super) fn regions(value: Value<'_>, jitter: f64) -> anyhow::Result<Regions> {
     anyhow::ensure!((0.0..=10.0).contains(&jitter), "jitter {jitter} is not between 0 and 10");
-    let expected = || anyhow::anyhow!("regions is a table such as {{(\"eu\", \"us\"): \"40ms\", ...}}");
+    let expected = || anyhow::anyhow!("regions must be a dict such as {{(\"eu\", \"us\"): \"40ms\", ...}}");
     let table = DictRef::from_value(value).ok_or_else(expected)?;
     let mut entries: Vec<(String, String, Duration)> = Vec::new();
     let mut names: Vec<String> = Vec::new();
@@ -94,7 +94,7 @@ pub(super) fn regions(value: Value<'_>, jitter: f64) -> anyhow::Result<Regions> 
             anyhow::ensure!(there.is_some(), "the latency from {} to {} is missing", names[one], names[other]);
         }
     }
-    anyhow::ensure!(!names.is_empty(), "there is no region in the table");
+    anyhow::ensure!(!names.is_empty(), "regions is empty");
     Ok(Regions { latency: latency.into_iter().flatten().collect(), names, jitter })
 }
 
@@ -147,14 +147,14 @@ pub(super) fn faults(value: Value<'_>) -> anyhow::Result<Vec<Timed>> {
 pub(super) fn seed(value: Option<Value<'_>>) -> anyhow::Result<Option<u64>> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(None) };
     let seed = u64::unpack_value(value).ok().flatten();
-    seed.map(Some).ok_or_else(|| anyhow::anyhow!("seed is a whole number from 0, not {}", what(value)))
+    seed.map(Some).ok_or_else(|| anyhow::anyhow!("seed must be a non-negative integer, not {}", what(value)))
 }
 
 /// The values that `explore` gives to parameters: for each, those among which the seeds alternate.
 pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> anyhow::Result<Alternatives> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(Vec::new()) };
     let serde_json::Value::Object(table) = value.to_json_value()? else {
-        anyhow::bail!("explore is a table such as {{\"peers\": [3, 5]}}, not {}", what(value));
+        anyhow::bail!("explore must be a dict such as {{\"peers\": [3, 5]}}, not {}", what(value));
     };
     let (mut all, mut combinations) = (Vec::new(), 1_usize);
     for (name, values) in table {
@@ -187,7 +187,7 @@ pub(super) fn stop(value: Value<'_>) -> anyhow::Result<Stop> {
 /// What a person may choose; the number of peers is among it.
 pub(super) fn parameters(value: Option<Value<'_>>) -> anyhow::Result<Vec<Parameter>> {
     let value = value.unwrap_or_else(Value::new_none);
-    let list = items(value).ok_or_else(|| anyhow::anyhow!("parameters is a list, not {}", what(value)))?;
+    let list = items(value).ok_or_else(|| anyhow::anyhow!("parameters must be a list, not {}", what(value)))?;
     let mut parameters: Vec<Parameter> = Vec::new();
     for value in list {
         let Some(Data(Datum::Parameter(parameter))) = Data::from_value(value) else {
@@ -205,9 +205,9 @@ pub(super) fn parameters(value: Option<Value<'_>>) -> anyhow::Result<Vec<Paramet
 /// A list of texts; empty when there is none.
 pub(super) fn strings(name: &str, value: Option<Value<'_>>) -> anyhow::Result<Vec<String>> {
     let Some(value) = value.filter(|value| !value.is_none()) else { return Ok(Vec::new()) };
-    let list = items(value).ok_or_else(|| anyhow::anyhow!("{name} is a list of texts, not {}", what(value)))?;
+    let list = items(value).ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings, not {}", what(value)))?;
     let text = |value: Value<'_>| value.unpack_str().map(String::from);
-    list.into_iter().map(text).collect::<Option<_>>().ok_or_else(|| anyhow::anyhow!("{name} is a list of texts"))
+    list.into_iter().map(text).collect::<Option<_>>().ok_or_else(|| anyhow::anyhow!("{name} must be a list of strings"))
 }
 
 fn items<'v>(value: Value<'v>) -> Option<Vec<Value<'v>>> {
@@ -245,6 +245,6 @@ pub(super) fn parameter_value(value: Value<'_>) -> anyhow::Result<rumormill_core
             let counts: Option<Vec<u64>> = values.iter().map(serde_json::Value::as_u64).collect();
             Raw::PerPeer(counts.ok_or_else(|| anyhow::anyhow!("expected a whole number for each peer"))?.into())
         }
-        _ => anyhow::bail!("expected a number, a text, True or False, not {}", what(value)),
+        _ => anyhow::bail!("expected a number, a string, True or False, not {}", what(value)),
     })
 }

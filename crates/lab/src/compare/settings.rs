@@ -43,7 +43,7 @@ pub(super) fn differing(runs: &[(RunLine, Run)]) -> Vec<SettingDiff> {
             ask(name, &|file| if is_typed { json!(typed(file, name)) } else { resolved(file, name) });
         }
     }
-    ask("who knows whom", &|file| json!(file.topology));
+    ask("topology", &|file| json!(file.topology));
     ask("latency", &|file| json!(file.plan.network.latency.to_string()));
     ask("network", &|file| json!(file.plan.network.conditions.to_string()));
     ask("disk", &|file| json!(file.plan.disk));

@@ -34,7 +34,7 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
     };
     let mut totals = vec![
         total("peers", "peers", &|file, _| Some(file.peers.into())),
-        total("time in the run", "s", &|file, metrics| Some(file.virtual_seconds.max(metrics.to))),
+        total("run time", "s", &|file, metrics| Some(file.virtual_seconds.max(metrics.to))),
         total("wall time", "s", &|file, _| Some(file.wall_seconds)),
         total("peers done", "peers", &|_, metrics| last(metrics, "done")),
         total("events handled", "events", &|file, _| Some(file.events as f64)),
@@ -42,12 +42,12 @@ pub(super) fn of(runs: &[(RunLine, Run)], meters: &mut [Meter]) -> Vec<Total> {
         total("messages delivered", "messages", &|_, metrics| counted(metrics, "delivered")),
         total("messages lost", "messages", &|_, metrics| counted(metrics, "lost")),
         total("bytes sent", "B", &|_, metrics| counted(metrics, "sent_bytes")),
-        total("messages sent a peer", "messages", &|file, metrics| {
+        total("messages sent per peer", "messages", &|file, metrics| {
             Some(counted(metrics, "sent")? / f64::from(file.peers.max(1)))
         }),
         total("latency, median", "s", &|_, metrics| Some(metrics.histograms.first()?.p50)),
         total("latency, 99 %", "s", &|_, metrics| Some(metrics.histograms.first()?.p99)),
-        total("most memory", "B", &|file, _| file.peak_memory_bytes.map(|bytes| bytes as f64)),
+        total("peak memory", "B", &|file, _| file.peak_memory_bytes.map(|bytes| bytes as f64)),
         total("events not recorded", "events", &|file, _| Some(file.trace_dropped as f64)),
     ];
     for name in names(&metrics, |series| series.id.strip_prefix("sent:")) {

@@ -114,7 +114,7 @@ impl Exploring {
         let violation = file.as_ref().and_then(|file| file.violations.first());
         let text = match (violation, failure.outcome) {
             (Some(violation), _) => format!("{}: {}", violation.property, violation.text),
-            (None, Outcome::TimeLimit) => "not every target was met when the time was up".into(),
+            (None, Outcome::TimeLimit) => "the time limit was reached before every target was met".into(),
             (None, outcome) => format!("ends as {outcome}"),
         };
         let event = violation.and_then(|violation| violation.event);

@@ -24,7 +24,7 @@ pub(crate) const KEPT_MAX: usize = 16;
 
 /// The limit on concurrent jobs is reached.
 #[derive(Debug, thiserror::Error)]
-#[error("{LIVE_MAX} jobs are at work, and no more can be at once")]
+#[error("the limit of {LIVE_MAX} concurrent jobs is reached")]
 pub(crate) struct TooManyJobs;
 
 /// The jobs of a lab.
@@ -118,10 +118,10 @@ impl Jobs {
         let thread = std::thread::Builder::new().name(format!("job {}", job.id));
         let started = thread.spawn(move || {
             let done = std::panic::catch_unwind(std::panic::AssertUnwindSafe(|| go(&worker)));
-            worker.end(done.unwrap_or_else(|_| Err("the lab is at fault: the job panicked".into())));
+            worker.end(done.unwrap_or_else(|_| Err("internal error: the job panicked".into())));
         });
         if let Err(error) = started {
-            job.end(Err(format!("no thread for the job: {error}")));
+            job.end(Err(format!("cannot start the job's thread: {error}")));
         }
         Ok(job)
     }

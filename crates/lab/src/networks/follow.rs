@@ -28,7 +28,7 @@ pub enum JoinError {
     #[error("{0}")]
     Run(String),
     /// The system gives no thread.
-    #[error("no thread for the network: {0}")]
+    #[error("cannot start the network's thread: {0}")]
     Thread(#[from] std::io::Error),
 }
 

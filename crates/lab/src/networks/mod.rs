@@ -114,6 +114,6 @@ impl<'de> Deserialize<'de> for Secret {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         // What is no text is not shown in the error either.
         let text = Option::<String>::deserialize(deserializer).ok().flatten();
-        text.map(Self).ok_or_else(|| serde::de::Error::custom("expected a text"))
+        text.map(Self).ok_or_else(|| serde::de::Error::custom("expected a string"))
     }
 }

@@ -48,7 +48,9 @@ impl Playback {
             move || past.read()
         });
         if let Err(error) = started {
-            past.view.lock().set_run(|run| run.error = Some(format!("no thread to read the recording: {error}")));
+            past.view
+                .lock()
+                .set_run(|run| run.error = Some(format!("cannot start a thread to read the recording: {error}")));
         }
         past
     }

@@ -128,7 +128,7 @@ impl Player {
                 return Ok(());
             }
         }
-        Err(format!("there is no event {} in what is recorded", id.0))
+        Err(format!("the recording has no event {}", id.0))
     }
 
     /// Goes to the checkpoint when that is nearer than where the player is, or when the way leads back.

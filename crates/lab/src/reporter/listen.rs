@@ -85,7 +85,7 @@ async fn accept(listener: TcpListener, shared: Arc<Shared>, closed: watch::Recei
             continue;
         };
         let Ok(permit) = Arc::clone(&room).try_acquire_owned() else {
-            tracing::warn!("a reporting program is turned away: {CLIENTS_MAX} are connected");
+            tracing::warn!("refused a reporting program: {CLIENTS_MAX} are connected");
             continue;
         };
         clients += 1;
@@ -111,8 +111,7 @@ impl Shared {
         let shared = Arc::clone(self);
         let begun = tokio::task::spawn_blocking(move || LiveSession::begin(&shared.manager, shared.is_recorded)).await;
         let live_session = begun.map_err(io::Error::other)?.map_err(io::Error::other);
-        let live_session =
-            live_session.inspect_err(|error| tracing::warn!("a reporting program is turned away: {error}"))?;
+        let live_session = live_session.inspect_err(|error| tracing::warn!("refused a reporting program: {error}"))?;
         *current = Some(Arc::clone(&live_session));
         Ok(live_session)
     }

@@ -32,7 +32,7 @@ struct Inner {
 impl LiveSession {
     /// Begins a run, recorded if wanted. Writes files: not for a thread that others wait for.
     pub fn begin(manager: &RunManager, is_recorded: bool) -> Result<Arc<Self>, ExternalRunError> {
-        let file = RunFile { experiment: NAME.into(), title: "Programs that report".into(), ..RunFile::default() };
+        let file = RunFile { experiment: NAME.into(), title: "Reporting programs".into(), ..RunFile::default() };
         let external = ExternalRun::begin(manager, file, is_recorded)?;
         let run = Arc::clone(external.run());
         let inner = Mutex::new(Inner { session: Session::default(), external, is_over: false });
@@ -98,7 +98,7 @@ impl LiveSession {
 
     fn end(&self, inner: &mut Inner, outcome: Outcome) {
         if !std::mem::replace(&mut inner.is_over, true) {
-            let error = (outcome == Outcome::Failed).then(|| "every program left without END".to_owned());
+            let error = (outcome == Outcome::Failed).then(|| "every program disconnected without END".to_owned());
             inner.external.end(outcome, error);
             self.over.send_replace(Some(outcome));
         }

@@ -145,7 +145,7 @@ impl Session {
             return Some(number);
         }
         if self.peers.len() == PEERS_MAX {
-            self.pass_over(now, format!("passed over peer {id}: a run has at most {PEERS_MAX} peers"), out);
+            self.pass_over(now, format!("skipped peer {id}: a run has at most {PEERS_MAX} peers"), out);
             return None;
         }
         self.peers.push(Peer::default());

@@ -27,7 +27,7 @@ const ENDED_MAX: usize = 8;
 
 /// The limit on concurrent runs is reached.
 #[derive(Debug, thiserror::Error)]
-#[error("{RUNS_MAX} runs are under way, and no more can be at once")]
+#[error("the limit of {RUNS_MAX} concurrent runs is reached")]
 pub(crate) struct TooManyRuns;
 
 /// Tracks the runs of this lab.

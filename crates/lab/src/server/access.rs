@@ -91,12 +91,12 @@ pub(crate) async fn guard(State(access): State<Arc<Access>>, request: Request, n
     let path = request.uri().path();
     let (is_page, is_api) = (path == "/", path == "/api" || path.starts_with("/api/") || path == "/metrics");
     if !access.is_own_host(request.headers()) {
-        let message = "this address is not the lab's: open the one that it printed";
+        let message = "the Host header is not the lab's address: open the address that the lab printed";
         return ApiError::new(StatusCode::FORBIDDEN, message).into_response();
     }
     let is_reading = matches!(*request.method(), Method::GET | Method::HEAD) && !path.ends_with("/live");
     if !is_reading && !access.is_own_page(request.headers()) {
-        let message = "requests from pages of other sites are refused";
+        let message = "cross-site requests are refused";
         return ApiError::new(StatusCode::FORBIDDEN, message).into_response();
     }
     if !(is_page || is_api) || path == "/api/health" {
@@ -119,10 +119,10 @@ fn no_token() -> Response {
 }
 
 fn no_token_page() -> Response {
-    let page = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Rumormill</title>\
-        <h1>This page needs the lab's token</h1>\
-        <p>Open the address that the lab printed when it started: it ends in <code>?token=</code> and a long number.</p>\
-        <p>If the lab was started again since, it has a new token.</p></html>";
+    let page = "<!doctype html><html lang=\"en\"><meta charset=\"utf-8\"><title>Rumormill</title><h1>This page \
+         needs the lab's token</h1><p>Open the address that the lab printed when it started: it ends in \
+         <code>?token=</code> and a long number.</p><p>If the lab has restarted since, it has a new \
+         token.</p></html>";
     (StatusCode::UNAUTHORIZED, Html(page)).into_response()
 }
 

@@ -42,14 +42,14 @@ impl New {
     fn at(&self) -> Result<At, ApiError> {
         let seconds = |seconds: f64| {
             let span = Duration::try_from_secs_f64(seconds).ok().filter(|span| span.as_secs() < 1_000_000_000);
-            span.ok_or_else(|| Problem::field("at_s", format!("{seconds} s is no time of a run")))
+            span.ok_or_else(|| Problem::field("at_s", format!("{seconds} s is not a valid time")))
         };
         match (&self.event, self.at_s) {
-            (Some(_), Some(_)) => Err(ApiError::bad("at_s and event: give one of them")),
+            (Some(_), Some(_)) => Err(ApiError::bad("give either at_s or event, not both")),
             (Some(event), None) => Ok(At::Event(event_id(event.trim())?)),
             (None, Some(at)) => Ok(At::Time(Instant::ZERO + seconds(at)?)),
             (None, None) => {
-                let problem = Problem::field("at_s", "the moment at which to branch is missing");
+                let problem = Problem::field("at_s", "the branch point is missing");
                 Err(problem.next("give a time in seconds, or an event").into())
             }
         }
@@ -57,11 +57,14 @@ impl New {
 
     fn change(self) -> Result<Change, Problem> {
         if self.faults.len() > FAULTS_MAX {
-            return Err(Problem::field("faults", format!("{} are more than {FAULTS_MAX}", self.faults.len())));
+            return Err(Problem::field(
+                "faults",
+                format!("{} faults exceed the limit of {FAULTS_MAX}", self.faults.len()),
+            ));
         }
         let time_limit = self.time_limit_s.map(|seconds| {
             let time_limit = Duration::try_from_secs_f64(seconds).ok().filter(|span| !span.is_zero());
-            time_limit.ok_or_else(|| Problem::field("time_limit_s", format!("{seconds} s is no time limit")))
+            time_limit.ok_or_else(|| Problem::field("time_limit_s", format!("{seconds} s is not a valid time limit")))
         });
         Ok(Change { faults: self.faults, values: self.values, time_limit: time_limit.transpose()? })
     }
@@ -84,8 +87,8 @@ fn begin(lab: &Lab, id: &str, new: New) -> Result<String, ApiError> {
     if let At::Time(time) = at
         && time > known.end
     {
-        let message = format!("the run is at {:.3} s, and has not come so far", known.end.as_secs_f64());
-        return Err(Problem::field("at_s", message).next("choose an earlier moment").into());
+        let message = format!("the run has only reached {:.3} s", known.end.as_secs_f64());
+        return Err(Problem::field("at_s", message).next("choose an earlier time").into());
     }
     let at = known.rewind(lab, id, |run, latest| run.fault_time(at, latest))?.since(Instant::ZERO);
     if known.file.name.is_empty() {

@@ -39,7 +39,7 @@ struct RawMessage {
 }
 
 /// What there is to wish for.
-const TYPES: &str = "there are seek (t or event), step (by), play (speed), pause, live, focus (groups)";
+const TYPES: &str = "expected seek (t or event), step (by), play (speed), pause, live or focus (groups)";
 
 impl ClientMessage {
     /// Reads a wish, or says what is wrong with it.
@@ -48,7 +48,7 @@ impl ClientMessage {
         Ok(match (sent.r#type.clone().as_str(), sent) {
             ("seek", RawMessage { t: Some(t), event: None, .. }) => Self::Go(Target::Time(time(t)?)),
             ("seek", RawMessage { t: None, event: Some(event), .. }) => {
-                let id = event.parse().map_err(|_| format!("event: \"{event}\" is no id of an event"))?;
+                let id = event.parse().map_err(|_| format!("event: \"{event}\" is not an event id"))?;
                 Self::Go(Target::Event(EventId(id)))
             }
             ("seek", _) => return Err("seek: expected either t or event".into()),
@@ -61,7 +61,7 @@ impl ClientMessage {
             ("live", _) => Self::Live,
             ("focus", RawMessage { groups: Some(groups), .. }) if groups.len() <= FOCUS_MAX => Self::Focus(groups),
             ("focus", RawMessage { groups: Some(_), .. }) => {
-                return Err(format!("groups: at most {FOCUS_MAX} can be looked into"));
+                return Err(format!("groups: at most {FOCUS_MAX} can be expanded"));
             }
             _ => return Err(TYPES.into()),
         })
@@ -91,7 +91,7 @@ impl ClientMessage {
 
 fn time(t: f64) -> Result<Instant, String> {
     if !t.is_finite() || t < 0.0 {
-        return Err(format!("t: {t} is no time of the run in seconds"));
+        return Err(format!("t: {t} is not a valid time in seconds"));
     }
     Ok(Instant::ZERO + Duration::try_from_secs_f64(t).unwrap_or(Duration::from_nanos(u64::MAX)))
 }
@@ -124,10 +124,10 @@ mod tests {
             (r#"{"type":"seek","event":"x"}"#, "event:"),
             (r#"{"type":"play","speed":0}"#, "speed:"),
             (r#"{"type":"play","speed":1e9}"#, "speed:"),
-            (r#"{"type":"play","speed":NaN}"#, "there are"),
-            (r#"{"type":"jump"}"#, "there are"),
+            (r#"{"type":"play","speed":NaN}"#, "expected seek"),
+            (r#"{"type":"jump"}"#, "expected seek"),
             (r#"{"type":"focus","groups":[1,2,3,4,5,6,7,8,9,10,11,12,13,14,15,16,17]}"#, "groups:"),
-            ("", "there are"),
+            ("", "expected seek"),
         ] {
             let said = parse(wrong).unwrap_err();
             assert!(said.contains(field), "{wrong}: {said}");

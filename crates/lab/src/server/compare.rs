@@ -31,7 +31,7 @@ pub(super) async fn runs(
     let ids: Vec<String> = wanted.split(',').filter(|id| !id.is_empty()).map(str::to_owned).collect();
     if !(2..=RUNS_MAX).contains(&ids.len()) {
         let message = format!("runs: expected 2 to {RUNS_MAX} runs, not {}", ids.len());
-        return Err(ApiError::bad(message).next("name them with commas between: runs=r1,r2"));
+        return Err(ApiError::bad(message).next("separate them with commas: runs=r1,r2"));
     }
     if ids.iter().collect::<BTreeSet<_>>().len() < ids.len() {
         return Err(ApiError::bad("runs: a run is named twice").next("compare it with another one"));
@@ -48,7 +48,7 @@ pub(super) async fn runs(
 fn open(lab: &Lab, id: &str) -> Result<(RunLine, Run), ApiError> {
     let line = lab.manager.find(id)?.view().lock().run().clone();
     let folder = line.folder.as_deref().ok_or_else(|| {
-        ApiError::conflict(format!("{} is not recorded, and so there are no events to compare", line.name))
+        ApiError::conflict(format!("{} is not recorded, so it has no events to compare", line.name))
             .next("run it again with recording")
     })?;
     let run = Run::at(folder.as_ref())?;

@@ -51,7 +51,7 @@ pub(super) async fn start(
 fn begin(lab: &Lab, new: NewExploration, order: Order) -> Result<String, ApiError> {
     let experiment = lab.workbench.resolve(order.clone()).map_err(|problems: Problems| ApiError::from(problems))?;
     let experiments = lab.workbench.gallery.home().ok_or_else(|| {
-        ApiError::conflict("this lab has no folder of experiments in which a find could be kept")
+        ApiError::conflict("this lab has no experiments folder in which to save a counterexample")
             .next("start it with --experiments DIR")
     })?;
     let places = Places { experiments: experiments.to_path_buf(), runs: lab.manager.runs_dir().to_path_buf() };
@@ -87,7 +87,7 @@ pub(super) async fn jobs(State(lab): State<Arc<Lab>>) -> Json<Value> {
 /// The job of this id.
 pub(super) fn find(lab: &Lab, id: &str) -> Result<Arc<Job>, ApiError> {
     let missing = || {
-        ApiError::not_found(format!("there is no job {id}: it was forgotten, or the lab that ran it has ended"))
+        ApiError::not_found(format!("there is no job {id}: it has expired, or the lab that ran it has exited"))
             .next("see /api/jobs")
     };
     lab.jobs.find(id).ok_or_else(missing)
@@ -97,8 +97,8 @@ pub(super) fn find(lab: &Lab, id: &str) -> Result<Arc<Job>, ApiError> {
 pub(super) fn seeds((first, last): (u64, u64), most: u64) -> Result<(), Problem> {
     let wrong = |message: String| Err(Problem::field("seeds", message).next("for example: [1, 100]"));
     match last.checked_sub(first) {
-        None => wrong(format!("{first} to {last} are none: the last is below the first")),
-        Some(more) if more >= most => wrong(format!("{first} to {last} are more than {most}")),
+        None => wrong(format!("the range {first} to {last} is empty")),
+        Some(more) if more >= most => wrong(format!("the range {first} to {last} has more than {most} seeds")),
         Some(_) => Ok(()),
     }
 }
@@ -106,7 +106,7 @@ pub(super) fn seeds((first, last): (u64, u64), most: u64) -> Result<(), Problem>
 /// Seconds as a time limit.
 pub(super) fn time_limit(seconds: f64) -> Result<Duration, Problem> {
     let time_limit = Duration::try_from_secs_f64(seconds).ok().filter(|span| !span.is_zero());
-    time_limit.ok_or_else(|| Problem::field("time-limit", format!("{seconds} s is no time limit")))
+    time_limit.ok_or_else(|| Problem::field("time-limit", format!("{seconds} s is not a valid time limit")))
 }
 
 impl From<TooManyJobs> for ApiError {

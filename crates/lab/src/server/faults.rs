@@ -32,7 +32,7 @@ pub(super) async fn inject(
     let Json(New { fault }) = new?;
     let timed = lab.work(move |lab| match lab.manager.find(&id)? {
         Found::Live(run) => Ok(run.inject(fault)?),
-        Found::Recorded(_) => Err(over("this lab does not run it")),
+        Found::Recorded(_) => Err(over("the run is not live in this lab")),
     });
     let timed = timed.await??;
     Ok(Json(json!({ "at_s": timed.at.as_secs_f64(), "text": timed.fault.to_string() })))
@@ -48,7 +48,7 @@ impl From<InjectError> for ApiError {
         match error {
             InjectError::Wrong { field, why } => Problem::field(field, why).into(),
             InjectError::Over => over(&said),
-            InjectError::Fixed => Self::conflict(said).next("branch it, or start it anew"),
+            InjectError::Fixed => Self::conflict(said).next("branch the run, or start a new one"),
             InjectError::Full => Self::conflict(said).next("save it as an experiment and run that"),
             InjectError::Late => Self::new(StatusCode::SERVICE_UNAVAILABLE, said).next("try again"),
             _ => Self::conflict(said).next("try again in a moment"),

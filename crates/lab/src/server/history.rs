@@ -42,7 +42,7 @@ impl History {
     pub(super) fn run(&self, lab: &Lab, id: &str) -> Result<Arc<Run>, ApiError> {
         let folder = lab.manager.find(id)?.view().lock().run().folder.clone();
         let folder = folder.ok_or_else(|| {
-            ApiError::conflict("this run is not recorded, so there is nothing to look it up in")
+            ApiError::conflict("this run is not recorded, so its events cannot be queried")
                 .next("run it again with recording on")
         })?;
         let known = lock(&self.open).iter().find(|run| run.folder().as_os_str() == folder.as_str()).cloned();
@@ -154,7 +154,7 @@ pub(super) fn given(text: &Option<String>) -> Option<&str> {
 pub(super) fn moment(field: &str, text: &Option<String>) -> Result<Option<Instant>, ApiError> {
     let Some(text) = given(text) else { return Ok(None) };
     let seconds = text.parse::<f64>().ok().filter(|seconds| seconds.is_finite() && *seconds <= 1e9);
-    let seconds = seconds.ok_or_else(|| ApiError::bad(format!("{field}: \"{text}\" is no time of a run")));
+    let seconds = seconds.ok_or_else(|| ApiError::bad(format!("{field}: \"{text}\" is not a valid time")));
     // What is before the beginning is at the beginning.
     Ok(Some(Instant::from_nanos((seconds?.max(0.0) * 1e9).round() as u64)))
 }

@@ -32,7 +32,7 @@ pub(super) async fn link(
     let Query(wanted) = wanted?;
     let peer = |field: &str, text| {
         let peer = number(field, text, 1..=MAX_PEERS)?;
-        peer.ok_or_else(|| ApiError::bad(format!("{field}: say which peer, for example {field}=3")))
+        peer.ok_or_else(|| ApiError::bad(format!("{field}: specify a peer, for example {field}=3")))
     };
     let (from, to) = (peer("from", &wanted.from)?, peer("to", &wanted.to)?);
     let until = moment("t", &wanted.t)?.unwrap_or(Instant::MAX);

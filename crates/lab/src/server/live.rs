@@ -154,10 +154,9 @@ impl Page {
                 Ok(())
             }
             (Scene::Present(_), client_message) => self.enter_playback(client_message).await,
-            (Scene::Playback(_) | Scene::Away, client_message) => self
-                .with_player(move |player| client_message.go(player))
-                .await
-                .unwrap_or(Err("the lab is at fault".into())),
+            (Scene::Playback(_) | Scene::Away, client_message) => {
+                self.with_player(move |player| client_message.go(player)).await.unwrap_or(Err("internal error".into()))
+            }
         }
     }
 
@@ -168,7 +167,7 @@ impl Page {
         let (found, focus) = (Arc::clone(&self.found), self.focus.clone());
         let entered = self.lab.work(move |lab| {
             let past = lab.manager.past(&found).map_err(|error| error.to_string())?;
-            let past = past.ok_or("this run is not recorded: it has no past to look at")?;
+            let past = past.ok_or("this run is not recorded, so it cannot be played back")?;
             let line = found.view().lock().run().clone();
             let mut player = Player::new(past, line);
             player.focus(&focus);
@@ -178,7 +177,7 @@ impl Page {
             client_message.go(&mut player)?;
             Ok::<_, String>(Box::new(player))
         });
-        self.scene = Scene::Playback(entered.await.map_err(|_| "the lab is at fault")??);
+        self.scene = Scene::Playback(entered.await.map_err(|_| "internal error")??);
         Ok(())
     }
 
@@ -226,7 +225,7 @@ impl Page {
                 }
             }
         }
-        let goodbye = CloseFrame { code: close_code::AWAY, reason: "the lab is closing".into() };
+        let goodbye = CloseFrame { code: close_code::AWAY, reason: "the lab is shutting down".into() };
         let _ = timeout(Duration::from_secs(1), socket.send(Message::Close(Some(goodbye)))).await;
     }
 }
@@ -259,7 +258,9 @@ async fn client_messages(
         match word {
             None | Some(Err(_) | Ok(Message::Close(_))) => return None,
             Some(Ok(Message::Text(text))) => client_messages.push(ClientMessage::parse(&text)),
-            Some(Ok(Message::Binary(_))) => client_messages.push(Err("say it in text".into())),
+            Some(Ok(Message::Binary(_))) => {
+                client_messages.push(Err("expected a text message, not a binary one".into()))
+            }
             Some(Ok(Message::Ping(_) | Message::Pong(_))) => {}
         }
         if client_messages.len() == CLIENT_MESSAGES_MAX {

@@ -68,7 +68,7 @@ fn kind(name: &str) -> Result<Kind, ApiError> {
     let known = Kind::from_name(name);
     known.ok_or_else(|| {
         let names: Vec<_> = Kind::ALL.iter().map(|kind| kind.name()).collect();
-        ApiError::bad(format!("there is no kind of event \"{name}\"")).next(format!("there are: {}", names.join(", ")))
+        ApiError::bad(format!("unknown event kind \"{name}\"")).next(format!("available: {}", names.join(", ")))
     })
 }
 

@@ -82,7 +82,7 @@ impl Choice {
         let series: Vec<String> = wanted.series.iter().flat_map(|list| list.split(',')).map(str::to_owned).collect();
         if series.len() > NAMED_SERIES_MAX || series.iter().any(|name| name.len() > NAME_BYTES_MAX) {
             let message = format!("series: at most {NAMED_SERIES_MAX} ids of at most {NAME_BYTES_MAX} bytes each");
-            return Err(ApiError::bad(message).next("use the beginning of ids with a star, such as sent*"));
+            return Err(ApiError::bad(message).next("use a prefix with a wildcard, such as sent*"));
         }
         Ok(Self { width, series: series.into_iter().filter(|name| !name.is_empty()).collect() })
     }

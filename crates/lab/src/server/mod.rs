@@ -84,8 +84,8 @@ pub struct LabOptions {
 pub enum ServeError {
     /// The address can be reached from other machines.
     #[error(
-        "{address} can be reached from other machines, and whoever reaches the lab can start programs; \
-         listen on loopback, for example {option} 127.0.0.1:{}, and reach it from elsewhere through ssh -L",
+        "{address} is reachable from other machines, and any client of the lab can start programs; listen on \
+         loopback, for example {option} 127.0.0.1:{}, and connect from elsewhere through ssh -L",
         address.port()
     )]
     NotLoopback {
@@ -96,8 +96,8 @@ pub enum ServeError {
     },
     /// Another program listens there.
     #[error(
-        "port {} is taken, probably by a lab that still runs: open its page or end it, \
-         or choose another port ({option} 127.0.0.1:0 takes any free one)",
+        "port {} is in use, probably by another lab: open its page, stop it, or choose another port ({option} \
+         127.0.0.1:0 picks a free one)",
         address.port()
     )]
     Taken {
@@ -107,7 +107,7 @@ pub enum ServeError {
         option: &'static str,
     },
     /// The system does not let it listen there.
-    #[error("cannot listen on {address}: {source}; choose another port ({option} 127.0.0.1:0 takes any free one)")]
+    #[error("cannot listen on {address}: {source}; choose another port ({option} 127.0.0.1:0 picks a free one)")]
     Listen {
         /// The address.
         address: SocketAddr,
@@ -117,7 +117,7 @@ pub enum ServeError {
         source: io::Error,
     },
     /// The system gives no randomness for the token.
-    #[error("no randomness for the page's token: {0}")]
+    #[error("cannot get randomness for the page's token: {0}")]
     Token(getrandom::Error),
 }
 
@@ -150,7 +150,7 @@ impl Lab {
         let lab = Arc::clone(self);
         let _desk = self.workers.acquire().await;
         let done = tokio::task::spawn_blocking(move || work(&lab)).await;
-        done.map_err(|panic| error::ApiError::internal(format!("the lab is at fault: {panic}")))
+        done.map_err(|panic| error::ApiError::internal(format!("internal error: {panic}")))
     }
 }
 

@@ -45,7 +45,7 @@ impl Samples {
         };
         if let Err(error) = added {
             // Two runs with the same labels: a scrape may hold only one of them.
-            tracing::debug!(%error, name, "a sample is left out");
+            tracing::debug!(%error, name, "skipped a sample");
         }
     }
 }
@@ -59,9 +59,9 @@ fn collect(lab: &Lab) -> Samples {
         samples.add("rumormill_runs", "Runs of this lab by state.", &[("state", name)], count as f64);
     }
     let version = [("version", env!("CARGO_PKG_VERSION"))];
-    samples.add("rumormill_build_info", "The version that runs; always 1.", &version, 1.0);
+    samples.add("rumormill_build_info", "The running version; always 1.", &version, 1.0);
     let pages = PAGES_MAX - lab.pages.available_permits();
-    samples.add("rumormill_pages", "Pages that watch a run now.", &[], pages as f64);
+    samples.add("rumormill_pages", "Pages that are watching a run.", &[], pages as f64);
     samples.add("process_start_time_seconds", "Start time of the process since the Unix epoch.", &[], *STARTED);
     if let Some(usage) = rumormill_net::usage(std::process::id()) {
         samples.add("process_cpu_seconds_total", "CPU time of the process.", &[], usage.cpu.as_secs_f64());
@@ -83,23 +83,23 @@ fn add_run(samples: &Samples, run: &LiveRun) -> RunLine {
     };
     let (seed, outcome) = (line.seed.to_string(), line.outcome.map_or("", |outcome| outcome.name()));
     let info = [("id", &*line.id), ("seed", &seed), ("outcome", outcome)];
-    add("info", "What a run is and how it ended; always 1.", &info, 1.0);
+    add("info", "A run's experiment, mode, seed and outcome; always 1.", &info, 1.0);
     add("events_total", "Events that the run handled: deliveries, timers and starts.", &[], line.events as f64);
     add("virtual_seconds", "Seconds on the run's own clock.", &[], line.virtual_seconds);
-    add("wall_seconds", "Seconds that the run has taken.", &[], line.wall_seconds);
+    add("wall_seconds", "Wall time of the run in seconds.", &[], line.wall_seconds);
     add("trace_dropped_total", "Trace events that were dropped under load.", &[], line.trace_dropped as f64);
     let messages = line.messages;
-    add("message_bytes_total", "Bytes of the bodies of messages that peers sent.", &[], messages.bytes as f64);
+    add("message_bytes_total", "Payload bytes that peers sent.", &[], messages.bytes as f64);
     for (what, count) in [("sent", messages.sent), ("delivered", messages.delivered), ("dropped", messages.dropped)] {
-        add("messages_total", "Messages by what became of them.", &[("what", what)], count as f64);
+        add("messages_total", "Messages by outcome.", &[("what", what)], count as f64);
     }
     for (state, count) in [("all", u64::from(line.peers)), ("up", up), ("done", done)] {
-        add("peers", "Peers: all, those that are up, those that are done.", &[("state", state)], count as f64);
+        add("peers", "Peers by state: all, up or done.", &[("state", state)], count as f64);
     }
     for (name, target) in &line.targets {
         for (state, count) in [("all", target.peers), ("met", target.met)] {
             let labels = [("target", &**name), ("state", state)];
-            add("target_peers", "Peers that have a target, and that met it.", &labels, count as f64);
+            add("target_peers", "Peers that have a target, and those that met it.", &labels, count as f64);
         }
     }
     line

@@ -91,14 +91,14 @@ async fn nothing(request: Request) -> ApiError {
 }
 
 async fn method_not_allowed(request: Request) -> ApiError {
-    let message = format!("/api{} does not take {}", request.uri().path(), request.method());
+    let message = format!("/api{} does not allow {}", request.uri().path(), request.method());
     ApiError::new(StatusCode::METHOD_NOT_ALLOWED, message)
 }
 
 async fn with_timeout(request: Request, next: Next) -> Response {
     let answer = tokio::time::timeout(ANSWER_TIME, next.run(request)).await;
     answer.unwrap_or_else(|_| {
-        let message = format!("no answer within {} s", ANSWER_TIME.as_secs());
-        ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).next("ask for less, or try again").into_response()
+        let message = format!("the request timed out after {} s", ANSWER_TIME.as_secs());
+        ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).next("request less data, or try again").into_response()
     })
 }

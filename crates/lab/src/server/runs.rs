@@ -47,7 +47,7 @@ impl NewRun {
     fn order(self, runs_dir: &FilePath) -> Result<Order, Problem> {
         let time_limit = self.time_limit_s.map(|seconds| {
             let time_limit = Duration::try_from_secs_f64(seconds).ok().filter(|span| !span.is_zero());
-            time_limit.ok_or_else(|| Problem::field("time-limit", format!("{seconds} s is no time limit")))
+            time_limit.ok_or_else(|| Problem::field("time-limit", format!("{seconds} s is not a valid time limit")))
         });
         Ok(Order {
             values: self.values,
@@ -90,7 +90,9 @@ pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> 
 pub(super) async fn stop(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     match lab.work(move |lab| lab.manager.find(&id)).await?? {
         Found::Live(run) => run.stop(),
-        Found::Recorded(_) => return Err(ApiError::conflict("this lab does not run it, and so cannot stop it")),
+        Found::Recorded(_) => {
+            return Err(ApiError::conflict("the run is not live in this lab, so it cannot be stopped"));
+        }
     }
     Ok(Json(json!({ "ok": true })))
 }
@@ -104,7 +106,7 @@ pub(super) async fn delete(State(lab): State<Arc<Lab>>, Path(id): Path<String>) 
 fn delete_run(lab: &Lab, id: &str) -> Result<(), ApiError> {
     let folder = match lab.manager.find(id)? {
         Found::Live(run) if !run.has_ended() => {
-            return Err(ApiError::conflict("the run is still under way").next("stop it first"));
+            return Err(ApiError::conflict("the run is still in progress").next("stop it first"));
         }
         Found::Live(run) => run.view.lock().run().folder.clone(),
         Found::Recorded(_) => Some(id.to_owned()),
@@ -129,7 +131,7 @@ pub(super) async fn live(
 ) -> Result<Response, ApiError> {
     let upgrade = upgrade.map_err(|error| ApiError::bad(error.body_text()))?;
     let Ok(permit) = Arc::clone(&lab.pages).try_acquire_owned() else {
-        let message = format!("{PAGES_MAX} pages are watching, and no more can");
+        let message = format!("the limit of {PAGES_MAX} watching pages is reached");
         return Err(ApiError::new(StatusCode::SERVICE_UNAVAILABLE, message).next("close one of them"));
     };
     let found = lab.work(move |lab| lab.manager.find(&id)).await??;

@@ -44,7 +44,7 @@ pub(super) async fn save(
     check(&new)?;
     lab.work(move |lab| {
         let file = match lab.manager.find(&id)? {
-            Found::Live(run) => run.file().ok_or_else(|| ApiError::conflict("the run has not begun yet"))?,
+            Found::Live(run) => run.file().ok_or_else(|| ApiError::conflict("the run has not started yet"))?,
             Found::Recorded(past) => past.run().file().clone(),
         };
         let (path, source) = write(lab, &file, &new)?;
@@ -57,8 +57,9 @@ fn check(new: &New) -> Result<(), ApiError> {
     let plain = |byte: u8| byte.is_ascii_lowercase() || byte.is_ascii_digit() || matches!(byte, b'-' | b'_');
     let begins = new.name.bytes().next().is_some_and(|byte| byte.is_ascii_alphanumeric());
     if !begins || !new.name.bytes().all(plain) || new.name.len() > NAME_MAX {
-        let message = format!("\"{}\" cannot name an experiment", new.name.chars().take(NAME_MAX).collect::<String>());
-        let next = format!("use a to z, 0 to 9, - and _, beginning with a letter or digit, at most {NAME_MAX}");
+        let message =
+            format!("\"{}\" is not a valid experiment name", new.name.chars().take(NAME_MAX).collect::<String>());
+        let next = format!("use at most {NAME_MAX} of a to z, 0 to 9, - and _, beginning with a letter or digit");
         return Err(Problem::field("name", message).next(next).into());
     }
     if new.title.as_ref().is_some_and(|title| title.chars().count() > TITLE_MAX) {
@@ -75,7 +76,7 @@ fn write(lab: &Lab, file: &RunFile, new: &New) -> Result<(PathBuf, String), ApiE
     })?;
     let path = folder.join(format!("{}.star", new.name));
     if !new.overwrite && (path.exists() || gallery.find(&new.name).is_ok()) {
-        let message = format!("there is an experiment \"{}\" already", new.name);
+        let message = format!("the experiment \"{}\" already exists", new.name);
         return Err(ApiError::conflict(message).next("choose another name, or overwrite it"));
     }
     let (written, program) = (experiment(lab, file, new)?, lab.workbench.program_of_run(file)?);
@@ -121,11 +122,11 @@ fn experiment(lab: &Lab, file: &RunFile, new: &New) -> Result<Written, ApiError>
         file.values.as_object().into_iter().flatten().map(|(name, value)| (name.clone(), value.clone())).collect();
     let by_hand = match file.by_hand {
         0 => String::new(),
-        1 => ", with one thing done by hand".into(),
-        many => format!(", with {many} things done by hand"),
+        1 => ", with one manual fault".into(),
+        many => format!(", with {many} manual faults"),
     };
     let head = format!(
-        "As run {} went (seed {}, {}){by_hand}.\nThe same again: rumormill run {}",
+        "Saved from run {} (seed {}, {}){by_hand}.\nTo repeat it: rumormill run {}",
         file.name, file.seed, file.mode, new.name
     );
     Ok(experiment.write_seeded(&head, &new.name, &values, &setup, Some(file.seed)))

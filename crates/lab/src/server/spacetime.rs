@@ -76,7 +76,7 @@ fn peers(list: &str) -> Result<Vec<u32>, ApiError> {
     let peers = peers.map(|peer| {
         let known = peer.parse().ok().filter(|peer| (1..=MAX_PEERS).contains(peer));
         known.ok_or_else(|| {
-            ApiError::bad(format!("peers: \"{peer}\" is no peer's number")).next("list numbers, as in peers=1,2,7")
+            ApiError::bad(format!("peers: \"{peer}\" is not a peer number")).next("list numbers, as in peers=1,2,7")
         })
     });
     let peers: Vec<u32> = peers.collect::<Result<_, _>>()?;
@@ -90,8 +90,8 @@ fn peers(list: &str) -> Result<Vec<u32>, ApiError> {
 pub(super) fn kind_of(field: &str, name: &str) -> Result<Kind, ApiError> {
     Kind::from_name(name.trim()).ok_or_else(|| {
         let names: Vec<_> = Kind::ALL.iter().map(|kind| kind.name()).collect();
-        ApiError::bad(format!("{field}: there is no kind of event \"{name}\""))
-            .next(format!("there are: {}", names.join(", ")))
+        ApiError::bad(format!("{field}: unknown event kind \"{name}\""))
+            .next(format!("available: {}", names.join(", ")))
     })
 }
 
@@ -201,7 +201,7 @@ pub(super) async fn events(
     let ids = ids.split(',').filter(|id| !id.trim().is_empty()).take(FIND_MAX + 1).map(|id| event_id("ids", id));
     let ids: Vec<EventId> = ids.collect::<Result<_, _>>()?;
     if ids.len() > FIND_MAX {
-        return Err(ApiError::bad(format!("ids: at most {FIND_MAX} events can be asked for at once")));
+        return Err(ApiError::bad(format!("ids: at most {FIND_MAX} events per request")));
     }
     lab.work(move |lab| {
         let run = lab.history.run(lab, &id)?;
@@ -214,10 +214,10 @@ pub(super) async fn events(
 }
 
 pub(super) fn event_id(field: &str, text: &str) -> Result<EventId, ApiError> {
-    text.trim().parse().map(EventId).map_err(|_| ApiError::bad(format!("{field}: \"{text}\" is no event's id")))
+    text.trim().parse().map(EventId).map_err(|_| ApiError::bad(format!("{field}: \"{text}\" is not an event id")))
 }
 
 fn no_event(id: EventId) -> ApiError {
-    ApiError::not_found(format!("there is no event {} in what is recorded of this run", id.0))
-        .next("events of a run under way can be looked up a second after they happened")
+    ApiError::not_found(format!("the recording has no event {}", id.0))
+        .next("the events of a live run can be queried a second after they happen")
 }

@@ -26,7 +26,7 @@ pub enum LabStartError {
     #[error(transparent)]
     Start(#[from] StartError),
     /// The lab itself is at fault.
-    #[error("the lab could not start it: {0}")]
+    #[error("the lab could not start the run: {0}")]
     Panicked(String),
 }
 
@@ -48,7 +48,7 @@ pub(super) fn start_resolved(lab: &Lab, resolved: Resolved) -> Result<String, La
     let id = run.view.lock().run().id.clone();
     begin(lab, &run, resolved).inspect_err(|_| {
         // Nothing of it has happened, so nothing of it is listed.
-        run.fail("it did not start");
+        run.fail("the run did not start");
         lab.manager.forget(&id);
     })?;
     Ok(id)

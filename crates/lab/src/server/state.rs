@@ -41,7 +41,7 @@ impl Known {
             Found::Live(run) => run.file(),
             Found::Recorded(past) => Some(past.run().file().clone()),
         };
-        let starting = || ApiError::conflict("the run is only starting").next("try again in a moment");
+        let starting = || ApiError::conflict("the run is still starting").next("try again in a moment");
         let mut file = file.ok_or_else(starting)?;
         let view = found.view().lock();
         if view.run().folder.is_some() {
@@ -90,7 +90,7 @@ pub(super) async fn state(
 ) -> Result<Json<Seen>, ApiError> {
     let Query(wanted) = wanted?;
     let peer = number("peer", &wanted.peer, 1..=MAX_PEERS)?;
-    let peer = peer.ok_or_else(|| ApiError::bad("peer: say which, for example peer=3"))?;
+    let peer = peer.ok_or_else(|| ApiError::bad("peer: specify a peer, for example peer=3"))?;
     let at = match given(&wanted.event) {
         Some(event) => At::Event(event_id(event)?),
         None => At::Time(moment("t", &wanted.t)?.unwrap_or(Instant::MAX)),
@@ -155,7 +155,7 @@ fn told(event: &Event, text: &str, bytes: &[u8], length: u64, source: &str) -> V
 
 /// An event's id in decimal.
 pub(super) fn event_id(text: &str) -> Result<EventId, ApiError> {
-    let wrong = || ApiError::bad(format!("event: \"{text}\" is no event's id; copy it from the log"));
+    let wrong = || ApiError::bad(format!("event: \"{text}\" is not an event id; copy one from the log"));
     text.parse().map(EventId).map_err(|_| wrong())
 }
 
@@ -163,7 +163,9 @@ impl From<RewindError> for ApiError {
     fn from(error: RewindError) -> Self {
         let said = error.to_string();
         match error {
-            RewindError::NoMessage { .. } => Self::bad(said).next("choose one that sends, delivers or drops one"),
+            RewindError::NoMessage { .. } => {
+                Self::bad(said).next("choose an event that sends, delivers or drops a message")
+            }
             _ => Self::not_found(said),
         }
     }

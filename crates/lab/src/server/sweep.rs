@@ -36,7 +36,7 @@ impl NewSweep {
     fn sweep(self) -> Result<Sweep, Problem> {
         seeds(self.seeds, RUNS_MAX)?;
         if self.points.len() > POINTS_MAX {
-            let message = format!("{} points are more than {POINTS_MAX}", self.points.len());
+            let message = format!("{} points exceed the limit of {POINTS_MAX}", self.points.len());
             return Err(Problem::field("points", message));
         }
         let time_limit = self.time_limit_s.map(time_limit).transpose()?;
@@ -93,6 +93,6 @@ pub(super) async fn csv(
 fn sweeping(job: &Job) -> Result<&Sweeping, ApiError> {
     match &job.work {
         Work::Sweep(sweeping) => Ok(sweeping),
-        Work::Explore(_) => Err(ApiError::not_found(format!("{} is no sweep", job.id()))),
+        Work::Explore(_) => Err(ApiError::not_found(format!("{} is not a sweep", job.id()))),
     }
 }

@@ -45,7 +45,7 @@ pub(super) async fn tree(
     lab.work(move |lab| {
         let folder = lab.manager.find(&id)?.view().lock().run().folder.clone();
         let folder = folder.ok_or_else(|| {
-            ApiError::conflict("this run is not recorded, so nobody knows who heard first from whom")
+            ApiError::conflict("this run is not recorded, so its dissemination tree is unknown")
                 .next("run it again with recording on")
         })?;
         let run = Run::at(folder.as_ref())?;

@@ -131,7 +131,7 @@ impl RunLine {
     pub fn recorded(file: &RunFile, folder: String) -> Self {
         let interrupted = file.state == rumormill_trace::State::Interrupted;
         let state = if file.state == rumormill_trace::State::Running { State::Running } else { State::Ended };
-        let error = interrupted.then(|| "interrupted: whoever recorded this run ended before it did".to_owned());
+        let error = interrupted.then(|| "interrupted: the recording process exited before the run ended".to_owned());
         Self {
             id: file.name.clone(),
             name: file.name.clone(),

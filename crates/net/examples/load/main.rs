@@ -98,10 +98,10 @@ async fn send(wanted: String) {
     for (name, work) in rows.iter().filter(|(name, _)| name.contains(&wanted)) {
         measure(name, work, &child, &node, &mut said).await;
     }
-    if "calls from above 100 B, 64 at a time".contains(&wanted) {
+    if "local requests 100 B, 64 at a time".contains(&wanted) {
         call(300_000, to, &child, &node, &mut said).await;
     }
-    if "killed and back".contains(&wanted) {
+    if "kill and restart".contains(&wanted) {
         for _ in 0..5 {
             child = kill(child, to, (folder.path(), address), &node, &mut said).await;
         }
@@ -128,7 +128,7 @@ async fn call(count: u64, to: PeerId, child: &Child, node: &NodeHandle<Load>, sa
         }
     }
     latencies_ns.sort_unstable();
-    meter.print("calls from above 100 B, 64 at a time", count, &latencies_ns);
+    meter.print("local requests 100 B, 64 at a time", count, &latencies_ns);
 }
 
 /// kill -9, a new start on the same port, and calls until one is answered.

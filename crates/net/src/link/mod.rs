@@ -49,10 +49,10 @@ pub const MAX_QUEUED: usize = 1_024;
 pub const MAX_INBOX: usize = 1_024;
 
 /// Why a message is dropped for which its link has no room.
-pub(crate) const QUEUE_FULL: &str = "too much waits before the link";
+pub(crate) const QUEUE_FULL: &str = "link queue full";
 
 /// Why a message is dropped for which the receiver has no room.
-pub(crate) const INBOX_FULL: &str = "too much waits for the peer";
+pub(crate) const INBOX_FULL: &str = "receiver queue full";
 
 /// Links of one peer, at most.
 pub const MAX_LINKS: usize = 4_096;
@@ -268,7 +268,7 @@ impl Links {
         let Some(entry) = self.0.links.borrow_mut().remove(&peer) else { return };
         entry.writer.abort();
         if let Some(current) = entry.slot.current() {
-            Goodbye::Expelled.close(&current.connection, "no member any more");
+            Goodbye::Expelled.close(&current.connection, "no longer a member");
         }
     }
 

@@ -37,9 +37,9 @@ pub(super) enum EstablishError {
     Dial(#[from] quinn::ConnectError),
     #[error("connection lost: {0}")]
     Lost(#[from] ConnectionError),
-    #[error("no hello came in time")]
+    #[error("the handshake timed out")]
     Silent,
-    #[error("the other side proved no key")]
+    #[error("the remote peer did not authenticate")]
     NoKey,
     #[error("the stream did not begin with a hello of this protocol")]
     NoHello,
@@ -175,7 +175,7 @@ async fn expire(link: &Established, stay: Option<Duration>) -> End {
         Some(stay) => sleep(stay.min(LONGEST_SLEEP)).await,
         None => std::future::pending().await,
     }
-    Goodbye::Expelled.close(&link.connection, "the pass has expired");
+    Goodbye::Expelled.close(&link.connection, "the capability chain has expired");
     End::Lost
 }
 

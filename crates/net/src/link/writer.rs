@@ -69,7 +69,7 @@ impl Writer {
         while self.failures > 0
             && let Some(message) = self.queue.take_if(stale)
         {
-            self.inner.dropped(&message, "the peer cannot be reached");
+            self.inner.dropped(&message, "receiver unreachable");
         }
         if self.queue.len() > 0 && !self.connect().await {
             self.back_off().await;
@@ -191,7 +191,7 @@ impl Writer {
         if self.using.as_ref().is_some_and(|(link, _)| rests(link))
             && let Some((link, _)) = self.using.take()
         {
-            Goodbye::Resting.close(&link.connection, "nothing to say");
+            Goodbye::Resting.close(&link.connection, "idle");
         }
     }
 }

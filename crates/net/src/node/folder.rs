@@ -71,9 +71,10 @@ impl Folder {
         let failed = |source| NodeError::Folder { path: path.clone(), source };
         let last = match fs::read_to_string(&path) {
             // Written whole or not at all, so that anything else was written by somebody else.
-            Ok(text) => {
-                text.trim().parse().map_err(|_| failed(io::Error::other("not the number of a boot; remove it")))?
-            }
+            Ok(text) => text
+                .trim()
+                .parse()
+                .map_err(|_| failed(io::Error::other("invalid incarnation number; remove the file")))?,
             Err(error) if error.kind() == io::ErrorKind::NotFound => 0,
             Err(error) => return Err(failed(error)),
         };
@@ -107,6 +108,6 @@ mod tests {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join(BOOT_FILE), "seven").unwrap();
         let error = Folder::open(folder.path()).unwrap().boot().unwrap_err();
-        assert!(error.to_string().contains("boot: not the number of a boot"), "{error}");
+        assert!(error.to_string().contains("boot: invalid incarnation number"), "{error}");
     }
 }

@@ -65,7 +65,7 @@ impl From<Stopped> for NodeError {
 #[non_exhaustive]
 pub enum RequestError<R> {
     /// [`MAX_REQUESTS`] wait; the request comes back.
-    #[error("{MAX_REQUESTS} requests wait for the node; try again when it has answered some")]
+    #[error("the node has {MAX_REQUESTS} pending requests; try again later")]
     Full(R),
     /// The node has stopped; the request comes back.
     #[error("the node has stopped")]

@@ -179,7 +179,7 @@ impl<P: Launch + 'static> Node<P> {
             });
         };
         thread::Builder::new().name(name).spawn(body).map_err(NodeError::Thread)?;
-        started.await.unwrap_or_else(|_| Err(NodeError::Panicked("while it started".into())))
+        started.await.unwrap_or_else(|_| Err(NodeError::Panicked("during startup".into())))
     }
 }
 

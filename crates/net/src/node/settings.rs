@@ -115,7 +115,7 @@ impl NodeSettings {
 #[non_exhaustive]
 pub enum NodeError {
     /// Another process, or another node of this one, uses the folder.
-    #[error("folder {} is in use by process {process}; stop that one, or name another folder", folder.display())]
+    #[error("folder {} is in use by process {process}; stop that process, or choose another folder", folder.display())]
     InUse {
         /// The folder.
         folder: PathBuf,
@@ -161,7 +161,7 @@ pub enum NodeError {
     #[error("{0}")]
     Socket(String),
     /// The members say that this node's key or its number is another's.
-    #[error("the members do not agree that the key of this folder, {key}, is that of number {number}")]
+    #[error("the member list does not give this folder's key, {key}, the number {number}")]
     OtherNumber {
         /// The node's number.
         number: u32,
@@ -177,7 +177,7 @@ pub enum NodeError {
         key: PeerKey,
     },
     /// More than [`MAX_MEMBERS`] members.
-    #[error("{0} members where at most {MAX_MEMBERS} are allowed")]
+    #[error("{0} members exceed the limit of {MAX_MEMBERS}")]
     TooManyMembers(usize),
     /// The protocol panicked.
     #[error("the protocol panicked: {0}")]

@@ -174,7 +174,7 @@ impl<P: Hosted + 'static> Driver<P> {
         };
         let drop_for = |why| drop_message(&parts.emitter, self.clock, &outgoing(Bytes::new()), why);
         if body.len() > P::max_message_bytes(&parts.world.config) {
-            return drop_for("longer than the protocol allows");
+            return drop_for("message too large");
         }
         if to == parts.me {
             let input = Input::Message { from: to, cause: sent, body: Bytes::copy_from_slice(body) };
@@ -184,7 +184,7 @@ impl<P: Hosted + 'static> Driver<P> {
             return parts.links.send(outgoing(parts.links.frame(to, sent, mentions, body)));
         };
         let Some(receiver) = parts.world.members.number(to) else {
-            return drop_for("there is no such peer; outside of the simulator ids are not numbers, so use cx.peer_id");
+            return drop_for("unknown receiver; outside the simulator, ids are not peer numbers, so use cx.peer_id");
         };
         let fate = injector.borrow_mut().decide(parts.peerid, receiver, body.len(), now);
         let journey = match fate {

@@ -32,7 +32,7 @@ pub(super) async fn meet(
             if links.are_closed() {
                 return;
             }
-            tracing::debug!(%error, "lost the tracker");
+            tracing::debug!(%error, "lost the connection to the tracker");
             tokio::time::sleep(RETRY).await;
         }
     });

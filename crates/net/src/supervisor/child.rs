@@ -83,7 +83,7 @@ impl Spawner {
         let closed = || io::Error::other("the thread that starts processes has ended");
         self.births.send((command, born)).await.map_err(|_| closed())?;
         let mut child = child.await.map_err(|_| closed())??;
-        let pid = child.id().ok_or_else(|| io::Error::other("the process ended at once"))?;
+        let pid = child.id().ok_or_else(|| io::Error::other("the process exited immediately"))?;
         let (signals, wanted) = mpsc::channel(MAX_SIGNALS);
         let stdin = child.stdin.take();
         let guard = async move {

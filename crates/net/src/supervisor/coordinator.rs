@@ -176,7 +176,7 @@ impl Coordinator {
         if someone {
             Some((Outcome::Completed, None))
         } else {
-            Some((Outcome::Failed, Some("all peers are gone, and none of them will return".into())))
+            Some((Outcome::Failed, Some("all peers are permanently down".into())))
         }
     }
 

@@ -78,7 +78,7 @@ impl Coordinator {
         for &peerid in peers {
             let wiped = if fate == DiskFate::Lost { self.folder.wipe(peerid) } else { Ok(()) };
             if let Err(error) = wiped {
-                self.failure = Some(format!("cannot empty the disk of peer {peerid}: {error}"));
+                self.failure = Some(format!("cannot erase the disk of peer {peerid}: {error}"));
                 return;
             }
             let peer = self.peer_mut(peerid);
@@ -102,7 +102,7 @@ impl Coordinator {
             }
         } else if let Err(error) = self.spawn(index).await {
             let binary = self.launch.binary.display();
-            self.failure = Some(format!("cannot start {binary} again for peer {first}: {error}"));
+            self.failure = Some(format!("cannot restart {binary} for peer {first}: {error}"));
         }
     }
 }

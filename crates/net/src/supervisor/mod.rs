@@ -158,7 +158,7 @@ pub enum StartError {
     #[error("cannot start a thread: {0}; are there too many processes on this machine?")]
     Thread(io::Error),
     /// The program cannot be started.
-    #[error("cannot start {}: {source}; is it there, and may this user start so many processes?", binary.display())]
+    #[error("cannot start {}: {source}; check that it exists, and this user's process limit", binary.display())]
     Spawn {
         /// The program.
         binary: PathBuf,
@@ -166,7 +166,7 @@ pub enum StartError {
         source: io::Error,
     },
     /// A process ended before all peers had started.
-    #[error("the process of {peers} ended at its start ({how}){}", last_words(stderr))]
+    #[error("the process of {peers} exited during startup ({how}){}", last_words(stderr))]
     Died {
         /// Its peers.
         peers: String,
@@ -176,9 +176,7 @@ pub enum StartError {
         stderr: String,
     },
     /// Not all peers had started in time.
-    #[error(
-        "only {ready} of {processes} processes were ready after {seconds} s; fewer peers, or more in each process?"
-    )]
+    #[error("only {ready} of {processes} processes were ready after {seconds} s; use fewer peers, or more per process")]
     Slow {
         /// Processes whose peers were ready.
         ready: usize,
@@ -193,7 +191,7 @@ pub enum StartError {
 }
 
 fn last_words(stderr: &str) -> String {
-    if stderr.is_empty() { String::new() } else { format!("; its last words:\n{stderr}") }
+    if stderr.is_empty() { String::new() } else { format!("; its last output:\n{stderr}") }
 }
 
 /// What a run's peers have sent and received, all lives of all peers together. A life that was killed
@@ -344,7 +342,7 @@ impl Supervisor {
         // The coordinator is gone without a report: it panicked.
         let mut report = self.remote.report();
         report.outcome = Some(Outcome::Failed);
-        report.error = Some("the run's conductor ended without a report".into());
+        report.error = Some("the run's coordinator ended without a report".into());
         report
     }
 }

@@ -28,7 +28,7 @@ const RULES: Rules = Rules {
 pub(super) const SWEEP_EVERY: Duration = Duration::from_secs(2);
 
 /// Who says that a peer may be gone: nobody else is asked.
-const REPORTER: &str = "the tracker, as its connection broke";
+const REPORTER: &str = "the tracker, because its connection broke";
 
 /// What there is of a member.
 #[derive(Clone, Debug, Default)]

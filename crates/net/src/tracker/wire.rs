@@ -19,9 +19,9 @@ pub(crate) enum TalkError {
     Lost(#[from] quinn::ConnectionError),
     #[error("cannot write: {0}")]
     Write(#[from] quinn::WriteError),
-    #[error("it did not register in time")]
+    #[error("the peer did not register in time")]
     Silent,
-    #[error("it registered something else than one record of its own")]
+    #[error("the peer must register exactly one record, its own")]
     NotItsRecord,
     #[error("more than {MAX_REGISTERED} peers")]
     TooMany,

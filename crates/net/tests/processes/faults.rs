@@ -68,7 +68,7 @@ async fn nothing_crosses_a_partition_until_it_heals() {
     let early = |event: &&&Event| event.time > moment(0.1) && event.time < moment(1.5);
     assert_eq!(of(&trace, Kind::Delivered).iter().filter(crosses).filter(early).count(), 0);
     assert!(of(&trace, Kind::Delivered).iter().filter(crosses).count() > 0, "nothing crossed after the heal");
-    assert!(of(&trace, Kind::Dropped).iter().any(|event| event.text == "the network is cut here"));
+    assert!(of(&trace, Kind::Dropped).iter().any(|event| event.text == "partitioned"));
     let faults: Vec<&str> = of(&trace, Kind::Fault).iter().map(|event| event.name.as_ref()).collect();
     assert_eq!(faults, ["partition", "heal"]);
 }
@@ -155,7 +155,7 @@ async fn messages_are_lost_and_late_as_asked_for() {
     let (sent, lost) = (of(&trace, Kind::Sent), of(&trace, Kind::Dropped));
     let share = lost.len() as f64 / sent.len() as f64;
     assert!((0.2..0.4).contains(&share), "{share} of {} lost", sent.len());
-    assert!(lost.iter().all(|event| event.text == "lost on the way"));
+    assert!(lost.iter().all(|event| event.text == "random loss"));
     for delivered in of(&trace, Kind::Delivered) {
         let sending = sent.iter().find(|event| Some(event.id) == delivered.cause).unwrap();
         let travelled = delivered.time.since(sending.time);
@@ -193,7 +193,7 @@ async fn a_message_above_the_limit_never_leaves() {
     assert_completed(&report);
     let dropped = of(&trace, Kind::Dropped);
     assert_eq!(dropped.len(), 2);
-    assert!(dropped.iter().all(|event| event.text == "longer than the protocol allows"));
+    assert!(dropped.iter().all(|event| event.text == "message too large"));
     assert_eq!(report.bad_frames, 0);
 }
 
@@ -323,5 +323,5 @@ async fn a_run_does_not_wait_for_peers_that_are_gone_for_good() {
     }))
     .await;
     assert_eq!(report.outcome, Some(Outcome::Failed));
-    assert!(report.error.unwrap().contains("all peers are gone"));
+    assert!(report.error.unwrap().contains("all peers are permanently down"));
 }

@@ -246,7 +246,7 @@ fn a_folder_is_for_one_node_and_says_whose_it_is() {
         let error = Node::<Ping>::start(system.settings(2), ()).await.err().unwrap();
         let process = _two.0.id().to_string();
         assert!(matches!(&error, NodeError::InUse { process: user, .. } if *user == process), "{error}");
-        assert!(error.to_string().contains(&format!("is in use by process {process}; stop that one")), "{error}");
+        assert!(error.to_string().contains(&format!("is in use by process {process}; stop that process")), "{error}");
     });
 }
 

@@ -246,7 +246,7 @@ impl Launch for Remote {
             }
             // The failure has been reported by the activation that caused it.
             Err(_) if lock(&config.object.child).is_broken() => Some(format!("#{id}")),
-            other => fail(other.err().unwrap_or_else(|| "the program drew no operation".into())),
+            other => fail(other.err().unwrap_or_else(|| "the program generated no operation".into())),
         }
     }
 

@@ -158,13 +158,13 @@ impl<'a> Network<'a> {
     /// Sends a line that a node printed, or says what is wrong with it.
     pub(super) fn send_line(&mut self, line: &[u8]) -> Result<(), String> {
         let Envelope { src, dest, body, .. } = serde_json::from_slice(line).map_err(|error| match error.is_data() {
-            true => format!("is no message with src, dest and body ({error})"),
+            true => format!("is not a message with src, dest and body ({error})"),
             false => "is not JSON; write logs to standard error".into(),
         })?;
         let index = |name: &str, field| self.indexes.get(name).copied().ok_or(format!("has an unknown {field}"));
         let (from, to) = (index(&src, "src")?, index(&dest, "dest")?);
         if !body.get().starts_with('{') {
-            return Err("has a body that is no object".into());
+            return Err("has a body that is not an object".into());
         }
         self.send(from, to, body.get().into())
     }

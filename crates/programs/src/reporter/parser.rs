@@ -76,7 +76,7 @@ impl fmt::Display for BadRecord {
             BadRecordKind::TooLong => "longer than 4096 bytes, or without its `;`",
             BadRecordKind::NotText => "not text",
         };
-        write!(f, "passed over `{}`: {what}", self.record)
+        write!(f, "skipped `{}`: {what}", self.record)
     }
 }
 
@@ -246,7 +246,7 @@ mod tests {
         ];
         assert_eq!(kinds, expected);
         let sentence = found[0].as_ref().unwrap_err().to_string();
-        assert_eq!(sentence, "passed over `XYZ1`: a record begins with CON, COM, CTM or END");
+        assert_eq!(sentence, "skipped `XYZ1`: a record begins with CON, COM, CTM or END");
     }
 
     #[test]

@@ -94,7 +94,7 @@ fn what_cannot_be_is_said_with_its_field() {
     let crash = Fault::Crash { peers: Peers::Numbers(vec![11]) };
     assert!(wrong(fault(crash)).starts_with("faults[1].peers: peer 11 does not exist"));
     let asked = Fault::Request { peers: Peers::All, text: "sing".into() };
-    assert!(wrong(fault(asked)).starts_with("faults[1].text: \"sing\" is nothing"));
+    assert!(wrong(fault(asked)).starts_with("faults[1].text: \"sing\" is not a request"));
     assert!(wrong(value("peers", json!(7))).starts_with("peers: "), "{}", wrong(value("peers", json!(7))));
     assert!(wrong(value("sync_every", json!("1s"))).starts_with("sync_every: the run has no such parameter"));
     assert!(wrong(value("loss", json!("much"))).starts_with("loss: "));

@@ -22,7 +22,7 @@ impl Registry {
                 Err(Problem::new("only a file on disk can name a program"))
             }
             None => {
-                self.named(&experiment.protocol, format!("there are: {}", self.names().collect::<Vec<_>>().join(", ")))
+                self.named(&experiment.protocol, format!("available: {}", self.names().collect::<Vec<_>>().join(", ")))
             }
         };
         found.map_err(|problem| problem.in_file(experiment.file()))
@@ -36,7 +36,7 @@ impl Registry {
     fn named(&self, name: &str, advice: String) -> Found {
         self.get(name).cloned().ok_or_else(|| {
             let advice = did_you_mean(name, self.names()).map_or(advice, |meant| format!("did you mean {meant}?"));
-            Problem::new(format!("there is no protocol \"{name}\" in this program")).next(advice)
+            Problem::new(format!("this program has no protocol \"{name}\"")).next(advice)
         })
     }
 }

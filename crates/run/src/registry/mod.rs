@@ -284,7 +284,7 @@ pub enum PeerProcessError {
     #[error(transparent)]
     Assignment(#[from] rumormill_net::AssignmentError),
     /// The program that started it knows a protocol that this one does not.
-    #[error("there is no protocol \"{name}\" in this program")]
+    #[error("this program has no protocol \"{name}\"")]
     Protocol {
         /// Its name.
         name: String,

@@ -42,7 +42,7 @@ pub enum RewindError {
         event: EventId,
     },
     /// The event is about no message.
-    #[error("event {} is about no message", .event.0)]
+    #[error("event {} has no message", .event.0)]
     NoMessage {
         /// Its id.
         event: EventId,

@@ -73,7 +73,7 @@ impl Scheduler {
 
     /// Why it failed, if it did so by itself.
     pub(crate) fn failure(&self) -> Option<String> {
-        self.deserted.then(|| "no peer is left: all are down for good".into())
+        self.deserted.then(|| "all peers are permanently down".into())
     }
 
     /// Decides what comes next, without passing `until`, from what all shards say.

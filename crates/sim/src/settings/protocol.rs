@@ -66,7 +66,7 @@ impl Validators<'_> {
         for (field, fault) in faults {
             match fault {
                 Fault::Request { text, .. } if !(self.is_request)(text) => {
-                    let why = format!("\"{text}\" is nothing that this protocol can be asked");
+                    let why = format!("\"{text}\" is not a request of this protocol");
                     return Err(SettingsError::Value { field: format!("{field}.text"), why });
                 }
                 Fault::Nemesis(nemesis) => {

@@ -212,7 +212,10 @@ impl Settings {
                     if from < to {
                         return Ok(());
                     }
-                    Err(SettingsError::Value { field, why: format!("{from:?} to {to:?} ends before it begins") })
+                    Err(SettingsError::Value {
+                        field,
+                        why: format!("the range {from:?} to {to:?} ends before it begins"),
+                    })
                 })
             }
             _ => Ok(()),
@@ -227,7 +230,7 @@ fn network(network: &Network) -> Result<(), SettingsError> {
     match &network.latency {
         Latency::Constant(latency) => span(field, *latency),
         Latency::Uniform { min, max } if min > max => {
-            wrong(format!("the least, {min:?}, is more than the most, {max:?}"))
+            wrong(format!("the minimum {min:?} is greater than the maximum {max:?}"))
         }
         Latency::Uniform { max, .. } => span(field, *max),
         Latency::LogNormal { min, median, sigma } => {
@@ -238,14 +241,14 @@ fn network(network: &Network) -> Result<(), SettingsError> {
         Latency::Matrix(matrix) => {
             let (sites, given) = (u64::from(matrix.sites), matrix.round_trip_us.len() as u64);
             if sites == 0 || sites * sites != given {
-                return wrong(format!("{given} round-trip times for {sites} sites; there must be sites times sites"));
+                return wrong(format!("{given} round-trip times for {sites} sites; the matrix must be square"));
             }
             Ok(())
         }
         Latency::Regions(regions) => {
             let (names, given) = (regions.names.len(), regions.latency.len());
             if names == 0 || names * names != given {
-                return wrong(format!("{given} latencies for {names} regions; there must be regions times regions"));
+                return wrong(format!("{given} latencies for {names} regions; the matrix must be square"));
             }
             regions.latency.iter().try_for_each(|&latency| span(field, latency))?;
             if (0.0..=100.0).contains(&regions.jitter) {
@@ -253,7 +256,7 @@ fn network(network: &Network) -> Result<(), SettingsError> {
             }
             wrong(format!("jitter {} is not between 0 and 100", regions.jitter))
         }
-        _ => wrong("this simulator does not know this latency".into()),
+        _ => wrong("the simulator does not support this latency model".into()),
     }
 }
 
@@ -265,7 +268,7 @@ fn conditions(field: &str, given: &Conditions) -> Result<(), SettingsError> {
     span(&format!("{field}.delay"), given.delay)?;
     for (name, limit) in [("bandwidth", given.bandwidth), ("upload", given.upload)] {
         if limit == Some(0) {
-            let why = "0 bits per second carry nothing; use a cut".into();
+            let why = "the bandwidth must be above 0; use a cut to block a link".into();
             return Err(SettingsError::Value { field: format!("{field}.{name}"), why });
         }
     }

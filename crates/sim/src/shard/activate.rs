@@ -132,7 +132,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             self.cells[index].book.set(HELD, true);
         }
         if full {
-            self.crash(time, index, "out of memory: its disk is too slow for it");
+            self.crash(time, index, "out of memory: its disk cannot keep up with its writes");
         }
     }
 

@@ -46,7 +46,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
         if was_up {
             self.cells[index].book.set(AWAY, true);
-            self.crash(time, index, "it left for a while");
+            self.crash(time, index, "churn");
         }
     }
 

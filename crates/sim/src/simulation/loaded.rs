@@ -44,7 +44,7 @@ where
         (head.pending, rest) = postcard::take_from_bytes(rest)?;
     }
     if !rest.is_empty() {
-        return Err(LoadError::Inconsistent("something follows its end"));
+        return Err(LoadError::Inconsistent("it has trailing bytes"));
     }
     let body = body.map(Dynamic::new, dynamic::Message::new::<P>, dynamic::Timer::new::<P>);
     restore(dynamic::Config::new::<P>(config), head, body, threads)
@@ -124,15 +124,15 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     let peers = head.peers;
     let exists = |peer: u32| (1..=peers).contains(&peer);
     ensure(body.states.len() == peers as usize && head.books.len() == peers as usize, "peers are missing")?;
-    ensure(head.scheduler.is_of(settings), "its windows are not those of its settings")?;
+    ensure(head.scheduler.is_of(settings), "its windows do not match its settings")?;
     ensure(head.network.iter().all(|&place| (place as usize) < head.timeline.len()), "a fault is missing")?;
-    ensure(head.clocks.keys().all(|&peer| exists(peer)), "a clock belongs to nobody")?;
+    ensure(head.clocks.keys().all(|&peer| exists(peer)), "a clock belongs to no peer")?;
     let skewed = (1..).zip(&head.books).filter(|(_, book)| book.is(SKEWED));
     ensure(skewed.clone().all(|(peer, _)| head.clocks.contains_key(&peer)), "a clock is missing")?;
     ensure(head.clocks.values().all(|clock| clock.is_sound()), "a clock drifts too fast")?;
     ensure(head.targets.len() <= TARGETS_MAX, "there are too many targets")?;
-    ensure(head.targets.values().flatten().all(|&(peer, _)| exists(peer)), "a target belongs to nobody")?;
-    ensure(body.disks.iter().all(|disk| exists(disk.peer)), "a disk belongs to nobody")?;
+    ensure(head.targets.values().flatten().all(|&(peer, _)| exists(peer)), "a target belongs to no peer")?;
+    ensure(body.disks.iter().all(|disk| exists(disk.peer)), "a disk belongs to no peer")?;
     ensure(head.disk_faults.keys().all(|&peer| exists(peer)), "a disk fault belongs to no peer")?;
     let mut pending = head.pending.writes.keys().chain(head.pending.intercepts.keys());
     ensure(pending.all(|&peer| exists(peer)), "a write or an intercept belongs to no peer")?;
@@ -149,7 +149,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     };
     ensure(
         body.events.iter().all(|(time, event)| *time >= head.scheduler.now() && fits(event)),
-        "an event is impossible",
+        "an event is invalid",
     )?;
     let is_request = |place: u32| matches!(head.timeline.get(place as usize), Some((_, Fault::Request { .. }, _)));
     let waits = |event: &StoredEvent<P::Message, P::Timer>, peer| match event.2 {
@@ -159,7 +159,7 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     };
     ensure(
         body.backlogs.iter().all(|backlog| backlog.waiting.iter().all(|event| waits(event, backlog.peer))),
-        "an event waits that cannot",
+        "a backlog has an invalid event",
     )
 }
 

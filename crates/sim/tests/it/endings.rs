@@ -60,7 +60,7 @@ fn a_run_without_peers_has_failed() {
     settings.plan.faults = vec![at(100, Fault::Crash { peers: Peers::All })];
     let report = run(settings);
     assert_eq!(report.outcome, Outcome::Failed);
-    assert_eq!(report.failure.unwrap(), "no peer is left: all are down for good");
+    assert_eq!(report.failure.unwrap(), "all peers are permanently down");
 }
 
 #[test]

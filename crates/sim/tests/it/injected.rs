@@ -180,13 +180,13 @@ fn what_means_nothing_is_refused_with_its_field() {
     run.run_until(Instant::from_nanos(100_000_000));
     let mut refused = |fault| run.inject(fault).unwrap_err().to_string();
     let request = Fault::Request { peers: Peers::All, text: "sing".into() };
-    assert_eq!(refused(request.clone()), "fault.text: \"sing\" is nothing that this protocol can be asked");
+    assert_eq!(refused(request.clone()), "fault.text: \"sing\" is not a request of this protocol");
     assert_eq!(refused(fanout(9)), "fault: fanout: more than 5");
     let other = |name: &str| Fault::Set { parameters: Parameters([(name.to_string(), Value::Count(7))].into()) };
     assert_eq!(refused(other("colour")), "fault.parameters.colour: the run has no such parameter");
     assert_eq!(refused(other("peers")), "fault.parameters.peers: the number of peers of a run cannot change");
     let join = Fault::Join { peers: Peers::Numbers(vec![2, 3]) };
-    assert!(refused(join).starts_with("fault.peers: peer 3 has joined already"));
+    assert!(refused(join).starts_with("fault.peers: peer 3 has already joined"));
     let mut settings = base(1, 1);
     settings.plan.faults.push(Timed { at: Duration::ZERO, fault: request });
     let error = Simulation::<Gossip>::new(config(&settings), settings.clone()).err().unwrap();

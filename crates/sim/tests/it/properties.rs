@@ -54,7 +54,7 @@ fn a_peer_is_looked_at_after_each_of_its_activations() {
         });
     let (found, event) = violation(&property);
     assert_eq!((found.time, found.peer), (Instant::ZERO + Duration::from_millis(510), 1));
-    assert_eq!(found.text, "it happened: somebody hears the fifth beat of peer 3");
+    assert_eq!(found.text, "forbidden state reached: somebody hears the fifth beat of peer 3");
     assert_eq!((event.kind, event.peer.0, event.other.unwrap().0), (Kind::Delivered, 1, 3));
     assert_eq!(event.time, found.time);
 }
@@ -108,7 +108,7 @@ fn the_end_of_a_run_is_judged() {
         let report = simulation.run();
         let found: Vec<(&str, &str)> = report.violations.iter().map(|found| (&*found.property, &*found.text)).collect();
         let texts =
-            [("never", "it did not come to that: it never comes to that"), ("heard", "could have heard 74 more")];
+            [("never", "does not hold at the end: it never comes to that"), ("heard", "could have heard 74 more")];
         assert_eq!((report.outcome, &found[..]), (Outcome::Violated, &texts[..]));
         assert!(report.violations.iter().all(|found| found.event.is_none() && found.peer == 0));
         let trace = simulation.into_sink();

@@ -139,7 +139,10 @@ fn a_run_that_does_not_complete_fails() {
     fails_with(failure(|seed| Settings::new(seed, 20)), "invalid Settings::parameters: bug: ");
     let with_plan = |plan: Plan| failure(|seed| Settings { plan: plan.clone(), ..settings(seed, "none") });
     fails_with(with_plan(Plan::default().with_loss(2.0)), "invalid settings: plan.network.conditions.loss");
-    fails_with(with_plan(Plan::default().with_fault(ms(1), Fault::Crash { peers: Peers::All })), "no peer is left");
+    fails_with(
+        with_plan(Plan::default().with_fault(ms(1), Fault::Crash { peers: Peers::All })),
+        "all peers are permanently down",
+    );
 }
 
 #[test]

@@ -111,7 +111,7 @@ pub(super) fn compare(left: &Run, right: &Run) -> Comparison {
     notes.append(&mut rights.notes);
     if table.ahead > AHEAD_MAX {
         let compared = counts[0].min(counts[1]);
-        notes.push(format!("only the first {compared} events or so were compared: the runs go different ways"));
+        notes.push(format!("only about the first {compared} events were compared, because the runs diverge"));
     }
     let (same, difference) = table.end(left, right);
     Comparison { aligned: Aligned::Peers, same, difference, notes }

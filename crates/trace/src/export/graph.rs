@@ -47,7 +47,7 @@ impl Graph {
             }
         }
         if links.uncounted > 0 {
-            let note = format!("{} messages beyond the first {LINKS_MAX} links are left out", links.uncounted);
+            let note = format!("{} messages beyond the first {LINKS_MAX} links are omitted", links.uncounted);
             walk.notes.push(note);
         }
         Self { peers, links }

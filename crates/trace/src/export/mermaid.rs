@@ -26,7 +26,7 @@ pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io
     if diagram.left_out > 0 {
         let shown = diagram.messages;
         let sentence = format!(
-            "the first {shown} of {} messages; the other {} are left out",
+            "the first {shown} of {} messages; the other {} are omitted",
             shown + diagram.left_out,
             diagram.left_out
         );

@@ -76,7 +76,7 @@ impl fmt::Display for Format {
 
 /// The name is none of a format.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{name}: no such format; there are perfetto, shiviz, graphml, dot, csv and mermaid")]
+#[error("{name}: unknown format; choose perfetto, shiviz, graphml, dot, csv or mermaid")]
 pub struct UnknownFormat {
     /// The name.
     pub name: String,

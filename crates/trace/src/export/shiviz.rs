@@ -43,7 +43,7 @@ pub(super) fn write(walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
         write_event(&event, out)?;
     }
     if left_out > 0 {
-        walk.notes.push(format!("the first {written} events; the other {left_out} are left out"));
+        walk.notes.push(format!("the first {written} events; the other {left_out} are omitted"));
     }
     Ok(())
 }

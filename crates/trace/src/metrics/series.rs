@@ -44,12 +44,12 @@ impl Meter {
     fn all_notes(&self) -> Vec<String> {
         let mut notes = self.notes.clone();
         let further = [
-            (self.under_way.given_up, "messages never arrived and are no longer counted as under way"),
-            (self.unfollowed, "changes of further targets and gauges are not followed"),
+            (self.under_way.given_up, "messages never arrived and are no longer counted as in flight"),
+            (self.unfollowed, "updates of further targets and gauges are not tracked"),
         ];
         notes.extend(further.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")));
         if self.peers.unfollowed > 0 {
-            notes.push(format!("{} peers beyond the first {PEERS_MAX} are not followed", self.peers.unfollowed));
+            notes.push(format!("{} peers beyond the first {PEERS_MAX} are not tracked", self.peers.unfollowed));
         }
         notes
     }
@@ -105,7 +105,7 @@ impl Page<'_> {
             series.push(plot(&id, &name, "messages/s", "messages", SeriesKind::Rate, self.rate(*track)));
         }
         let under_way = self.level(self.meter.in_flight);
-        series.push(plot("in_flight", "messages under way", "messages", "messages", SeriesKind::Count, under_way));
+        series.push(plot("in_flight", "messages in flight", "messages", "messages", SeriesKind::Count, under_way));
     }
 
     fn latencies(&self, series: &mut Vec<Series>) {
@@ -149,8 +149,7 @@ impl Page<'_> {
             "queue" => ("messages", 1.0),
             _ => ("", 1.0),
         };
-        for (figure, words, track) in
-            [("sum", "all processes", gauge.sum), ("max", "the most of one process", gauge.most)]
+        for (figure, words, track) in [("sum", "all processes", gauge.sum), ("max", "maximum per process", gauge.most)]
         {
             let values = self.held(track).into_iter().map(|value| Some(value? * scale)).collect();
             let (id, name) = (format!("{}:{figure}", gauge.name), format!("{}: {words}", gauge.name));

@@ -96,7 +96,7 @@ impl Pattern {
     /// Says where it is none, and why.
     pub fn parse(text: &str) -> Result<Self, PatternError> {
         if text.len() > PATTERN_BYTES_MAX {
-            let why = format!("{} bytes; at most {PATTERN_BYTES_MAX} are read", text.len());
+            let why = format!("the pattern has {} bytes, and the limit is {PATTERN_BYTES_MAX}", text.len());
             return Err(PatternError { column: 1, why });
         }
         let tokens = tokens(text)?;
@@ -214,14 +214,14 @@ impl<'a> Parser<'a> {
         while let Some(token) = self.peek() {
             if token.is_quoted {
                 if part.texts.len() == TEXTS_MAX {
-                    return Err(self.wrong(&format!("no more than {TEXTS_MAX} texts")));
+                    return Err(self.wrong(&format!("at most {TEXTS_MAX} quoted strings")));
                 }
                 part.texts.push(token.text.clone());
             } else if KEYWORDS.contains(&token.text.as_str()) {
                 break;
             } else if token.text == "peer" {
                 if part.peer.is_some() {
-                    return Err(self.wrong("no second peer"));
+                    return Err(self.wrong("only one peer"));
                 }
                 self.next += 1;
                 part.peer = Some(self.number()?);
@@ -237,7 +237,7 @@ impl<'a> Parser<'a> {
             }
             self.next += 1;
         }
-        if self.next == start { Err(self.wrong("a kind of event, a name or a \"text\"")) } else { Ok(part) }
+        if self.next == start { Err(self.wrong("an event kind, a name or a \"text\"")) } else { Ok(part) }
     }
 
     /// Two names in one part: most probably the first one is meant to be a kind.
@@ -247,20 +247,20 @@ impl<'a> Parser<'a> {
             return self.wrong("then, not followed by, within, on, or the end");
         }
         let kinds: Vec<&str> = Kind::ALL.iter().map(|kind| kind.name()).collect();
-        let why = format!("there is no kind of event \"{}\"; there are {}", first.text, kinds.join(", "));
+        let why = format!("unknown event kind \"{}\"; choose one of: {}", first.text, kinds.join(", "));
         PatternError { column: first.column, why }
     }
 
     fn number(&mut self) -> Result<u32, PatternError> {
         let number = self.peek().and_then(|token| token.text.parse().ok());
-        let number = number.ok_or_else(|| self.wrong("a peer's number"))?;
+        let number = number.ok_or_else(|| self.wrong("a peer number"))?;
         self.next += 1;
         Ok(number)
     }
 
     fn span(&mut self) -> Result<Duration, PatternError> {
         let span = self.peek().and_then(|token| humantime::parse_duration(&token.text).ok());
-        let span = span.ok_or_else(|| self.wrong("a span of time such as 500ms or 2s"))?;
+        let span = span.ok_or_else(|| self.wrong("a duration such as 500ms or 2s"))?;
         self.next += 1;
         Ok(span)
     }
@@ -285,7 +285,7 @@ impl<'a> Parser<'a> {
                 let text: String = token.text.chars().take(40).collect();
                 PatternError { column: token.column, why: format!("expected {expected}, not \"{text}\"") }
             }
-            None => PatternError { column: self.end, why: format!("expected {expected}, but here is the end") },
+            None => PatternError { column: self.end, why: format!("expected {expected}, but the pattern ends") },
         }
     }
 }
@@ -343,7 +343,7 @@ mod tests {
 
     #[test]
     fn what_is_wrong_is_told_with_its_place() {
-        assert_eq!(error(""), (1, "expected a kind of event, a name or a \"text\", but here is the end".into()));
+        assert_eq!(error(""), (1, "expected an event kind, a name or a \"text\", but the pattern ends".into()));
         assert_eq!(error("sent push then within 2s").0, 16);
         assert_eq!(error("sent push then \"é").0, 16);
         assert_eq!(error("sent then sent within soon").0, 23);
@@ -354,8 +354,8 @@ mod tests {
         assert_eq!(error("peer 7 peer").0, 8);
         assert_eq!(error("sent within 2s").0, 6);
         let (column, why) = error("note then delivred push");
-        assert!(column == 11 && why.starts_with("there is no kind of event \"delivred\"; there are started"), "{why}");
-        assert!(error(&"x".repeat(2000)).1.contains("at most"));
+        assert!(column == 11 && why.starts_with("unknown event kind \"delivred\"; choose one of: started"), "{why}");
+        assert!(error(&"x".repeat(2000)).1.contains("the limit is"));
     }
 
     proptest! {

@@ -87,7 +87,7 @@ pub(super) fn latencies(histogram: &Histogram) -> String {
     let (from, to) = (histogram.min, histogram.max);
     let tallest = histogram.buckets.iter().map(|bucket| bucket.2).max().unwrap_or(1) as f64;
     let axes = Axes::new(histogram.buckets.len() as f64, tallest);
-    let mut svg = axes.frame("How long messages took");
+    let mut svg = axes.frame("Message latency");
     for (place, &(lower, upper, n)) in histogram.buckets.iter().enumerate() {
         let (x, next, y) = (axes.x(place as f64), axes.x(place as f64 + 1.0), axes.y(n as f64));
         let words = format!("{} to {}: {}", seconds(lower), seconds(upper), count(n));
@@ -109,7 +109,7 @@ pub(super) fn latencies(histogram: &Histogram) -> String {
     let n = count(histogram.n);
     let _ = write!(
         svg,
-        "<figcaption>{n} messages: half took at most {p50}, 90 % at most {p90}, 99 % at most {p99}</figcaption>"
+        "<figcaption>{n} messages: median {p50}, 90th percentile {p90}, 99th percentile {p99}</figcaption>"
     );
     svg
 }

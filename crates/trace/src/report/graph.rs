@@ -29,7 +29,7 @@ pub(super) fn draw(links: &[Link], peers: u64) -> String {
         return String::new();
     }
     let (svg, caption) = if peers <= PEERS_MAX { circle(links, peers) } else { density(&links, peers) };
-    format!("<figure><h2>Who talks to whom</h2>{svg}<figcaption>{caption}</figcaption></figure>")
+    format!("<figure><h2>Communication graph</h2>{svg}<figcaption>{caption}</figcaption></figure>")
 }
 
 /// All peers on a circle, in their order; the darker a link, the more messages (their square root).
@@ -52,7 +52,7 @@ fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     }
     let half = SIDE / 2.0;
     let mut svg = format!(
-        r#"<svg class="graph" viewBox="-{half} -{half} {SIDE} {SIDE}" role="img" aria-label="Who talks to whom">"#
+        r#"<svg class="graph" viewBox="-{half} -{half} {SIDE} {SIDE}" role="img" aria-label="Communication graph">"#
     );
     for (shade, path) in paths.iter().enumerate().filter(|(_, path)| !path.is_empty()) {
         let _ = write!(svg, r#"<path stroke-opacity="{:.2}" d="{path}"/>"#, opacity(shade));
@@ -69,7 +69,7 @@ fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     }
     let shown =
         if all > links.len() { format!("the {} busiest of ", count(links.len() as u64)) } else { String::new() };
-    (svg + "</svg>", format!("{shown}{} links; the stronger, the more messages", count(all as u64)))
+    (svg + "</svg>", format!("{shown}{} links; opacity shows the number of messages", count(all as u64)))
 }
 
 /// Senders are rows, receivers columns; a cell holds neighboring peers.
@@ -85,7 +85,7 @@ fn density(links: &[&Link], peers: u64) -> (String, String) {
         let _ = write!(paths[shade(messages, most)], "M{to} {from}h1v1h-1z");
     }
     let mut svg = format!(
-        r#"<svg class="matrix" viewBox="-0.5 -0.5 {0} {0}" role="img" aria-label="Who talks to whom">"#,
+        r#"<svg class="matrix" viewBox="-0.5 -0.5 {0} {0}" role="img" aria-label="Communication graph">"#,
         CELLS + 1
     );
     let _ = write!(svg, r#"<rect class="grid" width="{CELLS}" height="{CELLS}" fill="none" stroke-width="0.1"/>"#);

@@ -95,8 +95,10 @@ impl Page<'_> {
     fn verdict(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         let (class, words) = match (self.file.outcome, self.file.state) {
             (Some(outcome), _) => (outcome.name(), sentence(outcome)),
-            (None, State::Interrupted) => ("interrupted", "Interrupted: whoever recorded it died before it ended."),
-            (None, _) => ("running", "Not ended yet."),
+            (None, State::Interrupted) => {
+                ("interrupted", "Interrupted: the recording process exited before the run ended.")
+            }
+            (None, _) => ("running", "Still running."),
         };
         let (done, peers) = (self.summary.done, u64::from(self.file.peers));
         let after = seconds(self.file.virtual_seconds.max(self.summary.last_s));
@@ -112,7 +114,7 @@ impl Page<'_> {
     fn repeat(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(parent) = &self.file.parent {
             let at = seconds(parent.at_s);
-            writeln!(f, "<p>Branched off {} at {at}: until then, both are the same.</p>", xml(&parent.run))?;
+            writeln!(f, "<p>Branched from {} at {at}; the two runs are identical until then.</p>", xml(&parent.run))?;
         }
         let commands = rerun::commands(self.file);
         if commands.is_empty() {
@@ -132,7 +134,7 @@ impl Page<'_> {
             ("Mode", file.mode.to_string()),
             ("Peers", count(file.peers.into())),
             ("Seed", file.seed.to_string()),
-            ("Time in the run", seconds(file.virtual_seconds)),
+            ("Run time", seconds(file.virtual_seconds)),
             ("Wall time", seconds(file.wall_seconds)),
             ("Events handled", count(file.events)),
             ("Messages sent", count(messages.sent)),
@@ -146,8 +148,8 @@ impl Page<'_> {
         ];
         let optional = [
             ("Events not recorded", (file.trace_dropped > 0).then(|| count(file.trace_dropped))),
-            ("Oldest events, removed", (file.trace_forgotten > 0).then(|| count(file.trace_forgotten))),
-            ("Most memory", file.peak_memory_bytes.map(bytes)),
+            ("Oldest events removed", (file.trace_forgotten > 0).then(|| count(file.trace_forgotten))),
+            ("Peak memory", file.peak_memory_bytes.map(bytes)),
             ("Commit", file.build.commit.clone()),
             ("Digest", file.digest.clone()),
             ("Properties checked", (!file.checks.is_empty()).then(|| file.checks.join(", "))),
@@ -223,14 +225,14 @@ impl Page<'_> {
         });
         table(f, "Slowest peers", "", ["Peer", ""], rows)?;
         let rows = self.summary.lost.iter().map(|(why, lost)| [xml(why).to_string(), count(*lost)]);
-        table(f, "Lost messages", "", ["Why", "Messages"], rows)?;
+        table(f, "Lost messages", "", ["Reason", "Messages"], rows)?;
         let rows = self.summary.kinds.iter().map(|(kind, events)| [kind.name().into(), count(*events)]);
         table(f, "Events", "", ["Kind", "Events"], rows)?;
         writeln!(f, "</div>")
     }
 
     fn origin(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        writeln!(f, "<h2>What was asked</h2>")?;
+        writeln!(f, "<h2>Settings</h2>")?;
         let values = serde_json::to_string_pretty(&self.file.values).map_err(|_| fmt::Error)?;
         writeln!(f, "<details><summary>Values</summary><pre>{}</pre></details>", pre(&values))?;
         if !self.file.source.is_empty() {
@@ -248,9 +250,9 @@ impl Page<'_> {
 fn sentence(outcome: Outcome) -> &'static str {
     match outcome {
         Outcome::Completed => "Completed.",
-        Outcome::TimeLimit => "Not complete when its time was up.",
-        Outcome::Stopped => "Stopped before it was complete.",
-        Outcome::Violated => "A property did not hold.",
+        Outcome::TimeLimit => "Reached its time limit before completing.",
+        Outcome::Stopped => "Stopped before completing.",
+        Outcome::Violated => "A property was violated.",
         _ => "Failed.",
     }
 }

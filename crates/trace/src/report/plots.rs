@@ -14,9 +14,9 @@ pub(super) fn draw(file: &RunFile, summary: &Summary, metrics: &Metrics) -> Stri
     let plots = Plots { metrics, marks: &marks };
     let mut figures = Vec::new();
     let ways = [("sent", "sent"), ("delivered", "delivered"), ("lost", "lost")];
-    figures.extend(plots.lines("Messages a second", &ways, 0.0));
+    figures.extend(plots.lines("Messages per second", &ways, 0.0));
     figures.extend(plots.lines(
-        "Bytes a second",
+        "Bytes per second",
         &[("sent_bytes", "sent"), ("delivered_bytes", "delivered"), ("lost_bytes", "lost")],
         0.0,
     ));
@@ -27,15 +27,15 @@ pub(super) fn draw(file: &RunFile, summary: &Summary, metrics: &Metrics) -> Stri
     for name in summary.targets.keys().take(TARGETS_MAX) {
         figures.extend(plots.band(name));
     }
-    figures.extend(metrics.histograms.first().map(|all| ("How long messages took".into(), latencies(all))));
-    figures.extend(plots.lines("Messages under way", &[("in_flight", "delivered")], 0.0));
+    figures.extend(metrics.histograms.first().map(|all| ("Message latency".into(), latencies(all))));
+    figures.extend(plots.lines("Messages in flight", &[("in_flight", "delivered")], 0.0));
     figures.extend(plots.lines(
-        "Processors that the peers used",
+        "CPU usage of the peers, in cores",
         &[("cpu:sum", "delivered"), ("cpu:max", "sent")],
         0.0,
     ));
     figures.extend(plots.lines(
-        "Memory that the peers held, in bytes",
+        "Memory usage of the peers, in bytes",
         &[("memory:sum", "delivered"), ("memory:max", "sent")],
         0.0,
     ));
@@ -66,8 +66,8 @@ impl<'a> Plots<'a> {
 
     /// A target: the least, the middle and the most of the peers.
     fn band(&self, name: &str) -> Option<(String, String)> {
-        let title = format!("{name}: least, median and most of the peers");
-        let figures = [("max", "most", "edge"), ("median", "median", "done"), ("min", "least", "edge")];
+        let title = format!("{name}: minimum, median and maximum over peers");
+        let figures = [("max", "maximum", "edge"), ("median", "median", "done"), ("min", "minimum", "edge")];
         let lines = figures.iter().filter_map(|&(figure, words, class)| {
             let series = self.series(&format!("target:{name}:{figure}"))?;
             Some(Line { class, name: words, values: &series.values })

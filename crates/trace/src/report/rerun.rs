@@ -17,11 +17,11 @@ pub(super) fn commands(file: &RunFile) -> Vec<Command> {
     let mut commands = Vec::new();
     if file.mode == Mode::Sim && file.state == State::Ended && file.digest.is_some() {
         let line = format!("rumormill replay {}", quoted(&file.name));
-        commands.push(Command { line, purpose: "runs it again from its folder and compares" });
+        commands.push(Command { line, purpose: "replays the recording and compares digests" });
     }
     // A branch did not come from an experiment alone.
     if matches!(file.mode, Mode::Sim | Mode::Processes) && file.parent.is_none() && !file.experiment.is_empty() {
-        commands.push(Command { line: run(file), purpose: "runs the experiment anew" });
+        commands.push(Command { line: run(file), purpose: "runs the experiment again" });
     }
     commands
 }

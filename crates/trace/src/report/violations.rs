@@ -37,7 +37,7 @@ pub(super) fn sections(file: &RunFile, run: Option<&Run>) -> String {
         let at = seconds(violation.at_s);
         let who = if violation.peer == 0 { String::new() } else { format!(" at peer {}", violation.peer) };
         let name = xml(&violation.property);
-        let _ = writeln!(html, "<section><h2><span class=\"violated\">◆ {name}</span> did not hold at {at}{who}</h2>");
+        let _ = writeln!(html, "<section><h2><span class=\"violated\">◆ {name}</span> was violated at {at}{who}</h2>");
         let _ = writeln!(html, "<p>{}</p>", xml(&violation.text));
         if let Some(run) = run.filter(|_| place < DIAGRAMS_MAX) {
             html += &diagram(run, violation).unwrap_or_default();
@@ -99,7 +99,7 @@ struct Diagram<'a> {
 impl Diagram<'_> {
     fn draw(&self, events: &[Event], messages: &[Message]) -> String {
         let height = ABOVE + BELOW + ROW * self.peers.len() as f64;
-        let label = "Space-time diagram: what led to the violation";
+        let label = "Space-time diagram of the violation's causal history";
         let mut svg =
             format!(r#"<svg class="spacetime" viewBox="0 0 {WIDTH} {height}" role="img" aria-label="{label}">"#);
         for (row, peer) in self.peers.iter().enumerate() {
@@ -115,7 +115,8 @@ impl Diagram<'_> {
         }
         let steps = self.path.len();
         let caption = format!(
-            "What led there: the last {steps} steps are strong; time goes to the right. Lost messages end in a cross."
+            "Causal history: the last {steps} steps are highlighted, and time runs to the right. Lost messages end \
+             in a cross."
         );
         format!("<figure class=\"wide\">{svg}</svg><figcaption>{caption}</figcaption></figure>\n")
     }

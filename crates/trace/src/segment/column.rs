@@ -182,7 +182,7 @@ impl Values for Texts {
 
 impl Texts {
     fn text(&self, place: usize) -> Result<&str, String> {
-        std::str::from_utf8(self.bytes(place)).map_err(|_| "a text is not UTF-8".into())
+        std::str::from_utf8(self.bytes(place)).map_err(|_| "a string is not UTF-8".into())
     }
 
     fn bytes(&self, place: usize) -> &[u8] {

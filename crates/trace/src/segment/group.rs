@@ -142,7 +142,7 @@ fn name(column: &mut Option<Column<Texts>>, batch: &mut Batch) -> Result<u32, St
 fn kind(column: &mut Column<Texts>) -> Result<Kind, String> {
     let place = column.code(0, |name| {
         let place = Kind::ALL.iter().position(|kind| kind.name() == name);
-        place.map(|place| place as u32).ok_or_else(|| format!("{:?} is no kind of event", cut(name)))
+        place.map(|place| place as u32).ok_or_else(|| format!("unknown event kind {:?}", cut(name)))
     })?;
     Ok(Kind::ALL[place as usize])
 }

@@ -50,13 +50,12 @@ impl Pages {
         let start = chunk.dictionary_page_offset().unwrap_or(chunk.data_page_offset());
         let end = start.checked_add(chunk.compressed_size());
         let range = usize::try_from(start).ok().zip(end.and_then(|end| usize::try_from(end).ok()));
-        let (start, end) = range
-            .filter(|&(start, end)| start <= end && end <= file.len())
-            .ok_or("a column lies outside of the file")?;
+        let (start, end) =
+            range.filter(|&(start, end)| start <= end && end <= file.len()).ok_or("a column lies outside the file")?;
         let unpacker = match chunk.compression() {
             Compression::UNCOMPRESSED => None,
             Compression::ZSTD(_) => Some(Decompressor::new().map_err(|error| error.to_string())?),
-            other => return Err(format!("packed with {other}; only zstd is read")),
+            other => return Err(format!("compressed with {other}; only zstd is supported")),
         };
         Ok(Self { rest: file.slice(start..end), unpacker })
     }
@@ -98,10 +97,10 @@ impl Pages {
             None => packed.to_vec(),
             Some(unpacker) => unpacker
                 .decompress(&packed, header.unpacked)
-                .map_err(|error| format!("a page does not unpack: {error}"))?,
+                .map_err(|error| format!("cannot decompress a page: {error}"))?,
         };
         if bytes.len() != header.unpacked {
-            return Err("a page is not as long as it says".into());
+            return Err("a page's length does not match its header".into());
         }
         let Header { is_dictionary, count, encoding, .. } = header;
         Ok(Some(Page { is_dictionary, count, encoding, bytes }))
@@ -117,14 +116,14 @@ impl Header {
         let (is_dictionary, details) = match (page.ints[1], page.inner) {
             (Some(0), Some((5, details))) => (false, details),
             (Some(2), Some((7, details))) => (true, details),
-            (kind, _) => return Err(format!("a page of kind {kind:?}; only data and dictionaries are read")),
+            (kind, _) => return Err(format!("a page of kind {kind:?}; only data and dictionary pages are supported")),
         };
         let encoding = match details[2] {
             Some(0) => Encoding::Plain,
             Some(2) if is_dictionary => Encoding::Plain,
             Some(2 | 8) => Encoding::Dictionary,
             Some(5) => Encoding::Delta,
-            other => return Err(format!("values in encoding {other:?}, which is not read")),
+            other => return Err(format!("unsupported encoding {other:?}")),
         };
         let header = Self {
             is_dictionary,
@@ -136,7 +135,7 @@ impl Header {
         if header.unpacked > BYTES_MAX || header.count > VALUES_MAX {
             let (values, bytes) = (header.count, header.unpacked);
             return Err(format!(
-                "a page of {values} values in {bytes} bytes; at most {VALUES_MAX} in {BYTES_MAX} are read"
+                "a page of {values} values in {bytes} bytes; the limit is {VALUES_MAX} in {BYTES_MAX}"
             ));
         }
         Ok(header)
@@ -181,12 +180,12 @@ mod tests {
         );
         assert!(pages.next().unwrap().is_none());
 
-        assert!(error(header(0, 1 << 30, 3, 5, 9, 0)).contains("at most"));
-        assert!(error(header(0, 3, 3, 5, 1 << 30, 0)).contains("at most"));
+        assert!(error(header(0, 1 << 30, 3, 5, 9, 0)).contains("the limit is"));
+        assert!(error(header(0, 3, 3, 5, 1 << 30, 0)).contains("the limit is"));
         assert!(error(header(0, 3, 3, 5, 9, 0)).contains("longer than its column"));
-        assert!(error([header(0, 4, 3, 5, 9, 0), vec![0; 3]].concat()).contains("not as long as it says"));
+        assert!(error([header(0, 4, 3, 5, 9, 0), vec![0; 3]].concat()).contains("does not match its header"));
         assert!(error(header(0, 3, 3, 5, 9, 9)).contains("encoding"));
-        assert!(error(header(3, 3, 3, 8, 9, 0)).contains("only data and dictionaries"));
+        assert!(error(header(3, 3, 3, 8, 9, 0)).contains("only data and dictionary pages"));
         assert!(error(vec![0x15]).contains("damaged"));
     }
 }

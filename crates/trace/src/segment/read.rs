@@ -121,7 +121,7 @@ impl SegmentReader {
 
     /// Passes over the next `rows` events.
     pub(crate) fn skip(&mut self, rows: u64) -> Result<(), String> {
-        let mut left = usize::try_from(rows).map_err(|_| "no segment has so many events")?;
+        let mut left = usize::try_from(rows).map_err(|_| "the segment has too many events")?;
         while left > 0 {
             if let Some(group) = &mut self.group {
                 left -= group.skip(left)?;
@@ -175,14 +175,14 @@ pub(super) struct Places {
 
 impl<R: ChunkReader + 'static> Footer<R> {
     fn new(reader: R) -> Result<Self, String> {
-        let body = reader.len().checked_sub(TAIL_BYTES).ok_or("cut off, or no Parquet file")?;
+        let body = reader.len().checked_sub(TAIL_BYTES).ok_or("truncated, or not a Parquet file")?;
         let tail = reader.get_bytes(body, TAIL_BYTES as usize).map_err(plain)?;
         let length = u64::from(u32::from_le_bytes([tail[0], tail[1], tail[2], tail[3]]));
         if tail[4..] != *b"PAR1" || length > body {
-            return Err("cut off, or no Parquet file".into());
+            return Err("truncated, or not a Parquet file".into());
         }
         if length > FOOTER_BYTES_MAX {
-            return Err(format!("a footer of {length} bytes; at most {FOOTER_BYTES_MAX} are read"));
+            return Err(format!("a footer of {length} bytes; the limit is {FOOTER_BYTES_MAX}"));
         }
         let file = SerializedFileReader::new(reader).map_err(plain)?;
         let places = places(&file)?;
@@ -203,13 +203,13 @@ fn places<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<Pl
         let column = schema.column(place);
         let physical = if matches!(shape, Shape::Text | Shape::Bytes) { Physical::BYTE_ARRAY } else { Physical::INT64 };
         if column.physical_type() != physical || column.max_rep_level() > 0 || column.max_def_level() > 1 {
-            return Err(format!("no events: the column {name} is of another type"));
+            return Err(format!("not a trace segment: the column {name} has the wrong type"));
         }
         Ok(Some(place))
     };
     let mut all = [0; COLUMNS.len()];
     for (found, column) in all.iter_mut().zip(&COLUMNS) {
-        *found = place(column)?.ok_or_else(|| format!("no events: there is no column {}", column.name))?;
+        *found = place(column)?.ok_or_else(|| format!("not a trace segment: the column {} is missing", column.name))?;
     }
     Ok(Places { all, body: place(&BODY)? })
 }

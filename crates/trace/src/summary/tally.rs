@@ -146,7 +146,7 @@ impl Tally {
         let (links, targets) = (self.links.uncounted, self.progress.unfollowed);
         [
             (links, format!("{links} messages beyond the first {LINKS_MAX} links are not counted by link")),
-            (targets, format!("{targets} changes of targets of further peers are not followed")),
+            (targets, format!("{targets} target updates of further peers are not tracked")),
             (self.faults_unlisted, format!("{} further faults are not listed", self.faults_unlisted)),
         ]
         .into_iter()

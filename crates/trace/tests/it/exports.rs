@@ -231,8 +231,8 @@ fn mermaid_says_what_it_leaves_out() {
     let notes = export(&run, Format::Mermaid, &mut out).unwrap().notes;
     let diagram = String::from_utf8(out).unwrap();
     assert_eq!(diagram.matches("->>").count(), 200);
-    assert_eq!(notes, ["the first 200 of 250 messages; the other 50 are left out"]);
-    assert_eq!(diagram.lines().nth(1).unwrap(), "%% the first 200 of 250 messages; the other 50 are left out");
+    assert_eq!(notes, ["the first 200 of 250 messages; the other 50 are omitted"]);
+    assert_eq!(diagram.lines().nth(1).unwrap(), "%% the first 200 of 250 messages; the other 50 are omitted");
 }
 
 #[test]
@@ -273,12 +273,12 @@ fn the_report_is_one_sound_page() {
     assert!(page.contains("Flood &lt;community&gt;"));
     let headings = [
         "Targets",
-        "Messages a second",
-        "Bytes a second",
+        "Messages per second",
+        "Bytes per second",
         "Peers up and done",
-        "messages: least, median and most of the peers",
-        "How long messages took",
-        "Who talks to whom",
+        "messages: minimum, median and maximum over peers",
+        "Message latency",
+        "Communication graph",
         "Faults",
         "Slowest peers",
     ];
@@ -320,8 +320,8 @@ fn a_report_shows_what_led_to_a_violation_and_how_to_repeat_the_run() {
     };
     let name = recorder.finish(end).unwrap().name;
     let page = fs::read_to_string(folder.join("report.html")).unwrap();
-    assert!(page.contains(&format!("rumormill replay {name}")) && page.contains("Branched off another at 10 ms"));
-    assert!(page.contains("◆ never &lt;told&gt;</span> did not hold at 35 ms at peer 3") && page.contains("too late"));
+    assert!(page.contains(&format!("rumormill replay {name}")) && page.contains("Branched from another at 10 ms"));
+    assert!(page.contains("◆ never &lt;told&gt;</span> was violated at 35 ms at peer 3") && page.contains("too late"));
     assert_eq!(page.matches("<svg class=\"spacetime\"").count(), 1, "the end of a run has no event");
     assert_eq!((page.matches("class=\"step\"").count(), page.matches("class=\"here\"").count()), (1, 1), "{page}");
     let opened = page.matches('<').count() - page.matches("</").count();

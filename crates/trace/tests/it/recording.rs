@@ -225,7 +225,7 @@ fn a_damaged_segment_is_named_and_the_others_are_read() {
     fs::write(&last, &bytes[..bytes.len() / 2]).unwrap();
     let run = Run::at(&folder).unwrap();
     assert_eq!(run.damage()[0].file, "events-00002.parquet");
-    assert!(run.damage()[0].why.contains("cut off"), "{:?}", run.damage());
+    assert!(run.damage()[0].why.contains("truncated"), "{:?}", run.damage());
     assert_eq!(run.events().map(Result::unwrap).count(), 400_000);
 
     fs::remove_file(folder.join("events-00000.parquet")).unwrap();
@@ -298,7 +298,7 @@ fn a_folder_that_is_removed_ends_the_recording_and_not_the_run() {
         recorder.event(&event(1, count, count));
     }
     let error = recorder.error().unwrap();
-    assert!(error.to_string().contains("removed while the run went on"), "{error}");
+    assert!(error.to_string().contains("removed during the run"), "{error}");
     assert!(recorder.dropped() >= 200_000);
     assert!(matches!(recorder.finish(header(Mode::Sim)), Err(RecordError::Write { .. })));
     assert_eq!(files(runs.path()), Vec::<String>::new());

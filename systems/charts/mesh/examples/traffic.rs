@@ -27,7 +27,7 @@ fn light(begins: &'static str) -> Result<Chart<&'static str, Value>, Box<dyn Err
 #[tokio::main(flavor = "current_thread")]
 async fn main() -> Result<(), Box<dyn Error>> {
     let arguments: Vec<String> = std::env::args().skip(1).collect();
-    let key = arguments.first().ok_or("say which key to use: `rumormill keygen` makes one")?;
+    let key = arguments.first().ok_or("pass a key; `rumormill keygen` generates one")?;
     let folder = std::env::temp_dir().join(format!("traffic-{}", std::process::id()));
     let brokers = arguments[1..].iter().map(|broker| broker.parse()).collect::<Result<Vec<Broker>, _>>()?;
     let carrier = match &brokers[..] {

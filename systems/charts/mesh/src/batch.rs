@@ -62,7 +62,7 @@ pub(crate) async fn run_publisher(links: Links, network: Network, keys: Keys, mu
                 batch.extend(more.body);
             }
             let Some(sealed) = envelope::seal(&keys, batch) else {
-                tracing::error!(key, "not sent: the system has no randomness to encrypt it with");
+                tracing::error!(key, "not sent: cannot get randomness for encryption");
                 continue;
             };
             if !links.say(network, key, sealed).await {
@@ -80,7 +80,7 @@ pub(crate) fn open(keys: &Keys, sealed: Vec<u8>) -> Vec<ListenerEvent> {
 fn read(mut rest: &[u8]) -> Vec<ListenerEvent> {
     let mut all = Vec::new();
     while !rest.is_empty() {
-        let next = if all.len() < MESSAGES_MAX { take(&mut rest) } else { Err("there are too many messages in it") };
+        let next = if all.len() < MESSAGES_MAX { take(&mut rest) } else { Err("the batch has too many messages") };
         let is_over = next.is_err();
         all.push(next.unwrap_or_else(ListenerEvent::Refused));
         if is_over {
@@ -92,12 +92,12 @@ fn read(mut rest: &[u8]) -> Vec<ListenerEvent> {
 
 fn take(rest: &mut &[u8]) -> Result<ListenerEvent, &'static str> {
     let ((form, stamp), after) =
-        postcard::take_from_bytes(rest).map_err(|_| "there is neither an event nor a text in it")?;
+        postcard::take_from_bytes(rest).map_err(|_| "the message has neither an event nor text")?;
     *rest = after;
     let said = match form {
         Form::Text(text) => Message::Text(text.into()),
         Form::Event { from, signal, payload } => {
-            let payload = serde_json::from_slice(payload).map_err(|_| "there is no event in it")?;
+            let payload = serde_json::from_slice(payload).map_err(|_| "the message has no event")?;
             Message::Event { from: from.into(), signal: signal.into(), payload }
         }
     };
@@ -161,7 +161,7 @@ mod tests {
         let many = read(&right.repeat(MESSAGES_MAX + 9));
         assert_eq!(
             (many.len(), many.last()),
-            (MESSAGES_MAX + 1, Some(&ListenerEvent::Refused("there are too many messages in it")))
+            (MESSAGES_MAX + 1, Some(&ListenerEvent::Refused("the batch has too many messages")))
         );
         let cut = read(&[&right[..], &right[1..], &right].concat());
         assert!(matches!(&cut[..], [ListenerEvent::Said(..), ListenerEvent::Refused(_)]), "{cut:?}");

@@ -47,10 +47,10 @@ impl Message {
     /// What the bytes of a message say, or why nobody can tell.
     pub(crate) fn open(keys: &Keys, bytes: &[u8]) -> Result<Self, &'static str> {
         let opened = keys.open(bytes).ok_or(keys.refusal())?;
-        match pickle::read(&opened).ok_or("there is neither an event nor a text in it")? {
+        match pickle::read(&opened).ok_or("the message has neither an event nor text")? {
             Pickled::Text(text) => Ok(Self::Text(text)),
             Pickled::Pair(from, json) => {
-                let event = serde_json::from_str(&json).map_err(|_| "there is no event in it")?;
+                let event = serde_json::from_str(&json).map_err(|_| "the message has no event")?;
                 let Event { signal_name: signal, payload } = event;
                 Ok(Self::Event { from, signal, payload })
             }

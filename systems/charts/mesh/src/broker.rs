@@ -142,7 +142,8 @@ impl Broker {
 
     /// Connects to it, and sees to it that the network is there.
     pub(crate) async fn open(&self, network: Network) -> Result<(Connection, Channel), BrokerError> {
-        let silent = |_| BrokerError::Connection { broker: self.to_string(), why: "it does not answer".into() };
+        let silent =
+            |_| BrokerError::Connection { broker: self.to_string(), why: "the broker does not respond".into() };
         let connection = timeout(ANSWERS_WITHIN, Connection::open(&self.open)).await.map_err(silent)?;
         let connection = connection.map_err(self.failed())?;
         let channel = connection.open_channel(None).await.map_err(self.failed())?;

@@ -110,12 +110,12 @@ impl BrokerQueue {
         match (is_taken, self.missed) {
             (true, 0) => {}
             (true, missed) => {
-                tracing::warn!(broker = self.broker, missed, "this broker takes messages again, and has missed some");
+                tracing::warn!(broker = self.broker, missed, "this broker accepts messages again, and has missed some");
                 self.missed = 0;
             }
             (false, missed) => {
                 if missed == 0 {
-                    tracing::warn!(broker = self.broker, "this broker has no room for more, and misses messages");
+                    tracing::warn!(broker = self.broker, "this broker's queue is full, so it misses messages");
                 }
                 self.missed += 1;
             }

@@ -50,7 +50,7 @@ impl Sink for Diagram {
 impl fmt::Display for Diagram {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if self.left_out > 0 {
-            writeln!(f, "%% the first {STEPS_MAX} steps; the other {} are left out", self.left_out)?;
+            writeln!(f, "%% the first {STEPS_MAX} steps; the other {} are omitted", self.left_out)?;
         }
         writeln!(f, "sequenceDiagram")?;
         let peers = self.steps.values().flat_map(|step| match step {

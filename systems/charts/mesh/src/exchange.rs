@@ -328,12 +328,12 @@ impl Message {
     /// Why no correct peer could have sent it, if that is so.
     fn wrong(&self) -> Option<&'static str> {
         match self {
-            Self::Hello { topics, .. } if topics.len() > TOPICS_MAX => Some("more topics than one may have"),
+            Self::Hello { topics, .. } if topics.len() > TOPICS_MAX => Some("too many subscriptions"),
             Self::Hello { topics, .. } if topics.iter().any(|topic| topic.pattern.len() > KEY_MAX) => {
                 Some("a pattern that is too long")
             }
-            Self::Others(others) if others.len() > PEERS_MAX => Some("more peers than there may be"),
-            Self::Said(_, letter) if !letter.is_sound() => Some("a letter that is too long"),
+            Self::Others(others) if others.len() > PEERS_MAX => Some("too many peers"),
+            Self::Said(_, letter) if !letter.is_sound() => Some("a message that is too long"),
             _ => None,
         }
     }

@@ -9,7 +9,7 @@ use fernet::Fernet;
 
 /// This is no key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("a key is 44 letters, digits, - and _, with an = at the end; `rumormill keygen` makes one")]
+#[error("a key is 44 letters, digits, - and _, ending in =; `rumormill keygen` generates one")]
 pub struct KeyError;
 
 /// The keys of a network. The first one encrypts; all of them are accepted, so that a new key can come while some still have the
@@ -57,8 +57,8 @@ impl Keys {
     /// Why something cannot be opened.
     pub(crate) const fn refusal(&self) -> &'static str {
         match self.max_age {
-            None => "it was encrypted with another key, or by a clock that is far ahead",
-            Some(_) => "it was encrypted with another key, or too long ago",
+            None => "it was encrypted with another key, or its timestamp is far in the future",
+            Some(_) => "it was encrypted with another key, or has expired",
         }
     }
 }

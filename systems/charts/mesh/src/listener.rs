@@ -82,7 +82,7 @@ impl ListenerEvent {
     /// What somebody said, or that it cannot be understood.
     fn read(keys: &Keys, body: &[u8], stamp: Option<&[u8]>) -> Self {
         if body.len() > BODY_MAX {
-            return Self::Refused("it is too long");
+            return Self::Refused("the message is too long");
         }
         match Message::open(keys, body) {
             Ok(said) => Self::Said(said, stamp.and_then(|stamp| Stamp::open(keys, stamp))),
@@ -131,7 +131,7 @@ async fn consume_until_lost(
     keys: &Keys,
     tell: &Sender<Vec<ListenerEvent>>,
 ) -> (BrokerError, bool) {
-    let gone = || BrokerError::Connection { broker: broker.to_string(), why: "it has gone".into() };
+    let gone = || BrokerError::Connection { broker: broker.to_string(), why: "the connection closed".into() };
     let (connection, channel) = match broker.open(network).await {
         Ok(opened) => opened,
         Err(error) => return (error, false),

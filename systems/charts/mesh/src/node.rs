@@ -254,7 +254,7 @@ impl<D: Send + 'static> Running<D> {
                 None
             }
             ListenerEvent::Away(error) => {
-                tracing::warn!(name, %error, "off the mesh");
+                tracing::warn!(name, %error, "disconnected from the mesh");
                 None
             }
             // Python looks in this way whether a broker is there.
@@ -308,7 +308,7 @@ impl<D: Send + 'static> Running<D> {
             let is_told = |line: &String| publisher.try_say(network.key(), &Message::Text(line.clone()), &stamp);
             let untold = lines.iter().filter(|line| !is_told(line)).count();
             if untold > 0 {
-                tracing::debug!(name = stamp.by, untold, ?network, "lines that nobody is told");
+                tracing::debug!(name = stamp.by, untold, ?network, "cannot publish lines");
             }
         }
     }
@@ -322,7 +322,7 @@ impl<D: Send + 'static> Running<D> {
             (None, None) => return,
         };
         if !publisher.try_say(key, &Message::Text(line), &stamp) {
-            tracing::debug!(name = stamp.by, "a line that nobody is told");
+            tracing::debug!(name = stamp.by, "cannot publish a trace line");
         }
     }
 }

@@ -108,7 +108,7 @@ impl Publisher {
             (Outgoing { key, body, stamp: None }, bytes)
         };
         if bytes > BODY_MAX {
-            tracing::warn!(key = letter.key, bytes, "too long to be sent: at most {BODY_MAX} bytes are");
+            tracing::warn!(key = letter.key, bytes, "not sent: a message has at most {BODY_MAX} bytes");
         }
         (bytes <= BODY_MAX).then_some(letter)
     }
@@ -134,7 +134,7 @@ pub(crate) async fn run_publisher(
 ) {
     let mut standing = BrokerState { is_here, was_away: false, pause: PAUSES[0], unconfirmed: BTreeMap::new() };
     while let Err(error) = send(&broker, network, &mut next, &mut standing).await {
-        tracing::debug!(%error, "cannot speak");
+        tracing::debug!(%error, "cannot publish");
         standing.is_here.store(false, Ordering::Relaxed);
         standing.was_away = true;
         // Nobody is left who would know whether it was said.
@@ -176,9 +176,9 @@ async fn send(
             tag = confirmed.recv() => match tag {
                 Some((tag, true)) => *unconfirmed = unconfirmed.split_off(&tag.saturating_add(1)),
                 Some((tag, false)) => _ = unconfirmed.remove(&tag),
-                None => return Err(failed("it has gone".into())),
+                None => return Err(failed("the connection closed".into())),
             },
-            _ = &mut lost => return Err(failed("it has gone".into())),
+            _ = &mut lost => return Err(failed("the connection closed".into())),
             letter = next.recv(), if !is_over && unconfirmed.len() < WAITING_MAX => {
                 let Some(letter) = letter else {
                     is_over = true;
@@ -216,7 +216,7 @@ impl ChannelCallback for Confirms {
 
     /// What it does not take it would not take a second time either.
     async fn publish_nack(&mut self, _: &Channel, nack: Nack) {
-        tracing::warn!("the broker refuses a message");
+        tracing::warn!("the broker rejected a message");
         let _ = self.0.send((nack.delivery_tag(), nack.multiple()));
     }
 

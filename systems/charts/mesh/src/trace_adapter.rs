@@ -75,10 +75,10 @@ impl TraceAdapter {
                 self.is_away = true;
                 self.remark(now, "away", &format!("{why}; trying again"), out);
             }
-            SnoopEvent::Alone => self.remark(now, "away", "no other program answers; trying again", out),
+            SnoopEvent::Alone => self.remark(now, "away", "no other program responds; trying again", out),
             SnoopEvent::Here => {
                 self.is_away = false;
-                self.remark(now, "here", "hearing the network", out);
+                self.remark(now, "here", "listening to the network", out);
                 let now = micros(now);
                 self.charts.values_mut().filter_map(|chart| chart.shown.as_mut()).for_each(|shown| *shown = now);
             }
@@ -136,7 +136,7 @@ impl TraceAdapter {
         }
         let late = self.charts.iter().filter(|(_, chart)| chart.shown.is_some_and(is_late));
         for name in late.map(|(name, _)| name.clone()).collect::<Vec<_>>() {
-            self.tell(&name, time, Kind::Stopped, out, |event| event.text = "it shows itself no longer".into());
+            self.tell(&name, time, Kind::Stopped, out, |event| event.text = "it no longer announces itself".into());
             if let Some(chart) = self.charts.get_mut(&name) {
                 (chart.shown, chart.state, chart.is_gone) = (None, None, true);
             }

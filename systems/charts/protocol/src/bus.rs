@@ -46,10 +46,10 @@ struct Member<P> {
 #[non_exhaustive]
 pub enum BusError {
     /// Another has its name.
-    #[error("there is a machine \"{0}\" already; Machine::named gives it a name of its own")]
+    #[error("a machine \"{0}\" already exists; give this one another name with Machine::named")]
     Twice(String),
     /// There is none of this name.
-    #[error("no machine is called \"{0}\"")]
+    #[error("unknown machine \"{0}\"")]
     Missing(String),
     /// It has too many events.
     #[error(transparent)]
@@ -278,7 +278,7 @@ mod tests {
     fn what_cannot_be_is_said() {
         let mut bus = bus(&[(1, "#", "one")]);
         assert_eq!(bus.join(1, "#", teller("one")).unwrap_err(), BusError::Twice("one".into()));
-        assert_eq!(bus.post("two", "TELL").unwrap_err().to_string(), "no machine is called \"two\"");
+        assert_eq!(bus.post("two", "TELL").unwrap_err().to_string(), "unknown machine \"two\"");
         let taken: usize = (0..2 * QUEUE_MAX).map(|_| bus.publish("news", "FIRST")).sum();
         assert_eq!((taken, bus.lost()), (QUEUE_MAX, QUEUE_MAX as u64));
         assert!(bus.machine::<u32>("one").is_none(), "its data is of another type");

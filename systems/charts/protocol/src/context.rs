@@ -15,7 +15,7 @@ pub const QUEUE_MAX: usize = 500;
 
 /// So many events wait already that this one was not taken.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("{QUEUE_MAX} events wait already, and no more are taken")]
+#[error("the event queue is full ({QUEUE_MAX} events)")]
 pub struct Full;
 
 /// Events that wait, and those that were put off until somebody recalls them.

@@ -57,10 +57,10 @@ pub enum SnapshotError {
         chart: &'static str,
     },
     /// It names a state that there is not, or that now lies elsewhere.
-    #[error("the snapshot has the state \"{0}\", and the chart does not have it there")]
+    #[error("the snapshot's state \"{0}\" is not at that position in the chart")]
     Missing(String),
     /// A machine was in a state in which machines no longer stay.
-    #[error("the snapshot was taken in \"{state}\", and whoever enters that now goes on to \"{initial}\"")]
+    #[error("the snapshot was taken in \"{state}\", which now has the initial substate \"{initial}\"")]
     Passed {
         /// The state.
         state: &'static str,
@@ -68,10 +68,10 @@ pub enum SnapshotError {
         initial: &'static str,
     },
     /// A state has other regions now.
-    #[error("the snapshot has not the regions that \"{0}\" has")]
+    #[error("the snapshot's regions do not match those of \"{0}\"")]
     Regions(&'static str),
     /// More events or timers than a machine takes.
-    #[error("the snapshot has more than {QUEUE_MAX} events or timers, and no machine has so many")]
+    #[error("the snapshot exceeds the limit of {QUEUE_MAX} events or timers")]
     Many,
 }
 

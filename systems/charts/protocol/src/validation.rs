@@ -9,10 +9,10 @@ use crate::chart::{Chart, Id, STATES_MAX};
 #[non_exhaustive]
 pub enum ChartError {
     /// Two have one name.
-    #[error("there are two states \"{0}\"")]
+    #[error("duplicate state \"{0}\"")]
     Twice(&'static str),
     /// A state names one that there is not.
-    #[error("\"{by}\" names \"{missing}\", and no state is called that")]
+    #[error("\"{by}\" refers to the unknown state \"{missing}\"")]
     Missing {
         /// The state that is named.
         missing: &'static str,
@@ -20,10 +20,10 @@ pub enum ChartError {
         by: &'static str,
     },
     /// A state lies in itself.
-    #[error("\"{0}\" lies in itself")]
+    #[error("\"{0}\" is its own ancestor")]
     Circle(&'static str),
     /// Where a state begins lies elsewhere.
-    #[error("\"{state}\" begins in \"{initial}\", which does not lie in it")]
+    #[error("the initial state of \"{state}\" is \"{initial}\", which is not one of its substates")]
     Outside {
         /// The state.
         state: &'static str,
@@ -31,7 +31,7 @@ pub enum ChartError {
         initial: &'static str,
     },
     /// Nothing leads to a state, nor to one that lies in it.
-    #[error("nothing leads to \"{0}\"")]
+    #[error("\"{0}\" is unreachable")]
     Unreachable(&'static str),
     /// There are too many.
     #[error("a chart has at most {STATES_MAX} states")]
@@ -163,16 +163,22 @@ mod tests {
     #[test]
     fn what_does_not_fit_together_is_named() {
         let state = State::new;
-        assert_eq!(wrong(vec![state("a"), state("a")]), "there are two states \"a\"");
-        assert_eq!(wrong(vec![state("a").region(region("r", state("a")))]), "there are two states \"a\"");
-        assert_eq!(wrong(vec![]), "\"it\" names \"a\", and no state is called that");
-        assert_eq!(wrong(vec![state("a").on("X").go("b")]), "\"a\" names \"b\", and no state is called that");
+        assert_eq!(wrong(vec![state("a"), state("a")]), "duplicate state \"a\"");
+        assert_eq!(wrong(vec![state("a").region(region("r", state("a")))]), "duplicate state \"a\"");
+        assert_eq!(wrong(vec![]), "\"it\" refers to the unknown state \"a\"");
+        assert_eq!(wrong(vec![state("a").on("X").go("b")]), "\"a\" refers to the unknown state \"b\"");
         let function = |_: &mut crate::Cx<'_, ()>, _: &crate::Event, [b]: [crate::To; 1]| Answer::Trans(b);
-        assert_eq!(wrong(vec![state("a").handle(["b"], function)]), "\"a\" names \"b\", and no state is called that");
-        assert_eq!(wrong(vec![state("a").within("b"), state("b").within("a")]), "\"a\" lies in itself");
-        assert_eq!(wrong(vec![state("a").initial("b"), state("b")]), "\"a\" begins in \"b\", which does not lie in it");
-        assert_eq!(wrong(vec![state("a").initial("a")]), "\"a\" begins in \"a\", which does not lie in it");
-        assert_eq!(wrong(vec![state("a"), state("b")]), "nothing leads to \"b\"");
+        assert_eq!(wrong(vec![state("a").handle(["b"], function)]), "\"a\" refers to the unknown state \"b\"");
+        assert_eq!(wrong(vec![state("a").within("b"), state("b").within("a")]), "\"a\" is its own ancestor");
+        assert_eq!(
+            wrong(vec![state("a").initial("b"), state("b")]),
+            "the initial state of \"a\" is \"b\", which is not one of its substates"
+        );
+        assert_eq!(
+            wrong(vec![state("a").initial("a")]),
+            "the initial state of \"a\" is \"a\", which is not one of its substates"
+        );
+        assert_eq!(wrong(vec![state("a"), state("b")]), "\"b\" is unreachable");
     }
 
     #[test]

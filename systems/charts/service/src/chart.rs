@@ -17,12 +17,12 @@ use rumormill_cli::{CommandResult, Exit, Failure, output};
 /// `rumormill chart`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ChartArgs {
-    /// A protocol, an experiment, or a recorded run; without one, the protocols that publish a chart are listed
+    /// A protocol, an experiment or a recorded run; omit it to list the protocols that publish a chart
     name: Option<String>,
-    /// What to write
+    /// The output format
     #[arg(long, value_enum, default_value_t = Format::Mermaid)]
     format: Format,
-    /// Write to this file, in place of standard output
+    /// Write to this file instead of standard output
     #[arg(long, value_name = "FILE")]
     output: Option<PathBuf>,
 }
@@ -30,15 +30,15 @@ pub(crate) struct ChartArgs {
 /// What a chart is written as.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Format {
-    /// A state diagram for pages in Markdown
+    /// A state diagram for Markdown pages
     Mermaid,
-    /// A picture
+    /// An image
     Svg,
     /// A graph for Graphviz
     Dot,
     /// State Chart XML, for editors and interpreters of statecharts
     Scxml,
-    /// States and transitions as they are
+    /// The states and transitions as data
     Json,
 }
 
@@ -103,7 +103,7 @@ fn recorded(run: &Run, workbench: &Workbench) -> Result<Chart, Failure> {
     let (file, charts) = (run.file(), run.charts(None).charts);
     let own = charts.iter().find(|seen| seen.name == file.community);
     let seen = own.or(charts.first()).ok_or_else(|| {
-        Failure::input(anyhow!("the peers of {} told no states: {} enters none", file.title, file.protocol))
+        Failure::input(anyhow!("the peers of {} reported no states: {} never enters one", file.title, file.protocol))
     })?;
     let chart = own.and_then(|_| workbench.registry.get(&file.protocol)?.chart());
     let chart = chart.or_else(|| file.charts.iter().find(|chart| chart.name == seen.name).cloned());

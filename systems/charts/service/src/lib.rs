@@ -17,7 +17,7 @@ register!(NetworkSource(|| std::sync::Arc::new(snoop::Statecharts)));
     name = "chart",
     after_help = "\
 Examples:
-  rumormill chart                               the protocols that have one
+  rumormill chart                               list the protocols that have a chart
   rumormill chart election
   rumormill chart election --format svg --output election.svg
   rumormill chart 2026-11-20T03-31-07Z-election-42 --format dot | dot -Tpng > seen.png"
@@ -35,19 +35,19 @@ impl Run for Chart {
     }
 }
 
-/// Hear what statecharts elsewhere do, ours and those of Python's miros-rabbitmq
+/// Print the traces of networked statecharts, including those of Python's miros-rabbitmq
 #[derive(Parser)]
 #[command(
     name = "snoop",
     after_help = "\
-Keys need not stand in the command: SNOOP_TRACE_ENCRYPTION_KEY=... rumormill snoop trace
+The key can come from the environment: SNOOP_TRACE_ENCRYPTION_KEY=... rumormill snoop trace
 
 Examples:
   rumormill snoop trace --key u3Uc-qAi9iiCv3fkBfRUAKrM1gH8w51-nVU8M8A73Jg=
   rumormill snoop spy --name till --signal STOP
   rumormill snoop trace --broker amqp://bob:secret@192.168.1.7:5672 --no-color > trace.txt
   rumormill snoop trace --for 1m --json
-  rumormill snoop both --watch                  charts in the lab, with their states lit"
+  rumormill snoop both --watch                  show the active states in the lab"
 )]
 struct Snoop {
     #[command(flatten)]
@@ -62,7 +62,7 @@ impl Run for Snoop {
     }
 }
 
-/// Make a key for a network of statecharts
+/// Generate a key for a network of statecharts
 #[derive(Parser)]
 #[command(
     name = "keygen",

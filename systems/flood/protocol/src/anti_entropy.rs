@@ -96,7 +96,7 @@ impl Flood {
     /// Sends what the sender of `theirs` lacks, and asks for what this peer lacks.
     pub(super) fn compare(&mut self, cx: &mut Context<'_, Self>, from: PeerId, theirs: &Summary) {
         if !theirs.is_well_formed() {
-            cx.indicate(Indication::Misbehaved { peer: from, why: "a summary out of order" });
+            cx.indicate(Indication::Misbehaved { peer: from, why: "an unsorted digest" });
             return;
         }
         let missing = self.missing(theirs);

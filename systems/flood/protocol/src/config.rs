@@ -45,7 +45,7 @@ impl Config {
         let largest = shares.iter().copied().max().unwrap_or(0);
         let share_max = u32::try_from(largest).map_err(|_| ParameterError::Range {
             name: "messages".into(),
-            why: format!("{largest} messages of one peer; at most {} are possible", u32::MAX),
+            why: format!("{largest} messages for one peer; the limit is {}", u32::MAX),
         })?;
         let sync_every = optional(parameters, "sync_every", Parameters::span)?.unwrap_or(Duration::from_secs(1));
         if sync_every.is_zero() {
@@ -90,7 +90,7 @@ fn switch(parameters: &Parameters, name: &str, otherwise: bool) -> Result<bool, 
             "yes" => Ok(true),
             "no" => Ok(false),
             other => {
-                let why = format!("\"{other}\" is none of auto, yes and no");
+                let why = format!("\"{other}\" is not auto, yes or no");
                 Err(ParameterError::Range { name: name.into(), why })
             }
         },

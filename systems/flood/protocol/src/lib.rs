@@ -186,7 +186,10 @@ impl Flood {
     /// Takes messages without content: huge simulations.
     fn learn_bare(&mut self, cx: &mut Context<'_, Self>, from: PeerId, ids: &[ItemId]) {
         if cx.config.signed {
-            cx.indicate(Indication::Misbehaved { peer: from, why: "an unsigned message where all are signed" });
+            cx.indicate(Indication::Misbehaved {
+                peer: from,
+                why: "an unsigned message, although signatures are required",
+            });
             return;
         }
         let mut fresh: SmallVec<[ItemId; 1]> = SmallVec::new();
@@ -202,7 +205,7 @@ impl Flood {
     /// Takes messages with content, each signed by its author.
     fn learn_signed(&mut self, cx: &mut Context<'_, Self>, from: PeerId, items: &[Arc<Item>]) {
         if !cx.config.signed {
-            cx.indicate(Indication::Misbehaved { peer: from, why: "a signed message where none are" });
+            cx.indicate(Indication::Misbehaved { peer: from, why: "a signed message, although signatures are off" });
             return;
         }
         let mut fresh: SmallVec<[ItemId; 1]> = SmallVec::new();
@@ -214,7 +217,7 @@ impl Flood {
                 self.keep_signed(cx, item);
                 fresh.push(item.id);
             } else {
-                cx.indicate(Indication::Misbehaved { peer: from, why: "a message that its author did not sign" });
+                cx.indicate(Indication::Misbehaved { peer: from, why: "a message with an invalid signature" });
             }
         }
         self.spread(cx, from, fresh);
@@ -223,7 +226,7 @@ impl Flood {
     fn in_range(&self, cx: &mut Context<'_, Self>, from: PeerId, id: ItemId) -> bool {
         let allowed = (1..=cx.config.share_max).contains(&id.number);
         if !allowed {
-            cx.indicate(Indication::Misbehaved { peer: from, why: "a message with an impossible number" });
+            cx.indicate(Indication::Misbehaved { peer: from, why: "a message with an invalid sequence number" });
         }
         allowed
     }

@@ -7,14 +7,18 @@ use super::Flood;
 /// What must hold of a flood.
 pub(super) fn properties() -> Vec<Property<Flood>> {
     vec![
-        Property::<Flood>::always_each("holds_only_what_exists", "no peer has more messages than there are", |peer| {
-            let (held, total) = (peer.state.held.len(), peer.config.total);
-            if held <= total { Ok(()) } else { Err(format!("it has {held} messages, and there are only {total}")) }
-        }),
+        Property::<Flood>::always_each(
+            "holds_only_what_exists",
+            "no peer has more messages than were created",
+            |peer| {
+                let (held, total) = (peer.state.held.len(), peer.config.total);
+                if held <= total { Ok(()) } else { Err(format!("it has {held} messages, but only {total} exist")) }
+            },
+        ),
         Property::<Flood>::never_each("counts_twice", "a peer counts a message twice", |peer| {
             let held = peer.state.held();
             let counted: u64 = held.authors().iter().map(|author| author.numbers().count() as u64).sum();
-            (counted != held.len()).then(|| format!("it says that it has {} messages, and has {counted}", held.len()))
+            (counted != held.len()).then(|| format!("it reports {} messages, but has {counted}", held.len()))
         }),
         Property::<Flood>::always_each(
             "keeps_what_it_signed",

@@ -97,10 +97,10 @@ impl Message {
     pub(super) fn is_sound(&self) -> Result<(), &'static str> {
         let most = if matches!(self.body, Body::State { .. }) { PAGE_MAX } else { PIGGYBACK_MAX };
         if self.rumors.len() > most {
-            return Err("more rumors than a message may carry");
+            return Err("too many updates in one message");
         }
         if self.rumors.iter().any(|rumor| rumor.by == Some(rumor.peer)) {
-            return Err("somebody who suspects itself");
+            return Err("a member that suspects itself");
         }
         Ok(())
     }

@@ -114,7 +114,7 @@ impl Membership {
     /// Pings somebody for another member.
     pub(super) fn relay(&mut self, cx: Cx<'_, '_>, origin: PeerId, number: u32, target: PeerId) {
         if target == origin {
-            return cx.indicate(Indication::Misbehaved { peer: origin, why: "asks others whether it is up itself" });
+            return cx.indicate(Indication::Misbehaved { peer: origin, why: "a ping-req whose target is its sender" });
         }
         if target == cx.me {
             return self.send(cx, origin, Body::Ack { number, of: cx.me });

@@ -155,12 +155,15 @@ impl Membership {
         }
         // A higher incarnation that it knows nothing of is one that it had before it lost its disk.
         let Some(next) = said.incarnation.checked_add(1) else {
-            return cx.indicate(Indication::Misbehaved { peer: from, why: "an incarnation after which there is none" });
+            return cx.indicate(Indication::Misbehaved {
+                peer: from,
+                why: "an incarnation number that cannot be incremented",
+            });
         };
         if self.stage == Stage::Inside && said.status != Status::Alive {
             self.health.note(HealthEvent::Refuted);
         }
-        cx.note(format_args!("I am no. {next}, not {said}"));
+        cx.note(format_args!("refutes {said} with incarnation {next}"));
         self.incarnation = next;
         self.save_incarnation(cx);
         self.rumors.put(MembershipUpdate::new(cx.me, MemberState::alive(next)));

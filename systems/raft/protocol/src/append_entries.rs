@@ -22,17 +22,17 @@ impl<C: Command> AppendEntries<C> {
         let mut before = self.prev_term;
         for entry in &self.entries {
             if entry.term < before || entry.term > term {
-                return Some("entries whose terms go down, or are later than the leader's");
+                return Some("entries whose terms decrease or exceed the leader's");
             }
             before = entry.term;
             if let Payload::Members(members) = &entry.payload
                 && !are_members(members)
             {
-                return Some("a list of members that is empty, too long or out of order");
+                return Some("a configuration that is empty, too large or unsorted");
             }
         }
         let fits = self.prev_index.checked_add(self.entries.len() as u64).is_some();
-        (!fits).then_some("entries beyond the last place there is")
+        (!fits).then_some("entries beyond the maximum log index")
     }
 
     /// The place of the last entry.
@@ -79,7 +79,10 @@ impl<C: Command> Raft<C> {
             self.tell(cx, leader.peer, Body::Appended { round, index: end });
             self.follow(cx, Some(leader));
         } else {
-            cx.indicate(Indication::Misbehaved { peer: leader.peer, why: "another entry in place of a committed one" });
+            cx.indicate(Indication::Misbehaved {
+                peer: leader.peer,
+                why: "an entry that conflicts with a committed one",
+            });
         }
     }
 
@@ -102,7 +105,7 @@ impl<C: Command> Raft<C> {
                 Some(term) if term == entry.term => continue,
                 Some(_) if index <= self.commit => return false,
                 Some(_) => {
-                    cx.note(format_args!("replaces entries {index} to {} by its leader's", self.log.last_index()));
+                    cx.note(format_args!("replaces entries {index} to {} with the leader's", self.log.last_index()));
                     self.log.truncate(cx, index);
                 }
                 None if index <= self.log.snapshot_metadata().index => continue,
@@ -150,7 +153,7 @@ impl<C: Command> Raft<C> {
         cx.indicate(Indication::Members { index, members });
         self.finish_change(cx);
         if was && !is && self.role() == Role::Leader {
-            self.step_down(cx, "it is no member any more");
+            self.step_down(cx, "it is no longer a member");
         }
     }
 }

@@ -17,7 +17,7 @@ impl<C: Command> Raft<C> {
         let before = self.log.snapshot_metadata_at(self.commit).unwrap_or_default().members;
         self.log.install(cx, mark);
         self.commit = index;
-        cx.note(format_args!("goes on from a snapshot of everything up to {index}"));
+        cx.note(format_args!("installs a snapshot up to index {index}"));
         self.commit_membership(cx, index, members, &before);
         self.follow(cx, self.leader);
     }

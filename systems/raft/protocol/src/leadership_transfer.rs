@@ -30,7 +30,7 @@ impl<C: Command> Raft<C> {
         let is_ready = |member: &Member| lead.followers.get(member).is_some_and(|f| f.matched == self.log.last_index());
         if let Some(member) = lead.hand_to.filter(is_ready) {
             (lead.hand_to, lead.handed_over) = (None, true);
-            cx.note(format_args!("hands leadership over to {member}"));
+            cx.note(format_args!("transfers leadership to {member}"));
             self.tell(cx, member.peer, Body::TakeOver);
         }
     }

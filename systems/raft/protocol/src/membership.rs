@@ -25,7 +25,7 @@ impl<C: Command> Raft<C> {
         members.dedup();
         let is_founder = members.iter().any(|member| member.peer == cx.me);
         if self.log.last_index() > 0 || !is_founder || !are_members(&members) {
-            return cx.note("founds nothing: it has a log already, or is not among the founders");
+            return cx.note("does not bootstrap: it already has a log, or is not an initial member");
         }
         self.id = Id { incarnation: 0, removed: false };
         self.id.save(cx);
@@ -57,7 +57,7 @@ impl<C: Command> Raft<C> {
             Change::Add(_) if members.len() == MEMBERS_MAX => return Err(Refusal::Members),
             Change::Remove(_) if members.len() == 1 => return Err(Refusal::Members),
             Change::Add(member) => {
-                cx.note(format_args!("brings {member} up to date, to add it"));
+                cx.note(format_args!("catches up {member} before adding it"));
                 lead.candidate = Some(JoiningMember { member, since: cx.now });
                 lead.followers.insert(member, Progress::new(last, cx.now));
                 self.begin_round(cx);
@@ -96,7 +96,7 @@ impl<C: Command> Raft<C> {
     }
 
     fn append_members(&mut self, cx: &mut Context<'_, Self>, members: Vec<Member>) {
-        cx.note(format_args!("changes the members to {members:?}"));
+        cx.note(format_args!("changes the configuration to {members:?}"));
         self.append(cx, Payload::Members(members));
         self.track_members(cx);
         self.replicate_to_all(cx);

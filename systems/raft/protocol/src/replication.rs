@@ -41,7 +41,7 @@ impl<C: Command> Raft<C> {
         let heard_at = lead.heard_at.map_or(lead.since, |at| at.max(lead.since));
         let is_alone = self.log.members().len() < 2;
         if !is_alone && cx.now.since(heard_at) > cx.config.timeout * 2 {
-            return self.step_down(cx, "no majority answers");
+            return self.step_down(cx, "it lost contact with a quorum");
         }
         self.abort_stalled_change(cx);
         self.untrack_removed(cx);
@@ -129,7 +129,7 @@ impl<C: Command> Raft<C> {
         let current_round = if let State::Leader(lead) = &self.state { lead.round() } else { 0 };
         let Some(follower) = self.answered(cx, member, term, round) else { return self.readmit(cx, member) };
         if index > last {
-            let why = "it says that it has entries which its leader has not";
+            let why = "it acknowledges entries that the leader does not have";
             return cx.indicate(Indication::Misbehaved { peer: member.peer, why });
         }
         follower.appended(index, current_round);

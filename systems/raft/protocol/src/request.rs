@@ -164,24 +164,24 @@ pub enum Indication<C> {
 #[non_exhaustive]
 pub enum Refusal {
     /// This member does not lead.
-    #[error("this member does not lead; ask the leader")]
+    #[error("this member is not the leader; send the request to the leader")]
     NotLeader,
     /// So many entries wait to be committed that it takes no more.
-    #[error("too many entries wait to be committed; try again later")]
+    #[error("too many entries are uncommitted; try again later")]
     Busy,
     /// The command is longer than a message may carry.
     #[error("the command is too long for a message")]
     TooLong,
     /// Another change of membership is under way, or the leader has not yet committed anything in its term.
-    #[error("another change of membership is under way; try again later")]
+    #[error("another membership change is in progress; try again later")]
     ChangeUnderWay,
     /// It is so already.
-    #[error("it is so already")]
+    #[error("the change has no effect")]
     NothingToDo,
     /// There would be no member left, or more than there may be.
-    #[error("there would be no member left, or too many")]
+    #[error("the configuration would be empty or too large")]
     Members,
     /// Who is to be added did not catch up with the log: it has not answered for long.
-    #[error("the new member does not answer")]
+    #[error("the new member does not respond")]
     NoAnswer,
 }

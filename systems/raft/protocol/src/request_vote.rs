@@ -50,8 +50,11 @@ impl<C: Command> Raft<C> {
             self.begin_term(cx, term, Some(me));
         }
         let (last_index, last_term) = (self.log.last_index(), self.log.last_term());
-        let doing = if beforehand { "asks whether it would be voted for after" } else { "asks for votes in" };
-        cx.note(format_args!("{doing} term {}, its log ends at {last_index} of term {last_term}", self.vote.term));
+        let doing = if beforehand { "sends PreVote for the term after" } else { "sends RequestVote in" };
+        cx.note(format_args!(
+            "{doing} term {}; its last log index is {last_index}, of term {last_term}",
+            self.vote.term
+        ));
         self.set_state(
             cx,
             State::Candidate(Ballot { beforehand, is_transfer: handed_over, votes: BTreeSet::from([me]) }),
@@ -113,7 +116,7 @@ impl<C: Command> Raft<C> {
         if ballot.beforehand {
             self.request_votes(cx, false, false);
         } else {
-            cx.note(format_args!("is elected in term {} by {votes} of {}", self.vote.term, members.len()));
+            cx.note(format_args!("is elected in term {} with {votes} of {} votes", self.vote.term, members.len()));
             self.become_leader(cx);
         }
     }
@@ -131,7 +134,7 @@ impl<C: Command> Raft<C> {
 
     /// Leads no more, and waits for another.
     pub(super) fn step_down(&mut self, cx: &mut Context<'_, Self>, why: &str) {
-        cx.note(format_args!("leads term {} no more: {why}", self.vote.term));
+        cx.note(format_args!("steps down in term {}: {why}", self.vote.term));
         self.follow(cx, None);
     }
 

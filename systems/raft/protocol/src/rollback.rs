@@ -144,7 +144,7 @@ impl<C: Command> Raft<C> {
         let silent = self.unanswered(cx.me);
         let is_overdue = |guard: &Guard| cx.now >= guard.until && cx.now.since(guard.until) < cx.config.timeout * 2;
         if !silent.is_empty() && self.guard.as_ref().is_some_and(is_overdue) {
-            cx.warn(format_args!("this member's disk was rolled back, so it does not vote until {silent:?} answer"));
+            cx.warn(format_args!("this member's disk was rolled back, so it does not vote until {silent:?} respond"));
         }
     }
 

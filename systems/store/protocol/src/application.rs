@@ -90,7 +90,7 @@ pub(super) fn fingerprint(bytes: &[u8]) -> u64 {
 
 /// Bytes that are no part of this application's state.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("no part of the state: {why}")]
+#[error("invalid state part: {why}")]
 pub struct PartError {
     /// What is wrong with them.
     pub why: String,

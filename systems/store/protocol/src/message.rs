@@ -205,41 +205,49 @@ pub struct Reply<A: Application> {
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize, thiserror::Error)]
 pub enum Refusal {
     /// It was first sent longer than δ ago: whether it was executed may be forgotten.
-    #[error("it was first sent so long ago that whether it was done may be forgotten; look, and make it anew")]
+    #[error(
+        "the request is older than the deduplication window, so its outcome is unknown: read the key, then retry as \
+         a new request"
+    )]
     Late,
     /// Its time is more than δ ahead of the replica's clock.
-    #[error("its time, or its session token's, is ahead of the replicas' clocks; do the clocks of all machines agree?")]
+    #[error(
+        "the timestamp of the request or its session token is ahead of the replicas' clocks; are all clocks \
+         synchronized?"
+    )]
     Early,
     /// The replica was told to be offline.
-    #[error("the replica was told to answer no calls; ask another one")]
+    #[error("the replica is set to offline; try another one")]
     Offline,
     /// The replica has too much to do.
-    #[error("the replica has too much to do; try again later")]
+    #[error("the replica is overloaded; try again later")]
     Overloaded,
     /// The replica has no state yet, or has lost touch with the others so long that it may have been evicted.
-    #[error("the replica is out of touch with the others; try again later")]
+    #[error("the replica has lost contact with the others; try again later")]
     Fenced,
     /// Only the primary orders such a call; this one is, as far as the replica knows.
-    #[error("only the primary orders such a call, and the replica is not the primary; ask that one")]
+    #[error("only the primary orders this call, and this replica is not the primary; send it to the primary")]
     NotPrimary(Option<PeerId>),
     /// It depends on updates that are lost for good: of this line, there are only so many.
-    #[error("it depends on updates that are lost for good: line {0:?} ends with number {1}; begin a new session")]
+    #[error(
+        "the request depends on updates that are permanently lost: stream {0:?} ends at update {1}; start a new session"
+    )]
     Lost(Slot, u64),
     /// It depends on updates that no replica has ever heard of.
-    #[error("it depends on updates that no replica has heard of; is the session token from this store?")]
+    #[error("the request depends on updates that no replica knows; is the session token from this store?")]
     Unknown,
     /// An immediate call was ordered since, at this time, which is not before this update's: it must be given a later
     /// one.
-    #[error("it was timed before an immediate call that it comes after; time it anew")]
+    #[error("the request's timestamp precedes an immediate call that it follows; retry with a new timestamp")]
     Past(u64),
     /// It needs all replicas, or this one, which does not answer.
-    #[error("it needs replica {0}, which does not answer; bring it back, or evict it")]
+    #[error("the request needs replica {0}, which does not respond; restart it, or evict it")]
     Missing(PeerId),
     /// A store has a replica at least.
-    #[error("it is the last replica; a store has at least one")]
+    #[error("this is the last replica, and a store needs at least one")]
     LastMember,
     /// Its answer has more bytes than travel in one message.
-    #[error("the answer has more than 2 MiB; ask for less at once")]
+    #[error("the response exceeds 2 MiB; request less at once")]
     Large,
 }
 

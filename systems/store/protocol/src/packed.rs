@@ -92,7 +92,7 @@ impl<A: Application> Visitor<'_> for PackedVisitor<A> {
     fn visit_bytes<E: Error>(self, bytes: &[u8]) -> Result<Packed<A>, E> {
         match postcard::take_from_bytes(bytes) {
             Ok((record, [])) => Ok(Packed { record, bytes: bytes.into() }),
-            _ => Err(E::custom("no encoded record")),
+            _ => Err(E::custom("malformed record")),
         }
     }
 }

@@ -32,7 +32,7 @@ impl Config {
         let replicas = read.count("replicas", 3.min(peers), 1..=MAX_REPLICAS)?;
         let spares = read.count("spares", 0, 0..=MAX_REPLICAS)?;
         let Some(front_ends) = peers.checked_sub(replicas + spares) else {
-            let why = format!("{replicas} replicas and {spares} spares are more than the {peers} peers");
+            let why = format!("{replicas} replicas and {spares} spares exceed the {peers} peers");
             return Err(ParameterError::Range { name: "peers".into(), why });
         };
         let delta = read.span("delta", Duration::from_secs(10), Duration::from_millis(1))?;
@@ -123,7 +123,7 @@ impl Reader<'_> {
         let clients = self.count("clients", 2, 0..=u64::from(u16::MAX))?;
         let calls = self.count("calls", 50, 0..=MAX_CALLS)?;
         if clients.saturating_mul(calls).saturating_mul(front_ends) > MAX_CALLS {
-            let why = format!("{clients} clients at {front_ends} front ends make more than {MAX_CALLS} calls in all");
+            let why = format!("{clients} clients at {front_ends} front ends make more than {MAX_CALLS} calls in total");
             return Err(ParameterError::Range { name: "calls".into(), why });
         }
         Ok(Load {
@@ -143,7 +143,7 @@ impl Reader<'_> {
     fn changes(&self) -> Result<Vec<Change>, ParameterError> {
         let text = self.text("changes", "")?;
         Change::parse(text).ok_or_else(|| {
-            let why = format!("\"{text}\" is no list such as: add 6 at 2s, remove 2 at 4500ms, evict 1 at 7s");
+            let why = format!("\"{text}\" is not a list such as: add 6 at 2s, remove 2 at 4500ms, evict 1 at 7s");
             ParameterError::Range { name: "changes".into(), why }
         })
     }
@@ -158,7 +158,7 @@ impl Reader<'_> {
         let found = InjectedBug::ALL.into_iter().find(|(_, known)| *known == name);
         found.map(|(flaw, _)| Some(flaw)).ok_or_else(|| {
             let names = InjectedBug::ALL.map(|(_, name)| name).join(", ");
-            ParameterError::Range { name: parameter.into(), why: format!("\"{name}\" is not none, {names}") }
+            ParameterError::Range { name: parameter.into(), why: format!("\"{name}\" is not one of: none, {names}") }
         })
     }
 }
@@ -207,11 +207,11 @@ mod tests {
         let text = |text: &str| Value::Text(text.into());
         let wrong: [(&str, Value, &str); 8] = [
             ("replicas", Value::Count(0), "replicas: 0 is not between 1 and 64"),
-            ("replicas", Value::Count(6), "peers: 6 replicas and 0 spares are more than the 5 peers"),
+            ("replicas", Value::Count(6), "peers: 6 replicas and 0 spares exceed the 5 peers"),
             ("delta", Value::Span(Duration::ZERO), "delta: must be at least 1ms"),
             ("overload", Value::Number(1.5), "overload: 1.5 is not between 0 and 1"),
             ("ack", text("never"), "ack: \"never\" is not memory, fsync or f+1"),
-            ("calls", Value::Count(1 << 19), "calls: 2 clients at 2 front ends make more than 1048576 calls in all"),
+            ("calls", Value::Count(1 << 19), "calls: 2 clients at 2 front ends make more than 1048576 calls in total"),
             ("gossip_after", Value::Count(0), "gossip_after: must be at least 1"),
             ("clients", text("many"), "clients: expected a count"),
         ];
@@ -220,6 +220,6 @@ mod tests {
             assert_eq!(error.to_string(), why);
         }
         let error = config(&[("peers", Value::Count(5)), ("flaw", text("x"))]).unwrap_err();
-        assert!(error.to_string().starts_with("flaw: \"x\" is not none, no-prev, "), "{error}");
+        assert!(error.to_string().starts_with("flaw: \"x\" is not one of: none, no-prev, "), "{error}");
     }
 }

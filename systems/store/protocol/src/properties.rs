@@ -10,20 +10,24 @@ type Check = fn(&History) -> Verdict;
 
 /// The promises, by name.
 const PROMISES: [(&str, &str, Check); 11] = [
-    ("causal", "nobody sees an effect without its cause, and all agree on who wins", causal::convergence),
-    ("read_your_writes", "a session's reads know what it wrote", session::read_your_writes),
-    ("monotonic_reads", "a session's reads know what it read", session::monotonic_reads),
-    ("monotonic_writes", "who sees a session's write knows its writes before", session::monotonic_writes),
-    ("writes_follow_reads", "who sees a session's write knows what it had read", session::writes_follow_reads),
-    ("causal_delivery", "no replica executes an update before its causes", history::causal_delivery),
+    (
+        "causal",
+        "no session sees an effect before its cause, and concurrent writes are resolved in one way",
+        causal::convergence,
+    ),
+    ("read_your_writes", "a session's reads reflect its earlier writes", session::read_your_writes),
+    ("monotonic_reads", "a session's reads reflect everything that it read earlier", session::monotonic_reads),
+    ("monotonic_writes", "a write is visible only after its session's earlier writes", session::monotonic_writes),
+    (
+        "writes_follow_reads",
+        "a write is visible only after the writes that its session had read",
+        session::writes_follow_reads,
+    ),
+    ("causal_delivery", "no replica executes an update before its dependencies", history::causal_delivery),
     ("exactly_once", "no replica executes an update twice", history::exactly_once),
     ("forced_order", "all replicas execute forced updates in one order", history::one_order),
-    (
-        "linearizable",
-        "immediate calls take effect in one order, each while it is made",
-        linear::immediate_linearizability,
-    ),
-    ("nothing_lost", "every update that was answered is executed everywhere", history::nothing_lost),
+    ("linearizable", "immediate calls are linearizable", linear::immediate_linearizability),
+    ("nothing_lost", "every acknowledged update is executed at every replica", history::nothing_lost),
     ("convergence", "all replicas end in the same state", history::convergence),
 ];
 
@@ -35,13 +39,13 @@ pub(super) fn properties<A: Workload>() -> Vec<Property<Store<A>>> {
     });
     let log_empties = Property::eventually_each(
         "log_empties",
-        "a replica's log is empty when all know all",
+        "a replica's log is empty once every update is stable",
         |peer: &rumormill_core::property::Peer<'_, Store<A>>| match peer.state {
-            Store::Replica(replica) if replica.log_len() > 0 => Err(format!("{} updates are left", replica.log_len())),
+            Store::Replica(replica) if replica.log_len() > 0 => Err(format!("{} updates remain", replica.log_len())),
             _ => Ok(()),
         },
     );
-    let answered = Property::eventually("answered", "no call of a client fails", |world: &World<'_, Store<A>>| {
+    let answered = Property::eventually("answered", "no client call fails", |world: &World<'_, Store<A>>| {
         client_history::failure(world).map_or(Ok(()), Err)
     });
     promised.into_iter().chain([log_empties, answered]).collect()

@@ -121,18 +121,18 @@ pub enum Failure {
     #[error("all servers are busy: try again later")]
     Busy,
     /// No answer came in time: an update may yet be executed, or may have been.
-    #[error("no answer in time: whether it was done is not known")]
+    #[error("timed out: the outcome is unknown")]
     Unknown,
     /// No answer came in time, because of a replica that is needed and does not answer: an update may yet be executed.
-    #[error("no answer in time, for replica {0} does not answer: whether it was done is not known")]
+    #[error("timed out because replica {0} does not respond: the outcome is unknown")]
     Silent(PeerId),
     /// It was refused for a reason that another try does not mend.
     #[error("refused: {0}")]
     Refused(Refusal),
     /// The operation has more than [`MAX_OPERATION_BYTES`](super::MAX_OPERATION_BYTES).
-    #[error("the operation is too large: at most 1 MiB is taken")]
+    #[error("the operation exceeds the limit of 1 MiB")]
     Large,
     /// Too many calls or sessions at this front end.
-    #[error("the front end has too much to do: try again later")]
+    #[error("the front end is overloaded: try again later")]
     Full,
 }

@@ -41,16 +41,16 @@ impl Token {
 #[non_exhaustive]
 pub enum TokenError {
     /// It is too long.
-    #[error("session token: {bytes} bytes where at most {MAX_TOKEN_BYTES} are allowed; send one as it was received")]
+    #[error("session token: {bytes} bytes exceed the limit of {MAX_TOKEN_BYTES}; send a token unchanged")]
     Long {
         /// Its length.
         bytes: usize,
     },
     /// It does not begin like one.
-    #[error("session token: it does not begin with \"rm1.\"; send one as it was received, or none")]
+    #[error("session token: it does not begin with \"rm1.\"; send a token unchanged, or none")]
     Prefix,
     /// It has other letters than a token may have, or some are missing.
-    #[error("session token: it is damaged; send one as it was received, or none")]
+    #[error("session token: it is damaged; send a token unchanged, or none")]
     Damaged,
 }
 

@@ -193,11 +193,14 @@ impl<'de> Deserialize<'de> for Timestamp {
     fn deserialize<D: Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         let parts = SmallVec::<[(Slot, u64); USUAL_PARTS]>::deserialize(deserializer)?;
         if parts.len() > MAX_SLOTS {
-            return Err(D::Error::custom(format!("a timestamp of {} parts, more than {MAX_SLOTS}", parts.len())));
+            return Err(D::Error::custom(format!(
+                "a vector timestamp with {} entries; the limit is {MAX_SLOTS}",
+                parts.len()
+            )));
         }
         let in_order = parts.windows(2).all(|pair| pair[0].0 < pair[1].0);
         if !in_order || parts.iter().any(|&(_, count)| count == 0) {
-            return Err(D::Error::custom("a timestamp whose parts are not in order, or zero"));
+            return Err(D::Error::custom("a vector timestamp with unsorted or zero entries"));
         }
         Ok(Self(parts))
     }

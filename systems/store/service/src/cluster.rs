@@ -201,8 +201,8 @@ impl Cluster {
     /// What is wrong with it, if anything.
     fn check(&self) -> Result<(), String> {
         if self.disk_format < DISK_FORMAT {
-            return Err("another version of rumormill wrote the disks of this store, and this one cannot read them; \
-                        start it with that version, or a new store in another folder"
+            return Err("another version of rumormill wrote this store's disks, and this one cannot read them; \
+                 use that version, or create a new store in another folder"
                 .into());
         }
         if self.replicas.is_empty() {
@@ -213,11 +213,14 @@ impl Cluster {
         }
         for (place, number) in self.places().zip(1..) {
             if place.number != number {
-                return Err(format!("number {} stands where {number} should; number replicas from 1", place.number));
+                return Err(format!(
+                    "found number {} where {number} was expected; number replicas from 1",
+                    place.number
+                ));
             }
         }
         if self.places().map(|place| place.key).collect::<BTreeSet<_>>().len() < self.places().count() {
-            return Err("two of them have the same key".into());
+            return Err("two nodes have the same key".into());
         }
         if !(0.0..=1.0).contains(&self.settings.overload) {
             return Err(format!("overload: {} is not between 0 and 1", self.settings.overload));
@@ -225,7 +228,7 @@ impl Cluster {
         if let Ack::Replicas(more) = self.settings.ack
             && more as usize >= self.replicas.len()
         {
-            return Err(format!("ack: {more} more replicas than one; there are {} in all", self.replicas.len()));
+            return Err(format!("ack: f+{more} needs more than the {} replicas of this store", self.replicas.len()));
         }
         let Settings { gossip_ms, retry_ms, delta_ms, council_ms, lease_ms, .. } = self.settings;
         if [gossip_ms, retry_ms, delta_ms, council_ms].contains(&0) {
@@ -237,9 +240,7 @@ impl Cluster {
         // A lease is asked for with each round of gossip, and given by a primary that hears of the others.
         let least = self.settings.lease_least_ms();
         if lease_ms.is_some_and(|lease| lease < least) {
-            return Err(format!(
-                "lease_ms: must be at least {least}, or replicas that are in touch would take no calls"
-            ));
+            return Err(format!("lease_ms: must be at least {least}, or connected replicas would reject calls"));
         }
         Ok(())
     }
@@ -372,7 +373,7 @@ mod tests {
         let cluster = |ack| cluster(Settings { ack, ..Settings::default() }, Vec::new());
         assert_eq!(cluster(Ack::Replicas(2)).unwrap().settings.ack, Ack::Replicas(2));
         let why = cluster(Ack::Replicas(3)).unwrap_err();
-        assert_eq!(why, "ack: 3 more replicas than one; there are 3 in all");
+        assert_eq!(why, "ack: f+3 needs more than the 3 replicas of this store");
     }
 
     #[test]
@@ -383,7 +384,7 @@ mod tests {
         assert_eq!(with.replica(6).unwrap().number, 6);
         let why = with.replica(4).unwrap_err();
         assert_eq!(why.to_string(), "the cluster has no replica 4; it has 1, 2, 3, 5, 6");
-        assert_eq!(cluster(vec![place(6)]).unwrap_err(), "number 6 stands where 5 should; number replicas from 1");
+        assert_eq!(cluster(vec![place(6)]).unwrap_err(), "found number 6 where 5 was expected; number replicas from 1");
     }
 
     #[test]
@@ -428,6 +429,6 @@ mod tests {
         let cluster = |lease_ms| cluster(Settings { lease_ms, ..Settings::default() }, Vec::new());
         assert_eq!(cluster(Some(2_000)).unwrap().config(false).lease, Some(Duration::from_secs(2)));
         let why = cluster(Some(1_999)).unwrap_err();
-        assert_eq!(why, "lease_ms: must be at least 2000, or replicas that are in touch would take no calls");
+        assert_eq!(why, "lease_ms: must be at least 2000, or connected replicas would reject calls");
     }
 }

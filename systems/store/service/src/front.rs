@@ -60,7 +60,7 @@ impl FrontEnd {
             }),
             spawn_local(async move {
                 if let Err(error) = resp::listen(redis_listener, redis_desk).await {
-                    tracing::error!(%error, "the Redis protocol is served no more");
+                    tracing::error!(%error, "the Redis listener has stopped");
                 }
             }),
             spawn_local(http::listen(http_listener, pending, cluster.clone())),

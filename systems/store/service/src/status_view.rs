@@ -133,6 +133,6 @@ async fn gossip(
 }
 
 fn number(replica: &str) -> Result<u32, ApiError> {
-    let wrong = || Problem::field("replica", format!("\"{replica}\" is no replica; they are numbered from 1"));
+    let wrong = || Problem::field("replica", format!("\"{replica}\" is not a replica number; they start at 1"));
     Ok(replica.parse().map_err(|_| wrong())?)
 }

@@ -195,7 +195,7 @@ impl Monitor {
                 tokio::select! {
                     exit = child.wait() => {
                         let how = exit.map_or_else(|error| error.to_string(), |status| status.to_string());
-                        (self.log)(&format!("{who} ended ({how}); starting it again"));
+                        (self.log)(&format!("{who} exited ({how}); restarting it"));
                     }
                     _ = self.stopped.wait_for(|stopped| *stopped) => return end(child).await,
                 }
@@ -218,7 +218,7 @@ impl Monitor {
                     }
                     Err(error) => {
                         pause = (pause * 2).min(PAUSE_MAX);
-                        (self.log)(&format!("{error}; trying again in {} ms", pause.as_millis()));
+                        (self.log)(&format!("{error}; retrying in {} ms", pause.as_millis()));
                     }
                 }
             };
@@ -230,7 +230,7 @@ impl Monitor {
         let spec = LaunchSpec { founding: false, ..(*self.spec).clone() };
         let (child, ready) = launch(&spec, &self.cluster, &self.places).await?;
         let pid = child.id().unwrap_or_default();
-        (self.log)(&format!("{} is back as process {pid}", who(&self.cluster, &self.places)));
+        (self.log)(&format!("{} restarted as process {pid}", who(&self.cluster, &self.places)));
         note(&self.ready, ready);
         Ok(child)
     }
@@ -307,7 +307,7 @@ async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Re
             Ok(Ok(None)) => return Err(not(how_it_ended(child).await)),
             Ok(Ok(Some(line))) => {
                 let one = serde_json::from_str(&line);
-                ready.push(one.map_err(|error| not(format!("it said something else: {error}")))?);
+                ready.push(one.map_err(|error| not(format!("unexpected output: {error}")))?);
             }
         }
     }
@@ -317,7 +317,7 @@ async fn are_ready(cluster: &Cluster, places: &[Place], child: &mut Child) -> Re
 /// How a process ended that says no more.
 async fn how_it_ended(child: &mut Child) -> String {
     match timeout(LEAVE_WITHIN, child.wait()).await {
-        Err(_) => "it said nothing".into(),
+        Err(_) => "it printed nothing".into(),
         Ok(Err(error)) => error.to_string(),
         Ok(Ok(status)) => status.to_string(),
     }

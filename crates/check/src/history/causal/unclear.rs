@@ -44,8 +44,8 @@ pub(in super::super) fn resolve<'a>(index: &Index<'a>) -> Result<Resolved<'a>, V
 /// What a checker says when the sources that were chosen do not fit.
 pub(in super::super) fn undecided(guessed: usize) -> Verdict {
     let why = format!(
-        "{guessed} reads may have what they returned from more than one operation, and the likeliest do not fit; \
-         write no value twice, or record whom reads have it from"
+        "{guessed} reads have several possible source writes, and the likeliest ones do not fit; write unique \
+         values, or record each read's source"
     );
     Verdict::Undecided { why }
 }

@@ -7,7 +7,7 @@ use super::relation::{Edge, Relation, Why};
 /// `session 1 read y = 2, which nobody wrote`.
 pub(super) fn thin_air(index: &Index<'_>, read: Node) -> Verdict {
     let read = index.operations[read as usize];
-    let text = format!("{read}, but nobody wrote that to {}", read.key());
+    let text = format!("{read}, but no operation wrote that value to {}", read.key());
     Verdict::violated("ThinAirRead", text, &[read])
 }
 
@@ -22,14 +22,14 @@ pub(super) fn member(
     let index = order.index;
     let Some(update) = update else {
         let read = index.operations[read as usize];
-        let text = format!("{read}, {member} among them, but nobody put that there");
+        let text = format!("{read}, including {member}, but no operation inserted it");
         return Verdict::violated("ThinAirRead", text, &[read]);
     };
     let way = order.path(update, read);
     let (pattern, why) = if is_there {
-        ("WriteCORead", format!("It found {member}, but whoever put that there did so before it was taken out"))
+        ("WriteCORead", format!("The read returned {member}, but it was removed after every insert"))
     } else {
-        ("WriteCOInitRead", format!("It did not find {member}, but nobody had taken that out after it was put there"))
+        ("WriteCOInitRead", format!("The read lacks {member}, but it was not removed after its insert"))
     };
     told(index, pattern, format!("{}. {why}", story(index, &way)), &way)
 }
@@ -39,13 +39,14 @@ pub(super) fn stale(order: &Relation<'_, '_>, source: Source, write: Node, read:
     let index = order.index;
     let mut way = order.path(write, read);
     let Source::Write(old) = source else {
-        let text = format!("{}. It should not have been absent: it had been written before that", story(index, &way));
+        let text =
+            format!("{}. The key cannot be absent: a write to it causally precedes the read", story(index, &way));
         return told(index, "WriteCOInitRead", text, &way);
     };
     let overwritten = order.path(old, write);
     let operations = &index.operations;
     let text = format!(
-        "{}. That {} had been overwritten: {}",
+        "{}. That value of {} had been overwritten: {}",
         story(index, &way),
         operations[old as usize].key(),
         story(index, &overwritten)
@@ -57,13 +58,13 @@ pub(super) fn stale(order: &Relation<'_, '_>, source: Source, write: Node, read:
 /// A read of an absent key that its session knew to have been written.
 pub(super) fn found_absent(order: &Relation<'_, '_>, write: Node, read: Node) -> Verdict {
     let way = order.path(write, read);
-    let text = format!("a session knew this: {}. But there the key was absent", reasons(order.index, &way));
+    let text = format!("a session observed this order: {}. But it read the key as absent", reasons(order.index, &way));
     told(order.index, "WriteHBInitRead", text, &way)
 }
 
 /// Each of these before the next, and the last before the first.
 pub(super) fn cycle(index: &Index<'_>, pattern: &'static str, cycle: &[Edge]) -> Verdict {
-    let text = format!("these would have to come each before the next, in a circle: {}", reasons(index, cycle));
+    let text = format!("the required order has a cycle: {}", reasons(index, cycle));
     told(index, pattern, text, cycle)
 }
 
@@ -75,7 +76,7 @@ pub(super) fn nothing_left(order: &Relation<'_, '_>, read: Node, candidates: &[S
         return stale(order, *source, write, read);
     }
     let read = index.operations[read as usize];
-    let text = format!("{read}, but every operation that wrote that came after it");
+    let text = format!("{read}, but every write of that value causally follows the read");
     Verdict::violated("CyclicCO", text, &[read])
 }
 
@@ -103,7 +104,7 @@ fn story(index: &Index<'_>, way: &[Edge]) -> String {
         let operation = index.operations[edge.to as usize];
         text += &match edge.why {
             Why::Session => format!(" and then {}", operation.deed()),
-            Why::Token => format!("; with a token of that, {operation}"),
+            Why::Token => format!("; with that session's token, {operation}"),
             Why::Reads | Why::Conflict(_) | Why::Version => format!("; {operation}"),
         };
     }
@@ -117,13 +118,13 @@ fn reasons(index: &Index<'_>, way: &[Edge]) -> String {
         let (from, to) = (index.operations[edge.from as usize], index.operations[edge.to as usize]);
         steps.push(match edge.why {
             Why::Session => format!("{from} and then {}", to.deed()),
-            Why::Token => format!("{from}, and with a token of that, {to}"),
+            Why::Token => format!("{from}, and with that session's token, {to}"),
             Why::Reads => format!("{to}, as {from}"),
             Why::Conflict(read) => {
                 let read = index.operations[read as usize];
-                format!("{from} before {to}, as {read} when it knew both")
+                format!("{from} before {to}, because {read} after observing both")
             }
-            Why::Version => format!("{from} before {to}, which the store holds for the newer"),
+            Why::Version => format!("{from} before {to}, which has the higher version"),
         });
     }
     steps.join("; ")

@@ -35,16 +35,17 @@ pub(super) fn tell<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> 
         let from = timed.invoked.as_secs_f64();
         let to = timed.returned.map_or_else(|| "never".into(), |at| format!("{:.3} s", at.as_secs_f64()));
         let deed = model.deed(timed.operation);
-        format!("session {} {deed} (asked {from:.3} s, answered {to})", timed.id.session)
+        format!("session {} {deed} (invoked {from:.3} s, returned {to})", timed.id.session)
     };
     let others = match last.len() {
-        0 => "nothing had been done before".into(),
+        0 => "no operation precedes it".into(),
         _ => {
             let told: Vec<String> = last.iter().map(|&place| say(place)).collect();
-            format!("all else fits into an order that ends with: {}", told.join("; "))
+            format!("the other operations have a linearization that ends with: {}", told.join("; "))
         }
     };
-    let text = format!("{}, but no order of what had been asked by then explains it; {others}", say(culprit));
+    let text =
+        format!("{}, but no linearization of the operations invoked by then explains it; {others}", say(culprit));
     let operations = last.iter().chain([&culprit]).map(|&place| operations[place].id).collect();
     Verdict::Violated(Witness { pattern: "NotLinearizable", text, operations })
 }

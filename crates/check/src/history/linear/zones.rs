@@ -118,7 +118,7 @@ fn answered(operation: &Operation) -> Time {
 }
 
 fn nobody(read: &Operation) -> Verdict {
-    let text = format!("{read}, but nobody had asked to write that by then");
+    let text = format!("{read}, but no write of that value had been invoked by then");
     Verdict::violated("NotLinearizable", text, &[read])
 }
 
@@ -136,13 +136,16 @@ fn tell(one: &Cluster<'_>, two: &Cluster<'_>) -> Verdict {
 impl Cluster<'_> {
     /// Why it is before another one.
     fn tell(&self, after: &Self) -> String {
-        let name =
-            |cluster: &Self| cluster.value.map_or_else(|| "being absent".into(), |value| format!("the value {value}"));
+        let name = |cluster: &Self| {
+            cluster.value.map_or_else(|| "the absent value".into(), |value| format!("the value {value}"))
+        };
         let (mine, theirs) = (name(self), name(after));
-        let Some(first) = self.first.1 else { return format!("{mine} comes before {theirs}, from the beginning") };
+        let Some(first) = self.first.1 else {
+            return format!("{mine} precedes {theirs}, because it is the initial state");
+        };
         let (ended, began) = (seconds(self.first.0), seconds(after.last.0));
         let last = after.last.1;
-        format!("{mine} comes before {theirs}, as {first} (answered {ended} s) before {last} (asked {began} s)")
+        format!("{mine} precedes {theirs}, because {first} (returned {ended} s) before {last} (invoked {began} s)")
     }
 }
 

@@ -126,7 +126,7 @@ impl<'a> Search<'_, '_, 'a> {
         let index = self.index();
         let [read_, teller_, write_] = [read, teller, write].map(|node| index.operations[node as usize]);
         let newer = match index.source[read as usize] {
-            Source::Initial => "when it was absent only before that",
+            Source::Initial => "although the key was absent only before that",
             _ => "which is newer",
         };
         let told = if self.guarantee.is_own() {
@@ -169,7 +169,7 @@ impl<'a> Search<'_, '_, 'a> {
 
     fn tell_written(&self, write: Node, teller: Node) -> Verdict {
         let [write, teller] = [write, teller].map(|node| self.index().operations[node as usize]);
-        let text = format!("{write} after it {}, but the store holds the first for the newer", teller.deed_before());
+        let text = format!("{write} after it {}, but the later write has the lower version", teller.deed_before());
         Verdict::violated(self.guarantee.name(), text, &[teller, write])
     }
 }

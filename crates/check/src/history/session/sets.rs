@@ -69,6 +69,6 @@ fn tell(guarantee: Guarantee, read: &Operation, (member, is_there): (&Value, boo
         Guarantee::ReadYourWrites => format!("after it {}", update.deed_before()),
         _ => format!("after it had seen that {update}"),
     };
-    let text = format!("{read}, {found} {member}, {told}, and nothing newer explains that");
+    let text = format!("{read}, {found} {member}, {told}, and no newer update explains that");
     Verdict::violated(guarantee.name(), text, &[update, read])
 }

@@ -60,7 +60,7 @@ fn the_litmus_histories_of_the_paper() {
 fn each_pattern_is_told_in_words() {
     let out_of_thin_air = history(|build| _ = build.session(1).write("x", 1).read("x", 9));
     assert_eq!(found(&out_of_thin_air), ["ThinAirRead"; 3]);
-    let says = "session 1 read x = 9, but nobody wrote that to x";
+    let says = "session 1 read x = 9, but no operation wrote that value to x";
     assert_eq!(text(&causal::consistency(&out_of_thin_air)), says);
 
     let forgotten = history(|build| {
@@ -68,8 +68,8 @@ fn each_pattern_is_told_in_words() {
         build.session(2).read("y", 2).absent("x");
     });
     assert_eq!(found(&forgotten), ["WriteCOInitRead"; 3]);
-    let says = "session 1 wrote x = 1 and then wrote y = 2; session 2 read y = 2 and then found x absent. \
-                It should not have been absent: it had been written before that";
+    let says = "session 1 wrote x = 1 and then wrote y = 2; session 2 read y = 2 and then found x absent. The \
+         key cannot be absent: a write to it causally precedes the read";
     assert_eq!(text(&causal::consistency(&forgotten)), says);
 
     let overwritten = history(|build| {
@@ -77,8 +77,8 @@ fn each_pattern_is_told_in_words() {
         build.session(3).read("x", 7).read("x", 5);
     });
     assert_eq!(found(&overwritten), ["WriteCORead"; 3]);
-    let says = "session 1 wrote x = 7; session 3 read x = 7 and then read x = 5. \
-                That x had been overwritten: session 1 wrote x = 5 and then wrote x = 7";
+    let says = "session 1 wrote x = 7; session 3 read x = 7 and then read x = 5. That value of x had been \
+         overwritten: session 1 wrote x = 5 and then wrote x = 7";
     assert_eq!(text(&causal::consistency(&overwritten)), says);
 
     let oracle = history(|build| {
@@ -98,8 +98,14 @@ fn each_pattern_is_told_in_words() {
     });
     assert_eq!(found(&two_minds), ["", "CyclicCF", ""]);
     let witness = causal::convergence(&two_minds).witness().unwrap().clone();
-    assert!(witness.text.contains("session 1 wrote x = 1 before session 2 wrote x = 2, as session 3 "), "{witness}");
-    assert!(witness.text.contains("session 2 wrote x = 2 before session 1 wrote x = 1, as session 4 "), "{witness}");
+    assert!(
+        witness.text.contains("session 1 wrote x = 1 before session 2 wrote x = 2, because session 3 "),
+        "{witness}"
+    );
+    assert!(
+        witness.text.contains("session 2 wrote x = 2 before session 1 wrote x = 1, because session 4 "),
+        "{witness}"
+    );
 }
 
 #[test]
@@ -118,14 +124,11 @@ fn a_token_carries_what_its_session_knew() {
     };
     assert_eq!(found(&handed(0)), [""; 3]);
     assert_eq!(found(&handed(1)), ["WriteCORead"; 3]);
-    let says = "session 1 wrote x = 2; with a token of that, session 2 read x = 1. That x had been overwritten: session 1 \
-                wrote x = 1 and then wrote x = 2";
+    let says = "session 1 wrote x = 2; with that session's token, session 2 read x = 1. That value of x had \
+         been overwritten: session 1 wrote x = 1 and then wrote x = 2";
     assert_eq!(text(&causal::consistency(&handed(1))), says);
     let verdict = causal::consistency(&handed(7));
-    assert!(
-        matches!(&verdict, Verdict::Undecided { why } if why.starts_with("2.0 is said to come after 1.7")),
-        "{verdict}"
-    );
+    assert!(matches!(&verdict, Verdict::Undecided { why } if why.starts_with("2.0 depends on 1.7")), "{verdict}");
 }
 
 #[test]
@@ -181,7 +184,7 @@ fn what_cannot_be_judged_is_said() {
         build.session(2).read("x", 2).from(1, 0);
     });
     let verdict = causal::consistency(&wrong);
-    assert!(matches!(&verdict, Verdict::Undecided { why } if why.contains("is said to return")), "{verdict}");
+    assert!(matches!(&verdict, Verdict::Undecided { why } if why.contains("as its source")), "{verdict}");
 }
 
 #[test]
@@ -190,7 +193,7 @@ fn what_a_checker_says_can_be_a_property() {
     let fine = history(|build| _ = build.session(1).write("x", 1));
     assert_eq!(causal::consistency(&fine).verdict(), Ok(()));
     let wrong = history(|build| _ = build.session(1).read("x", 1));
-    let says = "ThinAirRead: session 1 read x = 1, but nobody wrote that to x (operations 1.0)";
+    let says = "ThinAirRead: session 1 read x = 1, but no operation wrote that value to x (operations 1.0)";
     assert_eq!(causal::consistency(&wrong).verdict(), Err(says.into()));
 }
 

@@ -26,22 +26,23 @@ fn a_read_sees_what_was_answered_before_it_was_asked() {
         build.session(2).write("x", 2);
         build.session(3).read("x", 1);
     });
-    let says = "NotLinearizable: the value 1 comes before the value 2, as session 1 wrote x = 1 (answered 1.000 s) before \
-                session 2 wrote x = 2 (asked 2.000 s); but the value 2 comes before the value 1, as session 2 wrote x = 2 \
-                (answered 3.000 s) before session 3 read x = 1 (asked 4.000 s) (operations 1.0, 2.0, 3.0)";
+    let says = "NotLinearizable: the value 1 precedes the value 2, because session 1 wrote x = 1 (returned \
+         1.000 s) before session 2 wrote x = 2 (invoked 2.000 s); but the value 2 precedes the value 1, because \
+         session 2 wrote x = 2 (returned 3.000 s) before session 3 read x = 1 (invoked 4.000 s) (operations \
+         1.0, 2.0, 3.0)";
     assert_eq!(stale.witness().unwrap().to_string(), says);
     let thin = judged(|build| _ = build.session(1).read("x", 1));
-    assert!(thin.witness().unwrap().text.ends_with("but nobody had asked to write that by then"), "{thin}");
+    assert!(thin.witness().unwrap().text.ends_with("but no write of that value had been invoked by then"), "{thin}");
     // With a value that is written twice, orders are tried.
     let searched = judged(|build| {
         build.session(1).write("x", 1).write("x", 1);
         build.session(2).write("x", 2);
         build.session(3).read("x", 1);
     });
-    let says = "session 3 read x = 1 (asked 6.000 s, answered 7.000 s), but no order of what had been asked by then explains \
-                it; all else fits into an order that ends with: session 1 wrote x = 1 (asked 0.000 s, answered 1.000 s); \
-                session 1 wrote x = 1 (asked 2.000 s, answered 3.000 s); session 2 wrote x = 2 (asked 4.000 s, answered \
-                5.000 s)";
+    let says = "session 3 read x = 1 (invoked 6.000 s, returned 7.000 s), but no linearization of the \
+         operations invoked by then explains it; the other operations have a linearization that ends with: \
+         session 1 wrote x = 1 (invoked 0.000 s, returned 1.000 s); session 1 wrote x = 1 (invoked 2.000 s, \
+         returned 3.000 s); session 2 wrote x = 2 (invoked 4.000 s, returned 5.000 s)";
     assert_eq!(searched.witness().unwrap().text, says);
 }
 

@@ -34,8 +34,8 @@ fn forced_updates_have_one_order_everywhere() {
         })
     };
     assert_eq!(order(&[(1, 0), (4, 0), (2, 0), (3, 0)], &[(1, 0), (2, 0), (4, 0)]), "");
-    let says = "ForcedOrder: after 1 forced updates that they have in common, replica 2 executed \"session 3 wrote x = 3\" \
-                (3.0), but replica 1 executed \"session 2 wrote x = 2\" (2.0)";
+    let says = "ForcedOrder: after a common prefix of 1 forced updates, replica 2 executed \"session 3 wrote x \
+         = 3\" (3.0), but replica 1 executed \"session 2 wrote x = 2\" (2.0)";
     assert_eq!(order(&[(1, 0), (2, 0), (3, 0)], &[(1, 0), (3, 0), (2, 0)]), says);
     assert!(order(&[(1, 0), (2, 0)], &[(2, 0)]).starts_with("ForcedOrder"), "it left one out");
     assert!(order(&[(1, 0), (1, 0)], &[]).contains("twice in the forced order"));
@@ -52,13 +52,15 @@ fn the_forced_order_is_known_also_to_those_that_received_a_state() {
         })
     };
     assert_eq!(order(&[(2, 0), (1, 0), (4, 0)], &[(3, 0)]), "");
-    assert!(order(&[(2, 0)], &[(3, 0)]).contains("got a state with \"session 2 wrote x = 2\" (2.0) but without"));
-    assert!(order(&[(1, 0)], &[(3, 0)]).starts_with("ForcedOrder: after 1"));
+    assert!(
+        order(&[(2, 0)], &[(3, 0)]).contains("installed a snapshot with \"session 2 wrote x = 2\" (2.0) but without")
+    );
+    assert!(order(&[(1, 0)], &[(3, 0)]).starts_with("ForcedOrder: after a common prefix of 1"));
     let unknown = said(Promise::OneOrder, |build| {
         forced(build);
         build.replica(1, &[], "").received(&[(1, 0), (2, 0)], &[]);
     });
-    assert!(unknown.starts_with("undecided: replica 1 got a state"), "{unknown}");
+    assert!(unknown.starts_with("undecided: replica 1 installed a snapshot"), "{unknown}");
     assert!(said(Promise::OneOrder, forced).starts_with("undecided: no replica"));
 }
 
@@ -72,8 +74,8 @@ fn the_forced_order_is_a_causal_one() {
         })
     };
     assert_eq!(order(&[(1, 0), (2, 1)]), "");
-    let says = "ForcedAgainstCausal: the forced order has \"session 2 added 1 to n (its outcome unknown)\" (2.1) before \
-                \"session 1 wrote x = 1\" (1.0), on which it depends";
+    let says = "ForcedAgainstCausal: the forced order has \"session 2 added 1 to n (outcome unknown)\" (2.1) \
+         before \"session 1 wrote x = 1\" (1.0), on which it depends";
     assert_eq!(order(&[(2, 1), (1, 0)]), says);
     assert!(order(&[(2, 1)]).starts_with("ForcedAgainstCausal"), "what it depends on is missing");
 }
@@ -89,8 +91,8 @@ fn of_two_forced_updates_the_later_one_wins() {
         })
     };
     assert_eq!(order([1, 2, 3]), "");
-    let says = "ForcedOrder: \"session 3 put a into s\" (3.0) comes after \"session 2 put a into s\" (2.0) in the forced \
-                order, but the store holds the first for the newer";
+    let says = "ForcedOrder: \"session 3 put a into s\" (3.0) follows \"session 2 put a into s\" (2.0) in the \
+         forced order, but has the lower version";
     assert_eq!(order([1, 5, 3]), says);
 }
 
@@ -104,8 +106,8 @@ fn at_the_end_a_key_holds_what_the_newest_write_put_there() {
         })
     };
     assert_eq!([ends(2, 4), ends(1, 6), ends(3, 4)], [""; 3], "nobody knows about the third");
-    let says =
-        "Lost: session 3 read x = 1 when all was quiet, though session 2 wrote x = 2, which is newer, and was answered";
+    let says = "Lost: session 3 read x = 1 after quiescence, although session 2 wrote x = 2, which is newer and \
+         was acknowledged";
     assert_eq!(ends(1, 4), says);
     let absent = said(Promise::ExactlyOnce, |build| {
         build.session(1).write("x", 1);
@@ -124,7 +126,7 @@ fn no_call_is_executed_twice() {
     };
     assert_eq!(once(&[(1, 0), (1, 1)]), "");
     assert_eq!(once(&[(1, 0), (1, 0)]), "Twice: replica 3 executed \"session 1 added 1 to n\" (1.0) twice");
-    assert_eq!(once(&[(8, 0)]), "NobodyAsked: replica 3 executed the call 8.0, an update that nobody asked for");
+    assert_eq!(once(&[(8, 0)]), "NobodyAsked: replica 3 executed the call 8.0, an update that no client invoked");
     let received = |received: &[(u64, u64)]| {
         said(Promise::ExactlyOnce, |build| {
             build.session(1).add("n", 1);
@@ -149,8 +151,8 @@ fn counters_stand_where_the_increments_put_them() {
     for fine in [2, 5] {
         assert_eq!(total(fine, true), "");
     }
-    let says = "WrongTotal: session 2 read n as 6 in total, but all that was asked for (1 with an unknown outcome) makes \
-                between 2 and 5";
+    let says = "WrongTotal: session 2 read n as 6 in total, but the invoked additions (1 with an unknown \
+         outcome) sum to between 2 and 5";
     assert_eq!(total(6, true), says);
     assert!(total(1, true).starts_with("WrongTotal"), "one of those answered is lost");
     // Before all is quiet, some may not have arrived.
@@ -191,14 +193,14 @@ fn nothing_that_was_answered_is_lost() {
         })
     };
     assert_eq!(lost(&[(1, 0)]), "");
-    assert_eq!(lost(&[(1, 1)]), "Lost: \"session 1 wrote x = 1\" was answered, but replica 3 never executed it");
+    assert_eq!(lost(&[(1, 1)]), "Lost: \"session 1 wrote x = 1\" was acknowledged, but replica 3 never executed it");
     let gone = said(Promise::NothingLost, |build| {
         build.session(1).write("x", 1);
         build.replica(3, &[(1, 0)], "").received(&[], &[]).quiet();
     });
     assert!(gone.starts_with("Lost"), "a state without it took its place");
     let unknown = said(Promise::NothingLost, |build| _ = build.session(1).write("x", 1));
-    assert!(unknown.starts_with("undecided: it is not known"), "{unknown}");
+    assert!(unknown.starts_with("undecided: the start of quiescence is unknown"), "{unknown}");
 }
 
 #[test]
@@ -217,7 +219,7 @@ fn all_replicas_end_the_same() {
     let says = "Divergence: replicas 1 and 2 ended in different states: replica 1 executed \"session 1 wrote x = 1\" \
                 (1.0) where replica 2 executed \"session 2 wrote x = 2\" (2.0)";
     assert_eq!(ends(&[(1, 0), (2, 0)], &[(2, 0), (1, 0)], "b"), says);
-    assert!(ends(&[(1, 0)], &[(1, 0)], "b").contains("the same calls in the same order"));
+    assert!(ends(&[(1, 0)], &[(1, 0)], "b").contains("the same and in the same order"));
 }
 
 #[test]
@@ -232,9 +234,9 @@ fn all_sessions_read_the_same_when_all_is_quiet() {
         })
     };
     assert_eq!(reads(2), "");
-    assert_eq!(reads(1), "Divergence: when all was quiet, session 2 read x = 2, but session 3 read x = 1");
+    assert_eq!(reads(1), "Divergence: after quiescence, session 2 read x = 2, but session 3 read x = 1");
     let unknown = said(Promise::Convergence, |build| _ = build.session(1).write("x", 1).read("x", 1));
-    assert!(unknown.starts_with("undecided: neither are"), "{unknown}");
+    assert!(unknown.starts_with("undecided: the history has neither"), "{unknown}");
 }
 
 #[test]
@@ -259,7 +261,7 @@ fn causal_delivery_is_transitive() {
     });
     assert!(handed.starts_with("CausalDelivery"), "a token says that it depends: {handed}");
     let unknown = said(Promise::CausalDelivery, |build| _ = build.session(1).write("x", 1));
-    assert!(unknown.starts_with("undecided: of no replica"), "{unknown}");
+    assert!(unknown.starts_with("undecided: no replica's executed calls"), "{unknown}");
 }
 
 #[test]
@@ -286,7 +288,7 @@ fn promises_have_names() {
     }
     let error = "honesty".parse::<Promise>().unwrap_err().to_string();
     assert!(
-        error.starts_with("no promise is called \"honesty\"; there are: read_your_writes, monotonic_reads"),
+        error.starts_with("unknown guarantee \"honesty\"; choose one of: read_your_writes, monotonic_reads"),
         "{error}"
     );
 }

@@ -32,7 +32,10 @@ fn a_session_that_sees_all_is_fine() {
 fn not_reading_ones_own_write() {
     let (found, text) = broken(|build| _ = build.session(3).write("x", 5).absent("x"));
     assert_eq!(found, ["ReadYourWrites"]);
-    assert_eq!(text, "session 3 found x absent after it had written x = 5, when it was absent only before that");
+    assert_eq!(
+        text,
+        "session 3 found x absent after it had written x = 5, although the key was absent only before that"
+    );
     let (found, _) = broken(|build| {
         build.session(1).write("x", 1);
         build.session(2).read("x", 1).write("x", 2).read("x", 1);
@@ -73,12 +76,12 @@ fn seeing_a_write_without_the_one_before() {
         build.session(2).read("y", 2).absent("x");
     });
     assert_eq!(found, ["MonotonicWrites"]);
-    let says = "session 2 found x absent though it had seen that session 1 wrote y = 2, before which that session had \
-                written x = 1, when it was absent only before that";
+    let says = "session 2 found x absent though it had seen that session 1 wrote y = 2, before which that \
+         session had written x = 1, although the key was absent only before that";
     assert_eq!(text, says);
     let (found, text) = broken(|build| _ = build.session(1).write("x", 1).version(9).write("x", 2).version(3));
     assert_eq!(found, ["MonotonicWrites"]);
-    assert_eq!(text, "session 1 wrote x = 2 after it had written x = 1, but the store holds the first for the newer");
+    assert_eq!(text, "session 1 wrote x = 2 after it had written x = 1, but the later write has the lower version");
 }
 
 #[test]
@@ -89,8 +92,8 @@ fn seeing_a_write_without_what_its_session_had_read() {
         build.session(3).read("y", 2).absent("x");
     });
     assert_eq!(found, ["WritesFollowReads"]);
-    let says = "session 3 found x absent though it had seen that session 2 wrote y = 2, before which that session had \
-                read x = 1, when it was absent only before that";
+    let says = "session 3 found x absent though it had seen that session 2 wrote y = 2, before which that \
+         session had read x = 1, although the key was absent only before that";
     assert_eq!(text, says);
     let (found, _) = broken(|build| {
         build.session(1).write("x", 1).version(9);

@@ -19,7 +19,8 @@ pub struct ServiceAddress(SocketAddr);
 pub enum ServiceAddressError {
     /// It is no address and port.
     #[error(
-        "\"{text}\" is no address of a service; write it as the service prints it when it is up: http://127.0.0.1:40123"
+        "\"{text}\" is not a service address; use the one that the service prints at startup, such as \
+         http://127.0.0.1:40123"
     )]
     Malformed {
         /// What was written, or its beginning.
@@ -27,8 +28,8 @@ pub enum ServiceAddressError {
     },
     /// It is elsewhere.
     #[error(
-        "{address} is not on this machine, and the lab asks nobody elsewhere; reach the service with \
-         ssh -L {}:{address} and name 127.0.0.1:{}",
+        "{address} is not on this machine, and the lab contacts only local services; forward it with ssh -L \
+         {}:{address} and use 127.0.0.1:{}",
         address.port(),
         address.port()
     )]

@@ -48,7 +48,7 @@ pub struct RunningService {
 #[non_exhaustive]
 pub enum AnnounceError {
     /// There is no folder that only this user can enter.
-    #[error("no folder for it is this user's alone ({})", tried(folders))]
+    #[error("the announcement folder is not private to this user ({})", tried(folders))]
     NoFolder {
         /// Those that were tried.
         folders: Vec<PathBuf>,

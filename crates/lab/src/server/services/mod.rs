@@ -92,7 +92,7 @@ impl Services {
             return Ok(());
         }
         if named.len() >= NAMED_MAX {
-            let full = format!("{NAMED_MAX} services are watched already, and no more can be at once");
+            let full = format!("the limit of {NAMED_MAX} watched services is reached");
             return Err(ApiError::conflict(full).next("stop watching one first"));
         }
         named.push(new);
@@ -104,7 +104,7 @@ impl Services {
         let before = named.len();
         named.retain(|other| other.address != at);
         if named.len() == before {
-            let message = format!("nobody named {at}: it is found by itself, or is not watched");
+            let message = format!("{at} was not added manually: it was discovered, or is not watched");
             return Err(ApiError::conflict(message));
         }
         Ok(())
@@ -128,7 +128,7 @@ impl From<NamedService> for Known {
 /// `GET /api/services`: those that this lab knows.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
     let known = tokio::task::spawn_blocking(move || lab.services.known()).await;
-    let known = known.map_err(|panic| ApiError::internal(format!("the lab is at fault: {panic}")))?;
+    let known = known.map_err(|panic| ApiError::internal(format!("internal error: {panic}")))?;
     Ok(Json(json!({ "services": known })))
 }
 

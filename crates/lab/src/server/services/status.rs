@@ -58,13 +58,13 @@ impl Call {
 /// Why a service gave no answer that can be used.
 #[derive(Debug, thiserror::Error)]
 enum CallError {
-    #[error("nothing answers at {at}: {why}")]
+    #[error("no response from {at}: {why}")]
     Unreachable { at: ServiceAddress, why: String },
-    #[error("what answers at {at} is no {wanted}: {why}")]
+    #[error("the server at {at} is not a {wanted}: {why}")]
     WrongServer { at: ServiceAddress, wanted: &'static str, why: String },
     #[error("{message}")]
     Refused { status: u16, message: String },
-    #[error("the lab is asking too many services at once")]
+    #[error("the lab has too many service requests in flight")]
     Busy,
 }
 
@@ -142,11 +142,11 @@ fn answer<T: DeserializeOwned>(agent: &ureq::Agent, at: ServiceAddress, call: Ca
     let body = response.body_mut().with_config().limit(bytes_max).read_to_vec();
     let body = body.map_err(|error| unanswered(at, wanted, &error))?;
     if status == 200 {
-        return serde_json::from_slice(&body).map_err(|error| stranger(format!("its answer has {error}")));
+        return serde_json::from_slice(&body).map_err(|error| stranger(format!("its response has {error}")));
     }
     match serde_json::from_slice::<Refusal>(&body) {
         Ok(Refusal { error: Reason { message } }) => Err(CallError::Refused { status, message }),
-        Err(_) => Err(stranger(format!("it says status {status}"))),
+        Err(_) => Err(stranger(format!("HTTP status {status}"))),
     }
 }
 
@@ -155,14 +155,14 @@ fn unanswered(at: ServiceAddress, wanted: &'static str, error: &ureq::Error) -> 
         ureq::Error::Io(source) => {
             // The library wraps what the system said.
             let why = match source.kind() {
-                std::io::ErrorKind::ConnectionRefused => "nobody listens there".into(),
+                std::io::ErrorKind::ConnectionRefused => "connection refused".into(),
                 _ => source.to_string(),
             };
             CallError::Unreachable { at, why }
         }
-        ureq::Error::ConnectionFailed => CallError::Unreachable { at, why: "nobody listens there".into() },
+        ureq::Error::ConnectionFailed => CallError::Unreachable { at, why: "connection refused".into() },
         ureq::Error::Timeout(_) => {
-            CallError::Unreachable { at, why: format!("no answer within {} s", TIMEOUT.as_secs()) }
+            CallError::Unreachable { at, why: format!("timed out after {} s", TIMEOUT.as_secs()) }
         }
         other => CallError::WrongServer { at, wanted, why: other.to_string() },
     }

@@ -116,7 +116,7 @@ impl Writer<'_, '_> {
         for way in self.outline.chart.transitions.iter().filter(|way| way.from == state.name) {
             let Some(to) = self.outline.find(&way.to) else { continue };
             if way.trigger.is_empty() {
-                self.line(f, "<!-- a transition leads to another state, on what is not known here -->")?;
+                self.line(f, "<!-- a transition to another state, on an unknown event -->")?;
                 continue;
             }
             if way.is_guarded {

@@ -12,9 +12,9 @@ use rumormill_cli::{Failure, output};
 /// How charts are looked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(super) enum Find {
-    /// Ask every machine of the subnet whether it has a broker
+    /// Probe every host of the subnet for a broker
     Subnet,
-    /// Ask by multicast DNS for programs that can be joined, and for brokers
+    /// Discover programs and brokers by multicast DNS
     Mdns,
 }
 
@@ -31,10 +31,13 @@ pub(super) async fn find(how: Find, at: Option<Ipv4Addr>, like: &Broker) -> Resu
     let mut places = programs.into_iter().chain(places);
     let Some(place) = places.next() else {
         let port = like.port();
-        let who =
-            if how == Find::Mdns { "program announces itself, and no broker does for" } else { "broker answers on" };
+        let who = if how == Find::Mdns {
+            "program announces itself, and no broker is announced on"
+        } else {
+            "broker responds on"
+        };
         let why =
-            format!("no {who} port {port}, on the network of {at}; say where the charts are with --join or --broker");
+            format!("no {who} port {port} in the network of {at}; specify the charts' address with --join or --broker");
         return Err(Failure::Run(anyhow!(why)));
     };
     let others: Vec<String> = places.map(|place| place.to_string()).collect();

@@ -32,56 +32,57 @@ pub(super) use joined::Statecharts;
 
 /// What runs are called that are made of what charts tell.
 const NAME: &str = "snoop";
-const TITLE: &str = "Statecharts that tell what they do";
+const TITLE: &str = "Snooped statecharts";
 
 /// `rumormill snoop`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct SnoopArgs {
-    /// What to hear
+    /// The snoop network to listen to
     #[arg(value_name = "NETWORK", value_enum)]
     network: Selection,
     /// The broker that the charts use
     #[arg(long, value_name = "URL", default_value = "amqp://guest:guest@127.0.0.1:5672")]
     broker: Broker,
-    /// A program by which to join when the charts have links to each other and no broker: the KEY@HOST:PORT that it says
+    /// Join charts that use direct links instead of a broker, through the KEY@HOST:PORT that one of their programs
+    /// prints
     #[arg(long, value_name = "PROGRAM", conflicts_with = "broker")]
     join: Vec<Contact>,
-    /// Look for the charts on the local network. A broker is asked for with the port and the user of --broker
+    /// Discover the charts on the local network. Brokers are tried with the port and user of --broker
     #[arg(long, value_name = "HOW", value_enum, conflicts_with = "join")]
     find: Option<Find>,
-    /// On which network to look: this machine's address there [default: the one by which others know it]
+    /// This machine's address on the network to search [default: its outward address]
     #[arg(long, value_name = "ADDRESS", requires = "find")]
     at: Option<Ipv4Addr>,
-    /// The network's key; several with commas between them are all accepted [default: what the environment has as
-    /// SNOOP_TRACE_ENCRYPTION_KEY or SNOOP_SPY_ENCRYPTION_KEY, or else as MESH_ENCRYPTION_KEY]
+    /// The network's key, or several separated by commas [default: SNOOP_TRACE_ENCRYPTION_KEY or
+    /// SNOOP_SPY_ENCRYPTION_KEY from the environment, or else MESH_ENCRYPTION_KEY]
     // One key in 64 begins with a hyphen.
     #[arg(long, value_name = "KEY", allow_hyphen_values = true)]
     key: Option<Keys>,
-    /// Only what this chart tells
+    /// Show only this chart
     #[arg(long, value_name = "NAME")]
     name: Option<String>,
-    /// Only what has to do with this signal
+    /// Show only lines about this signal
     #[arg(long, value_name = "SIGNAL")]
     signal: Option<String>,
-    /// The name that is blue; all others are purple
+    /// Show this chart in blue; all others are purple
     #[arg(long, value_name = "NAME")]
     own: Option<String>,
-    /// No colours, as in files
+    /// Do not use colours
     #[arg(long)]
     no_color: bool,
-    /// For how long [default: until Ctrl-C]
-    #[arg(long = "for", value_name = "SPAN", value_parser = humantime::parse_duration)]
+    /// How long to listen [default: until Ctrl-C]
+    #[arg(long = "for", value_name = "DURATION", value_parser = humantime::parse_duration)]
     span: Option<Duration>,
-    /// Instead of lines, print at the end who sent what to whom, as a sequence diagram in Mermaid's language
+    /// Print a Mermaid sequence diagram at the end, instead of lines
     #[arg(long, conflicts_with = "json")]
     mermaid: bool,
-    /// Record what the charts tell as a run in this folder of runs
+    /// Record the charts' events as a run in this folder
     #[arg(long, value_name = "DIR")]
     record: Option<PathBuf>,
-    /// Of a recording that gets larger, also one in the lab, the oldest part goes
+    /// The maximum size of a recording, also in the lab; the oldest events are removed
     #[arg(long, value_name = "SIZE", value_parser = size::recording, default_value = "1GB")]
     record_max: u64,
-    /// Watch them in the lab, in place of printing lines: charts with their states lit, and who sent what to whom
+    /// Show the charts' active states and their messages in the lab, instead of printing lines
     #[arg(long, conflicts_with_all = ["name", "signal", "own", "span", "mermaid", "record", "json"])]
     pub(super) watch: bool,
     #[command(flatten)]
@@ -91,11 +92,11 @@ pub(crate) struct SnoopArgs {
 /// The snoop networks to listen to.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 enum Selection {
-    /// Which event led from which state to which
+    /// State transitions and the events that caused them
     Trace,
-    /// Everything that a state was asked
+    /// Every call of a state's handler
     Spy,
-    /// Both, mixed
+    /// Both, interleaved
     Both,
 }
 
@@ -156,7 +157,7 @@ fn from_environment(networks: &[Network]) -> Result<Keys, Failure> {
     let find = |network: &Network| {
         let own = if *network == Network::Spy { "SNOOP_SPY_ENCRYPTION_KEY" } else { "SNOOP_TRACE_ENCRYPTION_KEY" };
         let found = [own, "MESH_ENCRYPTION_KEY"].into_iter().find_map(|name| Some((name, env::var(name).ok()?)));
-        let missing = || Failure::Input(anyhow!("which key does the network have? Say it with --key, or in {own}"));
+        let missing = || Failure::Input(anyhow!("the network's key is missing; pass --key, or set {own}"));
         let (name, text) = found.ok_or_else(missing)?;
         text.parse::<Keys>().map_err(|error| Failure::Input(anyhow!("{name}: {error}")))?;
         Ok(text)
@@ -212,7 +213,7 @@ impl Outputs {
         output::note(&format!("recorded {}: {folder}", output::plural(charts.into(), "chart")));
         if file.trace_forgotten > 0 {
             let events = output::count(file.trace_forgotten);
-            output::note(&format!("the oldest {events} events made room for later ones; --record-max keeps more"));
+            output::note(&format!("the oldest {events} events were removed; raise --record-max to keep more"));
         }
         Ok(())
     }
@@ -261,8 +262,8 @@ async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
             SnoopEvent::Line(line, _) => show(args, line),
             SnoopEvent::Refused(why) => output::note(&format!("warning: refused a message: {why}")),
             SnoopEvent::Away(why) => output::note(&format!("{why}; trying again")),
-            SnoopEvent::Alone => output::note("no other program answers; trying again"),
-            SnoopEvent::Here => output::note(&output::quiet(&format!("hearing {place}"))),
+            SnoopEvent::Alone => output::note("no other program responds; trying again"),
+            SnoopEvent::Here => output::note(&output::quiet(&format!("listening to {place}"))),
             _ => {}
         }
         kept.take(&mut adapter, &told);

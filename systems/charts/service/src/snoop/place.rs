@@ -26,8 +26,8 @@ pub(super) enum PlaceError {
     Broker(#[from] BrokerError),
     // What was typed is not repeated: there may be a password in it.
     #[error(
-        "this is neither a broker's address, such as amqp://guest:guest@127.0.0.1:5672, nor the KEY@HOST:PORT that a \
-         program says to join by"
+        "expected a broker's address, such as amqp://guest:guest@127.0.0.1:5672, or the KEY@HOST:PORT that a program \
+         prints"
     )]
     Neither,
 }

@@ -48,13 +48,13 @@ impl Kind {
 #[non_exhaustive]
 pub enum Refused {
     /// These are other bytes than those that were asked for.
-    #[error("the block has another hash")]
+    #[error("the block does not match its hash")]
     Hash,
     /// The bytes have the right hash, and are no block all the same.
-    #[error("no block: it has no known tag, or not as many hashes as its length asks for")]
+    #[error("malformed block: unknown tag, or the wrong number of hashes for its length")]
     Malformed,
     /// The block is in a place where a block of another length belongs.
-    #[error("the block is for {is} bytes, and {should} belong here")]
+    #[error("the block covers {is} bytes; expected {should}")]
     Length {
         /// What the block says.
         is: u64,
@@ -62,13 +62,13 @@ pub enum Refused {
         should: u64,
     },
     /// A directory where a file belongs, or a file where a directory does.
-    #[error("a file where a directory belongs, or the other way round")]
+    #[error("a file where a directory is expected, or the reverse")]
     Kind,
     /// A directory has an entry that no directory can have.
-    #[error("the directory has a name that is empty, leads elsewhere, or is not in order")]
+    #[error("the directory has a name that is empty, escapes the directory, or is unsorted")]
     Name,
     /// A directory ends within an entry.
-    #[error("the directory ends within an entry")]
+    #[error("the directory has a truncated entry")]
     Cut,
 }
 

@@ -80,24 +80,24 @@ pub(super) fn refusal(message: &Message) -> Option<&'static str> {
         Message::Write { write: Write { seen, .. }, .. } | Message::Kept { seen: Some(seen), .. }
             if !seen.is_sound() =>
         {
-            Some("writes that cannot have been seen")
+            Some("an invalid version vector")
         }
-        Message::Write { key, .. } if key.is_an_authors() => Some("a write that nobody signed"),
+        Message::Write { key, .. } if key.is_an_authors() => Some("an unsigned write to a signed key"),
         Message::Write { others: to, .. } | Message::Spread { to, .. } if to.len() > REPLICATION_FACTOR_MAX => {
-            Some("more copies than may be")
+            Some("more replicas than the maximum replication factor")
         }
         Message::Have { route: Route::Changed(territory), .. } if !territory.is_sound() => {
             Some("a range that its owner does not own")
         }
         Message::Have { copy, .. } | Message::Keep { copy, .. } if !copy.versions.is_sound() => {
-            Some("versions that cannot be")
+            Some("invalid versions")
         }
         Message::Fetched { copies, .. } | Message::Take { copies, .. }
             if !copies.copies.iter().all(|(_, versions)| versions.is_sound()) =>
         {
-            Some("versions that cannot be")
+            Some("invalid versions")
         }
-        Message::Fetch { keys, .. } if keys.len() > NAMED_MAX => Some("more keys than may be asked for at a time"),
+        Message::Fetch { keys, .. } if keys.len() > NAMED_MAX => Some("too many keys in one request"),
         _ => None,
     }
 }

@@ -152,7 +152,7 @@ impl Dht {
         let Some(mut session) = self.answered(from, ticket) else { return };
         let difference = session.ranges.pop().and_then(|range| self.key_store.differ(range, answer));
         let Some(difference) = difference.filter(|it| session.ranges.len() + it.ranges.len() <= RANGES_MAX) else {
-            cx.indicate(Indication::Misbehaved { peer: from, why: "an answer that compares nothing" });
+            cx.indicate(Indication::Misbehaved { peer: from, why: "a response that does not match the range digests" });
             return self.session_over(cx, &session, End::Silent);
         };
         session.ranges.extend(difference.ranges.into_iter().rev());

@@ -87,7 +87,7 @@ impl Config {
         let mut ring = Ring::config(parameters)?;
         ring.reforms = true;
         if ring.overlay != ring::Overlay::Chord {
-            let why = "a hash table needs \"chord\": its copies are at those who follow each other".to_string();
+            let why = "the hash table needs \"chord\", because it places replicas on successors".to_string();
             return Err(ParameterError::Range { name: "overlay".into(), why });
         }
         Ok(Self {
@@ -140,7 +140,7 @@ fn one_of<T: Copy>(parameters: &Parameters, name: &str, known: &[(&str, T)]) -> 
         None if word == "none" => Ok(None),
         None => {
             let known: Vec<&str> = known.iter().map(|(known, _)| *known).collect();
-            let why = format!("\"{word}\" is not none, {}", known.join(", "));
+            let why = format!("\"{word}\" is not one of: none, {}", known.join(", "));
             Err(ParameterError::Range { name: name.into(), why })
         }
     }

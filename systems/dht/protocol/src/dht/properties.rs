@@ -13,12 +13,12 @@ pub(super) fn properties() -> Vec<Property<Dht>> {
     vec![
         Property::eventually(
             "nothing_is_lost",
-            "in the end, the holders of each key have what was last acknowledged, and nothing that it replaced",
+            "at the end, every replica of a key has the last acknowledged write, and no value that it replaced",
             kept,
         ),
         Property::eventually(
             "copies_are_enough",
-            "in the end, each key is at as many nodes as wanted, all of which have the same",
+            "at the end, every key has its full number of replicas, and they agree",
             copied,
         ),
     ]
@@ -50,11 +50,11 @@ fn copied(world: &World<'_, Dht>) -> Result<(), String> {
         let mut first: Option<(Node, &Versions)> = None;
         for (node, holder) in replicas(&members, key, world.config.copies) {
             let Some(copy) = holder.key_store().get(key) else {
-                return Err(format!("{node:?} has nothing of {key:?}"));
+                return Err(format!("{node:?} lacks {key:?}"));
             };
             match first {
                 Some((other, theirs)) if !copy.agrees(theirs) => {
-                    return Err(format!("{node:?} and {other:?} have different copies of {key:?}"));
+                    return Err(format!("{node:?} and {other:?} have different versions of {key:?}"));
                 }
                 _ => first = Some((node, copy)),
             }
@@ -102,8 +102,11 @@ fn judge(
             Err(format!("{value:?} was acknowledged and is lost"))
         }
         Some(Some(value)) if found.is_empty() && !tried.contains(&None) => {
-            Err(format!("{value:?} was acknowledged and is lost, with all after it"))
+            Err(format!("{value:?} was acknowledged and is lost, as are all later writes"))
         }
-        _ => found.iter().find(|value| !may_be(value)).map_or(Ok(()), |old| Err(format!("{old:?} is there again"))),
+        _ => found
+            .iter()
+            .find(|value| !may_be(value))
+            .map_or(Ok(()), |old| Err(format!("the overwritten value {old:?} has reappeared"))),
     }
 }

@@ -219,7 +219,7 @@ pub enum Content {
 pub enum Failure {
     /// No quorum: too few replicas responded in time. A write may nevertheless have been applied.
     #[doc(alias = "no_quorum")]
-    #[error("{answered} of {needed} holders answered in time: a write may have been done or not")]
+    #[error("no quorum: {answered} of {needed} replicas responded in time; a write may or may not have taken effect")]
     TooFew {
         /// So many did.
         answered: usize,
@@ -227,27 +227,28 @@ pub enum Failure {
         needed: usize,
     },
     /// Nobody could tell in time who holds the key.
-    #[error("nobody could tell who holds the key: is the ring whole?")]
+    #[error("the lookup of the key's replicas failed; is the ring partitioned?")]
     NotLocated,
     /// The node is no member of a ring.
-    #[error("this node is no member of a ring: join one first")]
+    #[error("this node is not a member of a ring: join one first")]
     Away,
     /// Sibling limit reached: the key already has too many unread concurrent values.
     #[doc(alias = "too_many_siblings")]
-    #[error("too many values were written without knowing of each other: read the key, then write")]
+    #[error("the key has too many concurrent values: read it, then write")]
     Crowded,
     /// The value is larger than may be under one key, or a block has no bytes or too many.
-    #[error("the value is too large for one key: cut it into blocks")]
+    #[error("the value is too large for one key: split it into blocks")]
     Large,
     /// The key is an author's.
-    #[error("only the author of this key can write there")]
+    #[error("only the key's author can write it")]
     Authors,
     /// Too many calls are under way at this node.
-    #[error("the node has too much to do: try again later")]
+    #[error("the node is overloaded: try again later")]
     Full,
     /// No node that would know the key could be reached.
     #[error(
-        "the nodes that store this key cannot be reached; start them, or, if they are gone for good, found the ring anew"
+        "the nodes that store this key are unreachable; start them or, if they are permanently lost, bootstrap the \
+         ring again"
     )]
     Unavailable,
     /// A replica has reached its [quota](super::Config::quota). Other replicas may have stored the write.

@@ -219,7 +219,7 @@ fn each(
     match numbers.iter().find(|number| !range.contains(number)) {
         None => Ok(numbers),
         Some(wrong) => {
-            let why = format!("a peer cannot have {wrong} {name}: {} to {}", range.start(), range.end());
+            let why = format!("{wrong} for one peer is not between {} and {}", range.start(), range.end());
             Err(ParameterError::Range { name: name.into(), why })
         }
     }
@@ -264,7 +264,7 @@ mod tests {
             ("founders", Value::Count(6), "founders: 6 is not between 0 and 5"),
             ("timeout", Value::Span(Duration::ZERO), "timeout: must be at least 1ms"),
             ("tries", Value::Count(0), "tries: 0 is not between 1 and 100"),
-            ("places", Value::PerPeer([1, 2, 0, 1, 1].into()), "places: a peer cannot have 0 places: 1 to 1024"),
+            ("places", Value::PerPeer([1, 2, 0, 1, 1].into()), "places: 0 for one peer is not between 1 and 1024"),
             ("liars", Value::Number(1.0), "liars: 1 is not between 0 and 0.9"),
             ("overlay", Value::Text("can".into()), "overlay: \"can\" is neither \"chord\" nor \"kademlia\""),
         ];

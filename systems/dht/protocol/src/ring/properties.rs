@@ -10,10 +10,10 @@ use super::{Id, Node, Overlay, Phase, Ring};
 /// What must hold of a ring.
 pub(super) fn properties() -> Vec<Property<Ring>> {
     vec![
-        Property::eventually("ring_is_ideal", "in the end, every member knows exactly those that follow it", ideal),
+        Property::eventually("ring_is_ideal", "at the end, every member has the correct successor list", ideal),
         Property::eventually(
             "owners_are_right",
-            "in a ring that nobody joined or left, every lookup found the first member after the key",
+            "while the membership is stable, every lookup finds the key's successor",
             right,
         ),
     ]
@@ -39,11 +39,11 @@ fn ideal(world: &World<'_, Ring>) -> Result<(), String> {
         let after = (1..order.len()).map(|further| order[(place + further) % order.len()]);
         let right: Vec<Node> = after.take(world.config.successors).collect();
         if surroundings.successors() != right {
-            return Err(format!("{node:?} has {:?} after it, and not {right:?}", surroundings.successors()));
+            return Err(format!("{node:?} has the successors {:?} instead of {right:?}", surroundings.successors()));
         }
         let before = (order.len() > 1).then(|| order[(place + order.len() - 1) % order.len()]);
         if surroundings.predecessor() != before {
-            return Err(format!("{node:?} has {:?} before it, and not {before:?}", surroundings.predecessor()));
+            return Err(format!("{node:?} has the predecessor {:?} instead of {before:?}", surroundings.predecessor()));
         }
     }
     Ok(())
@@ -59,7 +59,7 @@ fn near_ones_are_known(world: &World<'_, Ring>) -> Result<(), String> {
         let others = [&all[..place], &all[place + 1..]].into_iter().filter_map(|others| nearest(others, me.id()));
         let nearest = others.min_by_key(|node| node.id().xor(me.id()));
         if let Some(nearest) = nearest.filter(|nearest| !ring.buckets.nodes().any(|node| node == *nearest)) {
-            return Err(format!("{me:?} does not know {nearest:?}, who is nearest to it"));
+            return Err(format!("{me:?} does not know its nearest node {nearest:?}"));
         }
     }
     Ok(())
@@ -89,7 +89,7 @@ fn right(world: &World<'_, Ring>) -> Result<(), String> {
         for (key, found) in ring.found() {
             let right = owner(*key);
             if right != Some(*found) {
-                return Err(format!("{:?} found {found:?} for {key:?}, and not {right:?}", ring.node()));
+                return Err(format!("{:?} found {found:?} for {key:?} instead of {right:?}", ring.node()));
             }
         }
     }

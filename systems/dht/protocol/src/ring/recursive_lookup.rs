@@ -105,7 +105,7 @@ impl Ring {
     ) {
         if owners.is_empty() || owners.len() > SUCCESSORS_MAX {
             return cx
-                .indicate(Indication::Misbehaved { peer: from, why: "an errand without owners, or with too many" });
+                .indicate(Indication::Misbehaved { peer: from, why: "a lookup result with no owners, or too many" });
         }
         // One that was sent twice may be done twice.
         let Some(sent) = self.errands.remove(&errand.number) else { return };

@@ -120,11 +120,14 @@ impl Ring {
             Response::Present => 0,
         };
         if nodes > SUCCESSORS_MAX {
-            return cx.indicate(Indication::Misbehaved { peer: from, why: "more nodes than a list may have" });
+            return cx.indicate(Indication::Misbehaved { peer: from, why: "a node list that is too long" });
         }
         let Some(Rpc { of, why, tries, at }) = self.questions.open.get(&ticket).map(|it| **it) else { return };
         if of.peer() != from {
-            return cx.indicate(Indication::Misbehaved { peer: from, why: "the answer to a question to another" });
+            return cx.indicate(Indication::Misbehaved {
+                peer: from,
+                why: "a response to a request that was sent to another node",
+            });
         }
         // When it was asked more than once, nobody knows which time was answered.
         let round_trip = if tries == 1 { cx.now.since(at) } else { Duration::MAX };
@@ -143,7 +146,7 @@ impl Ring {
             (RpcPurpose::Predecessor(..) | RpcPurpose::Missing(_), Response::Neighbors(..))
             | (RpcPurpose::Relay(_), Response::Present) => {}
             (why, _) => {
-                cx.indicate(Indication::Misbehaved { peer: from, why: "the answer to another question" });
+                cx.indicate(Indication::Misbehaved { peer: from, why: "a response of the wrong type" });
                 self.silent(cx, of, why);
             }
         }

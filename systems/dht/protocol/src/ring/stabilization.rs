@@ -282,8 +282,7 @@ impl Ring {
         list: &[Node],
     ) {
         if list.len() > SUCCESSORS_MAX {
-            return cx
-                .indicate(Indication::Misbehaved { peer: leaving.peer(), why: "more nodes than a list may have" });
+            return cx.indicate(Indication::Misbehaved { peer: leaving.peer(), why: "a node list that is too long" });
         }
         self.fingers.forget(leaving.peer());
         self.buckets.forget(leaving.peer());

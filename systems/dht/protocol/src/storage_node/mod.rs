@@ -94,7 +94,7 @@ impl StorageNode {
     /// Gets what is missing of a content, and offers it.
     fn share(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         if self.shared.len() >= SHARED_MAX && !self.shared.contains_key(&root) {
-            let why = "the node shares as much as it can";
+            let why = "the node has reached its limit of shared content";
             return cx.indicate(Indication::Swarm(swarm::Indication::Impossible { root, why }));
         }
         if let Entry::Vacant(place) = self.shared.entry(root) {

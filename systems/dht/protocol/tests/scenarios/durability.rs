@@ -74,7 +74,7 @@ fn a_ring_restarts_unattended_and_never_calls_a_stored_key_missing() {
         let report = simulation.run();
         let first = simulation.state(1).unwrap();
         // A sloppy quorum's write can miss the one before it, which then stays as a sibling.
-        let violations = report.violations.iter().filter(|it| !(is_writing && it.text.ends_with("is there again")));
+        let violations = report.violations.iter().filter(|it| !(is_writing && it.text.ends_with("has reappeared")));
         let mut problems: Vec<_> = violations.map(|it| format!("seed {seed}: {}", it.text)).collect();
         problems
             .extend((first.load().false_misses() > 0).then(|| format!("seed {seed}: a stored key read as missing")));

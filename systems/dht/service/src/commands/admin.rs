@@ -37,7 +37,7 @@ pub(super) fn gc(args: &GcArgs) -> CommandResult {
         output::json(&collected);
     } else {
         let (blocks, bytes) = (output::plural(collected.blocks, "block"), output::bytes(collected.bytes));
-        output::line(&format!("removed {blocks}, {bytes}, counting all copies"));
+        output::line(&format!("removed {blocks}, {bytes}, counting all replicas"));
     }
     Ok(Exit::Success)
 }

@@ -15,14 +15,14 @@ use rumormill_cli::JsonArgs;
 /// `rumormill ring ...`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum RingCommand {
-    /// Be one node of a ring
+    /// Run one node of a ring
     #[command(after_help = "\
 With --dir, Ctrl-C stops the node and keeps its data, and --dir alone starts it again, even if all
 other nodes were down too. Without --dir, Ctrl-C hands its keys to the others first.
 It listens on loopback unless --listen says otherwise. Any peer that reaches a node can join, read
-and write, unless the ring was founded with --closed.
+and write, unless the ring was started with --closed.
 
-On the wire of BitDrizzle, networks are looked for in the ports from 40000 to 40023 only.
+With --wire bitdrizzle, discovery scans only ports 40000 to 40023.
 
 Examples:
   rumormill ring node
@@ -32,15 +32,15 @@ Examples:
   rumormill ring node --wire bitdrizzle
   rumormill ring node --wire bitdrizzle --listen 127.0.0.1:40023 --join 127.0.0.1:40000")]
     Node(NodeArgs),
-    /// Have a node hand its keys to the others, leave the ring for good and stop
+    /// Make a node hand its keys to the others, leave the ring permanently and stop
     #[command(after_help = "\
-The node deletes only keys that a staying node has on disk. The exit code is 1 if others remain.
+The node deletes only keys that a remaining node has on disk. The exit code is 1 if others remain.
 Examples:
   rumormill ring leave --server 127.0.0.1:7301")]
     Leave(AskArgs),
     /// Write a consistent backup of one running node's data to a file
     #[command(after_help = "\
-The node's identity is not in it: keep a copy of the files `key` and `pass` in its folder.
+The node's identity is not included: also keep the files `key` and `pass` from its folder.
 Examples:
   rumormill ring backup one.backup --server 127.0.0.1:7300")]
     Backup(BackupArgs),
@@ -49,7 +49,7 @@ Examples:
 Examples:
   rumormill ring restore one.backup --dir new       and then: rumormill ring node --dir new")]
     Restore(RestoreArgs),
-    /// Put a file, a folder or standard input on the ring; what it prints gets it back
+    /// Store a file, a folder or standard input in the ring, and print its key
     #[command(after_help = "\
 The hash verifies everything, whichever node stores it. Equal content is stored once.
 
@@ -58,39 +58,39 @@ Examples:
   rumormill ring put photos --key photos
   echo hello | rumormill ring put - --key greeting --json")]
     Put(PutArgs),
-    /// Get a file or folder from the ring, by its hash or the key under which it was put
+    /// Get a file or folder from the ring, by its hash or its key
     #[command(after_help = "\
-The exit code is 1 when nothing is there, or what comes is not what the hash says. Get again what
-was interrupted: it goes on where it stopped. What the ring does not keep itself, the node gets from
-others who share it; then it shares it, too, until `rumormill ring unshare`.
+The exit code is 1 when the key has no value, or the content does not match its hash. Repeat an
+interrupted download to resume it. If the ring does not store the content, the node downloads it
+from the nodes that share it, and then shares it until `rumormill ring unshare`.
 
 Examples:
   rumormill ring get greeting
   rumormill ring get photos --output photos
   rumormill ring get 701e84d7042f08f09631137ec9f66647701e84d7042f08f09631137ec9f66647 -o holiday.jpg")]
     Get(GetArgs),
-    /// Share a file or folder from this node's own disk; what it prints gets it from there
+    /// Share a file or folder from this node's disk, and print its hash
     #[command(after_help = "\
-The ring keeps nothing of it: whoever gets it has it from those who share it, and shares it, too. So
-many can get something large at once, each piece from another node. Who gives the most is served
-first. Without a node that shares it, it cannot be had.
+The ring does not store the content. A node downloads it from the nodes that share it, and then
+shares it too, so many nodes can fetch large content at once. Nodes that upload the most are served
+first. The content is available only while a node shares it.
 
 Examples:
   rumormill ring share holiday.mp4
   rumormill ring share photos --json")]
     Share(ShareArgs),
-    /// What a node shares, and how far that is
+    /// List the content that a node shares, with its download progress
     #[command(after_help = "\
 Examples:
   rumormill ring shared
   rumormill ring shared --json")]
     Shared(AskArgs),
-    /// Share something no longer, and remove it from the node
+    /// Stop sharing content, and remove it from the node
     #[command(after_help = "\
 Examples:
   rumormill ring unshare 701e84d7042f08f09631137ec9f66647701e84d7042f08f09631137ec9f66647")]
     Unshare(UnshareArgs),
-    /// Delete what is under a key
+    /// Delete a key's value
     #[command(after_help = "\
 `rumormill ring gc` then frees the space of files and folders.
 Examples:
@@ -102,43 +102,42 @@ It is safe while the ring is in use, and removes nothing if some keys cannot be 
 Examples:
   rumormill ring gc")]
     Gc(GcArgs),
-    /// Who has a key
+    /// Look up the replicas of a key
     #[command(after_help = "\
 Examples:
   rumormill ring lookup greeting
   rumormill ring lookup greeting --json")]
     Lookup(KeyArgs),
-    /// All nodes of the ring, in its order
+    /// List all nodes, in ring order
     #[command(after_help = "\
 Examples:
   rumormill ring peers
   rumormill ring peers --server http://127.0.0.1:7301 --json")]
     Peers(AskArgs),
-    /// How many nodes the ring has
+    /// Count the nodes of the ring
     #[command(after_help = "\
 Examples:
   rumormill ring size")]
     Size(AskArgs),
-    /// Invite somebody to a closed ring
+    /// Create an invitation to a closed ring
     #[command(after_help = "\
-Whoever has the text that this prints can join with `rumormill ring node --join TEXT`, or send it as
-a bearer token to a node's HTTP on another machine. It cannot be used after its time, nor once it
-is revoked.
+Anyone with the printed text can join with `rumormill ring node --join TEXT`, or send it as a bearer
+token to a node's HTTP API on another machine, until it expires or is revoked.
 
 Examples:
   rumormill ring invite
   rumormill ring invite --permission read --for 1h --json")]
     Invite(InviteArgs),
-    /// Let somebody in no more: a node, or all who came by an invitation
+    /// Revoke a node, or an invitation and every node that joined with it
     #[command(after_help = "\
-Only whoever has invited them can: directly, or by others.
+Only a node that issued the invitation, directly or indirectly, can revoke it.
 
 Examples:
   rumormill ring revoke 701e84d7042f08f09631137ec9f66647701e84d7042f08f09631137ec9f66647")]
     Revoke(RevokeArgs),
-    /// Who comes to the ring and goes
+    /// Show nodes joining and leaving the ring
     #[command(after_help = "\
-With --json there is a line whenever something has changed.
+With --json, one line is printed for each change.
 
 Examples:
   rumormill ring watch
@@ -149,9 +148,9 @@ Examples:
 /// What nodes of a ring speak.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
 pub(crate) enum Wire {
-    /// Encrypted links; each node proves its key
+    /// Encrypted links, authenticated by each node's key
     Native,
-    /// As the nodes of BitDrizzle, which ours can be mixed with; without any authentication
+    /// BitDrizzle's protocol, which interoperates with its nodes; no authentication
     Bitdrizzle,
 }
 
@@ -176,7 +175,7 @@ pub(crate) enum JoinTarget {
 /// `rumormill ring gc`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct GcArgs {
-    /// Count former nodes that are not on the ring as gone for good, and remove the content of their keys
+    /// Treat former nodes that are not on the ring as permanently lost, and remove the content of their keys
     #[arg(long)]
     pub(crate) forget_absent: bool,
     #[command(flatten)]
@@ -186,47 +185,47 @@ pub(crate) struct GcArgs {
 /// `rumormill ring node`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct NodeArgs {
-    /// What to speak
+    /// The wire protocol
     #[arg(long, value_name = "WIRE", value_enum, default_value = "native")]
     pub(crate) wire: Wire,
-    /// Where other nodes reach it [default: the first free port from 127.0.0.1:7300 on; with BitDrizzle's wire from
-    /// 127.0.0.1:20000 on]
+    /// The address for other nodes [default: the first free port from 127.0.0.1:7300, or from 127.0.0.1:20000 with
+    /// --wire bitdrizzle]
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) listen: Option<SocketAddr>,
-    /// Where programs reach it: over HTTP, or as BitDrizzle's command line does [default: on this machine, the same
-    /// port; with BitDrizzle's wire 10,000 ports further]
+    /// The address for clients, over HTTP or BitDrizzle's command protocol [default: the same port on loopback, or
+    /// 10,000 higher with --wire bitdrizzle]
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) local: Option<SocketAddr>,
-    /// Join the ring of this node: on this machine its address is enough, elsewhere KEY@HOST:PORT as it says itself. Or an
-    /// invitation
+    /// Join through this node: its address if it is on this machine, otherwise the KEY@HOST:PORT that it prints. Also
+    /// accepts an invitation
     #[arg(long, value_name = "HOST:PORT", value_parser = join_target)]
     pub(crate) join: Vec<JoinTarget>,
-    /// Where others are told to reach it [default: where it listens]
+    /// The address to advertise to other nodes [default: the listen address]
     #[arg(long, value_name = "ADDRESS")]
     pub(crate) advertise: Option<SocketAddr>,
-    /// Join by any of the nodes in this file, as with --join, one on each line
+    /// Join through any of the nodes in this file, one per line, written as for --join
     #[arg(long, value_name = "FILE")]
     pub(crate) seeds: Option<PathBuf>,
-    /// Look for nodes on the local network, and tell others there of this one
+    /// Discover nodes on the local network by multicast DNS, and announce this one
     #[arg(long)]
     pub(crate) mdns: bool,
-    /// Where the node keeps its key and what it holds [default: a folder that goes with the command]
+    /// The folder for the node's key and data [default: a temporary folder]
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
-    /// Found a new ring with the data in the folder, when the other nodes of its ring are gone for good
+    /// Bootstrap a new ring from the data in the folder, if the other nodes of its ring are permanently lost
     #[arg(long = "bootstrap", alias = "found", conflicts_with = "join")]
     pub(crate) found: bool,
-    /// Begin a ring to which only those can come who are invited: see `rumormill ring invite`
+    /// Start a ring that admits only invited nodes: see `rumormill ring invite`
     #[arg(long, conflicts_with_all = ["join", "allow"])]
     pub(crate) closed: bool,
-    /// Talk only to nodes whose keys are in this file, one on each line: all nodes of the ring should have it
+    /// Admit only nodes whose keys are in this file, one per line; all nodes of the ring should use the same file
     #[arg(long, value_name = "FILE")]
     pub(crate) allow: Option<PathBuf>,
-    /// Number of nodes that hold each key: the same for all nodes of a ring [default: as before in --dir, or 3]
+    /// Number of replicas of each key: the same on all nodes of a ring [default: as before in --dir, or 3]
     #[arg(long = "replication-factor", alias = "copies", value_name = "N")]
     #[arg(value_parser = clap::value_parser!(u8).range(1..=16))]
     pub(crate) copies: Option<u8>,
-    /// The most KiB a second that it sends of what it shares [default: as fast as it can]
+    /// The upload limit for shared content, in KiB per second [default: unlimited]
     #[arg(long, value_name = "KIB")]
     pub(crate) upload_limit: Option<NonZeroU32>,
     /// Refuse writes beyond this size of values, such as 10GB; 0 is unlimited [default: as before in --dir, or 0]
@@ -234,7 +233,7 @@ pub(crate) struct NodeArgs {
     pub(crate) quota: Option<ByteSize>,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
-    /// End with this process
+    /// Exit when this process does
     #[arg(long, value_name = "PID", hide = true)]
     pub(crate) parent: Option<u32>,
 }
@@ -242,7 +241,7 @@ pub(crate) struct NodeArgs {
 /// Which node is asked.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct AskArgs {
-    /// The node to ask, by its address [default: the first one on this machine]
+    /// The node's address [default: the first node on this machine]
     #[arg(long, value_name = "URL")]
     pub(crate) server: Option<String>,
     #[command(flatten)]
@@ -275,8 +274,8 @@ pub(crate) struct RestoreArgs {
 /// `rumormill ring watch`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct WatchArgs {
-    /// For how long
-    #[arg(long = "for", value_name = "SPAN", default_value = "10s", value_parser = humantime::parse_duration)]
+    /// How long to watch
+    #[arg(long = "for", value_name = "DURATION", default_value = "10s", value_parser = humantime::parse_duration)]
     pub(crate) span: Duration,
     #[command(flatten)]
     pub(crate) ask: AskArgs,
@@ -285,11 +284,12 @@ pub(crate) struct WatchArgs {
 /// `rumormill ring invite`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct InviteArgs {
-    /// What the guest may do: read; write, also with a node; admin: invite others, too
+    /// The permission to grant: read; write, which also allows running a node; or admin, which also allows inviting
+    /// others
     #[arg(long = "permission", alias = "right", value_name = "LEVEL", value_enum, default_value = "write")]
     pub(crate) right: Allowed,
-    /// For how long
-    #[arg(long = "for", value_name = "SPAN", default_value = "7d", value_parser = humantime::parse_duration)]
+    /// How long the invitation is valid
+    #[arg(long = "for", value_name = "DURATION", default_value = "7d", value_parser = humantime::parse_duration)]
     pub(crate) span: Duration,
     #[command(flatten)]
     pub(crate) ask: AskArgs,
@@ -319,10 +319,10 @@ pub(crate) struct PutArgs {
     /// The file or folder; - for standard input
     #[arg(value_name = "FILE")]
     pub(crate) file: PathBuf,
-    /// The key under which it shall be found, in place of what is there [default: its hash]
+    /// Store it under this key, replacing any earlier value [default: its hash]
     #[arg(long, value_name = "KEY", value_parser = key)]
     pub(crate) key: Option<String>,
-    /// Sign it, as this node's own of this name: nobody else can replace it. The key is printed
+    /// Sign it and store it under a key derived from this name, which only this node can write. The key is printed
     #[arg(long, value_name = "NAME", value_parser = key, conflicts_with = "key")]
     pub(crate) sign: Option<String>,
     #[command(flatten)]
@@ -342,7 +342,7 @@ pub(crate) struct ShareArgs {
 /// `rumormill ring unshare`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct UnshareArgs {
-    /// Its hash
+    /// The content's hash
     #[arg(value_name = "HASH")]
     pub(crate) hash: Id,
     #[command(flatten)]
@@ -355,7 +355,7 @@ pub(crate) struct GetArgs {
     /// The hash or the key
     #[arg(value_name = "KEY", value_parser = key)]
     pub(crate) key: String,
-    /// Where it shall go [default: standard output]
+    /// The destination [default: standard output]
     #[arg(long, short, value_name = "FILE")]
     pub(crate) output: Option<PathBuf>,
     /// Which of the key's concurrently written values to get, from 0
@@ -384,7 +384,7 @@ fn named(key: &str, place: &str) -> Option<JoinTarget> {
 
 /// Any text but none.
 fn key(text: &str) -> Result<String, String> {
-    if text.is_empty() { Err("a key has at least one character".into()) } else { Ok(text.into()) }
+    if text.is_empty() { Err("a key must not be empty".into()) } else { Ok(text.into()) }
 }
 
 /// By whom to join, as a person writes it.
@@ -400,6 +400,6 @@ pub(super) fn join_target(text: &str) -> Result<JoinTarget, String> {
         return known.or_else(|error: ContactError| named(key, place).ok_or_else(|| error.to_string()));
     }
     let place = text.rsplit_once(':').and_then(|(host, port)| Some((host, port.parse().ok()?)));
-    let (host, port) = place.ok_or("write for example 127.0.0.1:7300, or 127.0.0.1:20000 on BitDrizzle's wire")?;
+    let (host, port) = place.ok_or("write for example 127.0.0.1:7300, or 127.0.0.1:20000 with --wire bitdrizzle")?;
     Ok(JoinTarget::At { host: host.trim_start_matches('[').trim_end_matches(']').into(), port })
 }

@@ -139,7 +139,7 @@ impl Client {
         let hash = text(headers, HASH).and_then(|hash| hash.parse().ok());
         let length = text(headers, "content-length").and_then(|length| length.parse().ok());
         let kind = if text(headers, KIND) == Some("directory") { Kind::Directory } else { Kind::File };
-        let (Some(hash), Some(length)) = (hash, length) else { return Err(self.0.silent("it answers something else")) };
+        let (Some(hash), Some(length)) = (hash, length) else { return Err(self.0.silent("unexpected response")) };
         let values = text(headers, VALUES).and_then(|values| values.parse().ok()).unwrap_or(1);
         Ok(Incoming { kind, hash, length, values, body: answer.into_body() })
     }

@@ -33,23 +33,26 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
 
 async fn run(args: &NodeArgs) -> CommandResult {
     if args.closed || args.mdns || args.allow.is_some() || args.seeds.is_some() || args.advertise.is_some() {
-        let why = "BitDrizzle's wire knows no --closed, --allow, --mdns, --seeds and --advertise: whoever reaches a node is in";
+        let why = "--wire bitdrizzle does not support --closed, --allow, --mdns, --seeds or --advertise: any \
+                   peer that reaches a node can join";
         return Err(Failure::Input(anyhow!(why)));
     }
     if args.quota.is_some() {
-        return Err(Failure::Input(anyhow!("BitDrizzle's wire has no --quota: a node keeps up to 256 MiB in memory")));
+        return Err(Failure::Input(anyhow!(
+            "--wire bitdrizzle does not support --quota: a node keeps up to 256 MiB in memory"
+        )));
     }
     let join = match &args.join[..] {
         [] => None,
         [JoinTarget::At { host, port }] => Some((host, *port)),
-        _ => return Err(Failure::Input(anyhow!("on BitDrizzle's wire, --join one node by its HOST:PORT"))),
+        _ => return Err(Failure::Input(anyhow!("with --wire bitdrizzle, --join takes one HOST:PORT"))),
     };
     let shutdown = shutdown_signal();
     let node = start(args).await.map_err(Failure::input)?;
     if !node.address().ip().is_loopback() {
         output::note(&format!(
-            "warning: this wire has no authentication: whoever reaches {} can read and write everything, and take \
-             the ring apart",
+            "warning: this wire protocol has no authentication: any client that reaches {} can read and write \
+             everything, and break the ring",
             node.address()
         ));
     }
@@ -98,11 +101,11 @@ fn tell(args: &NodeArgs, node: &Node, nodes: usize) {
         return;
     }
     output::line(&format!("node {} is up, one of {}", output::strong(&address.to_string()), nodes));
-    output::line(&format!("its place: {id}"));
+    output::line(&format!("its identifier: {id}"));
     output::line(&format!("BitDrizzle's command line reaches it at {}", output::strong(&local.to_string())));
     if args.join.is_empty() {
         let join = format!("rumormill ring node --wire bitdrizzle --join {address}");
-        output::line(&format!("another one: {}", output::strong(&join)));
+        output::line(&format!("to join: {}", output::strong(&join)));
     }
     output::line(&output::quiet("Ctrl-C leaves the ring"));
 }

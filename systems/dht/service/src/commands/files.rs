@@ -123,14 +123,17 @@ impl<'a> Mover<'a> {
         let incoming = self.client.read_source(Source::Key(key, self.nth), 0)?;
         self.moved.values = Some(incoming.values).filter(|&values| values > 1);
         if incoming.kind == Kind::Directory {
-            return Err(ClientError::Here(anyhow!("{key} is a folder; say where it shall go, with --output FOLDER")));
+            return Err(ClientError::Here(anyhow!("{key} is a folder; choose a destination with --output FOLDER")));
         }
         (self.total, self.moved.files) = (incoming.length, 1);
         let (hash, length) = (incoming.hash, incoming.length);
         let mut builder = Builder::new(Kind::File);
         self.pour(incoming, out, &mut builder)?;
         if builder.length() < length {
-            return Err(ClientError::Wrong(format!("{key} broke off after {} of {length} bytes", builder.length())));
+            return Err(ClientError::Wrong(format!(
+                "the download of {key} stopped after {} of {length} bytes",
+                builder.length()
+            )));
         }
         let expected = hash_in(key).unwrap_or(hash);
         verify(key, expected, builder)?;
@@ -189,7 +192,7 @@ impl<'a> Mover<'a> {
         };
         let mut value = Hashed { inner: value, builder: Builder::new(kind), count: &mut count };
         let written = client.write(under, kind, &mut value)?;
-        verify("what the node kept", written.hash, value.builder)?;
+        verify("the stored content", written.hash, value.builder)?;
         self.moved.pieces = Some(self.moved.pieces.unwrap_or(0) + written.pieces);
         self.moved.found = Some(self.moved.found.unwrap_or(0) + written.found);
         Ok(written)
@@ -203,7 +206,7 @@ impl<'a> Mover<'a> {
         if !fs::symlink_metadata(target).map_or(true, fits) {
             let kind = if incoming.kind == Kind::Directory { "folder" } else { "regular file" };
             return Err(anyhow!(
-                "{} exists and is no {kind}; move it away, or choose another --output",
+                "{} exists and is not a {kind}; move it away, or choose another --output",
                 target.display()
             )
             .into());
@@ -211,7 +214,7 @@ impl<'a> Mover<'a> {
         let hash = hash.unwrap_or(incoming.hash);
         match incoming.kind {
             Kind::Directory if depth >= DEPTH_MAX => {
-                return Err(ClientError::Wrong(format!("{key} has folders in folders, deeper than {DEPTH_MAX}")));
+                return Err(ClientError::Wrong(format!("{key} has folders nested more than {DEPTH_MAX} deep")));
             }
             Kind::Directory => self.get_folder(hash, target, depth)?,
             Kind::File => self.get_file(key, hash, incoming, (target, &local::part_of(target, hash)))?,
@@ -253,7 +256,10 @@ impl<'a> Mover<'a> {
                 }
                 (builder, began_with) = (Builder::new(Kind::File), 0);
             } else if nth >= TRIES {
-                let why = format!("{key} broke off after {} of {whole} bytes; get it again to go on", builder.length());
+                let why = format!(
+                    "the download of {key} stopped after {} of {whole} bytes; repeat the command to resume",
+                    builder.length()
+                );
                 return Err(ClientError::Wrong(why));
             }
             incoming = self.client.read_source(key, builder.length())?;
@@ -263,7 +269,7 @@ impl<'a> Mover<'a> {
 
     fn get_folder(&mut self, hash: Id, target: &Path, depth: usize) -> Result<(), ClientError> {
         let entries = entries(self.client, hash)?;
-        fs::create_dir_all(target).with_context(|| format!("cannot make the folder {}", target.display()))?;
+        fs::create_dir_all(target).with_context(|| format!("cannot create the folder {}", target.display()))?;
         for Entry { name, kind, length, root } in entries {
             let path = target.join(std::ffi::OsString::from_vec(name));
             // An attempt before may have come so far.
@@ -273,7 +279,7 @@ impl<'a> Mover<'a> {
             self.get_path(Source::Content(root), Some(root), &path, depth + 1)?;
             if kind == EntryKind::Program {
                 let made = local::make_executable(&path);
-                made.with_context(|| format!("cannot make {} a program", path.display()))?;
+                made.with_context(|| format!("cannot make {} executable", path.display()))?;
             }
         }
         Ok(())
@@ -313,7 +319,7 @@ fn verify(what: impl std::fmt::Display, expected: Id, builder: Builder) -> Resul
     if hash == expected {
         return Ok(());
     }
-    Err(ClientError::Wrong(format!("{what} is not what was asked for: its hash is {hash}, and should be {expected}")))
+    Err(ClientError::Wrong(format!("{what} failed verification: its hash is {hash}, expected {expected}")))
 }
 
 /// Hashes what is written.

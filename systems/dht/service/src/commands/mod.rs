@@ -19,7 +19,7 @@ use args::Wire;
 use clap::Parser;
 use rumormill_cli::{Command, CommandResult, Context, Run, register};
 
-/// A hash table on a ring of nodes: files and values; without a command, a prompt
+/// A distributed hash table for files and values; without a command, an interactive prompt
 #[derive(Parser)]
 #[command(
     name = "ring",

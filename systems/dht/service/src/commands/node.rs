@@ -147,7 +147,7 @@ async fn start(
         }
     }
     let why = last.map_or_else(|| "no port is free".to_string(), |error| error.to_string());
-    Err(Failure::Input(anyhow!("{why}; is something else using it? Name another place with --listen")))
+    Err(Failure::Input(anyhow!("{why}; is something else using it? Choose another address with --listen")))
 }
 
 async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> Result<(Node, Api), RingError> {
@@ -164,7 +164,7 @@ async fn start_at(args: &NodeArgs, settings: &Settings, listen: SocketAddr) -> R
     let start = LastStart { listen: settings.listen, copies: settings.copies, quota: settings.quota };
     let node = Node::start(settings).await?;
     if let Err(error) = rumormill_fs::replace(&path, serde_json::to_vec(&start).unwrap_or_default()) {
-        tracing::warn!("{}: {error}; name the address with --listen at the next start", path.display());
+        tracing::warn!("{}: {error}; pass the address with --listen at the next start", path.display());
     }
     let api = Api::open(node.clone(), listener).map_err(taken(local))?;
     Ok((node, api))
@@ -185,7 +185,9 @@ fn access(args: &NodeArgs) -> Result<Access, Failure> {
         _ => None,
     });
     match (invitation, &args.allow) {
-        (Some(_), Some(_)) => Err(Failure::Input(anyhow!("a ring goes by invitations or by a list, and not by both"))),
+        (Some(_), Some(_)) => {
+            Err(Failure::Input(anyhow!("a ring admits nodes either by invitation or by --allow, not both")))
+        }
         (Some(invitation), None) => Ok(Access::Invited(invitation)),
         (None, Some(path)) => {
             let read = |line: String| line.parse().with_context(|| format!("{}: \"{line}\"", path.display()));
@@ -202,30 +204,24 @@ fn tell(args: &NodeArgs, node: &Node, api: &Api) {
         output::json_line(&Ready { wire: "native", pid: std::process::id(), contact, http });
         return;
     }
-    output::line(&format!(
-        "node {} is up; programs reach it at {}",
-        output::strong(&contact.address.to_string()),
-        http
-    ));
+    output::line(&format!("node {} is up; clients reach it at {}", output::strong(&contact.address.to_string()), http));
     if node.is_closed() {
         let invite = output::strong("rumormill ring invite");
-        output::line(&format!(
-            "its ring is closed: whoever began it, or was invited as admin, lets others in by {invite}"
-        ));
+        output::line(&format!("its ring is closed: its founder and nodes invited as admin admit others with {invite}"));
     } else {
         let join = format!("rumormill ring node --join {}", api.address());
-        output::line(&format!("another one on this machine: {}", output::strong(&join)));
+        output::line(&format!("to join from this machine: {}", output::strong(&join)));
     }
     if !contact.address.ip().is_loopback() {
         if !node.is_closed() {
-            output::line(&format!("and elsewhere: rumormill ring node --join {contact}"));
+            output::line(&format!("to join from elsewhere: rumormill ring node --join {contact}"));
         }
         if !node.is_closed() && args.allow.is_none() {
-            output::note("warning: whoever reaches this node can join, read and write everything");
+            output::note("warning: any peer that reaches this node can join, and read and write everything");
         }
     }
     output::line(&output::quiet(match args.dir {
-        Some(_) => "Ctrl-C stops it and keeps its data; `rumormill ring leave` takes it out of the ring for good",
-        None => "Ctrl-C leaves the ring, and nothing stays here; --dir keeps it",
+        Some(_) => "Ctrl-C stops it and keeps its data; `rumormill ring leave` removes it from the ring permanently",
+        None => "Ctrl-C leaves the ring and deletes this node's data; use --dir to keep it",
     }));
 }

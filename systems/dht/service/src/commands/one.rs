@@ -32,7 +32,7 @@ pub(super) fn put(args: &PutArgs) -> CommandResult {
 /// `rumormill ring get`.
 pub(super) fn get(args: &GetArgs) -> CommandResult {
     if args.ask.json.json && args.output.is_none() {
-        return Err(Failure::Input(anyhow!("--json needs standard output for itself: say where with --output FILE")));
+        return Err(Failure::Input(anyhow!("--json uses standard output: choose a destination with --output FILE")));
     }
     let client = Client::find(args.ask.server.as_deref())?;
     let get = || {
@@ -119,7 +119,7 @@ pub(super) fn invite(args: &InviteArgs) -> CommandResult {
         output::json(&invited);
     } else {
         output::line(&invited.invitation);
-        output::note(&output::quiet(&format!("to take it back: rumormill ring revoke {}", invited.key)));
+        output::note(&output::quiet(&format!("to revoke it: rumormill ring revoke {}", invited.key)));
     }
     Ok(Exit::Success)
 }
@@ -131,7 +131,7 @@ pub(super) fn revoke(args: &RevokeArgs) -> CommandResult {
     if args.ask.json.json {
         output::json(&json!({ "revoked": key }));
     } else {
-        output::note(&output::quiet("other nodes know within ten seconds or so"));
+        output::note(&output::quiet("other nodes learn of it within about ten seconds"));
     }
     Ok(Exit::Success)
 }
@@ -152,7 +152,7 @@ pub(super) fn amount(moved: &Moved) -> String {
     let files = if moved.files > 1 { format!("{}, ", output::plural(moved.files, "file")) } else { String::new() };
     let pieces = moved.pieces.map(|pieces| format!(" in {}", output::plural(pieces, "piece"))).unwrap_or_default();
     let found =
-        moved.found.filter(|&found| found > 0).map(|found| format!(" ({} there already)", output::count(found)));
+        moved.found.filter(|&found| found > 0).map(|found| format!(" ({} already stored)", output::count(found)));
     let bytes = output::plural(moved.bytes, "byte");
     format!("{files}{bytes}{pieces}{}", found.unwrap_or_default())
 }

@@ -26,7 +26,7 @@ impl Seeds {
         if let Some(path) = &args.seeds {
             let listed = lines(path)?;
             if listed.is_empty() {
-                return Err(Failure::Input(anyhow!("{} names no node; write one on each line", path.display())));
+                return Err(Failure::Input(anyhow!("{} lists no node; write one per line", path.display())));
             }
             for line in listed {
                 let wrong = |error| Failure::Input(anyhow!("{}: \"{line}\": {error}", path.display()));
@@ -77,11 +77,13 @@ pub(super) fn contact(join_target: &JoinTarget) -> Result<Contact, Failure> {
                 address: address.with_context(|| format!("cannot resolve {place}")).map_err(Failure::Input)?,
             })
         }
-        JoinTarget::Invited(_) => Err(Failure::Input(anyhow!("an invitation is for `rumormill ring node --join`"))),
+        JoinTarget::Invited(_) => {
+            Err(Failure::Input(anyhow!("pass an invitation to `rumormill ring node --join` instead")))
+        }
         JoinTarget::At { host, port } => {
             let host = if host.contains(':') { format!("[{host}]") } else { host.clone() };
             let about = Client::at(&format!("{host}:{port}"))?.about();
-            let hint = "a node on another machine is named as it says itself: KEY@HOST:PORT";
+            let hint = "a node on another machine needs the KEY@HOST:PORT that it prints";
             Ok(about.map_err(anyhow::Error::new).context(hint).map_err(Failure::Input)?.contact)
         }
     }

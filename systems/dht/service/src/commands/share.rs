@@ -26,12 +26,12 @@ const LOOK_EVERY: Duration = Duration::from_millis(100);
 pub(super) fn share(args: &ShareArgs) -> CommandResult {
     let client = Client::find(args.ask.server.as_deref())?;
     let moved = Mover::new(&client).put(&args.file, Under::Here)?;
-    client.share(moved.hash.parse().map_err(|_| ClientError::Wrong("the node answers no hash".into()))?)?;
+    client.share(moved.hash.parse().map_err(|_| ClientError::Wrong("the node's response has no hash".into()))?)?;
     if args.ask.json.json {
         output::json(&moved);
     } else {
         output::line(&moved.hash);
-        output::note(&output::quiet(&format!("{}; it can be had while a node shares it", summary(&moved))));
+        output::note(&output::quiet(&format!("{}; available while a node shares it", summary(&moved))));
     }
     Ok(Exit::Success)
 }
@@ -44,7 +44,7 @@ pub(super) fn shared(args: &AskArgs) -> CommandResult {
         return Ok(Exit::Success);
     }
     if shared.is_empty() {
-        output::note(&output::quiet("it shares nothing; `rumormill ring share FILE` does"));
+        output::note(&output::quiet("the node shares nothing; use `rumormill ring share FILE`"));
     }
     shared.iter().for_each(|one| output::line(&format!("{}  {}", one.hash, state(one))));
     Ok(Exit::Success)
@@ -71,7 +71,7 @@ pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), ClientError> {
     loop {
         thread::sleep(LOOK_EVERY);
         let shared = client.shared()?.into_iter().find(|shared| shared.hash == hash);
-        let Some(now) = shared else { return Err(ClientError::Missing(format!("the node shares {hash} no longer"))) };
+        let Some(now) = shared else { return Err(ClientError::Missing(format!("the node no longer shares {hash}"))) };
         if now.is_complete {
             bar.clear();
             return Ok(());
@@ -86,11 +86,13 @@ pub(super) fn fetch(client: &Client, hash: Id) -> Result<(), ClientError> {
         let is_known = now.bytes > 0 || now.from > 0;
         if last.0.elapsed() > if is_known { NOTHING_WITHIN } else { NOBODY_WITHIN } {
             if is_known {
-                let why = format!("{hash}: nothing more comes from those who share it; get it again to go on");
+                let why = format!("{hash}: the download stalled; repeat the command to resume");
                 return Err(ClientError::Wrong(why));
             }
             client.unshare(hash)?;
-            return Err(ClientError::Missing(format!("nothing is under {hash}, and nobody who answers shares it")));
+            return Err(ClientError::Missing(format!(
+                "{hash} is not stored in the ring, and no reachable node shares it"
+            )));
         }
     }
 }
@@ -105,7 +107,7 @@ fn state(shared: &Sharing) -> String {
         if shared.of > 1 { format!(", {} of {} files and folders", shared.contents, shared.of) } else { String::new() };
     match (shared.is_complete, shared.from) {
         (true, _) => format!("{here}{files}"),
-        (false, 0) => format!("{here} of {}{files}, waiting for who shares it", output::bytes(shared.bytes)),
+        (false, 0) => format!("{here} of {}{files}, waiting for peers", output::bytes(shared.bytes)),
         (false, from) => {
             format!("{here} of {}{files}, from {}", output::bytes(shared.bytes), output::plural(from.into(), "node"))
         }

@@ -20,7 +20,7 @@ pub enum DrizzleError {
         source: io::Error,
     },
     /// The address is that of every interface, and other nodes need one that leads here.
-    #[error("{0} is no address that others can call; give the one by which they reach this machine")]
+    #[error("{0} is not an address that other nodes can dial; use this machine's reachable address")]
     Anywhere(SocketAddr),
     /// There is no node to join by.
     #[error("no BitDrizzle node answers at {0}; is one running there?")]

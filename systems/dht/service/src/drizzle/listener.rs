@@ -64,7 +64,7 @@ pub(super) async fn serve<T: 'static>(
             if let Some(reply) = reply
                 && let Err(error) = say(&mut stream, &reply).await
             {
-                tracing::debug!(%error, "nobody waited for the answer");
+                tracing::debug!(%error, "the client disconnected before the response");
             }
         });
         let mut hearing = hearing.borrow_mut();

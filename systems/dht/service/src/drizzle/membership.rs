@@ -31,7 +31,7 @@ impl Peer {
         self.with(|state| state.change(|ring| ring.phase = Phase::Joining));
         let Ok((pred, succ)) = timeout(DONE_WITHIN, self.find_place(&entry)).await else {
             self.change(|ring| ring.phase = before);
-            return Err(DrizzleError::NotPlaced("a node that should do so does not answer"));
+            return Err(DrizzleError::NotPlaced("a required node does not respond"));
         };
         let next = succ.clone();
         self.change(|ring| ring.join(pred, succ));

@@ -61,7 +61,7 @@ impl Peer {
         }
         if self.ring().is_alone() {
             let joined = self.join(node.clone()).await;
-            tracing::info!(%node, ?joined, "somebody is there after all");
+            tracing::info!(%node, ?joined, "found another node, and tried to rejoin");
         }
     }
 
@@ -202,7 +202,7 @@ impl Peer {
     }
 
     async fn set_pred_of(&self, node: &Contact, pred: &Contact) -> bool {
-        tracing::info!(%node, %pred, "mending the ring: who comes before");
+        tracing::info!(%node, %pred, "stabilization: new predecessor");
         if *node != self.me() {
             return self.ask(node, &Message::UpdatePred(pred.clone())).await.as_deref() == Ok(UPDATED_PRED);
         }
@@ -210,7 +210,7 @@ impl Peer {
     }
 
     async fn set_succ_of(&self, node: &Contact, succ: &Contact) -> bool {
-        tracing::info!(%node, %succ, "mending the ring: who comes after");
+        tracing::info!(%node, %succ, "stabilization: new successor");
         if *node != self.me() {
             return self.ask(node, &Message::UpdateSucc(succ.clone())).await.as_deref() == Ok(UPDATED_SUCC);
         }

@@ -48,7 +48,7 @@ pub struct Invitation {
 
 /// Text is no invitation.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
-#[error("that is no invitation; they begin with {PREFIX}, and `rumormill ring invite` makes them")]
+#[error("invalid invitation; an invitation begins with {PREFIX}, and `rumormill ring invite` creates one")]
 pub struct InvitationError;
 
 impl Invitation {
@@ -97,7 +97,7 @@ pub(super) fn admission(
         }
     };
     if let Some(pass) = &pass {
-        store(folder, pass).map_err(|error| RingError::Pass(format!("cannot write down the pass: {error}")))?;
+        store(folder, pass).map_err(|error| RingError::Pass(format!("cannot save the capability chain: {error}")))?;
     }
     Ok(pass.map(AdmissionPolicy::new))
 }
@@ -159,6 +159,11 @@ mod tests {
         let own = admission(&Access::Closed, folder.path(), &founder).unwrap().unwrap();
         assert_eq!(*own.own(), CapabilityChain::founder(founder.key()));
         fs::write(folder.path().join(FILE), "no pass").unwrap();
-        assert!(admission(&Access::Open, folder.path(), &founder).unwrap_err().to_string().contains("no pass"));
+        assert!(
+            admission(&Access::Open, folder.path(), &founder)
+                .unwrap_err()
+                .to_string()
+                .contains("malformed capability chain")
+        );
     }
 }

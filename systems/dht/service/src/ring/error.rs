@@ -21,8 +21,8 @@ pub enum RingError {
     Node(#[from] NodeError),
     /// None of the nodes by which it was to join took it in.
     #[error(
-        "none of the {known} nodes that it knows let it join within {} s; is one of them up? A closed ring lets in who has \
-         an invitation",
+        "none of the {known} known nodes admitted this node within {} s; is one of them up? A closed ring needs an \
+         invitation",
         within.as_secs()
     )]
     NoRing {
@@ -35,24 +35,22 @@ pub enum RingError {
     #[error(transparent)]
     Failed(#[from] Failure),
     /// The ring did not answer in time.
-    #[error("no answer within {} s; the node has too much to do, or much of the ring is down", .0.as_secs())]
+    #[error("timed out after {} s; the node is overloaded, or much of the ring is down", .0.as_secs())]
     Late(Duration),
     /// Nobody is let in, or the node itself is not.
     #[error("{0}")]
     Pass(String),
     /// There is nobody to invite or to keep out.
-    #[error(
-        "this ring is open: whoever reaches a node can come; only a ring that was begun with --closed asks for invitations"
-    )]
+    #[error("this ring is open to any peer; only a ring that was started with --closed uses invitations")]
     IsOpen,
     /// Part of some content is at no node that answers.
-    #[error("the block {0} is at no node that answers: the content is not whole")]
+    #[error("no reachable node has the block {0}, so the content is incomplete")]
     Lost(Id),
     /// A block leads to what cannot be.
-    #[error("this is no content: {0}")]
+    #[error("invalid content: {0}")]
     Refused(#[from] Refused),
     /// The ring has more nodes than are counted.
-    #[error("the ring has more than {0} nodes; so many are not listed")]
+    #[error("the ring has more than {0} nodes, which is too many to list")]
     Large(usize),
     /// Garbage collection is not safe now, or was interrupted.
     #[error("cannot collect garbage: {0}")]

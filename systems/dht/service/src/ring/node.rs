@@ -377,7 +377,7 @@ impl Node {
         let left = timeout(LEAVE_WITHIN, phase.wait_for(|phase| matches!(phase, Phase::Left(_)))).await;
         let left = left.map(|phase| phase.map(|phase| *phase));
         if let Err(error) = known::save(&self.0.folder, KNOWN, &[]) {
-            tracing::warn!(%error, "the node will look for the ring that it has left");
+            tracing::warn!(%error, "the node will try to rejoin the ring that it has left");
         }
         // Its last words are on their way: a socket that is closed says nothing more.
         sleep(LEAVE_GRACE).await;
@@ -434,7 +434,7 @@ impl Node {
         }
         match known::save(&self.0.folder, KNOWN, &contacts) {
             Ok(()) => *known = contacts,
-            Err(error) => tracing::warn!(%error, "cannot write down who is in the ring"),
+            Err(error) => tracing::warn!(%error, "cannot save the list of known nodes"),
         }
     }
 

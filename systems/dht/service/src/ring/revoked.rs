@@ -39,7 +39,7 @@ impl Node {
             keys.push(key);
         }
         if keys.len() > KEYS_MAX {
-            return Err(RingError::Pass(format!("only {KEYS_MAX} keys can be revoked by one node; found a new ring")));
+            return Err(RingError::Pass(format!("a node can revoke at most {KEYS_MAX} keys; bootstrap a new ring")));
         }
         let bytes: Vec<u8> = keys.iter().flat_map(|key| key.0).collect();
         self.sign(Id::of(NAME), Some(Value::Bytes(bytes.into()))).await?;
@@ -73,7 +73,7 @@ pub(super) async fn watch(node: super::node::WeakNode) {
         for who in admission.inviters() {
             match node.revoked_by(who).await {
                 Ok(keys) => drop(node.disconnect(admission.revoke(who, keys)).await),
-                Err(error) => tracing::debug!(%who, %error, "cannot read who is revoked"),
+                Err(error) => tracing::debug!(%who, %error, "cannot read the revocation list"),
             }
         }
         drop(node);

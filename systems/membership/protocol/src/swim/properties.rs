@@ -12,17 +12,17 @@ use crate::Stage;
 /// What must hold. Whether `nobody_fails_falsely` does depends on the faults of an experiment: a partition breaks it.
 pub(super) fn properties() -> Vec<Property<Swim>> {
     vec![
-        Property::eventually("crashes_are_noticed", "nobody counts a peer that is down or left as a member", missed),
+        Property::eventually("crashes_are_noticed", "no member lists a peer that is down or has left", missed),
         Property::eventually("members_are_known", "every member knows every other one", unknown),
         Property::eventually(
             "nobody_speaks_for_others",
-            "nobody knows a higher incarnation of a member than it has",
+            "no peer knows a higher incarnation of a member than the member itself",
             foreign,
         ),
-        Property::always_each("lists_agree", "who is probed, who is suspected and who is a member agree", agree),
+        Property::always_each("lists_agree", "each peer's probe order, suspicions and membership table agree", agree),
         Property::on_trace(
             "nobody_fails_falsely",
-            "nobody who was never down is held to have failed",
+            "no peer that was always up is declared failed",
             NobodyFailsFalsely::default,
         ),
     ]
@@ -57,7 +57,7 @@ fn missed(world: &World<'_, Swim>) -> Result<(), String> {
         let is_gone = !other.is_up || other.state.membership.stage() == Stage::Left;
         is_gone && one.state.membership.is_alive(id(other))
     };
-    verdict(find(world, wrong), "still counts")
+    verdict(find(world, wrong), "still lists")
 }
 
 fn unknown(world: &World<'_, Swim>) -> Result<(), String> {
@@ -70,7 +70,7 @@ fn foreign(world: &World<'_, Swim>) -> Result<(), String> {
         let known = one.state.membership.member_state(id(other));
         known.is_some_and(|known| is_member(other) && known.incarnation > other.state.membership.incarnation())
     };
-    verdict(find(world, wrong), "has made up an incarnation of")
+    verdict(find(world, wrong), "knows a nonexistent incarnation of")
 }
 
 fn agree(peer: &Of<'_>) -> Result<(), String> {
@@ -82,7 +82,7 @@ fn agree(peer: &Of<'_>) -> Result<(), String> {
         return Err(format!("it has {} members, and probes {}", membership.count(), membership.order.all().len()));
     }
     match membership.suspects().find(|&suspect| !membership.is_alive(suspect)) {
-        Some(suspect) => Err(format!("it suspects {suspect}, which is no member")),
+        Some(suspect) => Err(format!("it suspects {suspect}, which is not a member")),
         None => Ok(()),
     }
 }
@@ -102,7 +102,7 @@ impl Monitor for NobodyFailsFalsely {
                 let id = id.split(' ').next().unwrap_or_default();
                 // The ids of real peers are hashes: only those of simulations can be told apart here.
                 if id.parse::<u32>().is_ok_and(|peer| !self.down.contains(&u64::from(peer))) {
-                    return Err(format!("peer {} holds that peer {id} failed, which is up", event.peer.0));
+                    return Err(format!("peer {} declared peer {id} failed, although it is up", event.peer.0));
                 }
             }
             _ => {}

@@ -47,10 +47,10 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
             ("± error", Unit::Number),
             ("paper", Unit::Number),
             ("deviation", Unit::Deviation),
-            ("on the clock", Unit::Number),
+            ("elapsed", Unit::Number),
             ("longest", Unit::Number),
             ("bound", Unit::Number),
-            ("all know after", Unit::Number),
+            ("known to all after", Unit::Number),
         ],
     );
     let (mut near, mut bounded, mut known, mut means) = (true, true, true, Vec::new());
@@ -82,13 +82,10 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
             mean_and_error(&spreads).0.into(),
         ]);
     }
-    table.claim(&format!("within {ERRORS} standard errors of the paper's, which goes to e/(e-1) = 1.58"), near);
-    table.claim(
-        "it does not depend on the number of peers: no two means differ by more than their errors",
-        alike(&means),
-    );
-    table.claim("no crash goes unnoticed for longer than 2N-1 periods, and two for the verdict", bounded);
-    table.claim("nine crashes in ten are known to every single other peer before the next", known);
+    table.claim(&format!("within {ERRORS} standard errors of the paper's value, which tends to e/(e-1) = 1.58"), near);
+    table.claim("independent of the number of peers: no two means differ by more than their errors", alike(&means));
+    table.claim("every crash is detected within 2N-1 periods, plus two to declare the failure", bounded);
+    table.claim("nine in ten crashes are known to every other peer before the next crash", known);
     table
 }
 
@@ -103,7 +100,7 @@ fn alike(means: &[(f64, f64)]) -> bool {
 /// The table of messages.
 pub(super) fn load_table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
-        "Messages that a peer sends in a period",
+        "Messages sent per peer and period",
         &[("peers", Unit::Plain), ("ours", Unit::Number), ("paper", Unit::Number), ("deviation", Unit::Deviation)],
     );
     let (mut near, mut loads) = (true, Vec::new());
@@ -117,8 +114,8 @@ pub(super) fn load_table(measured: &[(Setting, Tally)]) -> Table {
         table.row([Cell::from(u64::from(peers)), load.into(), MESSAGES.into(), off.into()]);
     }
     let grows = loads.last().zip(loads.first()).is_some_and(|(last, first)| deviation(*last, *first) > NEAR);
-    table.claim(&format!("within {NEAR} % of a ping and an answer"), near);
-    table.claim("it does not grow with the number of peers", !grows);
+    table.claim(&format!("within {NEAR} % of one ping and one ack"), near);
+    table.claim("the load does not grow with the number of peers", !grows);
     table
 }
 

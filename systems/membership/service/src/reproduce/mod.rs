@@ -18,9 +18,9 @@ use tally::Tally;
 /// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "swim",
-    title: "How SWIM notices failures",
+    title: "Failure detection in SWIM",
     source: "Das, Gupta, Motivala: SWIM, DSN 2002; Dadgar, Phillips, Currey: Lifeguard, DSN Workshops 2018",
-    about: "time to the first detection and load against the number of peers, false failures because of slow peers",
+    about: "detection time and load against the number of peers, false positives caused by slow peers",
     seconds: 15,
     parts: &[],
     run,
@@ -30,20 +30,21 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
 const EXPERIMENT: &str = include_str!("../../experiments/reproduce/swim.star");
 
 const NOTES: [&str; 5] = [
-    "Every number of ours is counted in simulated runs, with seeds from --seed on. A protocol period is 1 s, messages \
-     take 5 to 50 ms, and nothing is lost. The errors are standard errors of the means.",
-    "The first detection is counted as the analysis counts it (section 3.1 of SWIM): whole protocol periods from the \
-     crash to the verdict of the first member that pinged it in vain. Members' periods begin at different times; so the \
-     wait for the first ping has the mean of one period, the verdict comes a period later, and the mean of the whole \
-     ones is 1 + 1/(e-1) = e/(e-1). On the clock that is 2 periods. Without suspicion, as in the analysis. The paper's \
-     value here is 1/(1 - (1 - 1/(N-1))^(N-1)), of which that is the limit.",
-    "A ping goes to each member in its turn, in a new random order each round. So one that crashed is pinged by each \
-     member within 2N-1 periods.",
-    "Messages are a ping and an answer, a few more to ask others, and exchanges of whole lists about twice a minute.",
-    "Slow peers: for 16 of 32 s, again and again, all that 4 of 32 peers send and hear is 8 s late, while their \
-     timers go on. The paper holds messages back in the same way, in 128 agents; its \"more than 50 times fewer\" is over \
-     many lengths and intervals, so ours is not the same number. Slow peers themselves are away for longer than a \
-     suspicion lasts, and are held to have failed with and without Lifeguard.",
+    "Our numbers come from simulated runs, with seeds starting at --seed. The protocol period is 1 s, latency is 5 \
+     to 50 ms, and no message is lost. Errors are standard errors of the mean.",
+    "Detection time is counted as in the analysis (section 3.1 of SWIM): whole protocol periods from the crash until \
+     the first member whose ping failed declares the failure. Members' periods are not aligned, so the first ping \
+     comes after one period on average, the declaration one period later, and the mean number of whole periods is 1 \
+     + 1/(e-1) = e/(e-1). The elapsed time is 2 periods. Suspicion is off, as in the analysis. The paper's value \
+     here is 1/(1 - (1 - 1/(N-1))^(N-1)), which tends to that limit.",
+    "Members are probed round-robin, in a new random order each round, so every member pings a crashed one within \
+     2N-1 periods.",
+    "The messages are one ping and one ack, a few indirect probes, and a full state exchange about twice a minute.",
+    "Slow peers: for 16 s of every 32 s, all messages to and from 4 of 32 peers are delayed by 8 s, while their \
+     timers keep running. The paper delays messages in the same way, among 128 agents; its \"more than 50 times \
+     fewer\" covers many durations and intervals, so our number is not directly comparable. The slow peers \
+     themselves are unresponsive for longer than the suspicion timeout, and are declared failed with and without \
+     Lifeguard.",
 ];
 
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {

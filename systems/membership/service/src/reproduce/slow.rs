@@ -37,13 +37,13 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
 /// The table.
 pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
-        "Reports of failures of peers that are up, while 4 of 32 peers are slow (on average of runs)",
+        "False failure reports while 4 of 32 peers are slow (mean per run)",
         &[
             ("", Unit::Plain),
             ("seeds", Unit::Plain),
-            ("about peers that are well", Unit::Number),
+            ("about healthy peers", Unit::Number),
             ("± error", Unit::Number),
-            ("of SWIM's", Unit::Number),
+            ("relative to SWIM", Unit::Number),
             ("about slow peers", Unit::Number),
             ("messages /period", Unit::Number),
         ],
@@ -68,9 +68,9 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
         ]);
     }
     let lifeguard = rows.last().map_or(swim, |row| about_well(row).0);
-    table.claim("slow members make SWIM take others for failed", swim >= 1.0);
+    table.claim("slow members cause false positives in SWIM", swim >= 1.0);
     table.claim(
-        &format!("Lifeguard has at least {FEWER} times fewer false failures of peers that are well"),
+        &format!("Lifeguard has at least {FEWER} times fewer false positives about healthy peers"),
         lifeguard * FEWER <= swim,
     );
     table

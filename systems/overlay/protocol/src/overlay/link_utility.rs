@@ -48,19 +48,19 @@ impl fmt::Display for LazyExplanation<'_> {
         let (costs, unit, cost_more, more) = match self.metric {
             Metric::Delay => ("costs", " ms", "cost", "more"),
             Metric::Load => ("costs", "", "cost", "more"),
-            Metric::Bandwidth => ("carries", " Mbit/s", "get", "less"),
+            Metric::Bandwidth => ("carries", " Mbit/s", "carry", "less"),
         };
         let (name, direct) = ((self.number)(self.map.nodes[*to]), direct.abs());
         write!(f, "link to {name}: {costs} {direct:.1}{unit}, first hop for {carries}; ")?;
         if *without < UNREACHABLE / 2.0 {
-            write!(f, "without it, all others {cost_more} {:.1}{unit} {more}", without - cost)?;
+            write!(f, "without it, paths {cost_more} {:.1}{unit} {more}", without - cost)?;
         } else {
-            f.write_str("without it, some are not reached")?;
+            f.write_str("without it, some nodes are unreachable")?;
         }
         match instead.filter(|(_, with)| *with < UNREACHABLE / 2.0) {
             Some((other, with)) => {
                 let other = (self.number)(self.map.nodes[other]);
-                write!(f, "; with one to {other} in its place, {:.1}{unit} {more}", with - cost)
+                write!(f, "; with a link to {other} instead, {:.1}{unit} {more}", with - cost)
             }
             None => Ok(()),
         }

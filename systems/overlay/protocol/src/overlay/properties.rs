@@ -10,8 +10,12 @@ use super::Overlay;
 /// What must hold.
 pub(super) fn properties() -> Vec<Property<Overlay>> {
     vec![
-        Property::always_each("links_lead_somewhere", "a node has links to others only, and each once", links_differ),
-        Property::always_each("nobody_makes_up_links", "nobody knows of newer links than a node has told", known),
+        Property::always_each("links_lead_somewhere", "no node has a link to itself or a duplicate link", links_differ),
+        Property::always_each(
+            "nobody_makes_up_links",
+            "no node knows a newer link state than its origin has announced",
+            known,
+        ),
         Property::eventually("all_reach_all", "every node that is up reaches every other one", all_reach_all),
         Property::eventually("all_know_all_links", "every node that is up knows the links of every other one", agree),
     ]
@@ -35,7 +39,7 @@ fn links_differ(peer: &Peer<'_, Overlay>) -> bool {
 /// A number is the time of a change, and no change lies ahead.
 fn known(peer: &Peer<'_, Overlay>) -> Result<(), String> {
     let (newest, latest) = (peer.state.states.newest(), peer.time.as_nanos() / 1_000_000 + 1_000);
-    if newest <= latest { Ok(()) } else { Err(format!("it knows links of {newest} ms")) }
+    if newest <= latest { Ok(()) } else { Err(format!("it knows a link state of {newest} ms")) }
 }
 
 fn all_reach_all(world: &World<'_, Overlay>) -> Result<(), String> {

@@ -128,7 +128,7 @@ impl Router {
                     cx.indicate(Indication::Explained { call: ticket, account });
                 }
             }
-            None => cx.indicate(Indication::Misbehaved { peer: from, why: "a parcel that says nothing" }),
+            None => cx.indicate(Indication::Misbehaved { peer: from, why: "a malformed packet" }),
         }
     }
 
@@ -140,10 +140,10 @@ impl Router {
     fn handle_open(&mut self, cx: &mut Context<'_, Self>, from: PeerId, id: StreamId, service: String) {
         // Both ends of a stream to oneself would have one name.
         if id.by != from || from == cx.me || self.streams.contains_key(&id) {
-            return self.say(cx, from, &Frame::Refuse(id, "there is such a stream already".into()));
+            return self.say(cx, from, &Frame::Refuse(id, "the stream already exists".into()));
         }
         if self.streams.len() >= STREAMS_MAX {
-            return self.say(cx, from, &Frame::Refuse(id, "the node has as many streams as it can".into()));
+            return self.say(cx, from, &Frame::Refuse(id, "the node has reached its stream limit".into()));
         }
         self.streams.insert(id, Stream::new(from));
         cx.indicate(Indication::Wanted { stream: id, service });

@@ -120,10 +120,8 @@ impl Router {
     fn open(&mut self, cx: &mut Context<'_, Self>, to: PeerId, number: u64, mut service: String) {
         let stream = StreamId { by: cx.me, number };
         let why = match () {
-            () if to == cx.me => "that is this node itself",
-            () if self.streams.len() >= STREAMS_MAX || self.streams.contains_key(&stream) => {
-                "there are too many streams"
-            }
+            () if to == cx.me => "the destination is this node",
+            () if self.streams.len() >= STREAMS_MAX || self.streams.contains_key(&stream) => "too many streams",
             () => {
                 service.truncate(service.floor_char_boundary(NAME_MAX));
                 self.streams.insert(stream, Stream::new(to));

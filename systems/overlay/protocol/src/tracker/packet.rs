@@ -84,7 +84,7 @@ impl TryFrom<String> for Node {
     type Error = String;
 
     fn try_from(text: String) -> Result<Self, String> {
-        Self::parse(&text).ok_or_else(|| format!("\"{text}\" is no address such as 10.0.0.1:7000"))
+        Self::parse(&text).ok_or_else(|| format!("\"{text}\" is not an address such as 10.0.0.1:7000"))
     }
 }
 

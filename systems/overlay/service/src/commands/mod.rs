@@ -6,7 +6,7 @@ mod tracker;
 use clap::Parser;
 use rumormill_cli::{Command, CommandResult, Context, Run, register};
 
-/// An overlay of nodes that carry connections for each other, each over the links that it has chosen
+/// An overlay network whose nodes choose their own links and forward TCP connections
 #[derive(Parser)]
 #[command(
     name = "overlay",
@@ -30,7 +30,7 @@ impl Run for Overlay {
     }
 }
 
-/// The tracker by which nodes of an overlay meet: egoTracker's line protocol, and a page to watch it
+/// Run a tracker for overlay nodes, with egoTracker's line protocol and a status page
 #[derive(Parser)]
 #[command(
     name = "tracker",
@@ -39,7 +39,7 @@ Examples:
   rumormill tracker
   rumormill tracker --dir overlay --json
   printf 'REG@127.0.0.1:7000\\r\\n' | nc -q 1 127.0.0.1 61223
-  rumormill tracker --replay overlay            what it was told, and what became of it"
+  rumormill tracker --replay overlay            print its journal and the resulting state"
 )]
 struct Tracker {
     #[command(flatten)]

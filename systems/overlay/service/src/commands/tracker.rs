@@ -20,25 +20,25 @@ use rumormill_cli::{CommandResult, Exit, Failure, output};
 /// `rumormill tracker`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct TrackerArgs {
-    /// Where nodes reach it
+    /// The address for nodes
     #[arg(long, value_name = "ADDRESS", default_value_t = SocketAddr::from(([127, 0, 0, 1], PORT)))]
     listen: SocketAddr,
-    /// Where it shows its page, answers programs in JSON, and gives numbers to Prometheus (/metrics)
+    /// The address of the status page, the JSON API and the Prometheus metrics (/metrics)
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:0")]
     http: SocketAddr,
-    /// Keep what it knows in this folder, and go on with what is there
+    /// Keep a journal in this folder, and recover from it at startup
     #[arg(long, value_name = "DIR")]
     dir: Option<PathBuf>,
-    /// How often nodes announce themselves: who is silent for three times as long may be gone
-    #[arg(long, value_name = "SPAN", default_value = "60s", value_parser = span)]
+    /// Interval between a node's announcements; a node that is silent for three intervals is suspected
+    #[arg(long, value_name = "DURATION", default_value = "60s", value_parser = span)]
     epoch: Duration,
-    /// The most nodes
+    /// The maximum number of nodes
     #[arg(long, value_name = "N", default_value_t = Config::default().nodes_max)]
     nodes: usize,
-    /// Tell a newcomer of so many others at most [default: all]
+    /// The maximum number of nodes in the reply to a new node [default: all]
     #[arg(long = "reply-nodes", alias = "told", value_name = "N")]
     told: Option<usize>,
-    /// Show what a tracker with this --dir was told, and what became of it
+    /// Print the journal of the tracker with this --dir, and the resulting state
     #[arg(long, value_name = "DIR", conflicts_with_all = ["dir", "http", "listen", "told", "nodes"])]
     replay: Option<PathBuf>,
     #[command(flatten)]
@@ -98,15 +98,16 @@ async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
     } else {
         if !server.address().ip().is_loopback() {
             output::note(
-                "warning: nodes are not authenticated: whoever reaches this tracker can announce links in their names",
+                "warning: nodes are not authenticated: any client that reaches this tracker can announce links in \
+                 their names",
             );
         }
         output::line(&format!("nodes register at {}", output::strong(&server.address().to_string())));
         let lab =
             if announcement.is_some() { format!(" or {}", output::strong("rumormill lab")) } else { String::new() };
         output::line(&format!("watch it: {}{lab}", output::strong(&http)));
-        let kept = args.dir.as_ref().map(|dir| format!("kept in {}; ", dir.display())).unwrap_or_default();
-        output::line(&output::quiet(&format!("{kept}Ctrl-C ends it")));
+        let kept = args.dir.as_ref().map(|dir| format!("data in {}; ", dir.display())).unwrap_or_default();
+        output::line(&output::quiet(&format!("{kept}Ctrl-C stops it")));
     }
     shutdown.notified().await;
     Ok(Exit::Interrupted)
@@ -138,11 +139,14 @@ fn show(args: &TrackerArgs, folder: &Path, config: Config) -> CommandResult {
     let known = known.map_err(Failure::input)?;
     if !args.json.json {
         let last = known.members().values().map(|member| member.last_alive).max().unwrap_or(Instant::ZERO);
-        output::line(&format!("{} in the end:", output::plural(known.members().len() as u64, "node")));
+        output::line(&format!("{} at the end:", output::plural(known.members().len() as u64, "node")));
         for (node, member) in known.members() {
             let silent = last.since(member.last_alive).as_secs_f64();
             let links = output::plural(member.about.links.len() as u64, "link");
-            output::line(&format!("  {node}  {links}, heard {} before the last one", output::seconds(silent)));
+            output::line(&format!(
+                "  {node}  {links}, last seen {} before the most recent node",
+                output::seconds(silent)
+            ));
         }
     }
     Ok(Exit::Success)
@@ -150,8 +154,8 @@ fn show(args: &TrackerArgs, folder: &Path, config: Config) -> CommandResult {
 
 fn words(what: &What) -> String {
     match what {
-        What::Line { from, line } => format!("{from} said {line}"),
-        What::Sweep => "looked for nodes that are gone".into(),
+        What::Line { from, line } => format!("{from} sent {line}"),
+        What::Sweep => "checked for failed nodes".into(),
         What::Probed { node, answered: true } => format!("{node} answered a probe"),
         What::Probed { node, answered: false } => format!("{node} did not answer a probe"),
     }

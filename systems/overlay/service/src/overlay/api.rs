@@ -152,7 +152,7 @@ async fn overlay(State(node): State<Node>) -> Reply<About> {
 #[utoipa::path(
     get, path = "/v1/explain/{node}", tag = "overlay",
     params(("node" = String, Path, description = "A prefix of its name or key, or its address.")),
-    responses((status = 200, description = "Its reasons.", body = Reasons), BadNode, TimedOut),
+    responses((status = 200, description = "The utility of each of its links.", body = Reasons), BadNode, TimedOut),
 )]
 async fn explain(State(node): State<Node>, Path(name): Path<String>) -> Reply<Reasons> {
     let account = node.explain(find(&node, &name).await?).await?;
@@ -184,7 +184,7 @@ async fn forward(State(node): State<Node>, wanted: Result<Json<Forward>, JsonRej
     let Json(wanted) = wanted.map_err(|error| Problem::bad("body", error.body_text()))?;
     let to = find(&node, &wanted.node).await?;
     if to == node.me() {
-        return Err(Problem::bad("node", "that is this node itself"));
+        return Err(Problem::bad("node", "the destination is this node"));
     }
     let made = node.forward(wanted.listen, to, wanted.port).await?;
     Ok(Json(Forward { listen: made.listen, node: to.to_string(), port: made.port }))
@@ -218,10 +218,8 @@ async fn find(node: &Node, name: &str) -> Result<PeerId, Problem> {
     let mut found = nodes.iter().filter(is_called).map(|known| known.neighbor.node);
     match (found.next(), found.next()) {
         (Some(one), None) => Ok(one),
-        (None, _) => Err(Problem::not_found(format!("no node is called {name}; `rumormill overlay nodes` lists them"))),
-        (Some(_), Some(_)) => {
-            Err(Problem::bad("node", format!("more than one node begins with {name}; write more of it")))
-        }
+        (None, _) => Err(Problem::not_found(format!("unknown node {name}; `rumormill overlay nodes` lists them"))),
+        (Some(_), Some(_)) => Err(Problem::bad("node", format!("several nodes match {name}; use a longer prefix"))),
     }
 }
 

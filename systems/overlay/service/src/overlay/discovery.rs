@@ -63,7 +63,7 @@ pub(super) async fn others(weak: WeakNode, tracker: String, number: u32) {
             && !was_away
         {
             let tracker = &discovery.tracker;
-            tracing::warn!(%error, tracker, "the tracker does not answer; it is asked again and again");
+            tracing::warn!(%error, tracker, "the tracker does not respond; retrying");
         }
         was_away = done.is_err();
         // Otherwise it does not know the node, or not any more.
@@ -111,7 +111,9 @@ async fn register(tracker: &str, me: &Name) -> io::Result<Vec<Name>> {
     for packet in ask(tracker, &Packet::Register(me.clone())).await? {
         match packet {
             Packet::Overlay { nodes, .. } | Packet::Nodes { nodes, .. } => found.extend(nodes),
-            Packet::Refused(reason) => return Err(io::Error::other(format!("the tracker refuses: {reason:?}"))),
+            Packet::Refused(reason) => {
+                return Err(io::Error::other(format!("the tracker rejected the request: {reason:?}")));
+            }
             _ => {}
         }
     }
@@ -151,7 +153,7 @@ async fn ask(tracker: &str, packet: &Packet) -> io::Result<Vec<Packet>> {
         while answer.len() < LINES_MAX
             && let Some(line) = line(&mut stream, LINE_BYTES).await?
         {
-            let packet = Packet::parse(&line).ok_or_else(|| io::Error::other("it answers something else"))?;
+            let packet = Packet::parse(&line).ok_or_else(|| io::Error::other("unexpected response"))?;
             let is_last = match &packet {
                 Packet::Nodes { .. } => false,
                 Packet::Links { more, .. } => !more,
@@ -174,7 +176,7 @@ async fn line(stream: &mut BufReader<TcpStream>, longest: usize) -> io::Result<O
     if line.is_empty() {
         return Ok(None);
     }
-    let text = line.strip_suffix(b"\n").ok_or_else(|| io::Error::other("a line is too long, or breaks off"))?;
+    let text = line.strip_suffix(b"\n").ok_or_else(|| io::Error::other("a line is too long or truncated"))?;
     let text = text.strip_suffix(b"\r").unwrap_or(text);
     String::from_utf8(text.to_vec()).map(Some).map_err(io::Error::other)
 }
@@ -198,7 +200,7 @@ async fn echo(address: SocketAddr, key: PeerKey) {
     let listener = match TcpListener::bind(address).await {
         Ok(listener) => listener,
         Err(error) => {
-            return tracing::warn!(%error, %address, "others that know only this node's address cannot ask for its key");
+            return tracing::warn!(%error, %address, "nodes that know only this node's address cannot request its key");
         }
     };
     let room = std::sync::Arc::new(tokio::sync::Semaphore::new(USUAL.connections));

@@ -19,7 +19,7 @@ pub enum OverlayError {
     #[error(transparent)]
     Node(#[from] NodeError),
     /// A port cannot be had.
-    #[error("cannot listen at {address}: {source}")]
+    #[error("cannot listen on {address}: {source}")]
     Listen {
         /// Where.
         address: SocketAddr,
@@ -33,7 +33,7 @@ pub enum OverlayError {
     #[error("{0}")]
     Name(String),
     /// The other node did not answer in time.
-    #[error("no answer within {} s; is the node up? `rumormill overlay nodes` lists those that answer", .0.as_secs())]
+    #[error("timed out after {} s; is the node up? `rumormill overlay nodes` lists those that respond", .0.as_secs())]
     Late(Duration),
     /// The node could not go on.
     #[error("{0}")]

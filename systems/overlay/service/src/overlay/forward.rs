@@ -95,7 +95,7 @@ async fn serve(listener: TcpListener, node: WeakNode, to: Forwarded) {
 
 async fn carry(node: &Node, connection: TcpStream, to: Forwarded) -> Result<(), String> {
     let mut end = node.open(to.to, to.port).await.map_err(|error| error.to_string())?;
-    timeout(node::ANSWER_WITHIN, end.opened()).await.map_err(|_| "the node does not answer".to_string())??;
+    timeout(node::ANSWER_WITHIN, end.opened()).await.map_err(|_| "the node does not respond".to_string())??;
     end.carry(connection).await.map_err(|error| error.to_string())
 }
 
@@ -103,10 +103,10 @@ async fn carry(node: &Node, connection: TcpStream, to: Forwarded) -> Result<(), 
 pub(super) async fn reach(exposed: &[SocketAddr], service: &str) -> Result<TcpStream, String> {
     let port: Option<u16> = service.parse().ok();
     let address = exposed.iter().find(|address| Some(address.port()) == port);
-    let address = address.ok_or_else(|| format!("the node exposes no port {}", service.escape_debug()))?;
+    let address = address.ok_or_else(|| format!("the node does not expose port {}", service.escape_debug()))?;
     let connected = timeout(CONNECT_WITHIN, TcpStream::connect(address)).await;
-    let stream = connected.map_err(|_| "nothing answers at that port".to_string())?;
-    let stream = stream.map_err(|error| format!("nothing answers at that port: {error}"))?;
+    let stream = connected.map_err(|_| "cannot connect to that port".to_string())?;
+    let stream = stream.map_err(|error| format!("cannot connect to that port: {error}"))?;
     // What is small goes on its way at once; where that cannot be set, it goes a little later.
     let _ = stream.set_nodelay(true);
     Ok(stream)

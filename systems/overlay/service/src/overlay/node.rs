@@ -202,7 +202,7 @@ impl Node {
         if !contacts.is_empty()
             && let Err(error) = known::save(&self.0.settings.folder, KNOWN, &contacts)
         {
-            tracing::warn!(%error, "cannot write down who is in the overlay");
+            tracing::warn!(%error, "cannot save the list of known nodes");
         }
     }
 
@@ -214,7 +214,7 @@ impl Node {
                 if self.0.net.request(Request::Accept(stream)).await.is_ok()
                     && let Err(error) = end.carry(connection).await
                 {
-                    tracing::debug!(%error, "a connection broke off");
+                    tracing::debug!(%error, "a connection was interrupted");
                 }
                 return;
             }

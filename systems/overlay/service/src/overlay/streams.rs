@@ -75,7 +75,7 @@ impl Ends {
             Indication::Data { stream, bytes } => (stream, StreamEvent::Data(bytes)),
             Indication::Ended { stream } => (stream, StreamEvent::Ended),
             Indication::Refused { stream, why } => (stream, StreamEvent::Broken(why)),
-            Indication::Broken { stream } => (stream, StreamEvent::Broken("the other node does not answer".into())),
+            Indication::Broken { stream } => (stream, StreamEvent::Broken("the other node does not respond".into())),
             other => return Some(other),
         };
         if let Some(end) = self.all().get(&stream) {

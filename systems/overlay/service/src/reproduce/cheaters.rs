@@ -35,8 +35,10 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let ([one, other], [cheating, others]) = (costs(1.0), costs(TIMES));
         [one / cheating, other / others]
     })?;
-    let mut table =
-        compared("Nodes that say their links cost twice as much: cost without over cost with it", "cheaters");
+    let mut table = compared(
+        "Cheaters announce twice their link costs: cost without cheating relative to cost with it",
+        "cheaters",
+    );
     let mut holds = true;
     for (place, &many) in CHEATERS.iter().enumerate() {
         for (which, name) in ["cheaters", "others"].into_iter().enumerate() {
@@ -46,6 +48,6 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
             holds &= (ratio - 1.0).abs() < NEAR;
         }
     }
-    table.claim("it changes little, for cheaters and for others", holds);
+    table.claim("cheating has little effect on cheaters and on other nodes", holds);
     Ok(vec![table])
 }

@@ -43,7 +43,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let jobs: Vec<(usize, f64)> = churn.iter().flat_map(|&churn| (0..5).map(move |policy| (policy, churn))).collect();
     let measured = session
         .each(jobs, "overlay", |(policy, churn)| efficiency(&policies()[policy], churn, epochs, session.seed))?;
-    let mut table = compared("Nodes that come and go: efficiency beside best response, five links", "churn /s");
+    let mut table = compared("Churn: efficiency relative to best response, five links", "churn /s");
     let (mut holds, mut overtakes, skipped) = (true, true, CHURN.len() - churn.len() - usize::from(session.quick));
     for (place, (&churn, of)) in churn.iter().zip(measured.chunks(5)).enumerate() {
         for ((name, paper), ours) in PAPER.iter().zip(&of[1..]) {
@@ -53,7 +53,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         overtakes &= churn < HIGH_CHURN || of[1] > of[0];
     }
     table.claim("HybridBR is more efficient than k-Random and k-Regular", holds);
-    table.claim(&format!("HybridBR overtakes best response from a churn of {HIGH_CHURN} on"), overtakes);
+    table.claim(&format!("HybridBR overtakes best response at a churn of {HIGH_CHURN} and above"), overtakes);
     Ok(vec![table])
 }
 

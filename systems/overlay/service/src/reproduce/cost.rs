@@ -19,7 +19,7 @@ struct Figure {
 
 const FIGURES: [Figure; 4] = [
     Figure {
-        title: "Delay, as pings measure it",
+        title: "Delay, measured by ping",
         metric: Metric::Delay,
         paper: [
             [2.92, 2.72, 1.59, 1.58, 1.48, 1.43, 1.41],
@@ -29,7 +29,7 @@ const FIGURES: [Figure; 4] = [
         mesh: Some([0.76, 0.92, 0.97, 0.98, 0.99, 1.0, 1.0]),
     },
     Figure {
-        title: "Delay, as coordinates guess it",
+        title: "Delay, estimated from coordinates",
         metric: Metric::Delay,
         paper: [
             [2.36, 2.11, 1.74, 1.48, 1.38, 1.34, 1.32],
@@ -39,7 +39,7 @@ const FIGURES: [Figure; 4] = [
         mesh: None,
     },
     Figure {
-        title: "Load of nodes",
+        title: "Node load",
         metric: Metric::Load,
         paper: [
             [1.49, 1.25, 1.24, 1.17, 1.16, 1.13, 1.12],
@@ -97,7 +97,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
 
 fn table(number: usize, places: &[usize], cost: &dyn Fn(usize, Who) -> f64) -> Table {
     let figure = &FIGURES[number];
-    let mut table = compared(&format!("{}: cost beside best response", figure.title), "links");
+    let mut table = compared(&format!("{}: cost relative to best response", figure.title), "links");
     let ratio = |degree: usize, who: Who| cost(degree, who) / cost(degree, Who::Best);
     let degrees: Vec<usize> = places.iter().map(|&place| DEGREES[place]).collect();
     for (&place, &degree) in places.iter().zip(&degrees) {
@@ -110,16 +110,16 @@ fn table(number: usize, places: &[usize], cost: &dyn Fn(usize, Who) -> f64) -> T
     }
     let is_worse = |ratio: f64| if figure.metric == Metric::Bandwidth { ratio < 1.0 } else { ratio > 1.0 };
     let best = degrees.iter().all(|&degree| OTHERS.iter().all(|&who| is_worse(ratio(degree, who))));
-    table.claim("best response is better than every other policy with as many links", best);
+    table.claim("best response beats every other policy with the same number of links", best);
     if number == 0 {
         let few = degrees.iter().filter(|degree| **degree <= 5);
         let ordered = few.clone().all(|&degree| {
             let [random, regular, closest] = OTHERS.map(|who| ratio(degree, who));
             closest < random && random < regular
         });
-        table.claim("up to five links: k-Closest before k-Random before k-Regular", ordered);
+        table.claim("with up to five links, k-Closest beats k-Random, which beats k-Regular", ordered);
         let mesh = degrees.iter().all(|&degree| ratio(degree, Who::Mesh) <= 1.0);
-        table.claim("links to everybody are better still", mesh);
+        table.claim("a full mesh is better still", mesh);
     }
     table
 }

@@ -69,8 +69,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     let orders = names.into_iter().map(|name| order(50, name)).chain(sizes).collect();
     let tallies = session.measure(&experiment, orders)?;
 
-    let mut cost =
-        compared("The protocol itself: mean delay of a path in ms, beside the game without messages", "links");
+    let mut cost = compared("The protocol: mean path delay in ms, compared with the game without messages", "links");
     let (truth, mut near) = (networks::planetlab(), true);
     for (who, tally) in policies.into_iter().zip(&tallies) {
         let ours = mean(tally.costs.values().map(|&us| us as f64 / 1_000.0));
@@ -80,9 +79,9 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         near &= who == Who::Random || (ours / game - 1.0).abs() < 0.1;
     }
     cost.columns[3].name = "game".into();
-    cost.claim("messages lead to the same overlays within a tenth", near);
+    cost.claim("the protocol's overlays are within 10 % of the game's", near);
 
-    let mut traffic = compared("Bits that a node sends in a second: pings, answers and news of links", "nodes");
+    let mut traffic = compared("Bits sent per node and second: pings, responses and link-state announcements", "nodes");
     for ((peers, paper), tally) in PAPER.iter().zip(&tallies[policies.len()..]) {
         row(&mut traffic, u64::from(*peers), Who::Best.name(), tally.rate(*peers), Some(*paper));
     }

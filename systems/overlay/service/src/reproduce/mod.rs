@@ -24,9 +24,9 @@ use rumormill_cli::reproduce::{Halt, Session};
 /// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "egoist",
-    title: "Overlays of selfish neighbors",
+    title: "Selfish neighbor selection in overlays",
     source: "Smaragdakis et al.: EGOIST, CoNEXT 2008; Selfish Overlay Network Creation and Maintenance, ToN 19(1), 2011",
-    about: "what links chosen for one's own good cost beside random, regular and close ones, also with churn and cheaters",
+    about: "cost of best response against random, regular and closest neighbors, also with churn and cheaters",
     seconds: 120,
     parts: &[
         "cost", "social", "newcomer", "rewiring", "messages", "churn", "cheaters", "sampling", "worst", "paths",
@@ -36,21 +36,23 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
 };
 
 const NOTES: [&str; 7] = [
-    "Delays are halves of the round-trip times between 50 sites of PlanetLab, medians of 2017; the papers measured live in \
-     2007, between 50 other sites. So the order of policies compares, and about how far they are apart, not digits.",
-    "Loads, bandwidths and the two drawn networks are made up after the papers' descriptions: loads are heavy-tailed, the \
-     bandwidth between two sites is that of the narrower access, and less over long ways. BRITE is a graph of Barabási and \
-     Albert's kind with 1,000 routers, the AS level one with 497.",
-    "Ratios are to best response on the same network. In bandwidth more is better, so they are below 1.",
-    "The papers contradict themselves where their prose has \"200-400 % higher at k=2\" and their figure 120 to 295 %, and in \
-     that k-Random overtakes k-Closest from four links on: live, but not in their Table I before k = 11. Nothing here is \
-     held to either.",
-    "Delays vary here as slowly as the data lets one guess, and nodes take the best of all choices in each epoch. The papers' \
-     program replaces one link at a time, and so changes fewer. Under churn, our nodes learn of every failure at once and \
-     the papers' from announcements every 20 s. Without that stale link state, HybridBR's donated links gain nothing.",
-    "Of cheaters, the papers' axis and prose do not say which way their ratio goes; all values lie within 3 % of 1.",
-    "Not reproduced: what needs the papers' own applications (Quake III) and paths of pathChirp. Of searches, the dissertation says \
-     only how much more was found at most.",
+    "Delays are half the round-trip times between 50 PlanetLab sites (medians of 2017); the papers measured live in \
+     2007, between 50 other sites. So the ranking of the policies and their approximate ratios are comparable, but \
+     exact values are not.",
+    "Loads, bandwidths and the two generated networks are synthetic, following the papers' descriptions: loads are \
+     heavy-tailed, and the bandwidth between two sites is that of the slower access link, reduced over long \
+     distances. BRITE is a Barabási-Albert graph of 1,000 routers, and the AS level is one of 497.",
+    "Ratios are relative to best response on the same network. Higher bandwidth is better, so its ratios are below 1.",
+    "The papers are inconsistent in two places: their text says \"200-400 % higher at k=2\" where their figure shows \
+     120 to 295 %, and k-Random overtakes k-Closest from four links in the live results, but only from k = 11 in \
+     Table I. Neither claim is checked here.",
+    "Delays vary here as slowly as the data suggests, and each node computes a full best response in each epoch. The \
+     papers' implementation replaces one link at a time, so it rewires less. Under churn, our nodes learn of every \
+     failure immediately, and theirs from announcements every 20 s. Without that stale link state, HybridBR's \
+     donated links gain nothing.",
+    "For cheaters, the papers do not state the direction of their ratio; all values are within 3 % of 1.",
+    "Not reproduced: results that need the papers' own applications (Quake III) or pathChirp measurements. For \
+     searches, the dissertation gives only the maximum gain.",
 ];
 
 type Part = fn(&Session<'_>) -> Result<Vec<Table>, Halt>;

@@ -37,7 +37,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     })?;
     let mut tables = Vec::new();
     for (graph, (who, paper)) in PAPER.iter().enumerate() {
-        let title = format!("A newcomer among nodes of {}: what it pays beside best response", who.name());
+        let title = format!("A newcomer among nodes of {}: cost relative to best response", who.name());
         let mut table = compared(&title, "links");
         let mut all_pay = true;
         for ((_, place), ratios) in jobs.iter().zip(&medians).filter(|((of, _), _)| *of == graph) {

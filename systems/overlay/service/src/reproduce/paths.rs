@@ -20,11 +20,11 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         let pairs = (0..truth.len()).flat_map(|from| (0..truth.len()).map(move |to| (from, to)));
         mean(pairs.filter(|(from, to)| from != to).map(|(from, to)| disjoint(&game, from, to) as f64))
     })?;
-    let mut table = compared("Ways from node to node that have no link in common", "links");
+    let mut table = compared("Edge-disjoint paths between nodes", "links");
     for (&place, &ways) in places.iter().zip(&counted) {
         row(&mut table, DEGREES[place] as u64, Who::Best.name(), ways, Some(PAPER[place]));
     }
-    table.claim("more links make more ways", counted.windows(2).all(|pair| pair[0] < pair[1]));
+    table.claim("more links give more disjoint paths", counted.windows(2).all(|pair| pair[0] < pair[1]));
     Ok(vec![table])
 }
 

@@ -75,8 +75,8 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         }
         (mean(costs), mean(changes))
     })?;
-    let mut cost = compared("Delays that vary: cost beside a full mesh", "links");
-    let mut change = compared("Delays that vary: links changed in an epoch, by all 50 nodes", "links");
+    let mut cost = compared("Varying delays: cost relative to a full mesh", "links");
+    let mut change = compared("Varying delays: links rewired per epoch, over all 50 nodes", "links");
     for ((which, degree), (ratio, changes)) in jobs.iter().zip(&measured) {
         let (name, paper) = (EPSILONS[*which].1, PAPER[*which].map(|values| Some(values[degree - DEGREES[0]])));
         row(&mut cost, *degree as u64, name, *ratio, paper[0]);
@@ -87,10 +87,10 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     // With two links, a node depends on where others happened to stay.
     let some = || pairs().zip(&places).filter(|(_, place)| DEGREES[**place] > 2);
     cost.claim(
-        "from three links on, to be lazy costs at most a fifth more",
+        "with three or more links, lazy rewiring costs at most 20 % more",
         some().all(|((eager, lazy), _)| lazy.0 < 1.2 * eager.0),
     );
     change
-        .claim("BR(0.1) changes less than a third as many links", pairs().all(|(eager, lazy)| lazy.1 * 3.0 < eager.1));
+        .claim("BR(0.1) rewires less than a third as many links", pairs().all(|(eager, lazy)| lazy.1 * 3.0 < eager.1));
     Ok(vec![cost, change])
 }

@@ -45,18 +45,18 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     })?;
     let mut tables = Vec::new();
     for (graph, (who, paper)) in PAPER.iter().enumerate() {
-        let title = format!("Looking at some of {NODES} nodes of {}: cost beside looking at all", who.name());
-        let mut table = compared(&title, "looked at");
+        let title = format!("Sampling among {NODES} nodes of {}: cost relative to no sampling", who.name());
+        let mut table = compared(&title, "sample size");
         let of = |place: usize, how: usize| {
             let all = jobs.iter().zip(&measured).filter(|((of, _), _)| *of == graph);
             mean(all.map(|(_, ratios)| ratios[place][how]))
         };
         for (place, &kept) in LOOKED_AT.iter().enumerate() {
-            for (how, name) in ["drawn", "drawn, with many near them"].into_iter().enumerate() {
+            for (how, name) in ["random sample", "topology-biased sample"].into_iter().enumerate() {
                 row(&mut table, kept as u64, name, of(place, how), Some(paper[how][place]));
             }
         }
-        table.claim("the more a newcomer looks at, the less it pays", of(3, 0) < of(0, 0));
+        table.claim("a larger sample lowers a newcomer's cost", of(3, 0) < of(0, 0));
         tables.push(table);
     }
     Ok(tables)

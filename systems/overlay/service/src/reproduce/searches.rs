@@ -38,8 +38,10 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
         });
         chosen / drawn
     })?;
-    let mut table =
-        compared(&format!("A newcomer among {NODES} nodes finds within {HOPS} hops, beside random links"), "links");
+    let mut table = compared(
+        &format!("Nodes that a newcomer among {NODES} reaches within {HOPS} hops, relative to random links"),
+        "links",
+    );
     for (&(degree, who), &ratio) in jobs.iter().zip(&ratios) {
         let paper = PAPER.iter().find(|of| of.0 == degree).map(|of| of.1);
         row(&mut table, degree as u64, &format!("among {}", who.name()), ratio, paper);
@@ -47,6 +49,6 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     // Random links lead everywhere already: there is little to gain.
     let mut among_closest = jobs.iter().zip(&ratios).filter(|((_, who), _)| *who == Who::Closest);
     let holds = among_closest.all(|(_, ratio)| *ratio > 1.0);
-    table.claim("among nodes that know the nearest, links that are chosen for searches find more", holds);
+    table.claim("among k-Closest nodes, links chosen for coverage reach more nodes", holds);
     Ok(vec![table])
 }

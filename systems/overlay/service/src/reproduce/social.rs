@@ -41,7 +41,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
     };
     let mut tables = Vec::new();
     for (number, (network, paper)) in PAPER.iter().enumerate() {
-        let mut table = compared(&format!("{network}: what all nodes pay together, beside best response"), "links");
+        let mut table = compared(&format!("{network}: social cost relative to best response"), "links");
         let ratio = |degree: usize, who: Who| cost(number, degree, who) / cost(number, degree, Who::Best);
         for (&place, &degree) in places.iter().zip(&degrees) {
             for (who, paper) in OTHERS.into_iter().zip(paper) {
@@ -49,7 +49,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
             }
         }
         let best = degrees.iter().all(|&degree| OTHERS.iter().all(|&who| ratio(degree, who) > 1.0));
-        table.claim("all pay least together where each chooses for itself", best);
+        table.claim("best response has the lowest social cost", best);
         tables.push(table);
     }
     Ok(tables)

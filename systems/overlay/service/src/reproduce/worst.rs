@@ -28,7 +28,7 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
             mean(game.worst())
         }
     })?;
-    let mut table = compared("The farthest node: its delay beside best response to that", "links");
+    let mut table = compared("Delay to the farthest node, relative to min-max best response", "links");
     let mut holds = true;
     for (&place, of) in places.iter().zip(worst.chunks(4)) {
         for ((who, paper), cost) in OTHERS.iter().zip(&PAPER).zip(of) {
@@ -36,6 +36,6 @@ pub(super) fn tables(session: &Session<'_>) -> Result<Vec<Table>, Halt> {
             holds &= *cost > of[3];
         }
     }
-    table.claim("it is nearest where nodes choose for that", holds);
+    table.claim("min-max best response has the lowest maximum delay", holds);
     Ok(vec![table])
 }

@@ -79,7 +79,7 @@ pub enum JournalError {
         source: io::Error,
     },
     /// Another tracker writes it.
-    #[error("another tracker uses {}; name another folder with --dir", folder.display())]
+    #[error("another tracker uses {}; choose another folder with --dir", folder.display())]
     InUse {
         /// The folder.
         folder: PathBuf,
@@ -93,7 +93,7 @@ pub enum JournalError {
         found: u32,
     },
     /// It is no journal.
-    #[error("{}, line {line}: {why}; move it away to begin anew", path.display())]
+    #[error("{}, line {line}: {why}; move the file away to start from scratch", path.display())]
     Content {
         /// The file.
         path: PathBuf,

@@ -34,7 +34,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
             // Not before it stands in the list, or it would stay there.
             let _ = begun.await;
             if let Err(error) = talk(stream, &shared).await {
-                tracing::debug!(%error, "a node is gone");
+                tracing::debug!(%error, "a node disconnected");
             }
             others.lock().unwrap_or_else(PoisonError::into_inner).remove(&number);
         });

@@ -72,7 +72,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
         .route("/", get(async || ([(CONTENT_SECURITY_POLICY, POLICY)], Html(PAGE))))
         .route("/v1/overlay", get(overlay))
         .route("/metrics", get(metrics))
-        .fallback(async || Problem::not_found("there is nothing at this address; see /, /v1/overlay and /metrics"))
+        .fallback(async || Problem::not_found("no such route; see /, /v1/overlay and /metrics"))
         .method_not_allowed_fallback(async || Problem::method())
         .layer(middleware::from_fn(same_site))
         .with_state(shared);
@@ -113,10 +113,10 @@ async fn metrics(State(shared): State<Arc<Shared>>) -> Result<impl IntoResponse,
     let tracker = &both.0;
     let suspects = tracker.members().values().filter(|member| member.standing == MemberState::Suspect).count();
     let numbers = [
-        ("nodes", "Nodes of the overlay", tracker.members().len()),
-        ("suspects", "Nodes that may be gone", suspects),
-        ("links", "Links that they have announced", tracker.links().count()),
-        ("gone", "Nodes that have gone of late", tracker.gone().len()),
+        ("nodes", "Registered nodes", tracker.members().len()),
+        ("suspects", "Suspected nodes", suspects),
+        ("links", "Announced links", tracker.links().count()),
+        ("gone", "Recently removed nodes", tracker.gone().len()),
     ];
     let encode = |(name, help, number): (&str, &str, usize)| {
         let gauge = IntGauge::new(format!("rumormill_tracker_{name}"), help)?;

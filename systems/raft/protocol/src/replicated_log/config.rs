@@ -41,7 +41,7 @@ impl Config {
             return Err(range(entries, format!("{} values for {peers} peers", shares.len())));
         }
         if let Some(many) = shares.iter().find(|&&share| share > u64::from(u32::MAX)) {
-            return Err(range(entries, format!("{many} lines of one peer; at most {} are possible", u32::MAX)));
+            return Err(range(entries, format!("{many} entries for one peer; the limit is {}", u32::MAX)));
         }
         let bootstrap_peers = declared_name(parameters, "bootstrap_peers");
         let founders = match optional(parameters, bootstrap_peers, Parameters::count)?.unwrap_or(0) {
@@ -86,7 +86,7 @@ fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> 
     let name = optional(parameters, parameter, |parameters, name| parameters.text(name).map(str::to_owned))?;
     let Some(name) = name.filter(|name| name != "none") else { return Ok(None) };
     InjectedBug::ALL.into_iter().find(|(_, known)| *known == name).map(|(bug, _)| Some(bug)).ok_or_else(|| {
-        let why = format!("\"{name}\" is none of none, {}", InjectedBug::ALL.map(|(_, name)| name).join(", "));
+        let why = format!("\"{name}\" is not one of: none, {}", InjectedBug::ALL.map(|(_, name)| name).join(", "));
         ParameterError::Range { name: parameter.into(), why }
     })
 }

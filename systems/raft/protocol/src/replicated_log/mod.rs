@@ -229,7 +229,7 @@ impl Protocol for ReplicatedLog {
             Message::Lines(lines) => {
                 let is_line = |line: &ClientEntry| (1..=cx.config.share(line.author)).contains(&line.number);
                 if lines.len() > ENTRIES_MAX || !lines.iter().all(is_line) {
-                    let why = "lines that nobody writes, or too many";
+                    let why = "too many client entries, or entries that no client submits";
                     return cx.indicate(Indication::Misbehaved { peer: from, why });
                 }
                 self.propose(cx, lines);
@@ -398,7 +398,7 @@ impl ReplicatedLog {
             return;
         }
         if !mark.is_sound() || mark.index != kept.index || !kept.is_sound(|author| cx.config.share(author)) {
-            return cx.indicate(Indication::Misbehaved { peer: from, why: "a snapshot of no journal" });
+            return cx.indicate(Indication::Misbehaved { peer: from, why: "a malformed snapshot" });
         }
         self.kept = kept;
         self.recent.clear();

@@ -15,7 +15,7 @@ const REMEMBERED_MAX: usize = 100_000;
 /// What must hold of Raft.
 pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
     vec![
-        Property::incremental("two_leaders_in_a_term", "two peers lead the same term", election_safety),
+        Property::incremental("two_leaders_in_a_term", "two peers are leader in the same term", election_safety),
         Property::incremental(
             "logs_differ_before_a_match",
             "two logs agree at an index and differ before it",
@@ -23,30 +23,32 @@ pub(super) fn properties() -> Vec<Property<ReplicatedLog>> {
         ),
         Property::incremental(
             "leader_lacks_committed",
-            "a leader lacks what was committed before its term",
+            "a leader lacks an entry that was committed before its term",
             leader_completeness,
         ),
         Property::incremental(
             "journals_differ",
-            "two peers have applied different entries up to one index",
+            "two peers have applied different entries up to the same index",
             state_machine_safety,
         ),
-        Property::on_trace(
-            "one_leader_ever",
-            "of all leaders that there ever were, no two were elected in one term",
-            || OncePer { name: "Elected", key: "term: ", by_peer: true, seen: BTreeMap::new() },
-        ),
-        Property::on_trace(
-            "committed_for_good",
-            "of all lines that ever were committed anywhere, no two were at one place of the log",
-            || OncePer { name: "Committed", key: "index: ", by_peer: false, seen: BTreeMap::new() },
-        ),
+        Property::on_trace("one_leader_ever", "at most one leader is ever elected in a term", || OncePer {
+            name: "Elected",
+            key: "term: ",
+            by_peer: true,
+            seen: BTreeMap::new(),
+        }),
+        Property::on_trace("committed_for_good", "at most one entry is ever committed at a log index", || OncePer {
+            name: "Committed",
+            key: "index: ",
+            by_peer: false,
+            seen: BTreeMap::new(),
+        }),
         Property::<ReplicatedLog>::eventually_each(
             "everyone_has_all",
-            "every peer that is up has every line",
+            "every peer that is up has every entry",
             |peer| {
                 let (lines, total) = (peer.state.kept.lines, peer.config.total);
-                if lines == total { Ok(()) } else { Err(format!("it has {lines} of {total} lines")) }
+                if lines == total { Ok(()) } else { Err(format!("it has {lines} of {total} entries")) }
             },
         ),
     ]
@@ -75,7 +77,9 @@ fn led_term(peer: &Of<'_>) -> Option<u64> {
 fn election_safety(seen: &mut Seen<Option<u64>>, peer: &Of<'_>, world: &All<'_>) -> Result<(), String> {
     let Some(term) = seen.update(peer, led_term(peer)).and(led_term(peer)) else { return Ok(()) };
     match world.peers().find(|other| other.seat != peer.seat && led_term(other) == Some(term)) {
-        Some(other) => Err(format!("peers {} and {} both lead term {term}", other.seat.peerid, peer.seat.peerid)),
+        Some(other) => {
+            Err(format!("peers {} and {} are both leader in term {term}", other.seat.peerid, peer.seat.peerid))
+        }
         None => Ok(()),
     }
 }
@@ -94,7 +98,9 @@ fn log_matching(seen: &mut Seen<(u64, u64)>, peer: &Of<'_>, world: &All<'_>) -> 
         };
         if let Some(index) = (checked + 1..=log.last_index()).find(differs) {
             let (one, other) = (peer.seat.peerid, other.seat.peerid);
-            return Err(format!("peers {one} and {other} have entries of one term at {index}, but differ up to there"));
+            return Err(format!(
+                "peers {one} and {other} have entries of the same term at {index}, but their logs differ up to there"
+            ));
         }
     }
     Ok(())
@@ -127,7 +133,7 @@ fn leader_completeness(commits: &mut Commits, peer: &Of<'_>, world: &All<'_>) ->
         if index >= leader.state.raft.compacted().index && leader.state.raft.term_at(index) != Some(term) {
             let leader = leader.seat.peerid;
             return Err(format!(
-                "peer {leader} leads term {led} without entry {index}, which peer {witness} knew as committed"
+                "peer {leader} is leader in term {led} without entry {index}, which peer {witness} knew to be committed"
             ));
         }
     }

@@ -99,10 +99,10 @@ fn messages_twice_late_and_out_of_order_change_nothing() {
 fn what_no_correct_peer_sends_is_reported_and_changes_nothing() {
     let faults = [
         (append(1, (1, 0), 0, &[1]), "a second leader in one term"),
-        (append(5, (3, 1), 0, &[4, 2]), "entries whose terms go down, or are later than the leader's"),
-        (append(5, (3, 1), 0, &[6]), "entries whose terms go down, or are later than the leader's"),
-        (append(5, (u64::MAX, 1), 0, &[5]), "entries beyond the last place there is"),
-        (append(5, (1, 0), 0, &[5]), "another entry in place of a committed one"),
+        (append(5, (3, 1), 0, &[4, 2]), "entries whose terms decrease or exceed the leader's"),
+        (append(5, (3, 1), 0, &[6]), "entries whose terms decrease or exceed the leader's"),
+        (append(5, (u64::MAX, 1), 0, &[5]), "entries beyond the maximum log index"),
+        (append(5, (1, 0), 0, &[5]), "an entry that conflicts with a committed one"),
     ];
     for (message, why) in faults {
         let mut group = Group::led(3);

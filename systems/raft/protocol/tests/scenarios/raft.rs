@@ -362,8 +362,8 @@ fn whatever_fails_the_log_is_one_and_everything_arrives() {
         assert_eq!(count("Misbehaved"), 0, "seed {seed}");
         reads += reads_are_fresh(&shown.events);
         elections += count("Elected");
-        snapshots += shown.events.iter().filter(|event| event.text.starts_with("goes on from a snapshot")).count();
-        incarnations += shown.events.iter().filter(|event| event.text.starts_with("brings ")).count();
+        snapshots += shown.events.iter().filter(|event| event.text.starts_with("installs a snapshot")).count();
+        incarnations += shown.events.iter().filter(|event| event.text.starts_with("catches up ")).count();
     }
     // The faults make work for every part of it.
     let work = [elections, reads, snapshots, incarnations];

@@ -119,7 +119,7 @@ impl Application for Bundle {
         match key {
             [KV, key @ ..] => self.kv.restore(key, value),
             [RATINGS, key @ ..] => self.ratings.restore(key, value),
-            _ => Err(PartError { why: "a name of no part".into() }),
+            _ => Err(PartError { why: "unknown part name".into() }),
         }
     }
 

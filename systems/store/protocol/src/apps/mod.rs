@@ -18,7 +18,7 @@ pub use rumormill_core::Bytes;
 fn decode_part<'a, T: Deserialize<'a>>(value: &'a [u8]) -> Result<T, PartError> {
     match postcard::take_from_bytes(value) {
         Ok((part, [])) => Ok(part),
-        Ok((_, rest)) => Err(PartError { why: format!("{} bytes too many", rest.len()) }),
+        Ok((_, rest)) => Err(PartError { why: format!("{} trailing bytes", rest.len()) }),
         Err(error) => Err(PartError { why: error.to_string() }),
     }
 }

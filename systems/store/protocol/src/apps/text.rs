@@ -10,10 +10,10 @@ use crate::{Op, OpOf};
 #[non_exhaustive]
 pub enum TextError {
     /// There is nothing.
-    #[error("nothing to do: type for example \"set x 5\", \"get x\" or \"rate 1 4.5\"")]
+    #[error("empty request: type for example \"set x 5\", \"get x\" or \"rate 1 4.5\"")]
     Empty,
     /// No command has this name.
-    #[error("there is no command {0:?}; there are {COMMANDS}")]
+    #[error("unknown command {0:?}; choose one of: {COMMANDS}")]
     Command(String),
     /// What comes after the command is not what it takes.
     #[error("expected: {0}")]

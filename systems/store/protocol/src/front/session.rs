@@ -142,7 +142,7 @@ impl<A: Application> Session<A> {
         let Some(place) = chain.find(&self.calls, &reply) else { return Heard::Nothing };
         let call = &mut self.calls[place];
         match reply.result {
-            Ok(None) if !reply.update => return Heard::Wrong("a query's reply without an answer"),
+            Ok(None) if !reply.update => return Heard::Wrong("a query reply without a result"),
             Ok(answer) => {
                 // Its own effect, and what it came after: a copy that was executed elsewhere may say less.
                 if let Some(prev) = &chain.prev {

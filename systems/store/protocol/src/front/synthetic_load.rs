@@ -239,7 +239,7 @@ impl<A: Application> FrontEnd<A> {
         // A client makes a call at least before it moves.
         let is_there = numbers.contains(&number) && moves <= calls && calls <= load.calls;
         let (true, Ok(token)) = (is_there, token.parse::<Token>()) else {
-            return cx.indicate(Indication::Misbehaved { peer: from, why: "a client that there is not" });
+            return cx.indicate(Indication::Misbehaved { peer: from, why: "an unknown client" });
         };
         let is_news = clients.all.get(&number).is_none_or(|known| known.moves < moves);
         if is_news {

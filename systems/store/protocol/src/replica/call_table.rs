@@ -251,7 +251,7 @@ impl<A: Application> CallTable<A> {
     pub(super) fn restore(&mut self, id: SessionId, row: &[u8]) -> Result<(), &'static str> {
         let session: Session<A> = postcard::from_bytes(row).map_err(|_| "a row of the call table is malformed")?;
         if !session.executed.is_sound() || session.answers.len() > MAX_ANSWERS {
-            return Err("a row of the call table is no set of calls");
+            return Err("a row of the call table is not a valid set of calls");
         }
         self.expiry.insert((session.newest, id));
         self.sessions.insert(id, session);

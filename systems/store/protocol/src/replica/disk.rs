@@ -292,11 +292,11 @@ fn wipe_under<A: Application>(cx: &mut Context<'_, Store<A>>, prefix: &[u8]) {
 /// When it holds something else than what this module writes.
 pub(super) fn read<A: Application>(cx: &Context<'_, Store<A>>) -> Result<Option<Image<A>>, &'static str> {
     let Some(meta) = cx.stored(META) else { return Ok(None) };
-    let meta: Meta = postcard::from_bytes(&meta).map_err(|_| "its description of the state is malformed")?;
-    let life = cx.stored(INCARNATION).ok_or("it does not say which life it belongs to")?;
-    let life = postcard::from_bytes(&life).map_err(|_| "its life is malformed")?;
+    let meta: Meta = postcard::from_bytes(&meta).map_err(|_| "its state metadata is malformed")?;
+    let life = cx.stored(INCARNATION).ok_or("its incarnation is missing")?;
+    let life = postcard::from_bytes(&life).map_err(|_| "its incarnation is malformed")?;
     let floor = match cx.stored(LOW_WATERMARK).map(<[u8; 8]>::try_from) {
-        Some(bytes) => bytes.map(u64::from_be_bytes).map_err(|_| "its floor is no number")?,
+        Some(bytes) => bytes.map(u64::from_be_bytes).map_err(|_| "its low watermark is malformed")?,
         None => 0,
     };
     if !cx.stored(BARRIER).is_none_or(|barrier| consensus::is_barrier(&barrier)) {
@@ -329,7 +329,7 @@ impl<A: Application> Image<A> {
         });
         let names = slices.iter().map(|(name, _)| name.as_slice());
         if !names.eq((0..count).map(|place| slice_key(generation, place))) {
-            return Err("its state is not whole");
+            return Err("its state is incomplete");
         }
         self.stale = others;
         for (_, bytes) in slices {
@@ -345,7 +345,7 @@ impl<A: Application> Image<A> {
         for (name, batch) in batches {
             let number = name.as_slice().try_into().map(u64::from_be_bytes).map_err(|_| "a batch has no number")?;
             if number == u64::MAX {
-                return Err("a batch has an impossible number");
+                return Err("a batch has an invalid number");
             }
             self.disk.bytes += batch.len() as u64;
             self.disk.batch = self.disk.batch.max(number + 1);

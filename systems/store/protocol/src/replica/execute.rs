@@ -135,7 +135,10 @@ impl<A: Application> Replica<A> {
         self.members.ended.learn(RetiredIncarnation { slot, last, nth });
         // Only a copy from before an earlier rollback can hold more than all members did.
         if self.log.held().get(slot) > last && !std::mem::replace(&mut self.is_tainted, true) {
-            cx.warn("the disk holds updates that the store has since lost; this replica takes another one's state");
+            cx.warn(
+                "the disk holds updates that the store has since lost; this replica installs a snapshot \
+                     from another one",
+            );
             cx.persist(super::disk::TAINTED, &[]);
         }
         self.wake(slot, u64::MAX);

@@ -252,7 +252,7 @@ impl<A: Application> Replica<A> {
     /// News came.
     pub(super) fn hear_gossip(&mut self, cx: &mut Context<'_, Store<A>>, from: PeerId, gossip: Gossip<A>) {
         if gossip.from.replica != from {
-            cx.indicate(Indication::Misbehaved { peer: from, why: "gossip in the name of another" });
+            cx.indicate(Indication::Misbehaved { peer: from, why: "gossip on behalf of another replica" });
             return;
         }
         let Some(row) = self.members.row(from) else {
@@ -300,7 +300,10 @@ impl<A: Application> Replica<A> {
             return;
         }
         if self.take(cx, record) == Err(Misfit::Lines) {
-            cx.indicate(Indication::Misbehaved { peer: from, why: "a record of one line too many" });
+            cx.indicate(Indication::Misbehaved {
+                peer: from,
+                why: "a record that exceeds the limit of update streams",
+            });
         }
     }
 

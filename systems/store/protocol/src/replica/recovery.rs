@@ -71,8 +71,8 @@ impl<A: Application> Replica<A> {
             }
             Err(why) => {
                 cx.warn(format_args!(
-                    "the disk cannot be decoded ({why}); it stays unchanged, and this replica takes no calls, until \
-                     another replica offers a state"
+                    "the disk cannot be decoded ({why}); it stays unchanged, and this replica accepts no calls, \
+                     until another replica offers a snapshot"
                 ));
                 *self = Self { is_unreadable: true, ..Self::new(cx.config, self.seat) };
                 return self.recover(cx);

@@ -277,7 +277,7 @@ impl<A: Application> IncomingSnapshot<A> {
         match (&self.place, content) {
             (Place::Head, Content::Head(head)) => {
                 if !head.held.covers(&head.executed) {
-                    return Err("a snapshot that has executed what it does not hold");
+                    return Err("a snapshot that has executed updates that it does not hold");
                 }
                 self.head = *head;
             }
@@ -292,7 +292,7 @@ impl<A: Application> IncomingSnapshot<A> {
                 }
             }
             (Place::Records(_), Content::Records(records)) => self.records.extend(records),
-            _ => return Err("another piece of a snapshot than was asked for"),
+            _ => return Err("a snapshot chunk other than the requested one"),
         }
         Ok(())
     }

@@ -183,5 +183,5 @@ fn a_typed_request_is_a_call_or_a_word_to_a_replica() {
         assert!(request(nonsense).is_none(), "{nonsense}");
     }
     let large = Failure::Refused(Refusal::Large).to_string();
-    assert_eq!(large, "refused: the answer has more than 2 MiB; ask for less at once");
+    assert_eq!(large, "refused: the response exceeds 2 MiB; request less at once");
 }

@@ -6,7 +6,7 @@ pub(crate) mod store;
 use clap::Parser;
 use rumormill_cli::{Command, CommandResult, Context, Run, register};
 
-/// The gossip store: replicas and front ends as real servers
+/// A lazily replicated store: replicas and front ends as real servers
 #[derive(Parser)]
 #[command(
     name = "store",
@@ -28,13 +28,13 @@ impl Run for Store {
     }
 }
 
-/// Find, view, average, rate and delete ratings of movies; without an action, you are asked
+/// Find movies, and view, average, add or delete ratings; without an action, an interactive prompt
 #[derive(Parser)]
 #[command(
     name = "movies",
     after_help = "\
-The exit code is 0 when it was done, 1 when not (no such movie, all servers busy), 2 for wrong usage or a title
-that several movies have.
+The exit code is 0 on success, 1 on failure (no such movie, all servers busy), and 2 for invalid
+usage or an ambiguous title.
 
 Examples:
   rumormill movies

@@ -40,29 +40,29 @@ pub(super) fn failed(failure: Failure) -> Problem {
 }
 
 pub(super) fn unreached(replica: u32) -> Problem {
-    let message = format!("replica {replica} does not answer; is it running?");
+    let message = format!("replica {replica} does not respond; is it running?");
     Problem::new(StatusCode::BAD_GATEWAY, message)
 }
 
 /// A change of the members that nobody has begun.
 pub(super) fn not_changed(why: &str) -> Problem {
-    let message = format!("the members stay as they are: {why}");
+    let message = format!("the membership is unchanged: {why}");
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
 /// A change of the members that has begun, and takes longer than anybody waits.
 pub(super) fn not_yet(why: &str) -> Problem {
-    let message = format!("it has begun, and is not done yet: {why}; ask again to go on waiting");
+    let message = format!("the change has begun but is not complete: {why}; repeat the request to keep waiting");
     Problem::new(StatusCode::GATEWAY_TIMEOUT, message)
 }
 
 pub(super) fn stopped() -> Problem {
-    let message = "the front end has stopped; ask another one";
+    let message = "the front end has stopped; use another one";
     Problem::new(StatusCode::SERVICE_UNAVAILABLE, message)
 }
 
 /// An answer of a kind that the question does not have.
 pub(super) fn confused() -> Problem {
-    let message = "the answer is of another kind than the question; replicas and front end differ in version";
+    let message = "the response does not match the request; the replicas and the front end have different versions";
     Problem::new(StatusCode::BAD_GATEWAY, message)
 }

@@ -366,7 +366,7 @@ pub(super) fn parsed<'a, T: Deserialize<'a>>(body: &'a [u8]) -> Result<T, Proble
     let mut reader = serde_json::Deserializer::from_slice(body);
     let wrong = |field: String, error: &serde_json::Error| {
         let field = if field == "." { "body".to_string() } else { field };
-        Problem::bad(field.clone(), format!("{field}: {error}; GET /openapi.json tells what to send"))
+        Problem::bad(field.clone(), format!("{field}: {error}; GET /openapi.json describes the request"))
     };
     let value = serde_path_to_error::deserialize(&mut reader)
         .map_err(|error| wrong(error.path().to_string(), error.inner()))?;

@@ -69,13 +69,13 @@ pub(super) async fn change(
         NewMember { member: false, dead: false } => AdminCommand::Remove(peer),
         NewMember { member: false, dead: true } => AdminCommand::Evict(peer),
         NewMember { member: true, dead: true } => {
-            return Err(Problem::bad("dead", "dead: whoever is dead cannot be taken in; leave it out"));
+            return Err(Problem::bad("dead", "dead: a dead replica cannot be added; omit this field"));
         }
     };
     let all = ask_all(&channel).await;
     // A council that has taken in somebody who does not answer could not do without.
     if wanted.member && all.iter().any(|one| one.number == number && one.report.is_none()) {
-        return Err(super::failure::not_changed(&format!("replica {number} does not answer; is it running?")));
+        return Err(super::failure::not_changed(&format!("replica {number} does not respond; is it running?")));
     }
     let mut reconfiguration = Reconfiguration::begin(&channel, number, wanted.member, &all);
     let start = Instant::now();
@@ -119,7 +119,7 @@ impl Reconfiguration {
         let to = hint.and_then(|(_, report)| report.primary);
         let to = to.or_else(|| reached().next().map(|(number, _)| number));
         let to = to.or_else(|| channel.replicas.first().map(|&(number, _)| number)).unwrap_or(number);
-        Self { number, member, to, has_begun: false, why: "no replica answers".into(), silent }
+        Self { number, member, to, has_begun: false, why: "no replica responds".into(), silent }
     }
 
     /// Asks once, and looks whether it is done: then how far the replica is.
@@ -130,7 +130,7 @@ impl Reconfiguration {
         since: Duration,
     ) -> Result<Option<Answered>, Problem> {
         let Some(report) = ask(channel, self.to, errand).await.report else {
-            self.go_on(channel, format!("replica {} does not answer", self.to));
+            self.go_on(channel, format!("replica {} does not respond", self.to));
             return Ok(None);
         };
         match report.result {
@@ -138,7 +138,7 @@ impl Reconfiguration {
             Err(Refusal::LastMember) => return Err(Problem::conflict(Refusal::LastMember.to_string())),
             Err(Refusal::NotPrimary(hint)) => match hint.and_then(|peer| channel.number_of(peer)) {
                 Some(primary) if primary != self.to => self.to = primary,
-                _ => self.go_on(channel, "no primary is elected: more than half of the replicas must be up".into()),
+                _ => self.go_on(channel, "no primary is elected: a majority of the replicas must be up".into()),
             },
             Err(Refusal::Missing(peer)) => {
                 self.why = missing(channel, peer);
@@ -147,9 +147,9 @@ impl Reconfiguration {
                 }
             }
             Err(Refusal::Overloaded) if matches!(errand, AdminCommand::Evict(_)) => {
-                self.why = format!("replica {} may have a lease yet, or another change is under way", self.number);
+                self.why = format!("replica {} may still hold a lease, or another change is in progress", self.number);
             }
-            Err(Refusal::Overloaded) => self.why = "another change is under way".into(),
+            Err(Refusal::Overloaded) => self.why = "another change is in progress".into(),
             Err(refusal) => self.go_on(channel, format!("replica {}: {refusal}", self.to)),
         }
         Ok(None)
@@ -169,7 +169,9 @@ impl Reconfiguration {
         if report.members.contains(&self.number) != self.member {
             self.why = match &self.silent[..] {
                 [] => "the replicas have not agreed yet".into(),
-                silent => format!("{} did not answer; bring back who can be, and evict the others", named(silent)),
+                silent => {
+                    format!("{} did not respond; restart those that you can, and evict the others", named(silent))
+                }
             };
             return None;
         }
@@ -193,8 +195,8 @@ fn named(numbers: &[u32]) -> String {
 
 fn missing(channel: &RequestChannel, peer: PeerId) -> String {
     match channel.number_of(peer) {
-        Some(number) => format!("the primary does not hear of replica {number}; is it running?"),
-        None => "the primary does not hear of a replica that it needs".into(),
+        Some(number) => format!("the primary has not heard from replica {number}; is it running?"),
+        None => "the primary has not heard from a replica that it needs".into(),
     }
 }
 

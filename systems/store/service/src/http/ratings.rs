@@ -307,11 +307,13 @@ fn shown((movie, average): &(Movie, Average)) -> RatedMovie {
 fn movie_id(text: &str) -> Result<MovieId, Problem> {
     text.parse()
         .map(MovieId)
-        .map_err(|_| Problem::bad("movie", format!("movie: {text:?} is no id; it is a whole number")))
+        .map_err(|_| Problem::bad("movie", format!("movie: {text:?} is not an id; expected a whole number")))
 }
 
 fn user_id(text: &str) -> Result<UserId, Problem> {
-    text.parse().map(UserId).map_err(|_| Problem::bad("user", format!("user: {text:?} is no id; it is a whole number")))
+    text.parse()
+        .map(UserId)
+        .map_err(|_| Problem::bad("user", format!("user: {text:?} is not an id; expected a whole number")))
 }
 
 fn score(stars: f64) -> Result<Score, Problem> {

@@ -91,7 +91,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Session {
         let seen = match parts.headers.get(HEADER) {
             None => Token::default(),
             Some(header) => {
-                let text = header.to_str().map_err(|_| Problem::bad(HEADER, "session token: it is no text"))?;
+                let text = header.to_str().map_err(|_| Problem::bad(HEADER, "session token: it is not text"))?;
                 text.parse()
                     .map_err(|error: rumormill_store_protocol::TokenError| Problem::bad(HEADER, error.to_string()))?
             }
@@ -104,7 +104,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Session {
             Some("forced") => Order::Forced,
             Some("immediate") => Order::Immediate,
             Some(other) => {
-                let message = format!("order: {other:?} is none; write causal, forced or immediate");
+                let message = format!("order: {other:?} is unknown; write causal, forced or immediate");
                 return Err(Problem::bad("order", message));
             }
         };
@@ -171,9 +171,9 @@ impl Session {
         let answer = channel.ask(op, options).await.ok_or_else(super::failure::stopped)?;
         match answer.result.map_err(super::failure::failed)? {
             Some(returned) => Ok((answer.token, returned)),
-            None => {
-                Err(Problem::conflict("it was done at an earlier try, and what it returned is forgotten; look again"))
-            }
+            None => Err(Problem::conflict(
+                "an earlier attempt executed the call, and its result is no longer known; read the key",
+            )),
         }
     }
 }

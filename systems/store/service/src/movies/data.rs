@@ -229,13 +229,13 @@ fn read<const N: usize>(
         let line = Line { file, number: record.position().map_or(0, Position::line) };
         if record.len() != header.len() {
             let found = format!("{} fields: {}", record.len(), shown(&record));
-            return Err(line.error("as many fields as the first line names", &found));
+            return Err(line.error("as many fields as the header", &found));
         }
         let mut fields = [""; N];
         for (field, &place) in fields.iter_mut().zip(&places) {
             let bytes = record.get(place).unwrap_or_default();
             *field = std::str::from_utf8(bytes)
-                .map_err(|_| line.error("text in UTF-8", &format!("\"{}\"", String::from_utf8_lossy(bytes))))?;
+                .map_err(|_| line.error("UTF-8 text", &format!("\"{}\"", String::from_utf8_lossy(bytes))))?;
         }
         each(&line, fields)?;
     }
@@ -309,7 +309,7 @@ mod tests {
             (movies(&format!("{head}2,,Drama\n")), "movies.csv, line 3: expected a title, found none"),
             (
                 movies(&format!("{head}2,Two\n")),
-                "movies.csv, line 3: expected as many fields as the first line names, found 2 fields: 2,Two",
+                "movies.csv, line 3: expected as many fields as the header, found 2 fields: 2,Two",
             ),
             (
                 movies(&format!("{head}1,Two,Drama\n")),
@@ -333,7 +333,7 @@ mod tests {
             assert_eq!(ratings(&text).unwrap_err(), expected);
         }
         let bytes = read_movies(&b"movieId,title,genres\n1,\xff,x\n"[..], MOVIES).unwrap_err().to_string();
-        assert_eq!(bytes, "movies.csv, line 2: expected text in UTF-8, found \"\u{fffd}\"");
+        assert_eq!(bytes, "movies.csv, line 2: expected UTF-8 text, found \"\u{fffd}\"");
         let nowhere = Data::read(Path::new("no such folder"), &mut |_, _| {}).unwrap_err().to_string();
         assert!(nowhere.contains("movies.csv") && nowhere.contains("name a folder"), "{nowhere}");
     }

@@ -49,7 +49,7 @@ impl Embedded {
     /// When `overload` is not at least 0 and below 1: servers that refuse every call cannot take in a movie.
     pub fn start(overload: f64, seed: u64) -> Result<Self, ServersError> {
         if !(0.0..1.0).contains(&overload) {
-            return Err(ServersError::Other(format!("overload: {overload} is not a share of 0 or more and below 1")));
+            return Err(ServersError::Other(format!("overload: {overload} must be at least 0 and below 1")));
         }
         let config = Config {
             replicas: SERVERS,
@@ -93,13 +93,13 @@ impl Embedded {
             if let Some(result) = self.answer(ticket) {
                 return match result {
                     Ok(Some(bundle::Answer::Ratings(answer))) => Ok(answer),
-                    Ok(_) => Err(ServersError::Other("an answer of another kind".into())),
+                    Ok(_) => Err(ServersError::Other("a response of the wrong type".into())),
                     Err(Failure::Busy) => Err(ServersError::Busy),
                     Err(failure) => Err(ServersError::Other(failure.to_string())),
                 };
             }
         }
-        Err(ServersError::Other(format!("no answer within {} s", CALL_TIMEOUT.as_secs())))
+        Err(ServersError::Other(format!("timed out after {} s", CALL_TIMEOUT.as_secs())))
     }
 
     fn answer(&self, ticket: u64) -> Option<Result<Option<bundle::Answer>, Failure>> {

@@ -96,7 +96,7 @@ impl Servers for Remote {
                 let body = json!({ "movies": movies.collect::<Vec<_>>(), "ratings": ratings.collect::<Vec<_>>() });
                 (Method::POST, "/v1/movies".to_string(), Some(body))
             }
-            _ => return Err(ServersError::Other("this cannot be asked over HTTP".into())),
+            _ => return Err(ServersError::Other("the HTTP API does not support this operation".into())),
         };
         let Some(answer) = self.call(method, &path, body)? else { return Ok(Answer::UnknownMovie) };
         Ok(changed(&update, &answer))
@@ -111,7 +111,7 @@ impl Servers for Remote {
                 format!("/v1/titles?timeout_ms=0&most={most}&prefix={}", escaped(prefix))
             }
             Query::Counts => "/v1/movies?timeout_ms=0".to_string(),
-            _ => return Err(ServersError::Other("this cannot be asked over HTTP".into())),
+            _ => return Err(ServersError::Other("the HTTP API does not support this operation".into())),
         };
         let Some(answer) = self.call(Method::GET, &path, None)? else { return Ok(Answer::UnknownMovie) };
         Ok(found(&query, &answer))

@@ -34,7 +34,7 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
 pub(super) fn table(measured: &[(Setting, Tally)], weight: f64, title: &str) -> Table {
     let mut columns = vec![("replicas", Unit::Plain)];
     columns.extend(SHARES.map(|(_, name)| (name, Unit::Number)));
-    columns.push(("furthest off", Unit::Deviation));
+    columns.push(("largest deviation", Unit::Deviation));
     let mut table = Table::new(title, &columns);
     let rows: Vec<&[(Setting, Tally)]> = measured.chunks(SHARES.len()).collect();
     let alone: Vec<f64> = rows[0].iter().map(|run| capacity(run, weight)).collect();
@@ -50,9 +50,9 @@ pub(super) fn table(measured: &[(Setting, Tally)], weight: f64, title: &str) -> 
         let cells = [Cell::from(u64::from(row[0].0.replicas))].into_iter();
         table.row(cells.chain(gains.into_iter().map(Cell::from)).chain([Cell::from(off)]));
     }
-    table.claim("the capacity for queries grows with every replica", grows);
-    table.claim("the gain is less the more updates there are", less);
-    table.claim(&format!("within {NEAR} % of what the message counts say"), near);
+    table.claim("query capacity grows with every replica", grows);
+    table.claim("the gain shrinks as the share of updates grows", less);
+    table.claim(&format!("within {NEAR} % of the value predicted from message counts"), near);
     table
 }
 

@@ -36,7 +36,7 @@ const OPERATIONS: [Operation; 5] = [
     Operation { name: "query", shares: [0.0, 0.0, 0.0], formula: |_, _| 2.0, shows: Shows::Formula },
     Operation { name: "causal update", shares: [1.0, 0.0, 0.0], formula: causal, shows: Shows::Formula },
     Operation { name: "forced update", shares: [1.0, 1.0, 0.0], formula: forced, shows: Shows::Formula },
-    Operation { name: "forced, many at once", shares: [1.0, 1.0, 0.0], formula: forced, shows: Shows::Fewer },
+    Operation { name: "forced, concurrent", shares: [1.0, 1.0, 0.0], formula: forced, shows: Shows::Fewer },
     Operation { name: "immediate update", shares: [1.0, 0.0, 1.0], formula: immediate, shows: Shows::Formula },
 ];
 
@@ -84,7 +84,7 @@ impl Operation {
     fn claim(&self) -> String {
         match self.shows {
             Shows::Formula => format!("{}: within {NEAR} % of the formula", self.name),
-            Shows::Fewer => format!("{}: fewer than by the formula", self.name),
+            Shows::Fewer => format!("{}: fewer than the formula predicts", self.name),
         }
     }
 }
@@ -92,7 +92,7 @@ impl Operation {
 /// The table of operations.
 pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
-        "Messages for each operation",
+        "Messages per operation",
         &[
             ("operation", Unit::Plain),
             ("replicas", Unit::Plain),
@@ -100,7 +100,7 @@ pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
             ("ours", Unit::Number),
             ("formula", Unit::Number),
             ("deviation", Unit::Deviation),
-            ("by the clock /s", Unit::Number),
+            ("periodic /s", Unit::Number),
         ],
     );
     let (mut before, mut dearer) = (vec![0.0; measured.len() / OPERATIONS.len()], true);
@@ -127,7 +127,7 @@ pub(super) fn operations_table(measured: &[(Setting, Tally)]) -> Table {
         }
         table.claim(&operation.claim(), holds);
     }
-    table.claim("the stricter the order, the more messages", dearer);
+    table.claim("stricter ordering takes more messages", dearer);
     table
 }
 
@@ -143,9 +143,9 @@ pub(super) fn batches(quick: bool) -> Vec<Setting> {
 /// The table of batches.
 pub(super) fn batches_table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
-        "Messages for each causal update, by the pause between rounds of gossip (5 replicas)",
+        "Messages per causal update, by gossip interval (5 replicas)",
         &[
-            ("pause", Unit::Seconds),
+            ("interval", Unit::Seconds),
             ("K", Unit::Number),
             ("carried", Unit::Number),
             ("ours", Unit::Number),
@@ -170,7 +170,7 @@ pub(super) fn batches_table(measured: &[(Setting, Tally)]) -> Table {
             off.into(),
         ]);
     }
-    table.claim("the cost falls with the updates in a gossip message", falls);
+    table.claim("the cost falls with more updates per gossip message", falls);
     table.claim(&format!("within {NEAR} % of the formula"), near);
     table
 }

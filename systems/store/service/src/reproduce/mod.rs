@@ -19,9 +19,9 @@ use tally::Tally;
 /// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "lazy-replication",
-    title: "What lazy replication costs",
+    title: "The cost of lazy replication",
     source: "Ladin, Liskov, Shrira, Ghemawat: Providing High Availability Using Lazy Replication, ACM TOCS 10(4), 1992",
-    about: "messages for each operation against the formulas, capacity against replicas and updates, response when idle",
+    about: "messages per operation against the formulas, capacity against replicas and updates, idle response time",
     seconds: 20,
     parts: &[],
     run,
@@ -31,25 +31,24 @@ pub(super) const REPRODUCTION: Reproduction = Reproduction {
 const EXPERIMENT: &str = include_str!("../../experiments/reproduce/lazy-replication.star");
 
 const NOTES: [&str; 7] = [
-    "Every number of ours is counted in simulated runs of the store's protocol, in which nothing is lost. The paper's \
-     own measurements are of an Argus prototype, in milliseconds of its machines: not the figures are compared but \
-     the formulas and the shape.",
+    "Our numbers come from simulated runs of the store's protocol, without message loss. The paper measured an Argus \
+     prototype on its own machines, so the comparison is with its formulas and trends, not with its timings.",
     "Formulas: query 2; causal update 2 + (N-1)/K, with N replicas and K updates in a gossip message; a forced update \
      2⌊N/2⌋ more than that; an immediate one about 2N more again.",
-    "K is the measured rate of updates at a replica, times the configured pause between rounds of gossip; \"carried\" \
-     is what messages did carry.",
-    "Ours are calls, answers, the messages with which replicas agree on an order, and gossip that carries updates which \
-     its sender took itself. What goes \"by the clock\" is the rest, in messages a second of each replica: whatever the \
-     load, replicas tell who holds what (so that logs can be emptied), before when no update will come any more, what \
-     they heard from others, and who the primary is.",
-    "One at a time, a forced or immediate update costs more here than by the formulas. The primary asks all N-1 others \
-     with Raft, not a bare majority, and tells all of them at once that it has one: 4(N-1) messages. In return gossip \
-     need not carry the update, and many at once share messages. An immediate one has all others stop first: 2(N-1).",
-    "The simulator charges nothing for computing. Capacity is the calls for each unit of work of the busiest replica, \
-     when all have as many calls, against one replica's; work is each message that it sends or receives, unless that \
-     goes by the clock, and in the second table also each update of another replica that it executes.",
-    "Capacity is counted with gossip after every 10 updates. \"Furthest off\" is from 2N / (2 + u(N-1)(2/K + w)), which \
-     the formulas give for a share u of updates that weigh w.",
+    "K is the measured update rate at a replica times the configured gossip interval; \"carried\" is the measured \
+     number of updates per message.",
+    "Our counts include calls, replies, consensus messages, and gossip that carries updates which its sender \
+     originated. \"Periodic\" is the rest, in messages per second and replica: at any load, replicas exchange their \
+     timestamps (so that logs can be truncated), low watermarks, relayed updates and the primary's heartbeats.",
+    "Without concurrency, a forced or immediate update costs more here than the formulas predict. With Raft, the \
+     primary sends it to all N-1 other replicas instead of a bare majority, and immediately announces the commit to \
+     all of them: 4(N-1) messages. In return, gossip need not carry the update, and concurrent updates share \
+     messages. An immediate update first needs a barrier of all other replicas: 2(N-1).",
+    "Computation takes no time in the simulator. Capacity is the number of calls per unit of work at the busiest \
+     replica under even load, relative to a single replica. Work is each message that it sends or receives, except \
+     periodic ones, and in the second table also each update of another replica that it executes.",
+    "Capacity is measured with gossip after every 10 updates. \"Largest deviation\" is from 2N / (2 + u(N-1)(2/K + \
+     w)), which the formulas give for a share u of updates of weight w.",
 ];
 
 /// Some runs, and the tables that are made of them.
@@ -67,11 +66,11 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
             runs: capacity::runs(quick),
             tables: |all| {
                 vec![
-                    capacity::table(all, 0.0, "Capacity against one replica, when messages are the work"),
+                    capacity::table(all, 0.0, "Capacity relative to one replica, counting messages as work"),
                     capacity::table(
                         all,
                         1.0,
-                        "Capacity against one replica, when executing an update weighs a message",
+                        "Capacity relative to one replica, also counting each executed update as one message",
                     ),
                 ]
             },

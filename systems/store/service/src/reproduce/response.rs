@@ -19,13 +19,13 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
 /// The table.
 pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
     let mut table = Table::new(
-        "Response when idle, mean",
+        "Mean response time when idle",
         &[
             ("replicas", Unit::Plain),
             ("query", Unit::Seconds),
-            ("against one", Unit::Deviation),
+            ("relative to one", Unit::Deviation),
             ("causal update", Unit::Seconds),
-            ("against one", Unit::Deviation),
+            ("relative to one", Unit::Deviation),
         ],
     );
     let means = |tally: &Tally| [tally.query_took.mean(), tally.update_took.mean()];
@@ -37,6 +37,6 @@ pub(super) fn table(measured: &[(Setting, Tally)]) -> Table {
         equal &= off.iter().all(|off| off.abs() <= NEAR);
         table.row([u64::from(setting.replicas).into(), query.into(), off[0].into(), update.into(), off[1].into()]);
     }
-    table.claim(&format!("within {NEAR} % of one replica's, however many there are"), equal);
+    table.claim(&format!("within {NEAR} % of a single replica's, for any number of replicas"), equal);
     table
 }

@@ -31,10 +31,7 @@ pub(super) fn config(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> 
     let is_get = words.len() > 2 && words[1].eq_ignore_ascii_case(b"get");
     match words[2..].iter().map(setting).collect() {
         Some(settings) if is_get => Ok(Effect::Reply(Reply::Map(settings))),
-        _ => {
-            Err("ERR there is only CONFIG GET of appendonly and save; for settings see rumormill store up --help"
-                .into())
-        }
+        _ => Err("ERR CONFIG GET supports only appendonly and save; for settings see rumormill store up --help".into()),
     }
 }
 
@@ -77,8 +74,8 @@ fn row(command: &Command) -> Reply {
 fn docs(command: &Command) -> (Reply, Reply) {
     let summary = match command.name {
         // Redis has none of this name.
-        "session" => "SESSION GET gives a token of what this connection has seen, SESSION SET token goes on from it; \
-                      SESSION ORDER causal|forced|immediate sets how the commands after it are ordered"
+        "session" => "SESSION GET returns this connection's session token, and SESSION SET token resumes from \
+             one; SESSION ORDER causal|forced|immediate sets the ordering of later commands"
             .into(),
         name => format!("See https://redis.io/commands/{name}"),
     };

@@ -103,7 +103,7 @@ fn array(bytes: &[u8], looked: &mut Looked) -> Result<Extent, ProtocolError> {
             return Ok(Extent::Needs(end));
         }
         if &bytes[end - 2..end] != b"\r\n" {
-            return Err(ProtocolError("a bulk string longer than it says".into()));
+            return Err(ProtocolError("bulk string longer than its declared length".into()));
         }
         *looked = Looked { at: end, left: looked.left - 1 };
     }
@@ -122,7 +122,7 @@ fn header(bytes: &[u8], at: usize) -> Result<Option<(i64, usize)>, ProtocolError
         return Ok(Some((i64::from(ten - b'0') * 10 + i64::from(one - b'0'), at + 5)));
     }
     let Some(end) = line.windows(2).position(|pair| pair == b"\r\n") else {
-        return if line.len() < LONGEST { Ok(None) } else { Err(ProtocolError("a length that is too long".into())) };
+        return if line.len() < LONGEST { Ok(None) } else { Err(ProtocolError("length field too long".into())) };
     };
     let number = std::str::from_utf8(&line[..end]).ok().and_then(|digits| digits.parse().ok());
     match number {
@@ -225,7 +225,7 @@ mod tests {
             (b"*1\r\n$-5\r\n", "invalid bulk length"),
             (b"*1\r\n$99999999999\r\n", "invalid bulk length: a command has at most 1 MiB"),
             (b"*x\r\n", "invalid length"),
-            (b"*1\r\n$1\r\nabc\r\n", "a bulk string longer than it says"),
+            (b"*1\r\n$1\r\nabc\r\n", "bulk string longer than its declared length"),
         ] {
             let error = CommandLine::default().next(bytes).unwrap_err();
             assert_eq!(error.to_string(), format!("ERR Protocol error: {why}"));

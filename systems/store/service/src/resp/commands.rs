@@ -187,8 +187,10 @@ pub(super) fn reply(result: Result<Option<BundleAnswer>, Failure>, wait: bool) -
         Ok(Some(BundleAnswer::Kv(answer))) => plain(answer),
         Ok(None) if !wait => Reply::OK,
         // Nothing that a client may take for an invitation to do it twice.
-        Ok(None) => Reply::Error("ERR it was done at an earlier try, and what it returned is forgotten".into()),
-        Ok(Some(_)) => Reply::Error("ERR an answer of another kind".into()),
+        Ok(None) => {
+            Reply::Error("ERR an earlier attempt executed the command, and its result is no longer known".into())
+        }
+        Ok(Some(_)) => Reply::Error("ERR response of the wrong type".into()),
         Err(failure) => Reply::Error(failed(failure)),
     }
 }
@@ -217,7 +219,7 @@ fn plain(answer: Answer) -> Reply {
             Reply::Array(vec![Reply::text(cursor.to_string()), Reply::Array(keys.into_iter().map(bulk).collect())])
         }
         Answer::Error(error) => Reply::Error(error.to_string()),
-        _ => Reply::Error("ERR an answer that this front end does not know".into()),
+        _ => Reply::Error("ERR response that this front end does not support".into()),
     }
 }
 
@@ -264,7 +266,7 @@ mod tests {
     #[test]
     fn only_what_was_not_done_is_to_be_tried_again() {
         let large = failed(Failure::Refused(Refusal::Large));
-        assert_eq!(large, "ERR refused: the answer has more than 2 MiB; ask for less at once");
+        assert_eq!(large, "ERR refused: the response exceeds 2 MiB; request less at once");
         assert!(failed(Failure::Busy).starts_with("TRYAGAIN ") && failed(Failure::Unknown).starts_with("ERR "));
     }
 

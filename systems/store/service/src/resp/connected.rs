@@ -26,7 +26,7 @@ pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Effect, Stri
                 rest
             }
             (b"auth", [_, _, ..]) => {
-                return Err("ERR there are no passwords here: the server listens where it was told to".into());
+                return Err("ERR authentication is not supported; restrict access with the listen address".into());
             }
             _ => return Err(format!("ERR syntax error in HELLO option '{}'", shown(option))),
         };
@@ -114,10 +114,10 @@ pub(super) fn session(words: &[&[u8]], client: &mut Client) -> Result<Effect, St
     match (words[1].to_ascii_lowercase().as_slice(), &words[2..]) {
         (b"get", []) => Ok(Effect::Turn(|client| Reply::text(client.token.to_string()))),
         (b"set", [text]) => {
-            let text = std::str::from_utf8(text).map_err(|_| "ERR session token: it is no text")?;
+            let text = std::str::from_utf8(text).map_err(|_| "ERR session token: it is not text")?;
             let token: Token = text.parse().map_err(|error| format!("ERR {error}"))?;
             if !client.see(&token) {
-                return Err("ERR session token: it is of another store than what this connection has seen".into());
+                return Err("ERR session token: it belongs to another store than this connection's session".into());
             }
             Ok(Effect::Reply(Reply::OK))
         }
@@ -125,7 +125,7 @@ pub(super) fn session(words: &[&[u8]], client: &mut Client) -> Result<Effect, St
         (b"order", [name]) => {
             let found = ORDERS.iter().find(|(other, _)| name.eq_ignore_ascii_case(other.as_bytes()));
             let &(_, order) = found.ok_or_else(|| {
-                format!("ERR SESSION ORDER: '{}' is none; say causal, forced or immediate", shown(name))
+                format!("ERR SESSION ORDER: '{}' is unknown; use causal, forced or immediate", shown(name))
             })?;
             client.order = order;
             Ok(Effect::Reply(Reply::OK))

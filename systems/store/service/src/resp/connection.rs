@@ -53,7 +53,10 @@ pub(super) async fn serve(stream: TcpStream, client: Client, pending: &PendingCa
         match taken {
             Taken::Attack => {
                 let client = writer.client.borrow().id;
-                tracing::warn!(client, "closed: it spoke HTTP, as a page in a browser may be made to");
+                tracing::warn!(
+                    client,
+                    "closed a connection that sent HTTP, which may be a cross-protocol attack from a browser"
+                );
                 return Ok(());
             }
             Taken::All if ended => taken = Taken::Last,

@@ -52,14 +52,14 @@ pub(crate) async fn listen(listener: TcpListener, pending: Rc<PendingCalls<Bundl
         let session = match random::session() {
             Ok(session) => session,
             Err(error) => {
-                tracing::warn!(%error, "no name for a session");
+                tracing::warn!(%error, "cannot generate a session id");
                 continue;
             }
         };
         let (client, pending) = (Client::new(Rc::clone(&server), session), Rc::clone(&pending));
         spawn_local(async move {
             if let Err(error) = connection::serve(stream, client, &pending).await {
-                tracing::debug!(%error, "a client is gone");
+                tracing::debug!(%error, "a client disconnected");
             }
             pending.close(session);
             drop(descriptor);

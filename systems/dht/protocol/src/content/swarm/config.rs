@@ -91,8 +91,9 @@ fn flaw(parameters: &Parameters) -> Result<Option<InjectedBug>, ParameterError> 
     match if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" } {
         "none" => Ok(None),
         "trusts-blocks" => Ok(Some(InjectedBug::TrustsBlocks)),
-        other => {
-            Err(ParameterError::Range { name: name.into(), why: format!("\"{other}\" is not none, trusts-blocks") })
-        }
+        other => Err(ParameterError::Range {
+            name: name.into(),
+            why: format!("\"{other}\" is not one of: none, trusts-blocks"),
+        }),
     }
 }

@@ -240,11 +240,11 @@ impl Bundle {
                 }
             }
             if self.known.len() > CONTENTS_MAX {
-                return Err(ExchangeError::Impossible("there is too much in the directory"));
+                return Err(ExchangeError::Impossible("the directory is too large"));
             }
         }
         listing.finish().map_err(|_| NO_DIRECTORY)
     }
 }
 
-const NO_DIRECTORY: ExchangeError = ExchangeError::Impossible("the directory has entries that no directory can have");
+const NO_DIRECTORY: ExchangeError = ExchangeError::Impossible("the directory has invalid entries");

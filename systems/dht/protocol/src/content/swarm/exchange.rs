@@ -247,7 +247,7 @@ impl Exchange {
         others: Vec<PeerId>,
     ) -> Result<(), ExchangeError> {
         if matches!(&self.stage, Stage::Blocks(missing) if !missing.is_sound(&held)) {
-            return Err(ExchangeError::Liar("it has blocks that there are not"));
+            return Err(ExchangeError::Liar("it announces blocks that do not exist"));
         }
         if asks {
             self.greet(cx, from, false);
@@ -297,7 +297,7 @@ impl Exchange {
         if let (Stage::Blocks(missing), Held::Some(bits)) = (&mut self.stage, &mut neighbor.held) {
             for &number in news {
                 if number as usize >= missing.catalog().count() {
-                    return Err(ExchangeError::Liar("it has blocks that there are not"));
+                    return Err(ExchangeError::Liar("it announces blocks that do not exist"));
                 }
                 if bits.add(number) && missing.add_held(number, &mut cx.rng) {
                     neighbor.useful += 1;
@@ -419,4 +419,4 @@ fn unless_content_is_impossible(why: Refused) -> Result<Option<u32>, ExchangeErr
 }
 
 /// What is wrong with a root that no content has.
-pub(super) const NO_CONTENT: &str = "a block with the right hash is none, or there are too many";
+pub(super) const NO_CONTENT: &str = "a block with the right hash is malformed, or there are too many blocks";

@@ -56,7 +56,7 @@ impl Exchange {
     /// Takes a block that is missing, if this is it.
     fn take(&mut self, cx: &mut Context<'_, Swarm>, hash: Id, bytes: Vec<u8>) -> Result<(), ExchangeError> {
         let refused = |why| match why {
-            Refused::Hash => ExchangeError::Liar("it sent a block with another hash"),
+            Refused::Hash => ExchangeError::Liar("it sent a block that does not match its hash"),
             _ => ExchangeError::Impossible(NO_CONTENT),
         };
         match &mut self.stage {

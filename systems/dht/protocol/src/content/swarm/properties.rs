@@ -9,7 +9,7 @@ pub(super) fn properties() -> Vec<Property<Swarm>> {
     vec![
         Property::never_each(
             "no_byte_is_wrong",
-            "a peer has the whole file, and some of it is wrong",
+            "a peer has completed the file with corrupt data",
             |peer: &Peer<'_, Swarm>| peer.state.is_right() == Some(false),
         ),
         Property::eventually_each("everybody_has_it", "it has the whole file", |peer: &Peer<'_, Swarm>| {

@@ -165,7 +165,7 @@ impl Dht {
         if !may_lie(cx, key, versions, Some(&call.found)) {
             // As though it had not answered: others are asked.
             call.answered.retain(|peer| *peer != from);
-            return cx.indicate(Indication::Misbehaved { peer: from, why: "what cannot be under this key" });
+            return cx.indicate(Indication::Misbehaved { peer: from, why: "a value that is invalid for this key" });
         }
         call.found.merge(versions, cx.now);
         call.prints.push(fingerprint(call.key, versions));

@@ -38,7 +38,7 @@ impl BlockStore for Client {
     fn keep(&self, kind: Kind, bytes: &[u8]) -> anyhow::Result<Id> {
         let written = self.write(Under::Hash, kind, &mut &*bytes)?;
         if written.hash != hash(kind, bytes) {
-            bail!("the node kept something else");
+            bail!("the node stored different content");
         }
         Ok(written.hash)
     }
@@ -50,9 +50,10 @@ impl BlockStore for Client {
             bail!("{key} has {}; name a file for it: R {key} FILE", output::bytes(length));
         }
         let mut bytes = Vec::new();
-        std::io::Read::read_to_end(&mut incoming.reader(), &mut bytes).with_context(|| format!("{key} broke off"))?;
+        std::io::Read::read_to_end(&mut incoming.reader(), &mut bytes)
+            .with_context(|| format!("the download of {key} stopped early"))?;
         if hash(kind, &bytes) != expected {
-            bail!("what came for {key} is something else");
+            bail!("the data for {key} does not match its hash");
         }
         Ok((kind, bytes))
     }
@@ -83,7 +84,7 @@ impl BlockStore for Here {
         let (mut all, hash) = (self.all(), hash(kind, bytes));
         let held: usize = all.values().map(|(_, bytes)| bytes.len()).sum();
         if (held + bytes.len()) as u64 > BYTES_MAX {
-            bail!("a prompt keeps up to {}; W writes to the ring", output::bytes(BYTES_MAX));
+            bail!("the prompt stores at most {} locally; W writes to the ring", output::bytes(BYTES_MAX));
         }
         all.insert(hash.to_string(), (kind, bytes.to_vec()));
         Ok(hash)
@@ -95,7 +96,7 @@ impl BlockStore for Here {
 }
 
 fn missing(key: &str) -> String {
-    format!("nothing is under {key} in this prompt; LD lists what there is")
+    format!("{key} is not stored in this prompt; LD lists the local keys")
 }
 
 fn hash(kind: Kind, bytes: &[u8]) -> Id {
@@ -110,7 +111,7 @@ pub(super) fn cut(block_store: &dyn BlockStore, bytes: &[u8], size: usize) -> an
     let pieces: Vec<&[u8]> = bytes.chunks(size).collect();
     if pieces.len() > PIECES_MAX {
         let least = bytes.len().div_ceil(PIECES_MAX);
-        bail!("that makes {} pieces; write at least {least} bytes a piece", output::count(pieces.len() as u64));
+        bail!("that gives {} pieces; use at least {least} bytes per piece", output::count(pieces.len() as u64));
     }
     let roots = each(&pieces, |piece| block_store.keep(Kind::File, piece))?;
     let entry = |(nth, (piece, root)): (usize, (&&[u8], Id))| Entry {
@@ -132,7 +133,7 @@ pub(super) fn whole(block_store: &dyn BlockStore, key: &str) -> anyhow::Result<V
     }
     let entries = Listing::default().push(&bytes)?;
     if !entries.iter().all(|entry| entry.name.starts_with(PIECE.as_bytes())) {
-        bail!("{key} is a folder with {}; say where it shall go: R {key} FOLDER", entries.len());
+        bail!("{key} is a folder with {}; choose a destination: R {key} FOLDER", entries.len());
     }
     let pieces = each(&entries, |piece| Ok(block_store.fetch(&piece.root.to_string())?.1))?;
     Ok(pieces.concat())
@@ -162,7 +163,7 @@ fn each<T: Sync, R: Send>(all: &[T], act: impl Fn(&T) -> anyhow::Result<R> + Syn
     };
     let done: anyhow::Result<Vec<Vec<(usize, R)>>> = thread::scope(|scope| {
         let workers: Vec<_> = (0..AT_ONCE.min(all.len())).map(|_| scope.spawn(work)).collect();
-        workers.into_iter().map(|worker| worker.join().map_err(|_| anyhow!("a thread broke"))?).collect()
+        workers.into_iter().map(|worker| worker.join().map_err(|_| anyhow!("a worker thread panicked"))?).collect()
     });
     let mut done: Vec<(usize, R)> = done?.into_iter().flatten().collect();
     done.sort_unstable_by_key(|(nth, _)| *nth);

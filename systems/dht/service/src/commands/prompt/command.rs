@@ -9,28 +9,28 @@ use crate::commands::args::{JoinTarget, join_target};
 
 /// What can be typed.
 pub(super) const HELP: &str = "\
-MM [n]                  start nodes until this prompt has n (24), each in a process of its own
+MM [n]                  start nodes until this prompt has n (24), each in its own process
 FN [HOST:PORT]          find a ring on this machine, or at an address
-JN [HOST:PORT]          start one more node, in the ring that is known here, or else in a new one
-LN                      the last node leaves the ring, and hands over its keys
-LL                      do the nodes of this prompt answer?
-SZ                      how many nodes the ring has
-RI [FULL|CSV]           the node that is asked, and those next to it
-LH [key]                who has a key
-W  [file] [piece size]  write a file to the ring; what is printed reads it
+JN [HOST:PORT]          start one more node, in the current ring or a new one
+LN                      make the last node hand over its keys and leave the ring
+LL                      check whether this prompt's nodes respond
+SZ                      count the ring's nodes
+RI [FULL|CSV]           show the current node, its predecessor and its successors
+LH [key]                look up the replicas of a key
+W  [file] [piece size]  write a file to the ring, and print its key
 R  [key] [file]         read a value, or save it to a file
 D  [key]                delete a value
-PD                      what the node that is asked holds
-WL, RL, DL, LD          the same with values that stay in this prompt; WN, RN and DN are W, R and D
-X                       leave; the nodes of this prompt end
+PD                      list the keys that the current node stores
+WL, RL, DL, LD          the same for values stored locally in this prompt; WN, RN and DN are W, R and D
+X                       exit, and stop this prompt's nodes
 
-put KEY TEXT, get KEY   a value under a name
-lookup KEY              as LH
-peers                   all nodes of the ring
-watch [seconds]         who comes and goes, for 10 seconds or as many
-H, help                 this
+put KEY TEXT, get KEY   write or read a named value
+lookup KEY              same as LH
+peers                   list all nodes of the ring
+watch [seconds]         show joins and leaves (default: 10 seconds)
+H, help                 show this help
 
-Without a key, the last one is meant. Names with spaces stand in quotes.";
+A missing key defaults to the last one used. Quote names that contain spaces.";
 
 /// The words that can be typed, for completion.
 pub(super) const WORDS: [&str; 32] = [
@@ -115,7 +115,7 @@ impl Command {
             "LH" | "LOOKUP" => Self::Lookup(words.next()),
             "W" | "WN" | "WL" => {
                 let file = words.next().unwrap_or_else(|| USUAL_FILE.into());
-                let piece = words.next().map(|text| number(Some(text), 0, 1..=1 << 30, "bytes a piece"));
+                let piece = words.next().map(|text| number(Some(text), 0, 1..=1 << 30, "bytes per piece"));
                 Self::Write(place, file.into(), piece.transpose()?.map(|piece| piece as usize))
             }
             "R" | "RN" | "RL" | "GET" => Self::Read(place, words.next(), words.next().map(PathBuf::from)),
@@ -123,17 +123,17 @@ impl Command {
             "LD" => Self::Dump(Where::Here),
             "PD" => Self::Dump(Where::Ring),
             "PUT" => {
-                let key = words.next().context("put what? Write for example: put colour blue")?;
+                let key = words.next().context("put needs a key and a value, for example: put colour blue")?;
                 Self::Put(key, words.by_ref().collect::<Vec<_>>().join(" "))
             }
             "PEERS" => Self::Peers,
             "WATCH" => Self::Watch(Duration::from_secs(number(words.next(), 10, 1..=WATCH_MAX, "seconds")?)),
             "X" | "EXIT" | "QUIT" => Self::Exit,
-            _ => bail!("there is no command {verb:?}; H lists what there is"),
+            _ => bail!("unknown command {verb:?}; H lists the commands"),
         };
         match words.next() {
             None => Ok(command),
-            Some(more) => bail!("{verb} does not take {more:?}; H lists what each command takes"),
+            Some(more) => bail!("{verb} does not take {more:?}; H lists each command's arguments"),
         }
     }
 }
@@ -142,7 +142,7 @@ fn number(text: Option<String>, usual: u64, range: std::ops::RangeInclusive<u64>
     let Some(text) = text else { return Ok(usual) };
     match text.parse() {
         Ok(number) if range.contains(&number) => Ok(number),
-        _ => bail!("{text} {what}? Write a number from {} to {}", range.start(), range.end()),
+        _ => bail!("\"{text}\" is not a valid number of {what}; write one from {} to {}", range.start(), range.end()),
     }
 }
 

@@ -33,7 +33,7 @@ pub(super) fn prompt() -> CommandResult {
     });
     let is_person = std::io::stdin().is_terminal();
     if is_person {
-        output::line("a hash table on a ring of nodes: MM starts 24 of them, H lists what can be typed");
+        output::line("a distributed hash table: MM starts 24 nodes, H lists the commands");
     }
     let failed = converse(&mut session).map_err(Failure::Run)?;
     session.nodes.close().map_err(Failure::from)?;
@@ -44,7 +44,7 @@ pub(super) fn prompt() -> CommandResult {
 /// Says whether something went wrong.
 fn converse(session: &mut Session) -> anyhow::Result<bool> {
     let config = Config::builder().completion_type(CompletionType::List).completion_show_all_if_ambiguous(true);
-    let mut editor = Editor::with_history(config.build(), MemHistory::new()).context("no prompt")?;
+    let mut editor = Editor::with_history(config.build(), MemHistory::new()).context("cannot open the prompt")?;
     editor.set_helper(Some(Completion(FilenameCompleter::new())));
     let (mut failed, mut was_dropped) = (false, false);
     loop {
@@ -52,11 +52,11 @@ fn converse(session: &mut Session) -> anyhow::Result<bool> {
             Ok(line) => line,
             // One Ctrl-C drops what was typed; nodes do not end by mistake.
             Err(ReadlineError::Interrupted) if !std::mem::replace(&mut was_dropped, true) => {
-                output::line(&output::quiet("X leaves, and so does Ctrl-C once more"));
+                output::line(&output::quiet("X or another Ctrl-C exits"));
                 continue;
             }
             Err(ReadlineError::Eof | ReadlineError::Interrupted) => return Ok(failed),
-            Err(error) => return Err(error).context("cannot read what is typed"),
+            Err(error) => return Err(error).context("cannot read the input"),
         };
         was_dropped = false;
         // What begins with # is for whoever reads a script.

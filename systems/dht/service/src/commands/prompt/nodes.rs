@@ -69,8 +69,8 @@ struct Starting {
 
 impl Nodes {
     pub(super) fn new() -> anyhow::Result<Self> {
-        let folder = temp_dir::folder("ring").context("no folder for nodes")?;
-        let program = std::env::current_exe().context("this program does not know where it is")?;
+        let folder = temp_dir::folder("ring").context("cannot create a folder for the nodes")?;
+        let program = std::env::current_exe().context("cannot find this program's executable")?;
         Ok(Self { folder, program, running: Vec::new(), pids: Pids::default(), started: 0 })
     }
 
@@ -144,7 +144,7 @@ impl Nodes {
             }
             if Instant::now() >= until {
                 peers?;
-                bail!("{missing} of {} nodes are not on the ring yet; SZ tells when they are", self.running.len());
+                bail!("{missing} of {} nodes have not joined yet; SZ shows the ring's size", self.running.len());
             }
             thread::sleep(Duration::from_millis(50));
         }
@@ -185,7 +185,7 @@ impl Nodes {
         let until = Instant::now() + LEAVE_WITHIN;
         while matches!(node.child.try_wait(), Ok(None)) {
             if Instant::now() >= until {
-                bail!("the node did not hand over all that it had, and was ended");
+                bail!("the node did not hand over all its keys, and was killed");
             }
             thread::sleep(Duration::from_millis(10));
         }
@@ -215,7 +215,7 @@ impl Nodes {
 impl Starting {
     /// Waits until it is on the ring.
     fn ready(mut self) -> anyhow::Result<Running> {
-        let line = self.line.recv_timeout(READY_WITHIN).context("a node did not get on the ring in time")?;
+        let line = self.line.recv_timeout(READY_WITHIN).context("a node did not join the ring in time")?;
         // Why it did not start, it has said itself.
         let ready: Ready = serde_json::from_str(&line).context("a node did not start")?;
         let client = Client::at(&ready.http).map_err(super::why)?;

@@ -97,13 +97,14 @@ impl Session {
     /// The node that is asked: the first one of this prompt that lives, or one that was found.
     fn client(&mut self) -> anyhow::Result<Client> {
         let client = self.nodes.first().or(self.entry.as_ref()).cloned();
-        client.context("no ring is known here: MM starts 24 nodes, JN one, and FN finds a ring on this machine")
+        client
+            .context("not connected to a ring: MM starts 24 nodes, JN starts one, and FN finds a ring on this machine")
     }
 
     fn key(&mut self, key: Option<String>) -> anyhow::Result<String> {
-        let key = key.or_else(|| self.last.clone()).context("which key? None was used before")?;
+        let key = key.or_else(|| self.last.clone()).context("specify a key; none has been used yet")?;
         if key.is_empty() {
-            bail!("a key has at least one character");
+            bail!("a key must not be empty");
         }
         self.last = Some(key.clone());
         Ok(key)
@@ -134,7 +135,7 @@ impl Session {
     fn join(&mut self, join_target: Option<JoinTarget>) -> anyhow::Result<()> {
         let entry = match &join_target {
             Some(join_target) if self.nodes.count() == 0 => Some(seeds::contact(join_target).map_err(why)?),
-            Some(_) => bail!("the nodes of this prompt are on a ring already; LN takes them off it"),
+            Some(_) => bail!("this prompt's nodes are already on a ring; LN removes them"),
             None => self.entry_contact()?,
         };
         let count = self.nodes.count() + 1;
@@ -150,7 +151,7 @@ impl Session {
             output::line("no node of this prompt is up; JN starts one");
         }
         for (contact, pid, answers) in nodes {
-            let does = if answers { "is listening" } else { "does not answer" };
+            let does = if answers { "is listening" } else { "does not respond" };
             output::line(&format!("{:<21} {does}, process {pid}", contact.address.to_string()));
         }
     }
@@ -204,7 +205,7 @@ impl Session {
         match (file, std::str::from_utf8(&bytes)) {
             (Some(file), _) => fs::write(file, &bytes).with_context(|| format!("cannot write {}", file.display()))?,
             (None, Ok(text)) if bytes.len() <= PRINTED_MAX && is_plain(text) => output::line(text),
-            _ => output::line(&format!("{summary}, long or no text; save them with: R {key} FILE")),
+            _ => output::line(&format!("{summary}, too long or not text; save with: R {key} FILE")),
         }
         Ok(Some(summary))
     }
@@ -226,7 +227,7 @@ impl Session {
             }
         }
         if nothing {
-            output::line("nothing is held there");
+            output::line("the node stores no keys");
         }
         Ok(())
     }
@@ -239,7 +240,7 @@ fn is_plain(text: &str) -> bool {
 
 fn dump<'a>(values: impl ExactSizeIterator<Item = (&'a str, &'a usize)>) {
     if values.len() == 0 {
-        output::line("nothing is kept here; WL keeps a file");
+        output::line("nothing is stored locally; WL stores a file");
     }
     values.for_each(|(key, &bytes)| output::line(&format!("{key} {}", output::plural(bytes as u64, "byte"))));
 }
@@ -258,20 +259,20 @@ fn info(about: &About, form: Form) {
         let port = about.contact.address.port();
         return output::line(&format!("{port},{},{},{}", fields(&own), fields(before), fields(after)));
     }
-    for (name, member) in [("node", &own), ("before it", before), ("after it", after)] {
+    for (name, member) in [("node", &own), ("predecessor", before), ("successors", after)] {
         output::line(&format!("{name:<10} {}", one::place(member)));
     }
     if form == Form::Full {
         about.successors.iter().skip(1).for_each(|member| output::line(&format!("{:<10} {}", "", one::place(member))));
         output::line(&format!(
             "{:<10} {}, {}",
-            "holds",
+            "stores",
             output::plural(about.keys as u64, "key"),
             output::bytes(about.bytes)
         ));
-        output::line(&format!("{:<10} {} of each key", "copies", about.copies));
-        output::line(&format!("{:<10} {}", "programs", about.http));
+        output::line(&format!("{:<10} {} per key", "replicas", about.copies));
+        output::line(&format!("{:<10} {}", "http", about.http));
         output::line(&format!("{:<10} {}", "process", about.pid));
-        output::line(&format!("{:<10} {}", "to join it", about.contact));
+        output::line(&format!("{:<10} {}", "contact", about.contact));
     }
 }

@@ -17,9 +17,9 @@ use tally::Tally;
 /// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "attacks",
-    title: "Attackers in a hash table, and what helps",
+    title: "Attacks on a hash table, and defences",
     source: "Sit, Morris: Security Considerations for Peer-to-Peer Distributed Hash Tables, IPTPS 2002",
-    about: "right answers while some nodes forge, drop, lead astray or flood: with and without each defence",
+    about: "correct results while nodes forge, drop, misroute or flood, with and without each defence",
     seconds: 15,
     parts: &[],
     run,
@@ -33,32 +33,33 @@ const SHARES: [f64; 4] = [0.1, 0.2, 0.3, 0.5];
 
 /// A run with nothing but attackers in it, and each defence added to the one before.
 const DEFENCES: [(&str, &str, bool, u64); 5] = [
-    ("forged: as usual", "forge", false, 3),
+    ("forged: unsigned", "forge", false, 3),
     ("forged: signed", "forge", true, 3),
-    ("dropped: as usual", "drop", false, 3),
+    ("dropped: unsigned", "drop", false, 3),
     ("dropped: signed", "drop", true, 3),
-    ("dropped: signed, 9 copies", "drop", true, 9),
+    ("dropped: signed, 9 replicas", "drop", true, 9),
 ];
 
 /// What honest nodes do about neighbors that hide others from them: do they doubt?
-const ECLIPSES: [(&str, bool); 2] = [("nothing done", false), ("who is missing is asked", true)];
+const ECLIPSES: [(&str, bool); 2] = [("no defence", false), ("successors verified", true)];
 
 /// Bytes a second that a node keeps for each other one, where that is limited.
 const INTAKE: u64 = 1_000;
 
 const NOTES: [&str; 5] = [
-    "An answer is right when a node gets what it wrote last. Nobody attacks while a ring is made, and attackers answer as fast \
-     as others. Half of the copies and one more must answer, and have written.",
-    "Who forges answers every read with a value of its own, as the newest, and readers hand that on to honest holders. What \
-     is signed cannot be forged, nor replaced by others; a key says whose it is.",
-    "Who drops says that it has written, and keeps nothing. A key is lost when too many of its holders do so: only more copies \
-     help, or fewer attackers. Ids are hashes of keys, so nobody chooses where to be; but keys cost nothing: half of \
-     all nodes may be one machine (a Sybil attack). What keeps it out is to let in only who was invited.",
-    "Who is next to an attacker hears of its accomplices only (an eclipse attack), and would give them the copies of its keys. \
-     Against that, a node asks each successor that its neighbor does not name any more, and keeps those that answer. Nodes \
-     of `rumormill ring` do; in simulations it is off unless asked for (`doubt`).",
-    "Who leads astray names its own kind to whoever looks a key up. On disjoint paths it spoils only its own: a lookup is right \
-     when the nearest honest node is among those found.",
+    "A read is correct if it returns the node's own last write. No node attacks while the ring forms, and attackers \
+     respond as fast as other nodes. Read and write quorums are majorities.",
+    "A forging node answers every read with its own value as the newest version, and read repair spreads it to \
+     honest replicas. Signed values cannot be forged or replaced, because the key identifies its author.",
+    "A dropping node acknowledges writes without storing them. A key is lost if too many of its replicas do so; only \
+     more replicas or fewer attackers help. Ids are hashes of public keys, so a node cannot choose its position, but \
+     keys are free: one machine may be half of all nodes (a Sybil attack). The defence is to admit only invited \
+     nodes.",
+    "In an eclipse attack, an attacker's successor list names only other attackers, so its neighbor would replicate \
+     its keys to them. As a defence, a node pings each successor that its neighbor's list omits, and keeps those \
+     that respond. Nodes of `rumormill ring` do this; simulations do so only with `verify_successors`.",
+    "A misrouting node answers lookups with other attackers. With disjoint paths it corrupts only its own path. A \
+     lookup is correct if its result includes the nearest honest node.",
 ];
 
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
@@ -83,7 +84,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
 fn answered(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(DEFENCES.map(|(name, ..)| (name, Unit::Number)));
-    let mut table = Table::new("Right answers among attackers", &columns);
+    let mut table = Table::new("Correct reads under attack", &columns);
     let (mut signed, mut copies) = (true, true);
     for (share, runs) in SHARES.iter().zip(tallies.chunks(DEFENCES.len())) {
         let rights: Vec<f64> = runs.iter().map(Tally::right).collect();
@@ -92,8 +93,8 @@ fn answered(tallies: &[Tally]) -> Table {
         copies &= rights[4] >= rights[3] || *share >= 0.5;
         table.row([*share].into_iter().chain(rights).map(Cell::from));
     }
-    table.claim("signed values are right more often", signed);
-    table.claim("more copies outvote those who drop", copies);
+    table.claim("signed values are correct more often", signed);
+    table.claim("more replicas outvote dropping nodes", copies);
     table
 }
 
@@ -101,29 +102,26 @@ fn answered(tallies: &[Tally]) -> Table {
 fn eclipsed(tallies: &[Tally]) -> Table {
     let mut columns = vec![("attackers", Unit::Number)];
     columns.extend(ECLIPSES.map(|(name, ..)| (name, Unit::Number)));
-    let mut table = Table::new(
-        "Successors that honest nodes know rightly, when attackers name only each other to their neighbors",
-        &columns,
-    );
+    let mut table = Table::new("Correct successors at honest nodes under an eclipse attack", &columns);
     let mut helps = true;
     for (share, runs) in SHARES.iter().zip(tallies.chunks(ECLIPSES.len())) {
         let rights: Vec<f64> = runs.iter().map(Tally::right_successors).collect();
         helps &= rights[1] > 0.99 && rights[0] < rights[1];
         table.row([*share].into_iter().chain(rights).map(Cell::from));
     }
-    table.claim("who asks those that are missing is hardly misled", helps);
+    table.claim("verifying omitted successors almost eliminates the attack", helps);
     table
 }
 
 /// What flooding peers have others keep.
 fn kept(tallies: &[Tally]) -> Table {
     let columns =
-        [("limit per peer", Unit::Plain), ("MiB at an honest node", Unit::Number), ("right answers", Unit::Number)];
-    let mut table = Table::new("Three of sixty nodes write as much as they can for half a minute", &columns);
+        [("limit per peer", Unit::Plain), ("MiB at an honest node", Unit::Number), ("correct reads", Unit::Number)];
+    let mut table = Table::new("Three of sixty nodes flood the ring with writes for 30 s", &columns);
     let kept: Vec<f64> = tallies.iter().map(Tally::kept_mib).collect();
     for ((limit, mib), tally) in ["none", "1 kB/s"].iter().zip(&kept).zip(tallies) {
         table.row([Cell::Text((*limit).into()), (*mib).into(), tally.right().into()]);
     }
-    table.claim("a limit keeps most of it out", kept[1] * 4.0 < kept[0]);
+    table.claim("a rate limit rejects most of the flood", kept[1] * 4.0 < kept[0]);
     table
 }

@@ -20,15 +20,15 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
 /// The table.
 pub(super) fn table(measured: &[Run]) -> Table {
     let columns = [
-        ("places of each", Unit::Plain),
+        ("virtual nodes", Unit::Plain),
         ("nodes", Unit::Plain),
-        ("1 % have less than", Unit::Number),
-        ("99 % have less than", Unit::Number),
+        ("1st percentile", Unit::Number),
+        ("99th percentile", Unit::Number),
         ("paper", Unit::Number),
-        ("its source", Unit::Plain),
-        ("the most", Unit::Number),
+        ("source", Unit::Plain),
+        ("maximum", Unit::Number),
     ];
-    let mut table = Table::new("Keys of a node, in means", &columns);
+    let mut table = Table::new("Keys per node, relative to the mean", &columns);
     let (mut near, mut tops) = (true, Vec::new());
     for ((setting, tally), (places, paper)) in measured.iter().zip(PAPER) {
         let mean = 1e9 / f64::from(setting.peers);
@@ -47,6 +47,6 @@ pub(super) fn table(measured: &[Run]) -> Table {
         ]);
     }
     table.claim(&format!("the 99th percentile is within {NEAR} of the paper's"), near);
-    table.claim("the more places, the more even", tops.is_sorted_by(|one, other| one > other));
+    table.claim("more virtual nodes balance the load better", tops.is_sorted_by(|one, other| one > other));
     table
 }

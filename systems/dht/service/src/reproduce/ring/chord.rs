@@ -10,31 +10,34 @@ pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     name: "chord",
     title: "Lookups in Chord",
     source: "Stoica, Morris, Liben-Nowell, Karger, Kaashoek, Dabek, Balakrishnan: Chord, SIGCOMM 2001 and ToN 11(1), 2003",
-    about: "path length against the number of nodes, lookups after mass failures and under churn, keys for each node",
+    about: "path length against the number of nodes, lookups after mass failures and under churn, keys per node",
     seconds: 60,
     parts: &["paths", "failures", "churn", "balance", "latency"],
     run,
 };
 
 const NOTES: [&str; 7] = [
-    "Every number of ours is counted in simulated runs, with seeds from --seed on. The errors are standard errors of the \
-     means. What is marked as remembered are the paper's numbers as they are remembered, not as they were read.",
-    "A path is the nodes that had to answer until the owner was known: the last of them is the one before the key. Nodes \
-     know one successor in the first table, as in the analysis, and 20 in the one with failures. With random ids the mean is \
-     about a fifth of a hop below ½·log2 N whatever N is, which is most in a small ring.",
-    "Simultaneous failures: after a second some nodes fail at once, and nobody repairs anything, as in the paper. Each of \
-     the others looks up one key, so it meets the ring as the failure left it. Who does not answer within 500 ms is a \
-     timeout, and the next best is asked. Ours ask the owner, too, and those after it when it is dead: that is in the \
-     timeouts, and not in the path.",
-    "Churn: nodes fail at random times, and as many come back after a minute, at their old places; each looks after its \
-     successors and all fingers every 15 to 45 s. In the paper a lookup fails when it is handed to a dead node, or ends \
-     at another node than the first living one after the key. Ours ask the next best instead, so both are counted \
-     as though they did not.",
-    "Its rule of thumb: each of five nodes on a path may have failed since the last round. Of its figure, the value at the \
-     highest rate is remembered, not read.",
-    "Keys for each node are shares of the circle: the number of keys varies with these, and a little by chance.",
-    "The last table is no table of the paper: it is what handing lookups on (recursive), and fingers that answer soon \
-     (proximity), are worth, in a world of 16 sites. Dabek et al., NSDI 2004, and Gummadi et al., SIGCOMM 2003, have others.",
+    "Our numbers come from simulated runs, with seeds starting at --seed. Errors are standard errors of the mean. \
+     Values marked as remembered are the paper's numbers from memory, and were not checked against the paper.",
+    "The path length is the number of nodes that had to respond until the owner was known; the last one is the key's \
+     predecessor. Nodes have one successor in the first table, as in the analysis, and 20 in the table with \
+     failures. With random ids the mean is about 0.2 hops below ½·log2 N for every N, which matters most in a small \
+     ring.",
+    "Simultaneous failures: after one second some nodes fail at once, and stabilization is off, as in the paper. \
+     Each surviving node looks up one key, so it sees the ring as the failures left it. A node that does not respond \
+     within 500 ms counts as a timeout, and the next best is tried. Our lookups also contact the owner, and its \
+     successors if it is dead; that counts in the timeouts, but not in the path length.",
+    "Churn: nodes fail at random times, and as many rejoin after a minute with their old ids; each node stabilizes \
+     and refreshes all fingers every 15 to 45 s. In the paper a lookup fails if it is forwarded to a dead node, or \
+     ends at a node other than the key's first live successor. Our lookups retry with the next best node, so both \
+     cases are counted as if they did not.",
+    "The paper's estimate: each of the five nodes on a path may have failed since the last stabilization. The value \
+     of its figure at the highest rate is from memory.",
+    "Keys per node are computed as shares of the identifier space; actual key counts follow them, with some random \
+     variation.",
+    "The last table is not in the paper: it shows the gain from recursive routing and from proximity neighbor \
+     selection, on a network of 16 sites. Dabek et al., NSDI 2004, and Gummadi et al., SIGCOMM 2003, have related \
+     results.",
 ];
 
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {

@@ -40,14 +40,14 @@ pub(super) fn table(measured: &[Run]) -> Table {
     let columns = [
         ("rate /s", Unit::Number),
         ("lookups", Unit::Plain),
-        ("met a dead node %", Unit::Number),
-        ("found a wrong one %", Unit::Number),
+        ("hit a dead node %", Unit::Number),
+        ("wrong owner %", Unit::Number),
         ("as the paper counts %", Unit::Number),
-        ("its rule of thumb %", Unit::Number),
+        ("paper's estimate %", Unit::Number),
         ("paper (remembered) %", Unit::Number),
-        ("ours found nobody %", Unit::Number),
+        ("ours failed %", Unit::Number),
     ];
-    let mut table = Table::new("Lookups while nodes fail and join: 500 nodes, a round every 30 s", &columns);
+    let mut table = Table::new("Lookups under churn: 500 nodes, stabilization every 30 s", &columns);
     let (mut failed, mut lost) = (Vec::new(), 0);
     for (runs, rate) in measured.chunks(measured.len() / RATES.len()).zip(RATES) {
         let all = lookups(runs);
@@ -67,8 +67,11 @@ pub(super) fn table(measured: &[Run]) -> Table {
             (100.0 * missed as f64 / (all.len() as u64 + missed).max(1) as f64).into(),
         ]);
     }
-    table.claim("the more nodes fail and join, the more lookups would fail that do not ask on", failed.is_sorted());
-    table.claim("counted as there, no more fail than in the paper", failed.last().is_some_and(|last| *last <= PAPER));
-    table.claim("a lookup that asks on always finds somebody", lost == 0);
+    table.claim("without retries, more lookups fail at higher churn", failed.is_sorted());
+    table.claim(
+        "counted as in the paper, no more lookups fail than there",
+        failed.last().is_some_and(|last| *last <= PAPER),
+    );
+    table.claim("with retries, every lookup finds a node", lost == 0);
     table
 }

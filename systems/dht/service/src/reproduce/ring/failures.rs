@@ -29,9 +29,9 @@ pub(super) fn table(measured: &[Run]) -> Table {
         ("paper's path (remembered)", Unit::Number),
         ("deviation", Unit::Deviation),
         ("timeouts", Unit::Number),
-        ("99 % below", Unit::Number),
+        ("99th percentile", Unit::Number),
         ("paper's timeouts (remembered)", Unit::Number),
-        ("lookups that failed", Unit::Plain),
+        ("failed lookups", Unit::Plain),
     ];
     let mut table = Table::new("Lookups after simultaneous failures: 1,000 nodes, 20 successors", &columns);
     let (mut near, mut found, mut waits) = (true, true, Vec::new());
@@ -58,7 +58,7 @@ pub(super) fn table(measured: &[Run]) -> Table {
         ]);
     }
     table.claim(&format!("the mean path is within {NEAR} % of the paper's"), near);
-    table.claim("the more nodes fail, the more timeouts", waits.is_sorted());
-    table.claim("no lookup fails, though half of all nodes do", found);
+    table.claim("timeouts grow with the number of failed nodes", waits.is_sorted());
+    table.claim("no lookup fails, even when half of all nodes do", found);
     table
 }

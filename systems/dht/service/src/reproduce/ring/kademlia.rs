@@ -10,22 +10,24 @@ pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     name: "kademlia",
     title: "Lookups in Kademlia",
     source: "Maymounkov, Mazières: Kademlia, IPTPS 2002; Baumgart, Mies: S/Kademlia, ICPADS 2007",
-    about: "hops against the number of nodes, Chord on the same load, lookups among liars and failed nodes by disjoint paths",
+    about: "hops against the number of nodes, Chord on the same workload, disjoint-path lookups among malicious \
+            and failed nodes",
     seconds: 60,
     parts: &["hops", "liars", "failures"],
     run,
 };
 
 const NOTES: [&str; 4] = [
-    "Every number of ours is counted in simulated runs, with seeds from --seed on: k = 20, α = 3 on each path, messages take \
-     5 to 50 ms. Hops are the nodes that had to answer, one after the other, until the nearest one was known. A lookup ends \
-     only when the 20 nearest have answered, so it asks many more, and it finds 20 and not one.",
-    "The paper proves that about log2 N steps are enough. A bucket of 20 nodes mostly has one that is some bits nearer, so \
-     there are fewer.",
-    "Liars answer with the nearest of their own kind, whom they all know. Their ids are hashes as everybody's, so they \
-     cannot choose to be near to a key. A lookup is right when the nearest honest node is among those that it finds.",
-    "That eight disjoint paths find the right one in 99 % of lookups with 20 % of liars is remembered of S/Kademlia, not \
-     read. There, a path that meets a liar is lost; here it goes on with what honest nodes said, so one path finds more.",
+    "Our numbers come from simulated runs, with seeds starting at --seed: k = 20, α = 3 on each path, and latency is \
+     5 to 50 ms. Hops are the nodes that had to respond in sequence until the nearest node was known. A lookup ends \
+     only when the 20 nearest nodes have responded, so it contacts many more nodes, and returns 20 instead of one.",
+    "The paper proves that about log2 N steps suffice. A bucket of 20 nodes usually has one that is several bits \
+     nearer, so lookups take fewer.",
+    "Liars all know each other, and respond with the nearest other liars. Their ids are hashes like all others, so \
+     they cannot choose to be near a key. A lookup is correct if its result includes the nearest honest node.",
+    "S/Kademlia's result that eight disjoint paths succeed in 99 % of lookups with 20 % liars is from memory, and \
+     was not checked against the paper. There, a path that meets a liar is lost; here it continues with the \
+     responses of honest nodes, so a single path succeeds more often.",
 ];
 
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
@@ -61,7 +63,7 @@ fn table(measured: &[Run]) -> Table {
         ("Chord: messages", Unit::Number),
         ("Chord: milliseconds", Unit::Number),
     ];
-    let mut table = Table::new("Hops against the number of nodes, and Chord on the same load", &columns);
+    let mut table = Table::new("Hops against the number of nodes, with Chord on the same workload", &columns);
     let (mut below, mut right, mut hops) = (true, true, Vec::new());
     for pair in measured.chunks(2) {
         let peers = pair[0].0.peers;
@@ -85,10 +87,7 @@ fn table(measured: &[Run]) -> Table {
     let steps = (hops.len().max(2) - 1) as f64;
     let growth = hops.last().zip(hops.first()).map_or(0.0, |(last, first)| (last - first) / steps);
     table.claim("no more than log2 N hops", below);
-    table.claim(
-        "hops grow with the logarithm: each doubling adds something, and less than one",
-        growth > 0.0 && growth < 1.0,
-    );
-    table.claim("in both, every lookup finds the right one", right);
+    table.claim("hops grow logarithmically: each doubling adds between 0 and 1", growth > 0.0 && growth < 1.0);
+    table.claim("in both, every lookup finds the correct node", right);
     table
 }

@@ -5,10 +5,10 @@ use rumormill_cli::reproduce::{Cell, Table, Unit};
 
 /// How a lookup goes on, and how many nodes are measured for a finger.
 const VARIANTS: [(&str, &str, u64); 4] = [
-    ("who looks up asks each node", "iterative", 0),
-    ("the same, with near fingers", "iterative", 16),
-    ("each hands it on to the next", "recursive", 0),
-    ("the same, with near fingers", "recursive", 16),
+    ("iterative", "iterative", 0),
+    ("the same, with proximity", "iterative", 16),
+    ("recursive", "recursive", 0),
+    ("the same, with proximity", "recursive", 16),
 ];
 
 /// The runs.
@@ -36,9 +36,9 @@ pub(super) fn table(measured: &[Run]) -> Table {
         ("hops", Unit::Number),
         ("milliseconds", Unit::Number),
         ("± error", Unit::Number),
-        ("of the first", Unit::Number),
+        ("relative to the first", Unit::Number),
     ];
-    let mut table = Table::new("Time until the owner is known, in a world of 16 sites", &columns);
+    let mut table = Table::new("Lookup latency on a network of 16 sites", &columns);
     let rows: Vec<_> = measured.chunks(measured.len() / VARIANTS.len()).collect();
     let times: Vec<f64> = rows.iter().map(|runs| mean(&lookups(runs), |lookup| lookup.took)).collect();
     for ((runs, time), (name, ..)) in rows.iter().zip(&times).zip(VARIANTS) {
@@ -52,7 +52,8 @@ pub(super) fn table(measured: &[Run]) -> Table {
             (time / times[0]).into(),
         ]);
     }
-    table.claim("near fingers make handed-on lookups faster by a fifth at least", times[3] <= 0.8 * times[2]);
-    table.claim("handing on is faster than asking each node", times[2] < times[0] && times[3] < times[1]);
+    table
+        .claim("proximity neighbor selection makes recursive lookups at least 20 % faster", times[3] <= 0.8 * times[2]);
+    table.claim("recursive lookups are faster than iterative ones", times[2] < times[0] && times[3] < times[1]);
     table
 }

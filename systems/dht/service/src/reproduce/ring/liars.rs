@@ -26,8 +26,8 @@ pub(super) fn runs(overlay: &'static str, fault: &'static str, quick: bool) -> V
 /// The table. With eight paths and 20 % faulty nodes, at least so large a part of the lookups is to find the right one.
 pub(super) fn table(fault: &str, least: f64, measured: &[Run]) -> Table {
     let (title, named) = match fault {
-        "liars" => ("Lookups among liars that name only each other, by disjoint paths: right ones", "liars"),
-        _ => ("Lookups after simultaneous failures, by disjoint paths: right ones", "failed"),
+        "liars" => ("Correct lookups among colluding liars, by number of disjoint paths", "liars"),
+        _ => ("Correct lookups after simultaneous failures, by number of disjoint paths", "failed"),
     };
     let mut columns = vec![(named, Unit::Number)];
     let names = PATHS.map(|paths| if paths == 1 { "one path".into() } else { format!("{paths} paths") });
@@ -51,16 +51,16 @@ pub(super) fn table(fault: &str, least: f64, measured: &[Run]) -> Table {
     let share = least * 100.0;
     if fault == "liars" {
         table.claim(
-            &format!("with 20 % of liars, eight paths find the right one in {share} % of lookups (remembered)"),
+            &format!("with 20 % liars, eight paths find the correct node in {share} % of lookups (remembered)"),
             eight >= least,
         );
         table.claim("eight paths are never worse than one", helps);
     } else {
         table.claim(
-            &format!("with 20 % failed, eight paths find the right one in {share} % of lookups"),
+            &format!("with 20 % failed, eight paths find the correct node in {share} % of lookups"),
             eight >= least,
         );
-        table.claim("dead nodes were met", timeouts > 0.0);
+        table.claim("lookups encountered dead nodes", timeouts > 0.0);
     }
     table
 }

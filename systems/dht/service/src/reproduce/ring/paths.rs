@@ -31,8 +31,8 @@ pub(super) fn table(measured: &[Run]) -> Table {
         ("± error", Unit::Number),
         ("½·log2 N", Unit::Number),
         ("deviation", Unit::Deviation),
-        ("1 % below", Unit::Number),
-        ("99 % below", Unit::Number),
+        ("1st percentile", Unit::Number),
+        ("99th percentile", Unit::Number),
     ];
     let mut table = Table::new("Path length against the number of nodes", &columns);
     let (mut near, mut right, mut means) = (true, true, Vec::new());
@@ -57,11 +57,14 @@ pub(super) fn table(measured: &[Run]) -> Table {
     }
     let steps = (means.len().max(2) - 1) as f64;
     let growth = means.last().zip(means.first()).map_or(0.0, |(last, first)| (last - first) / steps);
-    table.claim(&format!("within {NEAR} % of ½·log2 N from {SMALL} nodes on, and within {} % below", 2.0 * NEAR), near);
+    table.claim(
+        &format!("within {NEAR} % of ½·log2 N for at least {SMALL} nodes, and within {} % for fewer", 2.0 * NEAR),
+        near,
+    );
     table.claim(
         &format!("each doubling adds half a hop, within {} %", 2.0 * NEAR),
         deviation(growth, 0.5).abs() <= 2.0 * NEAR,
     );
-    table.claim("every lookup finds the first node after the key", right);
+    table.claim("every lookup finds the key's successor", right);
     table
 }

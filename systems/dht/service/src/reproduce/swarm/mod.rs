@@ -17,9 +17,9 @@ use tally::Tally;
 /// The reproduction.
 pub(super) const REPRODUCTION: Reproduction = Reproduction {
     name: "swarm",
-    title: "How soon everybody has the file",
+    title: "File distribution time in a swarm",
     source: "Cohen: Incentives Build Robustness in BitTorrent, 2003; Kumar, Ross: HotWeb 2006",
-    about: "the time until the last peer has a file, against the least that the lines allow",
+    about: "time until the last peer has a file, against the lower bound from upload bandwidth",
     seconds: 40,
     parts: &[],
     run,
@@ -32,11 +32,12 @@ const EXPERIMENT: &str = include_str!("../../../experiments/swarm.star");
 const NEAR: f64 = 1.3;
 
 const NOTES: [&str; 3] = [
-    "The bound is max(F/u_s, N·F/(u_s + Σu)): the source, which uploads u_s, sends each of the F bytes at least once, and \
-     source and peers together send the file to each of the N who want it. Lines have no limit for what comes in.",
-    "The time is that until the last peer has read the whole file back from its disk. It includes finding each other, \
-     reading which blocks there are, and all that peers say to each other. Messages take 10 to 30 ms, and nothing is lost.",
-    "Sent is what all peers sent, of any kind, against N times the file.",
+    "The bound is max(F/u_s, N·F/(u_s + Σu)): the source, with upload rate u_s, sends each of the F bytes at least \
+     once, and the source and the peers together send one copy to each of the N downloaders. Download bandwidth is \
+     unlimited.",
+    "The time is measured until the last peer has read the whole file back from its disk. It includes peer \
+     discovery, fetching the block list, and all control messages. Latency is 10 to 30 ms, and no message is lost.",
+    "\"Sent\" is the total traffic of all peers, relative to N times the file's size.",
 ];
 
 fn run(session: &Session<'_>) -> Result<Findings, Halt> {
@@ -49,9 +50,9 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
 
 fn table(settings: &[Setting], tallies: &[Tally]) -> Table {
     let mut table = Table::new(
-        "Until everybody has the file",
+        "Time until every peer has the file",
         &[
-            ("who want it", Unit::Plain),
+            ("downloaders", Unit::Plain),
             ("MiB", Unit::Plain),
             ("source Mbit/s", Unit::Plain),
             ("others Mbit/s", Unit::Plain),

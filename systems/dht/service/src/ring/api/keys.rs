@@ -139,7 +139,7 @@ pub(super) async fn read(
             (values.swap_remove(nth), count)
         }
         Content::Values { values, .. } => {
-            return Err(Problem::bad("nth", format!("the key has {} values, counted from 0", values.len())));
+            return Err(Problem::bad("nth", format!("the key has {} values, numbered from 0", values.len())));
         }
         Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted"))),
         // Whoever names the hash of some content means that.
@@ -148,7 +148,7 @@ pub(super) async fn read(
     let mut response = match (respond(&node, &value, from).await?, value) {
         (Some(response), _) => response,
         (None, Value::Content { root, length: 1.. }) => return Err(RingError::Lost(root).into()),
-        (None, _) => return Err(Problem::not_found(format!("nothing is under {name}"))),
+        (None, _) => return Err(Problem::not_found(format!("{name} has no value"))),
     };
     response.headers_mut().insert(VALUES, count.into());
     Ok(response)
@@ -175,7 +175,9 @@ pub(super) async fn content(
     let value = node.get(root).await.map(|content| addressed_by(root, content));
     let blocks = Value::Content { root, length: 0 };
     let found = respond(&node, value.as_ref().ok().and_then(Option::as_ref).unwrap_or(&blocks), from).await?;
-    found.ok_or_else(|| value.err().map_or_else(|| Problem::not_found(format!("nothing is under {hash}")), Into::into))
+    found.ok_or_else(|| {
+        value.err().map_or_else(|| Problem::not_found(format!("no content has the hash {hash}")), Into::into)
+    })
 }
 
 /// The value of a key whose hash is that key, if there is one.
@@ -334,11 +336,11 @@ pub(super) async fn delete(
             }
             node.delete(key_of(&name)).await?;
         }
-        Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was deleted before"))),
+        Content::Deleted { .. } => return Err(Problem::new(StatusCode::GONE, format!("{name} was already deleted"))),
         Content::Missing if name.parse::<Id>().is_ok() && node.block(key_of(&name)).await?.is_some() => {
             node.delete(key_of(&name)).await?;
         }
-        Content::Missing => return Err(Problem::not_found(format!("nothing is under {name}"))),
+        Content::Missing => return Err(Problem::not_found(format!("{name} has no value"))),
     }
     Ok(StatusCode::NO_CONTENT)
 }
@@ -417,7 +419,7 @@ pub(super) async fn next(
     body: &mut (impl Stream<Item = Result<Bytes, axum::Error>> + Unpin),
 ) -> Result<Option<Bytes>, Problem> {
     match timeout(BODY_WITHIN, body.next()).await {
-        Ok(bytes) => bytes.transpose().map_err(|_| Problem::bad("body", "the body breaks off")),
+        Ok(bytes) => bytes.transpose().map_err(|_| Problem::bad("body", "the request body is truncated")),
         Err(_) => Err(Problem::slow(BODY_WITHIN)),
     }
 }

@@ -209,8 +209,8 @@ async fn all_roots(node: &Node, id: u64, forgets_absent: bool) -> Result<Roots, 
         node.forget_all_but(&peers).map_err(|error| RingError::Collection(error.to_string()))?;
     } else if absent >= node.copies() {
         return Err(RingError::Collection(format!(
-            "the ring lacks {absent} of its former nodes, which may have the only copies of some keys; start them, or use \
-             --forget-absent if they are gone for good"
+            "the ring lacks {absent} of its former nodes, which may have the only copies of some keys; start them, \
+             or use --forget-absent if they are permanently lost"
         )));
     }
     if !roots.is_complete() {

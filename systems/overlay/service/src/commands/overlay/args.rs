@@ -11,46 +11,46 @@ use rumormill_cli::JsonArgs;
 /// `rumormill overlay ...`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum OverlayCommand {
-    /// Be one node of an overlay
+    /// Run one node of an overlay
     #[command(after_help = "\
-It has links to a few others, and chooses those that bring it everywhere soonest. Others' programs
-can connect to the ports that it exposes, and to nothing else of this machine. Whoever reaches a
-node can join. It listens on this machine alone, unless you say otherwise.
+The node chooses the few links that minimize its delay to all other nodes. Programs on other nodes
+can connect only to the ports that it exposes. Any peer that reaches a node can join. It listens on
+loopback unless --listen says otherwise.
 
 Examples:
   rumormill overlay node --expose 8000
   rumormill overlay node --join 127.0.0.1:7400
   rumormill overlay node --listen 192.168.1.7:7400 --tracker 192.168.1.2:61223")]
     Node(NodeArgs),
-    /// The nodes of the overlay, how far each is, and its links
+    /// List the overlay's nodes, with their delays and links
     #[command(after_help = "\
 Examples:
   rumormill overlay nodes
   rumormill overlay nodes --server 127.0.0.1:7402 --json")]
     Nodes(AskArgs),
-    /// Why a node has the links that it has: what each costs, and what it saves
+    /// Explain a node's links: the cost and utility of each
     #[command(after_help = "\
-Without a name, the node that is asked speaks of itself.
+Without a name, the node at --server explains its own links.
 
 Examples:
   rumormill overlay explain
   rumormill overlay explain 3fa1 --json")]
     Explain(ExplainArgs),
-    /// Have a port of this machine lead to one that another node exposes
+    /// Forward a local port to one that another node exposes
     #[command(after_help = "\
-Connections go over the overlay, by whatever path is best, and survive nodes that fail on it.
+Connections take the best path through the overlay, and survive the failure of nodes on it.
 The port stays open until `rumormill overlay unforward`, or until the node stops.
 
 Examples:
   rumormill overlay forward 8080 to 3fa1:8000      and then: curl http://127.0.0.1:8080
   rumormill overlay forward 0 to 127.0.0.1:7400:8000 --json")]
     Forward(ForwardArgs),
-    /// The ports that lead to other nodes
+    /// List the forwarded ports
     #[command(after_help = "\
 Examples:
   rumormill overlay forwards")]
     Forwards(AskArgs),
-    /// Close a port that leads to another node, and the connections that came by it
+    /// Close a forwarded port and its connections
     #[command(after_help = "\
 Examples:
   rumormill overlay unforward 8080")]
@@ -60,31 +60,31 @@ Examples:
 /// `rumormill overlay node`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct NodeArgs {
-    /// Where other nodes reach it [default: the first free port of this machine from 7400 on]
+    /// The address for other nodes [default: the first free loopback port from 7400]
     #[arg(long, value_name = "ADDRESS")]
     pub(super) listen: Option<SocketAddr>,
-    /// Where others are told to reach it, when that is not where it listens
+    /// The address to advertise to other nodes, if it differs from the listen address
     #[arg(long, value_name = "ADDRESS")]
     pub(super) advertise: Option<SocketAddr>,
-    /// A node to join by: the KEY@HOST:PORT that it says when it is up, or the address of one on this machine
+    /// Join through this node: the KEY@HOST:PORT that it prints at startup, or its address if it is on this machine
     #[arg(long, value_name = "NODE")]
     pub(super) join: Vec<String>,
-    /// Find others by a tracker; see `rumormill tracker`
+    /// Discover nodes through this tracker; see `rumormill tracker`
     #[arg(long, value_name = "HOST:PORT")]
     pub(super) tracker: Option<String>,
-    /// A port that programs at other nodes can connect to
+    /// A port that programs on other nodes can connect to
     #[arg(long, value_name = "PORT", value_parser = place)]
     pub(super) expose: Vec<SocketAddr>,
-    /// Its key, and whom it knew: it is the same node again with the same folder
+    /// The folder for the node's key and known peers, which keeps its identity across restarts
     #[arg(long, value_name = "DIR")]
     pub(super) dir: Option<PathBuf>,
-    /// So many links it has [default: 4]
+    /// Number of links [default: 4]
     #[arg(long, value_name = "N")]
     pub(super) degree: Option<usize>,
-    /// How often it chooses them anew [default: 15s]
-    #[arg(long, value_name = "SPAN", value_parser = humantime::parse_duration)]
+    /// Interval between rewirings [default: 15s]
+    #[arg(long, value_name = "DURATION", value_parser = humantime::parse_duration)]
     pub(super) epoch: Option<Duration>,
-    /// Ends when the process with this number does
+    /// Exit when this process does
     #[arg(long, value_name = "PID", hide = true)]
     pub(super) parent: Option<u32>,
     #[command(flatten)]
@@ -94,7 +94,7 @@ pub(crate) struct NodeArgs {
 /// Which node is asked.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct AskArgs {
-    /// The node to ask [default: the first one on this machine]
+    /// The node's address [default: the first node on this machine]
     #[arg(long, value_name = "URL")]
     pub(super) server: Option<String>,
     #[command(flatten)]
@@ -104,7 +104,7 @@ pub(crate) struct AskArgs {
 /// `rumormill overlay explain`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ExplainArgs {
-    /// Whose links: the beginning of its name, or its address
+    /// The node: a prefix of its name, or its address
     #[arg(value_name = "NODE")]
     pub(super) node: Option<String>,
     #[command(flatten)]
@@ -114,13 +114,13 @@ pub(crate) struct ExplainArgs {
 /// `rumormill overlay forward`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct ForwardArgs {
-    /// The port of this machine that programs connect to; 0 for any
+    /// The local port that programs connect to; 0 picks a free port
     #[arg(value_name = "PORT", value_parser = place)]
     pub(super) listen: SocketAddr,
     /// The word "to"
     #[arg(value_name = "to", value_parser = ["to"], hide_possible_values = true)]
     pub(super) to: String,
-    /// The other node, by the beginning of its name or by its address, and a port that it exposes
+    /// The other node, as a prefix of its name or its address, and a port that it exposes
     #[arg(value_name = "NODE:PORT", value_parser = target)]
     pub(super) target: (String, u16),
     #[command(flatten)]
@@ -130,7 +130,7 @@ pub(crate) struct ForwardArgs {
 /// `rumormill overlay unforward`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct UnforwardArgs {
-    /// The port of this machine
+    /// The local port
     #[arg(value_name = "PORT", value_parser = place)]
     pub(super) listen: SocketAddr,
     #[command(flatten)]
@@ -140,13 +140,13 @@ pub(crate) struct UnforwardArgs {
 /// A port of this machine, or of another address.
 fn place(text: &str) -> Result<SocketAddr, String> {
     let port = text.parse().map(|port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
-    port.or_else(|_| text.parse()).map_err(|_| "write a port such as 8080, or an address with one".into())
+    port.or_else(|_| text.parse()).map_err(|_| "write a port such as 8080, or ADDRESS:PORT".into())
 }
 
 /// A node, and a port of it.
 fn target(text: &str) -> Result<(String, u16), String> {
     let (node, port) = text.rsplit_once(':').filter(|(node, _)| !node.is_empty()).ok_or("write NODE:PORT")?;
-    let port = port.parse().map_err(|_| format!("\"{port}\" is no port: write NODE:PORT"))?;
+    let port = port.parse().map_err(|_| format!("\"{port}\" is not a port: write NODE:PORT"))?;
     Ok((node.into(), port))
 }
 

@@ -39,7 +39,7 @@ fn nodes(args: &AskArgs) -> CommandResult {
     for NodeInfo { name, contact, delay_ms, links } in &about.nodes {
         let is_own = contact.is_some_and(|contact| contact.key == own.key);
         let delay = match delay_ms {
-            _ if is_own => "this one".into(),
+            _ if is_own => "this node".into(),
             Some(delay) => format!("{delay:.1}"),
             None => "silent".into(),
         };
@@ -65,18 +65,18 @@ fn explain(args: &ExplainArgs) -> CommandResult {
         return Ok(Exit::Success);
     }
     let cost = cost_ms.map_or_else(
-        || "does not reach all others".into(),
-        |cost| format!("reaches all others in {cost:.1} ms together"),
+        || "does not reach every node".into(),
+        |cost| format!("has a total cost of {cost:.1} ms to all nodes"),
     );
     output::line(&format!("{} {cost}", output::strong(&node)));
-    let head = ["link to", "costs", "first hop for", "without it", "best other link", "and with that"];
+    let head = ["link to", "cost", "first hop for", "total without it", "best alternative", "total with that"];
     let mut table = output::table(&head, &[1, 2, 3, 5]);
     for link in links {
         let (other, with) = match link.instead {
             Some(instead) => (short(&instead.to).to_string(), format!("{:.1}", instead.cost_ms)),
             None => ("none".into(), String::new()),
         };
-        let without = link.without_ms.map_or_else(|| "some are lost".into(), |cost| format!("{cost:.1}"));
+        let without = link.without_ms.map_or_else(|| "disconnected".into(), |cost| format!("{cost:.1}"));
         let carries = output::plural(link.carries.into(), "node");
         table.add_row([short(&link.to).into(), format!("{:.1}", link.direct_ms), carries, without, other, with]);
     }
@@ -105,7 +105,7 @@ fn forwards(args: &AskArgs) -> CommandResult {
     if args.json.json {
         output::json(&json!({ "forwards": forwards }));
     } else if forwards.is_empty() {
-        output::note(&output::quiet("no port leads to another node; see `rumormill overlay forward --help`"));
+        output::note(&output::quiet("no port is forwarded; see `rumormill overlay forward --help`"));
     } else {
         forwards.iter().for_each(|forward| output::line(&led(forward, &Route::of(&about, &forward.node))));
     }
@@ -123,12 +123,12 @@ fn unforward(args: &UnforwardArgs) -> CommandResult {
 
 fn led(forward: &Forward, route: &Route) -> String {
     let Forward { listen, node, port } = forward;
-    let ms = |ms: Option<f64>| ms.map_or_else(|| "not reached".into(), |ms| format!("{ms:.1} ms"));
+    let ms = |ms: Option<f64>| ms.map_or_else(|| "unreachable".into(), |ms| format!("{ms:.1} ms"));
     let by: Vec<&str> = route.by.iter().map(|name| short(name)).collect();
-    let by = if by.is_empty() { String::new() } else { format!(" by {}", by.join(", ")) };
+    let by = if by.is_empty() { String::new() } else { format!(" via {}", by.join(", ")) };
     let (overlay, straight) = (ms(route.overlay_ms), ms(route.straight_ms));
-    let ways = output::quiet(&format!("over the overlay: {overlay}{by}; straight: {straight}"));
-    format!("{} leads to port {port} of {node}\n{ways}", output::strong(&listen.to_string()))
+    let ways = output::quiet(&format!("over the overlay: {overlay}{by}; direct: {straight}"));
+    format!("{} forwards to port {port} of {node}\n{ways}", output::strong(&listen.to_string()))
 }
 
 /// As much of a name as tells nodes apart.

@@ -94,14 +94,14 @@ fn tell(args: &NodeArgs, node: &Node, api: &Api) {
     }
     output::line(&format!("node {} is up at {}", output::strong(&node.me().to_string()), contact.address));
     let join = format!("rumormill overlay node --join {}", api.address());
-    output::line(&format!("another one on this machine: {}", output::strong(&join)));
+    output::line(&format!("to join from this machine: {}", output::strong(&join)));
     if !contact.address.ip().is_loopback() {
-        output::line(&format!("and elsewhere: rumormill overlay node --join {contact}"));
-        output::note("warning: whoever reaches this node can join, and connect to the ports that it exposes");
+        output::line(&format!("to join from elsewhere: rumormill overlay node --join {contact}"));
+        output::note("warning: any peer that reaches this node can join, and connect to the ports that it exposes");
     }
     for exposed in &args.expose {
         let forward = format!("rumormill overlay forward 8080 to {}:{}", node.me(), exposed.port());
-        output::line(&format!("port {} is reached from other nodes: {}", exposed.port(), output::strong(&forward)));
+        output::line(&format!("port {} is exposed to other nodes: {}", exposed.port(), output::strong(&forward)));
     }
-    output::line(&output::quiet("Ctrl-C ends it"));
+    output::line(&output::quiet("Ctrl-C stops it"));
 }

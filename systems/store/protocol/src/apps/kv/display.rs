@@ -16,7 +16,7 @@ impl fmt::Debug for Answer {
             Self::Members(members) => f.debug_set().entries(members).finish(),
             Self::Kind(kind) => f.write_str(kind.name()),
             Self::Page { cursor: 0, keys } => write!(f, "{keys:?}"),
-            Self::Page { cursor, keys } => write!(f, "{keys:?}, and more from {cursor} on"),
+            Self::Page { cursor, keys } => write!(f, "{keys:?}, next cursor {cursor}"),
             Self::Error(error) => fmt::Display::fmt(error, f),
         }
     }

@@ -145,7 +145,7 @@ impl Application for KeyValue {
     }
 
     fn restore(&mut self, key: &[u8], value: &[u8]) -> Result<(), PartError> {
-        let part = PartKey::decode(key).ok_or_else(|| PartError { why: "a name of no part".into() })?;
+        let part = PartKey::decode(key).ok_or_else(|| PartError { why: "unknown part name".into() })?;
         self.with(&part.place, |entry| entry.restore(&part.register, part.bucket, value))
     }
 

@@ -195,7 +195,7 @@ impl Entry {
         let cells = std::iter::once(&self.text).chain(self.rest.iter().map(|(_, cell)| cell));
         let oldest = cells.filter_map(|cell| cell.tail.as_ref()?.ops.oldest()).min();
         if oldest.is_some_and(|oldest| Some(oldest) <= head.born) {
-            return Err(PartError { why: "a key that is younger than writes of it".into() });
+            return Err(PartError { why: "a key that was created after writes to it".into() });
         }
         self.text.set_base(head.text);
         self.born = head.born;
@@ -231,7 +231,7 @@ impl Entry {
         let in_order = writes.windows(2).all(|pair| pair[0].0 < pair[1].0);
         let here = |stamp: HlcTimestamp| stamp.time >> SPAN_BITS == bucket && stamp.time < u64::MAX;
         if !in_order || !writes.iter().all(|(stamp, action, _)| here(*stamp) && fits(register, *action)) {
-            return Err(PartError { why: "writes out of order, or of another cell or time".into() });
+            return Err(PartError { why: "writes that are unsorted, or belong to another cell or time bucket".into() });
         }
         let (from, to) = span(bucket);
         if self.cell_mut(register).drop_range(from, to) {
@@ -253,7 +253,7 @@ impl Entry {
         let rest = self.rest.iter();
         let mut all = std::iter::once((&Register::Text, &self.text)).chain(rest);
         if all.any(|(register, cell)| register.kind() != kind && cell.base().is_some()) {
-            return Err(PartError { why: "a key of two kinds".into() });
+            return Err(PartError { why: "a key with two types".into() });
         }
         Ok(())
     }

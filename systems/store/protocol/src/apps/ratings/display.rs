@@ -9,7 +9,7 @@ impl fmt::Debug for Answer {
         match self {
             Self::Imported { movies, ratings } => write!(f, "{movies} new movies and {ratings} new ratings"),
             Self::Rated { before: None } => f.write_str("rated"),
-            Self::Rated { before: Some(before) } => write!(f, "rated, in place of {before}"),
+            Self::Rated { before: Some(before) } => write!(f, "rated, replacing {before}"),
             Self::Deleted { before: None } => f.write_str("there was no rating"),
             Self::Deleted { before: Some(before) } => write!(f, "deleted, it was {before}"),
             Self::UnknownMovie => f.write_str("no such movie"),
@@ -63,7 +63,7 @@ mod tests {
         for (answer, words) in [
             (Answer::Rating(Score::new(4.5)), "rated 4.5"),
             (Answer::Rating(None), "not rated"),
-            (Answer::Rated { before: Score::new(3.0) }, "rated, in place of 3.0"),
+            (Answer::Rated { before: Score::new(3.0) }, "rated, replacing 3.0"),
             (Answer::Deleted { before: None }, "there was no rating"),
             (Answer::Average(average), "3.92 from 2 ratings"),
             (

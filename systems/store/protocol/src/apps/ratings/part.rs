@@ -62,7 +62,7 @@ impl Ratings {
             Some(Key::Movie(id)) => {
                 let row: Listed = decode_part(value)?;
                 if row.movie.id != id {
-                    return Err(PartError { why: "a movie under another one's id".into() });
+                    return Err(PartError { why: "a movie stored under another movie's id".into() });
                 }
                 self.put_movie(row);
             }
@@ -70,7 +70,7 @@ impl Ratings {
                 let part: Rating = decode_part(value)?;
                 self.change(movie, user, |rating| *rating = part);
             }
-            None => return Err(PartError { why: "a name of no part".into() }),
+            None => return Err(PartError { why: "unknown part name".into() }),
         }
         Ok(())
     }

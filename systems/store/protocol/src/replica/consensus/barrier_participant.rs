@@ -160,7 +160,10 @@ impl<A: Application> Replica<A> {
         standing: StopReport,
     ) {
         if standing.line.replica != from {
-            return cx.indicate(Indication::Misbehaved { peer: from, why: "it stopped in the name of another" });
+            return cx.indicate(Indication::Misbehaved {
+                peer: from,
+                why: "a barrier acknowledgement on behalf of another replica",
+            });
         }
         if let Some(chair) = self.council.chair.as_deref_mut() {
             chair.hear_stopped(from, round, standing);
@@ -220,7 +223,7 @@ impl<A: Application> Replica<A> {
         if !self.council.leaving {
             return false;
         }
-        cx.note("is no member any more, and forgets the store");
+        cx.note("is no longer a member, and discards its data");
         cx.persist(disk::DISMISSED, &[]);
         let raft = std::mem::take(&mut self.council.raft);
         self.members = super::super::timestamp_table::Members::default();

@@ -58,7 +58,7 @@ fn which(title: &str, found: &[(Movie, Average)], total: u32) -> String {
         format!("\n  #{}  {movie}, {}", movie.id.0, output::plural(average.count, "rating"))
     };
     let lines = found.iter().map(line);
-    let mut text = format!("{} may be one of {total} movies; say which by its number:", quoted(title));
+    let mut text = format!("{} matches {total} movies; choose one by its number:", quoted(title));
     text.extend(lines);
     if total as usize > found.len() {
         text += &format!("\n  and {} more", total as usize - found.len());
@@ -131,7 +131,7 @@ fn outcome(action: Action, movie: &Movie, user: UserId, answer: Answer) -> Resul
         }
         Answer::Rated { before } => {
             let score = if let Action::Rate(score) = action { score } else { Score::MAX };
-            let instead = before.map_or_else(String::new, |before| format!(", in place of {before}"));
+            let instead = before.map_or_else(String::new, |before| format!(", replacing {before}"));
             let json = json!({ "user": user, "stars": score.stars(), "before": before.map(Score::stars) });
             (format!("rating sent: {movie} {score}{instead}"), json)
         }

@@ -65,7 +65,7 @@ pub(crate) fn fill(servers: &mut dyn Servers, data: Data, bar: &Bar) -> Result<(
         let count = if let Update::Import { movies, ratings } = &update { movies.len() + ratings.len() } else { 0 };
         until_taken(|| servers.update(update.clone()))?;
         done += count as u64;
-        bar.set(rows + done, 2 * rows, || "taking in movies and ratings".into());
+        bar.set(rows + done, 2 * rows, || "importing movies and ratings".into());
     }
     bar.clear();
     Ok(())
@@ -96,10 +96,10 @@ fn one(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> Com
         ActionArgs::Change { number, state } => return change(args, servers, *number, state.as_deref()),
     };
     if text.trim().is_empty() {
-        return Err(Failure::Input(anyhow::anyhow!("a movie has a title; write it, or # and its id")));
+        return Err(Failure::Input(anyhow::anyhow!("specify a movie by its title, or by # and its id")));
     }
     if action.needs_user() && args.user.is_none() {
-        return Err(Failure::Input(anyhow::anyhow!("whose rating? Say who you are with --user ID, a whole number")));
+        return Err(Failure::Input(anyhow::anyhow!("specify the user with --user ID, a whole number")));
     }
     let user = UserId(args.user.unwrap_or_default());
     if let Some(times) = args.repeat {
@@ -112,7 +112,7 @@ fn one(args: &MoviesArgs, action: &ActionArgs, servers: &mut dyn Servers) -> Com
     let outcome = action.execute(servers, &movie, user).map_err(failure)?;
     tell(args, &outcome);
     if args.server.is_none() && matches!(action, Action::Rate(_) | Action::Delete) {
-        output::note(&output::quiet("the servers of this command end with it; --server URL talks to some that stay"));
+        output::note(&output::quiet("this command's servers exit with it; use --server URL for a running store"));
     }
     Ok(Exit::Success)
 }

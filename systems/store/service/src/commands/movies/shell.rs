@@ -18,14 +18,13 @@ use crate::movies::Servers;
 use rumormill_cli::output;
 
 /// What can be typed.
-const MENU: &str = "\
-find      year and genres of a movie
+const MENU: &str = "find      year and genres of a movie
 view      your rating of a movie
 average   the average of all ratings of a movie
 rate      rate a movie
 delete    delete your rating of a movie
 change    show the servers, or switch one on or off
-quit      leave";
+quit      exit";
 
 /// The words that can be typed.
 const WORDS: [&str; 7] = ["find", "view", "average", "rate", "delete", "change", "quit"];
@@ -74,7 +73,7 @@ impl Shell {
         let Ok(user) = user.map_or_else(|| self.user(), |id| Ok(UserId(id))) else { return };
         output::line(MENU);
         // Ctrl-C drops what was begun; where nothing was, it leaves.
-        while let Ok(word) = self.ask("what? ", Asked::Word) {
+        while let Ok(word) = self.ask("action: ", Asked::Word) {
             if let Err(Unanswered::Over) = self.obey(&word, user) {
                 return;
             }
@@ -129,7 +128,7 @@ impl Shell {
                 Err(ReadlineError::Interrupted) => return Err(Unanswered::Dropped),
                 Err(ReadlineError::Eof) => return Err(Unanswered::Over),
                 Err(error) => {
-                    output::note(&format!("cannot read what is typed: {error}"));
+                    output::note(&format!("cannot read the input: {error}"));
                     return Err(Unanswered::Over);
                 }
             }
@@ -192,7 +191,7 @@ impl Shell {
         let server = loop {
             match self.ask("server: ", Asked::Number)?.parse() {
                 Ok(number) => break number,
-                Err(_) => output::line("INVALID: a server's number, for example 1"),
+                Err(_) => output::line("INVALID: expected a server's number, for example 1"),
             }
         };
         let outcome = action::change(&mut **self.servers.borrow_mut(), Some(server), None);

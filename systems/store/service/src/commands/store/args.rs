@@ -13,9 +13,9 @@ use rumormill_cli::JsonArgs;
 /// `rumormill store ...`.
 #[derive(Debug, Subcommand)]
 pub(crate) enum StoreCommand {
-    /// Start a whole store on this machine: a process for each replica, with front ends in them
+    /// Start a store on this machine: one process per replica, which also hosts the front ends
     #[command(after_help = "\
-Processes that die are started again. Ctrl-C ends all of them.
+Processes that exit are restarted. Ctrl-C stops all of them.
 
 Examples:
   rumormill store up --replicas 3
@@ -24,38 +24,39 @@ Examples:
   rumormill store up --spares 1                 and then: rumormill store add 5
   rumormill store up --redis 127.0.0.1:6380    and then: redis-cli -p 6380")]
     Up(UpArgs),
-    /// Be one replica of a store, by its cluster file
+    /// Run one replica of a store, from its cluster file
     #[command(after_help = "\
 Examples:
   rumormill store replica --cluster shop/cluster.json --number 1
   rumormill store replica --cluster shop/cluster.json --number 1 --front-end 4")]
     Replica(ReplicaArgs),
-    /// Take a spare into a running store: from then on it is a replica as the others
+    /// Add a spare to a running store as a replica
     #[command(after_help = "\
-It gets the state from the others first. Whoever was let go may be added again.
+It first receives a snapshot from the others. A removed replica can be added again.
 
 Examples:
   rumormill store add 5
   rumormill store add 5 --server http://127.0.0.1:40123")]
     Add(ChangeArgs),
-    /// Let a replica go, with all that it holds: nothing is lost
+    /// Remove a replica after it has handed over its updates, so that none is lost
     #[command(after_help = "\
-All replicas must be up. Of one that is dead, see: rumormill store evict --help
+All replicas must be up. For a dead replica, see: rumormill store evict --help
 
 Examples:
   rumormill store remove 2
   rumormill store remove 2 --server http://127.0.0.1:40123")]
     Remove(ChangeArgs),
-    /// Go on without a replica that is dead: what only it held is lost
+    /// Evict a dead replica; updates that only it held are lost
     #[command(after_help = "\
-More than half of the replicas must be up. With --ack f+1 nothing is lost that was acknowledged. Without
---lease, be sure that it is dead: one that is only out of touch goes on answering those that reach it.
+A majority of the replicas must be up. With --ack f+1, no acknowledged update is lost. Without
+--lease, make sure that the replica is dead: a partitioned one keeps serving the clients that reach
+it.
 
 Examples:
   rumormill store evict 2
   rumormill store evict 2 --server http://127.0.0.1:40123")]
     Evict(ChangeArgs),
-    /// Show how far each replica and spare of a running store is, and compare their contents
+    /// Show the status of each replica and spare of a running store, and compare their contents
     #[command(after_help = "\
 Exits with 1 if two replicas have executed the same updates but hold different data.
 Examples:
@@ -75,7 +76,7 @@ Session tokens of the old store are not valid in the new one.
 Examples:
   rumormill store restore shop.backup --dir shop2       and then: rumormill store up --dir shop2")]
     Restore(RestoreArgs),
-    /// Be one front end of a store, by its cluster file
+    /// Run one front end of a store, from its cluster file
     #[command(after_help = "\
 Examples:
   rumormill store frontend --cluster shop/cluster.json --number 4")]
@@ -94,44 +95,46 @@ pub(crate) struct UpArgs {
     /// Number of spares: replicas that hold nothing until they are added [default: 0]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(0..=64))]
     pub(crate) spares: Option<u32>,
-    /// Where the store is kept; one that is there already goes on as it was, but for what is said here [default: a
-    /// folder that goes with the command]
+    /// The store's folder; an existing store resumes with its settings, except those given here [default: a temporary
+    /// folder]
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
-    /// Fill the store with the movies and ratings in this folder: movies.csv and ratings.csv, as MovieLens has them
+    /// Import movies.csv and ratings.csv, in MovieLens format, from this folder
     #[arg(long, value_name = "MOVIES")]
     pub(crate) data: Option<PathBuf>,
-    /// Fill the store with the small made-up movies and ratings that come with the program
+    /// Import the built-in synthetic sample of movies and ratings
     #[arg(long, conflicts_with = "data")]
     pub(crate) sample: bool,
-    /// Give each front end a process of its own, which outlives its replica
+    /// Run each front end in its own process, so that it survives its replica
     #[arg(long = "separate-front-ends", alias = "apart")]
     pub(crate) apart: bool,
-    /// Where the first front end speaks HTTP; port 0 takes a free one, further front ends take free ones anyway
+    /// The HTTP address of the first front end; port 0 picks a free port, as the other front ends always do
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:0")]
     pub(crate) http: SocketAddr,
-    /// Where the first front end speaks the Redis protocol
+    /// The Redis address of the first front end
     #[arg(long, value_name = "ADDRESS", default_value = "127.0.0.1:0")]
     pub(crate) redis: SocketAddr,
-    /// When an update is answered: memory (a replica holds it, and writes it within a second), fsync (it is on a
-    /// disk), or f+1, f+2 ... (it is on the disks of so many more replicas, and not shown before) [default: fsync]
+    /// When an update is acknowledged: memory (one replica holds it, and writes it within a second), fsync (it is on
+    /// one disk), or f+1, f+2 ... (it is on the disks of that many more replicas, and not visible before) [default:
+    /// fsync]
     #[arg(long, value_name = "LEVEL", value_parser = ack)]
     pub(crate) ack: Option<Ack>,
-    /// How often replicas tell each other the news [default: 100ms]
-    #[arg(long, value_name = "SPAN", value_parser = span)]
+    /// Interval between gossip rounds [default: 100ms]
+    #[arg(long, value_name = "DURATION", value_parser = span)]
     pub(crate) gossip_every: Option<Duration>,
-    /// Copies of a call that are older are refused: longer than any retry takes, and than clocks differ [default: 30s]
-    #[arg(long, value_name = "SPAN", value_parser = span)]
+    /// The deduplication window: older retries of a call are rejected. It must exceed the longest retry and the clock
+    /// skew [default: 30s]
+    #[arg(long, value_name = "DURATION", value_parser = span)]
     pub(crate) delta: Option<Duration>,
-    /// A replica that has lost touch with the primary for so long takes no calls, so that it can be evicted safely
-    /// [default: none, it always takes them]
-    #[arg(long, value_name = "SPAN", value_parser = lease)]
+    /// A replica without contact to the primary for this long rejects calls, so that it can be evicted safely [default:
+    /// none]
+    #[arg(long, value_name = "DURATION", value_parser = lease)]
     pub(crate) lease: Option<Lease>,
-    /// While clients call without a pause, a front end looks so long for the next call before it sleeps; 0 turns that
-    /// off [default: 100us]
-    #[arg(long, value_name = "SPAN", value_parser = busy_poll)]
+    /// How long a front end under continuous load polls for the next call before it sleeps; 0 disables polling
+    /// [default: 100us]
+    #[arg(long, value_name = "DURATION", value_parser = busy_poll)]
     pub(crate) busy_poll: Option<Duration>,
-    /// The share of calls that a replica refuses as overloaded [default: 0]
+    /// The fraction of calls that a replica rejects as overloaded [default: 0]
     #[arg(long, value_name = "FRACTION")]
     pub(crate) overload: Option<f64>,
     #[command(flatten)]
@@ -147,7 +150,7 @@ pub(crate) struct Lease(pub(crate) Option<Duration>);
 pub(crate) struct ReplicaArgs {
     #[command(flatten)]
     pub(crate) one: OneArgs,
-    /// Be this front end, too; may be given several times
+    /// Also run this front end; repeatable
     #[arg(long, value_name = "N")]
     pub(crate) front_end: Vec<u32>,
 }
@@ -158,16 +161,16 @@ pub(crate) struct OneArgs {
     /// The cluster file, which `store up --dir` writes
     #[arg(long, value_name = "FILE")]
     pub(crate) cluster: PathBuf,
-    /// Which one to be: its number in the cluster file
+    /// The node's number in the cluster file
     #[arg(long, value_name = "N")]
     pub(crate) number: u32,
-    /// The store has never run before: an empty disk is how it begins, not a lost one
+    /// This is the store's first start: an empty disk is new, not lost
     #[arg(long = "bootstrap", alias = "found")]
     pub(crate) found: bool,
     /// If the database is damaged, exit instead of setting it aside and recovering from the other replicas
     #[arg(long)]
     pub(crate) keep_damaged: bool,
-    /// End with this process
+    /// Exit when this process does
     #[arg(long, value_name = "PID", hide = true)]
     pub(crate) parent: Option<u32>,
 }
@@ -214,7 +217,7 @@ pub(crate) struct RestoreArgs {
     /// The new store's folder, which must be empty or not exist
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: PathBuf,
-    /// Number of replicas [default: as many as the old store began with]
+    /// Number of replicas [default: the old store's initial number]
     #[arg(long, value_name = "N", value_parser = clap::value_parser!(u32).range(1..=64))]
     pub(crate) replicas: Option<u32>,
     #[command(flatten)]

@@ -109,7 +109,7 @@ fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration
                     bar.clear();
                     return Ok(lacking);
                 }
-                bar.set(done, goal.total() * told.len() as u64, || "until every replica has it".into());
+                bar.set(done, goal.total() * told.len() as u64, || "waiting for all replicas".into());
             }
         }
         std::thread::sleep(ASK_EVERY);

@@ -38,8 +38,8 @@ fn go_on(file: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluste
     if said.iter().zip(there).any(|(said, there)| said.is_some_and(|said| said != there)) {
         let [replicas, front_ends, spares] = there;
         bail!(
-            "{} has {replicas} replicas, {front_ends} front ends and {spares} spares: leave that out, or name another \
-             folder with --dir",
+            "{} has {replicas} replicas, {front_ends} front ends and {spares} spares: omit these options, or choose \
+             another folder with --dir",
             file.display(),
         );
     }
@@ -100,11 +100,11 @@ fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Se
         bail!("--overload {} is not between 0 and 1", settings.overload);
     }
     if settings.overload >= 1.0 && (args.sample || args.data.is_some()) {
-        bail!("--overload 1: replicas that refuse every call take in no movies");
+        bail!("--overload 1: replicas that reject every call cannot import movies");
     }
     let least = settings.lease_least_ms();
     if settings.lease_ms.is_some_and(|lease| !(least..=LEASE_MOST_MS).contains(&lease)) {
-        bail!("--lease must be between {least}ms, so that replicas in touch always have one, and {LEASE_MOST_MS}ms");
+        bail!("--lease must be between {least}ms, so that connected replicas always hold one, and {LEASE_MOST_MS}ms");
     }
     if let Ack::Replicas(more) = settings.ack
         && more >= replicas
@@ -164,5 +164,5 @@ pub(super) fn any() -> SocketAddr {
 fn can_listen(wanted: SocketAddr, option: &str) -> anyhow::Result<()> {
     TcpListener::bind(wanted)
         .map(drop)
-        .with_context(|| format!("{option} {wanted} cannot be listened on; name another one"))
+        .with_context(|| format!("cannot listen on {option} {wanted}; choose another address"))
 }

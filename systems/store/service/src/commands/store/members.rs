@@ -37,10 +37,10 @@ impl Verb {
 
     fn meanwhile(self, number: u32) -> String {
         match self {
-            Self::Add => format!("replica {number} is being taken in: it gets the state from the others"),
-            Self::Remove => format!("replica {number} is being let go: the others get all that it holds"),
+            Self::Add => format!("adding replica {number}: it receives a snapshot from the others"),
+            Self::Remove => format!("removing replica {number}: it hands its updates to the others"),
             Self::Evict => {
-                format!("replica {number} is being evicted: the others wait until they may go on without it")
+                format!("evicting replica {number}: the others wait until it is safe to continue without it")
             }
         }
     }
@@ -48,8 +48,8 @@ impl Verb {
     fn done(self, number: u32) -> String {
         match self {
             Self::Add => format!("replica {number} is a member"),
-            Self::Remove => format!("replica {number} is no member any more"),
-            Self::Evict => format!("the store goes on without replica {number}"),
+            Self::Remove => format!("replica {number} is no longer a member"),
+            Self::Evict => format!("replica {number} is evicted"),
         }
     }
 }
@@ -84,7 +84,7 @@ pub(super) fn status(args: &StatusArgs) -> CommandResult {
     let server = Server::find(&args.server)?;
     let mut told = server.get("/v1/replicas")?;
     let Some(rows) = told["replicas"].as_array().cloned() else {
-        return Err(Failure::Run(anyhow!("{} is no front end of a store", server.url())));
+        return Err(Failure::Run(anyhow!("{} is not a store's front end", server.url())));
     };
     // A front end of an older version has no such route.
     told["contents"] = server.get("/v1/contents").unwrap_or_default();
@@ -128,7 +128,7 @@ fn table(rows: &[Value]) -> Table {
             cells.extend([service(row), number(&row["primary"]), executed(row)]);
             cells.extend(["log", "sessions", "waiting"].map(|name| number(&row[name])));
         } else {
-            cells.push("does not answer".into());
+            cells.push("unreachable".into());
         }
         table.add_row(cells);
     }
@@ -155,9 +155,9 @@ fn service(row: &Value) -> String {
     } else if row["fenced"] == json!(true) {
         "catching up"
     } else if row["out_of_touch"] == json!(true) {
-        "out of touch"
+        "lease expired"
     } else if row["stopped"] == json!(true) {
-        "stopped for a moment"
+        "at a barrier"
     } else {
         row["service"].as_str().unwrap_or("?")
     };
@@ -184,7 +184,7 @@ mod tests {
         let rows = [up, json!({ "replica": 2, "reached": false, "member": true })];
         let text: Vec<String> =
             table(&rows).lines().map(|row| row.split_whitespace().collect::<Vec<_>>().join(" ")).collect();
-        assert_eq!(text[1..], ["1 yes online 2 1,234 5 6 0", "2 yes does not answer"]);
+        assert_eq!(text[1..], ["1 yes online 2 1,234 5 6 0", "2 yes unreachable"]);
     }
 
     #[test]
@@ -196,10 +196,7 @@ mod tests {
         assert_eq!(word(true, true, true), "catching up");
         let lost =
             json!({ "member": true, "fenced": false, "out_of_touch": true, "stopped": true, "service": "online" });
-        assert_eq!(service(&lost), "out of touch");
-        assert_eq!(
-            (word(true, false, true), word(true, false, false)),
-            ("stopped for a moment".into(), "offline".into())
-        );
+        assert_eq!(service(&lost), "lease expired");
+        assert_eq!((word(true, false, true), word(true, false, false)), ("at a barrier".into(), "offline".into()));
     }
 }

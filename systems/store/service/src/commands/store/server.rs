@@ -67,7 +67,7 @@ impl Server {
     /// What it answered. A request that makes no sense is a mistake of whoever typed it.
     fn understood(&self, answer: Result<ureq::http::Response<ureq::Body>, ureq::Error>) -> Result<Value, Failure> {
         let url = &self.url;
-        let mut answer = answer.map_err(|error| Failure::Run(anyhow!("{url} does not answer: {error}")))?;
+        let mut answer = answer.map_err(|error| Failure::Run(anyhow!("{url} does not respond: {error}")))?;
         let status = answer.status();
         let body = answer.body_mut().with_config().limit(ANSWER_BYTES_MAX).read_to_string().unwrap_or_default();
         let body: Option<Value> = serde_json::from_str(&body).ok();
@@ -77,7 +77,7 @@ impl Server {
             return Ok(body);
         }
         let why = body.as_ref().and_then(|body| body["error"]["message"].as_str());
-        let Some(why) = why else { return Err(Failure::Run(anyhow!("{url} is no front end of a store ({status})"))) };
+        let Some(why) = why else { return Err(Failure::Run(anyhow!("{url} is not a store's front end ({status})"))) };
         let why = anyhow!("{why}");
         Err(if matches!(status.as_u16(), 400 | 404) { Failure::Input(why) } else { Failure::Run(why) })
     }
@@ -87,7 +87,7 @@ impl Server {
 fn checked(text: &str) -> anyhow::Result<String> {
     let url = if text.contains("://") { text.to_string() } else { format!("http://{text}") };
     let url = url.trim_end_matches('/').to_string();
-    let parsed: ureq::http::Uri = url.parse().with_context(|| format!("--server {text} is no address"))?;
+    let parsed: ureq::http::Uri = url.parse().with_context(|| format!("--server {text} is not an address"))?;
     if parsed.scheme_str() != Some("http") || parsed.host().is_none() || !matches!(parsed.path(), "" | "/") {
         bail!("--server {text}: write the address that `store up` prints, such as http://127.0.0.1:40123");
     }
@@ -115,11 +115,11 @@ fn only(stores: &[RunningService]) -> anyhow::Result<String> {
             let line = |store: &RunningService| {
                 let front_ends: Vec<String> =
                     store.addresses.iter().map(|at| format!("--server http://{at}")).collect();
-                let folder = store.folder.as_deref().map_or("in no folder".into(), Path::to_string_lossy);
+                let folder = store.folder.as_deref().map_or("temporary".into(), Path::to_string_lossy);
                 format!("\n  {folder}: {}", front_ends.join(" or "))
             };
             let lines: String = several.iter().map(line).collect();
-            bail!("{} stores run on this machine; say which one:{lines}", several.len())
+            bail!("{} stores run on this machine; choose one:{lines}", several.len())
         }
     }
 }

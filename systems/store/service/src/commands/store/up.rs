@@ -44,7 +44,7 @@ pub(super) fn up(args: &UpArgs) -> CommandResult {
     let folder = fleeting.path().to_path_buf();
     let filling = filling(args)?;
     rumormill_fs::create_directories(&folder).map_err(|error| {
-        Failure::input(anyhow::Error::new(error).context(format!("cannot make the folder {}", folder.display())))
+        Failure::input(anyhow::Error::new(error).context(format!("cannot create the folder {}", folder.display())))
     })?;
     let mut ports = Ports::new();
     let cluster = create::open(&folder, args, &mut ports).map_err(Failure::Input)?;
@@ -90,7 +90,7 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
     }
     say_ready(args, &supervisor.ready(), (folder, replicas), announcement.is_some());
     shutdown.notified().await;
-    output::note("ending the store");
+    output::note("stopping the store");
     supervisor.stop().await;
     Ok(Exit::Interrupted)
 }
@@ -98,7 +98,7 @@ async fn keep(args: &UpArgs, mut cluster: Cluster, folder: &Path, filling: Optio
 /// Has the store take in movies and ratings through its first front end, and waits until every replica has them;
 /// on a thread of its own: processes that die meanwhile are started again.
 async fn fill(ready: &[Ready], Filling { data, bar }: Filling) -> anyhow::Result<()> {
-    let http = ready.iter().find_map(|ready| ready.http).context("a store without a front end takes in no data")?;
+    let http = ready.iter().find_map(|ready| ready.http).context("a store without a front end cannot import data")?;
     let (tell, told) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
     std::thread::Builder::new().name("fill".into()).spawn(move || {
         let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, data, &bar));
@@ -150,13 +150,13 @@ fn say_ready(args: &UpArgs, ready: &[Ready], (folder, replicas): (&Path, u32), a
     if let [first, ..] = &spares[..] {
         let stands = if spares.len() == 1 { "stands" } else { "stand" };
         let add = output::strong(&format!("rumormill store add {}", first.number));
-        output::line(&format!("{} {stands} by: {add}", some(spares.len(), "spare")));
+        output::line(&format!("{} {stands} by; to add one: {add}", some(spares.len(), "spare")));
     }
     if announced {
         output::line(&format!("watch it: {}", output::strong("rumormill lab")));
     }
     match &args.dir {
-        Some(dir) => output::line(&output::quiet(&format!("kept in {}; Ctrl-C ends it", dir.display()))),
-        None => output::line(&output::quiet("nothing stays when it ends; --dir keeps it. Ctrl-C ends it")),
+        Some(dir) => output::line(&output::quiet(&format!("data in {}; Ctrl-C stops it", dir.display()))),
+        None => output::line(&output::quiet("the data is temporary; use --dir to keep it. Ctrl-C stops it")),
     }
 }
