@@ -34,7 +34,7 @@ async fn a_page_sees_a_peer_as_it_was() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_run_with_a_nemesis_shows_its_concrete_faults() {
     let lab = Lab::new().await;
-    let values = json!({ "peers": 3, "lines": "2", "nemesis": "1s" });
+    let values = json!({ "peers": 3, "entries": "2", "nemesis": "1s" });
     let run = lab.start(json!({ "experiment": "raft", "values": values })).await;
     let plan = lab.end(&run).await["plan"].to_string();
     assert!(plan.contains("\"wait\"") && !plan.contains("nemesis"), "{plan}");
@@ -63,13 +63,13 @@ async fn what_cannot_be_shown_or_branched_is_said() {
     let lab = Lab::new().await;
     let (run, _) = faults_run(&lab).await;
     for (question, status, says) in [
-        ("state", 400, "peer: say which"),
+        ("state", 400, "peer: specify a peer"),
         ("state?peer=x", 400, "peer: expected a whole number"),
         ("state?peer=21", 404, "there is no peer 21"),
         ("state?peer=3&t=soon", 400, "t: "),
         ("state?peer=3&event=7", 404, "no event 7"),
-        ("message?event=x", 400, "is no event's id"),
-        ("message?event=1", 400, "about no message"),
+        ("message?event=x", 400, "is not an event id"),
+        ("message?event=1", 400, "has no message"),
     ] {
         let answer = lab.ask("GET", &format!("/api/runs/{run}/{question}"), None).await;
         assert_eq!(answer.status, status, "{question}: {}", answer.body);

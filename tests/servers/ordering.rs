@@ -81,7 +81,7 @@ fn immediate_updates_are_seen_at_once_and_counted_once() {
         assert_eq!(increment(&mut clients[nth as usize % 2]), nth);
     }
     let refused = clients[0].ask(&["SESSION", "ORDER", "any"]);
-    assert!(refused.starts_with("-ERR SESSION ORDER: 'any' is none; say causal"), "{refused}");
+    assert!(refused.starts_with("-ERR SESSION ORDER: 'any' is unknown; use causal"), "{refused}");
     assert_eq!(clients[0].ask(&["SESSION", "ORDER"]), "+immediate", "a wrong one changes nothing");
     let answer = send(&store.http(1), "POST", "/v1/keys/counter/add?order=immediate", &[], r#"{"by": 2}"#);
     assert!(answer.body.contains("32"), "{answer:?}");
@@ -90,7 +90,7 @@ fn immediate_updates_are_seen_at_once_and_counted_once() {
 #[test]
 fn forced_updates_go_on_when_the_primary_is_killed() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--front-ends", "2", "--apart"]);
+    let store = Store::up(folder.path(), &["--front-ends", "2", "--separate-front-ends"]);
     let (over, count) = (AtomicBool::new(false), AtomicUsize::new(0));
     let told: Vec<u64> = thread::scope(|scope| {
         let counting = |place| {
@@ -149,8 +149,8 @@ fn number_of(pid: u32) -> Option<u64> {
 #[test]
 fn an_immediate_call_needs_all_replicas() {
     let folder = folder();
-    let store = Store::up(folder.path(), &["--apart"]);
-    let path = "/v1/keys/a?order=immediate&patience_ms=4000";
+    let store = Store::up(folder.path(), &["--separate-front-ends"]);
+    let path = "/v1/keys/a?order=immediate&timeout_ms=4000";
     assert_eq!(send(&store.http(0), "PUT", path, &[], r#"{"value": "1"}"#).status, 200);
     let primary = store.rows().iter().find_map(|row| row["primary"].as_u64()).expect("there is a primary");
     let other = primary % 3 + 1;
@@ -158,7 +158,7 @@ fn an_immediate_call_needs_all_replicas() {
     let refused = send(&store.http(0), "PUT", path, &[], r#"{"value": "2"}"#);
     signal(store.process_of(other), "CONT");
     // Whoever asked others meanwhile does not know what became of it.
-    let is_named = refused.status == 503 && refused.body.contains(&format!("it needs replica {other}"));
+    let is_named = refused.status == 503 && refused.body.contains(&format!("the request needs replica {other}"));
     assert!(is_named || refused.status == 504, "{refused:?}");
     let path = path.replace("4000", "30000");
     assert_eq!(send(&store.http(0), "PUT", &path, &[], r#"{"value": "3"}"#).status, 200);

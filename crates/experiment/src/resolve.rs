@@ -5,6 +5,7 @@ use std::path::{Component, Path};
 use std::sync::Arc;
 use std::time::Duration;
 
+use rumormill_core::parameters::current_name;
 use rumormill_core::plan::{Fault, Latency, Network, Peers, Plan, Timed};
 use rumormill_core::{MAX_PEERS, Parameters, Topology, Value};
 
@@ -54,7 +55,7 @@ impl Experiment {
     /// Everything that is wrong with the values, or the first thing that is wrong with the world that the
     /// file makes of them.
     pub fn resolve(&self, chosen: &Values) -> Result<Setup, Problems> {
-        let parameters = self.parameters(chosen)?;
+        let parameters = self.parameters(&self.with_current_names(chosen))?;
         let peers = parameters.peers().map_err(|error| Problem::field("peers", error.to_string()))?;
         let file = self.file();
         let world = language::world(&file, &self.source, &parameters.0)?;
@@ -87,10 +88,14 @@ impl Experiment {
     fn parameters(&self, chosen: &Values) -> Result<Parameters, Problems> {
         let mut problems = Vec::new();
         for name in chosen.keys().filter(|name| self.parameter(name).is_none()) {
+            if let Some(current) = current_name(name, |name| self.parameter(name).is_some()) {
+                problems.push(Problem::field(name, format!("is the former name of {current}")).next("set only one"));
+                continue;
+            }
             let known = self.parameters.iter().map(|parameter| parameter.name.as_str());
             let next = match did_you_mean(name, known.clone()) {
                 Some(meant) => format!("did you mean {meant}?"),
-                None => format!("it has: {}", known.collect::<Vec<_>>().join(", ")),
+                None => format!("available: {}", known.collect::<Vec<_>>().join(", ")),
             };
             problems.push(Problem::field(name, format!("{} has no such parameter", self.name)).next(next));
         }
@@ -138,7 +143,7 @@ impl Experiment {
                 }
                 Value::PerPeer(each) => {
                     let message = format!("set(): {name}: {} values for {peers} peers", each.len());
-                    return Err(Problem::new(message).next("write an expression, as a text"));
+                    return Err(Problem::new(message).next("write an expression, as a string"));
                 }
                 Value::Span(span) => serde_json::Value::from(humantime::format_duration(*span).to_string()),
                 other => serde_json::Value::from(other.to_string()),
@@ -179,7 +184,7 @@ impl Experiment {
 
     fn own(&self, name: &str) -> Result<String, String> {
         let folder = self.path.as_ref().and_then(|path| path.parent());
-        let folder = folder.ok_or("an experiment inside the program has no files beside it")?;
+        let folder = folder.ok_or("a built-in experiment cannot read files")?;
         if Path::new(name).components().any(|part| !matches!(part, Component::Normal(_))) {
             return Err("only a file in the experiment's own folder can be read".into());
         }

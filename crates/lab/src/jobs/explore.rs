@@ -69,8 +69,11 @@ impl Exploring {
         let search = Search { seeds, threads: super::threads(), folder: &places.experiments, all: true };
         // The page reruns a seed with these values, so the experiment's `explore` must not replace the defaults.
         let mut order = order.clone();
-        for parameter in workbench.gallery.find(&order.experiment).iter().flat_map(|found| &found.parameters) {
-            order.values.entry(parameter.name.clone()).or_insert_with(|| parameter.default.clone());
+        if let Ok(experiment) = workbench.gallery.find(&order.experiment) {
+            order.values = experiment.with_current_names(&order.values);
+            for parameter in experiment.parameters {
+                order.values.entry(parameter.name).or_insert(parameter.default);
+            }
         }
         let found = workbench.explore(&order, &search, |step| self.hear(step), job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
@@ -111,7 +114,7 @@ impl Exploring {
         let violation = file.as_ref().and_then(|file| file.violations.first());
         let text = match (violation, failure.outcome) {
             (Some(violation), _) => format!("{}: {}", violation.property, violation.text),
-            (None, Outcome::TimeLimit) => "not every target was met when the time was up".into(),
+            (None, Outcome::TimeLimit) => "the time limit was reached before every target was met".into(),
             (None, outcome) => format!("ends as {outcome}"),
         };
         let event = violation.and_then(|violation| violation.event);

@@ -328,12 +328,12 @@ impl Message {
     /// Why no correct peer could have sent it, if that is so.
     fn wrong(&self) -> Option<&'static str> {
         match self {
-            Self::Hello { topics, .. } if topics.len() > TOPICS_MAX => Some("more topics than one may have"),
+            Self::Hello { topics, .. } if topics.len() > TOPICS_MAX => Some("too many subscriptions"),
             Self::Hello { topics, .. } if topics.iter().any(|topic| topic.pattern.len() > KEY_MAX) => {
                 Some("a pattern that is too long")
             }
-            Self::Others(others) if others.len() > PEERS_MAX => Some("more peers than there may be"),
-            Self::Said(_, letter) if !letter.is_sound() => Some("a letter that is too long"),
+            Self::Others(others) if others.len() > PEERS_MAX => Some("too many peers"),
+            Self::Said(_, letter) if !letter.is_sound() => Some("a message that is too long"),
             _ => None,
         }
     }
@@ -353,9 +353,9 @@ impl Wire for Message {
     fn kind(&self) -> &'static str {
         match self {
             Self::Hello { .. } => "hello",
-            Self::Others(_) => "others",
-            Self::Said(..) => "said",
-            Self::Taken(_) => "taken",
+            Self::Others(_) => "peer_list",
+            Self::Said(..) => "publish",
+            Self::Taken(_) => "publish_ack",
         }
     }
 
@@ -384,14 +384,14 @@ impl Launch for Exchange {
         }
     }
 
-    /// `hear light.*` and `say light.east GO`, on network 0.
+    /// `subscribe light.*` and `publish light.east GO`, on network 0. The second word of each pair is its former name.
     fn request(text: &str) -> Option<Request> {
         let (word, rest) = text.trim().split_once(' ')?;
         let topic = || Topic { network: 0, pattern: rest.into() };
         match word {
-            "hear" => Some(Request::Hear(topic())),
-            "ignore" => Some(Request::Ignore(topic())),
-            "say" => {
+            "subscribe" | "hear" => Some(Request::Hear(topic())),
+            "unsubscribe" | "ignore" => Some(Request::Ignore(topic())),
+            "publish" | "say" => {
                 let (key, body) = rest.split_once(' ').unwrap_or((rest, ""));
                 Some(Request::Say(Letter { network: 0, key: key.into(), body: body.into() }))
             }

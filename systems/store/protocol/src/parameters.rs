@@ -2,6 +2,7 @@
 
 use std::time::Duration;
 
+use rumormill_core::parameters::declared_name;
 use rumormill_core::{Instant, ParameterError, Parameters};
 
 use super::{Ack, Change, Config, InjectedBug, Load};
@@ -31,7 +32,7 @@ impl Config {
         let replicas = read.count("replicas", 3.min(peers), 1..=MAX_REPLICAS)?;
         let spares = read.count("spares", 0, 0..=MAX_REPLICAS)?;
         let Some(front_ends) = peers.checked_sub(replicas + spares) else {
-            let why = format!("{replicas} replicas and {spares} spares are more than the {peers} peers");
+            let why = format!("{replicas} replicas and {spares} spares exceed the {peers} peers");
             return Err(ParameterError::Range { name: "peers".into(), why });
         };
         let delta = read.span("delta", Duration::from_secs(10), Duration::from_millis(1))?;
@@ -40,13 +41,13 @@ impl Config {
             replicas: replicas as u32,
             front_ends: front_ends as u32,
             spares: spares as u32,
-            founding: Instant::ZERO + read.span("founding", Duration::from_millis(500), Duration::ZERO)?,
+            founding: Instant::ZERO + read.span("bootstrap_window", Duration::from_millis(500), Duration::ZERO)?,
             gossip_every: read.span("gossip_every", Duration::from_millis(500), Duration::from_millis(1))?,
             gossip_after: read.count("gossip_after", 1_000, 1..=u64::MAX)? as usize,
             checkpoint_after: read.count("checkpoint_after", CHECKPOINT_AFTER, 1..=u64::MAX)?,
             delta,
             ack: read.ack(replicas)?,
-            council: consensus_config(read.span("council_timeout", ELECTION_TIMEOUT, Duration::from_millis(10))?),
+            council: consensus_config(read.span("election_timeout", ELECTION_TIMEOUT, Duration::from_millis(10))?),
             lease: (!lease.is_zero()).then_some(lease),
             retry_after: read.span("retry_after", Duration::from_millis(250), Duration::from_millis(1))?,
             overload: read.share("overload", 0.0)?,
@@ -72,6 +73,7 @@ impl Reader<'_> {
     }
 
     fn count(&self, name: &str, usual: u64, range: std::ops::RangeInclusive<u64>) -> Result<u64, ParameterError> {
+        let name = declared_name(self.0, name);
         let count = if self.has(name) { self.0.count(name)? } else { usual };
         if range.contains(&count) {
             return Ok(count);
@@ -92,6 +94,7 @@ impl Reader<'_> {
     }
 
     fn span(&self, name: &str, usual: Duration, least: Duration) -> Result<Duration, ParameterError> {
+        let name = declared_name(self.0, name);
         let span = if self.has(name) { self.0.span(name)? } else { usual };
         if span >= least {
             return Ok(span);
@@ -120,7 +123,7 @@ impl Reader<'_> {
         let clients = self.count("clients", 2, 0..=u64::from(u16::MAX))?;
         let calls = self.count("calls", 50, 0..=MAX_CALLS)?;
         if clients.saturating_mul(calls).saturating_mul(front_ends) > MAX_CALLS {
-            let why = format!("{clients} clients at {front_ends} front ends make more than {MAX_CALLS} calls in all");
+            let why = format!("{clients} clients at {front_ends} front ends make more than {MAX_CALLS} calls in total");
             return Err(ParameterError::Range { name: "calls".into(), why });
         }
         Ok(Load {
@@ -132,7 +135,7 @@ impl Reader<'_> {
             keys: self.count("keys", 10, 1..=1 << 20)? as u32,
             think: self.span("think", Duration::from_millis(100), Duration::ZERO)?,
             changes: self.changes()?,
-            roam_after: self.count("roam_after", 0, 0..=MAX_CALLS)? as u32,
+            roam_after: self.count("migrate_after", 0, 0..=MAX_CALLS)? as u32,
         })
     }
 
@@ -140,21 +143,22 @@ impl Reader<'_> {
     fn changes(&self) -> Result<Vec<Change>, ParameterError> {
         let text = self.text("changes", "")?;
         Change::parse(text).ok_or_else(|| {
-            let why = format!("\"{text}\" is no list such as: add 6 at 2s, remove 2 at 4500ms, evict 1 at 7s");
+            let why = format!("\"{text}\" is not a list such as: add 6 at 2s, remove 2 at 4500ms, evict 1 at 7s");
             ParameterError::Range { name: "changes".into(), why }
         })
     }
 
-    /// `flaw`: a mistake by its name, or `none`.
+    /// `bug`: a mistake by its name, or `none`.
     fn flaw(&self) -> Result<Option<InjectedBug>, ParameterError> {
-        let name = self.text("flaw", "none")?;
+        let parameter = declared_name(self.0, "bug");
+        let name = self.text(parameter, "none")?;
         if name == "none" {
             return Ok(None);
         }
         let found = InjectedBug::ALL.into_iter().find(|(_, known)| *known == name);
         found.map(|(flaw, _)| Some(flaw)).ok_or_else(|| {
             let names = InjectedBug::ALL.map(|(_, name)| name).join(", ");
-            ParameterError::Range { name: "flaw".into(), why: format!("\"{name}\" is not none, {names}") }
+            ParameterError::Range { name: parameter.into(), why: format!("\"{name}\" is not one of: none, {names}") }
         })
     }
 }
@@ -203,11 +207,11 @@ mod tests {
         let text = |text: &str| Value::Text(text.into());
         let wrong: [(&str, Value, &str); 8] = [
             ("replicas", Value::Count(0), "replicas: 0 is not between 1 and 64"),
-            ("replicas", Value::Count(6), "peers: 6 replicas and 0 spares are more than the 5 peers"),
+            ("replicas", Value::Count(6), "peers: 6 replicas and 0 spares exceed the 5 peers"),
             ("delta", Value::Span(Duration::ZERO), "delta: must be at least 1ms"),
             ("overload", Value::Number(1.5), "overload: 1.5 is not between 0 and 1"),
             ("ack", text("never"), "ack: \"never\" is not memory, fsync or f+1"),
-            ("calls", Value::Count(1 << 19), "calls: 2 clients at 2 front ends make more than 1048576 calls in all"),
+            ("calls", Value::Count(1 << 19), "calls: 2 clients at 2 front ends make more than 1048576 calls in total"),
             ("gossip_after", Value::Count(0), "gossip_after: must be at least 1"),
             ("clients", text("many"), "clients: expected a count"),
         ];
@@ -216,6 +220,6 @@ mod tests {
             assert_eq!(error.to_string(), why);
         }
         let error = config(&[("peers", Value::Count(5)), ("flaw", text("x"))]).unwrap_err();
-        assert!(error.to_string().starts_with("flaw: \"x\" is not none, no-prev, "), "{error}");
+        assert!(error.to_string().starts_with("flaw: \"x\" is not one of: none, no-prev, "), "{error}");
     }
 }

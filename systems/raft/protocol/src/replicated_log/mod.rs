@@ -165,9 +165,9 @@ impl Launch for ReplicatedLog {
     fn request(text: &str) -> Option<Request> {
         let words: Vec<&str> = text.split_whitespace().collect();
         match words.as_slice() {
-            ["found"] => Some(Request::Found),
+            ["bootstrap" | "found"] => Some(Request::Found),
             ["campaign"] => Some(Request::Campaign),
-            ["hand", "over", "to", peerid] => peerid.parse().ok().map(Request::HandOver),
+            ["transfer", "to", peerid] | ["hand", "over", "to", peerid] => peerid.parse().ok().map(Request::HandOver),
             ["remove", peerid] => peerid.parse().ok().map(Request::Remove),
             ["read"] => Some(Request::Read(0)),
             ["read", id] => id.parse().ok().map(Request::Read),
@@ -186,20 +186,20 @@ impl Launch for ReplicatedLog {
     fn chart() -> Option<Chart> {
         let chart = Chart::new("raft", "learner").state("learner").state("follower").state("candidate").state("leader");
         let ways = [
-            ("learner", "follower", "found"),
-            ("learner", "follower", "append"),
-            ("follower", "learner", "append"),
-            ("follower", "candidate", "Patience"),
-            ("follower", "candidate", "take over"),
-            ("candidate", "candidate", "vote"),
-            ("candidate", "leader", "vote"),
-            ("candidate", "follower", "append"),
-            ("candidate", "follower", "ask"),
-            ("leader", "follower", "append"),
-            ("leader", "follower", "answer"),
-            ("leader", "follower", "ask"),
-            ("leader", "follower", "Beat"),
-            ("leader", "learner", "answer"),
+            ("learner", "follower", "bootstrap"),
+            ("learner", "follower", "AppendEntries"),
+            ("follower", "learner", "AppendEntries"),
+            ("follower", "candidate", "ElectionTimeout"),
+            ("follower", "candidate", "TimeoutNow"),
+            ("candidate", "candidate", "RequestVoteResponse"),
+            ("candidate", "leader", "RequestVoteResponse"),
+            ("candidate", "follower", "AppendEntries"),
+            ("candidate", "follower", "RequestVote"),
+            ("leader", "follower", "AppendEntries"),
+            ("leader", "follower", "AppendEntriesResponse"),
+            ("leader", "follower", "RequestVote"),
+            ("leader", "follower", "HeartbeatTimeout"),
+            ("leader", "learner", "AppendEntriesResponse"),
         ];
         Some(ways.into_iter().fold(chart, |chart, (from, to, trigger)| chart.transition(from, to, trigger)))
     }
@@ -229,7 +229,7 @@ impl Protocol for ReplicatedLog {
             Message::Lines(lines) => {
                 let is_line = |line: &ClientEntry| (1..=cx.config.share(line.author)).contains(&line.number);
                 if lines.len() > ENTRIES_MAX || !lines.iter().all(is_line) {
-                    let why = "lines that nobody writes, or too many";
+                    let why = "too many client entries, or entries that no client submits";
                     return cx.indicate(Indication::Misbehaved { peer: from, why });
                 }
                 self.propose(cx, lines);
@@ -398,7 +398,7 @@ impl ReplicatedLog {
             return;
         }
         if !mark.is_sound() || mark.index != kept.index || !kept.is_sound(|author| cx.config.share(author)) {
-            return cx.indicate(Indication::Misbehaved { peer: from, why: "a snapshot of no journal" });
+            return cx.indicate(Indication::Misbehaved { peer: from, why: "a malformed snapshot" });
         }
         self.kept = kept;
         self.recent.clear();

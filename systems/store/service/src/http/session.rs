@@ -47,6 +47,9 @@ struct CallParameters {
     order: Option<String>,
     /// The timeout in milliseconds, retries included. With 0, each replica is tried once.
     #[param(maximum = 60000, default = 10000)]
+    timeout_ms: Option<u64>,
+    /// The former name of `timeout_ms`.
+    #[param(ignore)]
     patience_ms: Option<u64>,
 }
 
@@ -88,7 +91,7 @@ impl<S: Send + Sync> FromRequestParts<S> for Session {
         let seen = match parts.headers.get(HEADER) {
             None => Token::default(),
             Some(header) => {
-                let text = header.to_str().map_err(|_| Problem::bad(HEADER, "session token: it is no text"))?;
+                let text = header.to_str().map_err(|_| Problem::bad(HEADER, "session token: it is not text"))?;
                 text.parse()
                     .map_err(|error: rumormill_store_protocol::TokenError| Problem::bad(HEADER, error.to_string()))?
             }
@@ -101,15 +104,16 @@ impl<S: Send + Sync> FromRequestParts<S> for Session {
             Some("forced") => Order::Forced,
             Some("immediate") => Order::Immediate,
             Some(other) => {
-                let message = format!("order: {other:?} is none; write causal, forced or immediate");
+                let message = format!("order: {other:?} is unknown; write causal, forced or immediate");
                 return Err(Problem::bad("order", message));
             }
         };
-        let patience_ms = query.patience_ms.unwrap_or(DEFAULT_TIMEOUT_MS);
-        if patience_ms > MAX_TIMEOUT_MS {
-            return Err(Problem::bad("patience_ms", format!("patience_ms: at most {MAX_TIMEOUT_MS}")));
+        let timeout_ms = query.timeout_ms.or(query.patience_ms).unwrap_or(DEFAULT_TIMEOUT_MS);
+        if timeout_ms > MAX_TIMEOUT_MS {
+            let name = if query.timeout_ms.is_some() { "timeout_ms" } else { "patience_ms" };
+            return Err(Problem::bad(name, format!("{name}: at most {MAX_TIMEOUT_MS}")));
         }
-        Ok(Self { seen, order, timeout: Duration::from_millis(patience_ms) })
+        Ok(Self { seen, order, timeout: Duration::from_millis(timeout_ms) })
     }
 }
 
@@ -167,9 +171,9 @@ impl Session {
         let answer = channel.ask(op, options).await.ok_or_else(super::failure::stopped)?;
         match answer.result.map_err(super::failure::failed)? {
             Some(returned) => Ok((answer.token, returned)),
-            None => {
-                Err(Problem::conflict("it was done at an earlier try, and what it returned is forgotten; look again"))
-            }
+            None => Err(Problem::conflict(
+                "an earlier attempt executed the call, and its result is no longer known; read the key",
+            )),
         }
     }
 }
