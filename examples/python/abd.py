@@ -29,6 +29,8 @@ class Abd(Protocol):
     def on_start(self, cx: Context) -> None:
         self.copy = cx.stored("copy", EMPTY)
         self.pending: dict[int, Pending] = {}
+        cx.show_role("", f"value {self.copy[2]}")
+        cx.show_requests({"write 5": "Write a value", "read": "Read the register"})
         cx.done()
 
     def on_request(self, cx: Context, call: Call) -> None:
@@ -44,6 +46,7 @@ class Abd(Protocol):
             if version[:2] > self.copy[:2]:
                 self.copy = version
                 cx.persist("copy", version)
+                cx.show_role("", f"value {version[2]}")
             cx.send(sender, ["stored", tag, EMPTY])
         elif (pending := self.pending.get(tag)) and pending.awaited == kind:
             pending.replied.add(sender)

@@ -7,14 +7,18 @@ A handler must take its time, randomness and storage from the `Context`, and kee
 from __future__ import annotations
 
 import json
-from collections.abc import Callable, Iterable, Mapping
+from collections.abc import Callable, Iterable, Mapping, Sequence
 from dataclasses import dataclass
+from itertools import chain, groupby
 from random import Random
-from typing import Any, ClassVar
+from typing import Any, ClassVar, Literal
 
 __all__ = ["Call", "Context", "Property", "Protocol", "always", "always_each", "eventually", "eventually_each"]
 
 _encode = json.JSONEncoder(separators=(",", ":"), allow_nan=False, check_circular=False).encode
+
+_SHOWN_PEERS = 100
+_SHOWN_ENTRIES = 128
 
 
 @dataclass(frozen=True)
@@ -214,6 +218,57 @@ class Context:
     def relate(self, name: str, peers: Iterable[int]) -> None:
         """Records all peers to which this one now has a relation, which the lab draws as links."""
         self._effect("relate", [str(name), [int(_natural(peer)) for peer in peers]])
+
+    def show_name(self, name: object) -> None:
+        """Names this peer in the lab, in place of its number."""
+        self._publish("label", 0, name)
+
+    def show_role(self, role: str, detail: object = "") -> None:
+        """Shows a role, which colours the peer, and a detail: `show_role("leader", f"term {term}")`."""
+        self._publish("role", 0, role, detail)
+
+    def show_log(self, title: str, entries: Sequence[object], committed: int = 0, first: int = 1) -> None:
+        """Shows a log beside those of the other peers. `first` is the index of `entries[0]`."""
+        if self.me <= _SHOWN_PEERS:
+            last = [str(entry)[:10] for entry in entries[-_SHOWN_ENTRIES:]]
+            runs = (f"{len(list(run))} {text}" for text, run in groupby(last))
+            self._publish("log", 0, title, _natural(first + len(entries) - len(last)), _natural(committed), *runs)
+
+    def show_cell(self, title: str, column: str, value: object) -> None:
+        """Sets one cell of a table that has a row for each peer."""
+        if self.me <= _SHOWN_PEERS:
+            self._publish("cell", 0, title, column, value)
+
+    def show_matrix(self, title: str, other: int, value: object) -> None:
+        """Sets one cell of a peer-by-peer matrix: what this peer holds of `other`, such as "suspect"."""
+        if max(self.me, other) <= _SHOWN_PEERS:
+            self._publish("matrix", 0, title, _natural(other), value)
+
+    def begin_operation(self, number: int, description: object, position: float | None = None) -> None:
+        """Begins an operation, with its key's position on a ring if it has one. Clients' calls need no such call."""
+        self._publish("invoked", number, description, *([] if position is None else [position]))
+
+    def end_operation(self, number: int, result: object = "ok") -> None:
+        """Ends an operation with its result."""
+        self._publish("returned", number, result)
+
+    def fail_operation(self, number: int, why: object) -> None:
+        """Ends an operation that failed."""
+        self._publish("failed", number, why)
+
+    def show_requests(self, requests: Mapping[str, str]) -> None:
+        """Lists the requests that this peer accepts: an example of each, and what it does."""
+        if self.me <= _SHOWN_PEERS:
+            self._publish("requests", 0, *chain.from_iterable(list(requests.items())[:16]))
+
+    def show_view(self, view: Literal["graph", "spacetime", "states", "metrics", "replicas"]) -> None:
+        """Chooses the view in which a run opens."""
+        if self.me == 1:
+            self._publish("view", 0, view)
+
+    def _publish(self, name: str, value: int, *fields: object) -> None:
+        text = "\t".join(_printable(str(field)[:200]).replace("\t", " ") for field in fields)
+        self._effect("publish", [name, int(_natural(value)), text])
 
     def _effect(self, name: str, fields: object) -> None:
         self._effects.append(f'{{"{name}":{_encode(fields)}}}')

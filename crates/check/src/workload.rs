@@ -99,13 +99,13 @@ pub struct Record<W: Workload> {
 pub fn linearizable<P: Protocol, W: Workload>() -> Property<P> {
     let about = "every operation appears to take effect at one instant between its call and its reply";
     on_history("linearizable", about, |records: &[Record<W>]| match to_history(records) {
-        Some(history) => crate::history::linear::linearizability(&history),
+        Some(history) => crate::history::linear::linearizability(&history).naming(|id| Some(id.number)),
         None => {
             let timed = records.iter().map(|record| {
                 let returned = record.completed.as_ref().map(|(time, _)| *time);
                 Timed { id: record.id, operation: record.clone(), invoked: record.invoked, returned }
             });
-            linearizability_of(&Sequential(W::default()), &timed.collect::<Vec<_>>())
+            linearizability_of(&Sequential(W::default()), &timed.collect::<Vec<_>>()).naming(|id| Some(id.number))
         }
     })
 }
@@ -116,10 +116,11 @@ pub fn linearizable<P: Protocol, W: Workload>() -> Property<P> {
 pub fn checked_by<P: Protocol, W: Workload>(name: &'static str, checker: fn(&History) -> Verdict) -> Property<P> {
     on_history(name, "the clients' history passes this checker", move |records: &[Record<W>]| {
         match to_history(records) {
-            Some(history) => checker(&history),
+            Some(history) => checker(&history).naming(|id| Some(id.number)),
             None => Verdict::Undecided {
                 why: "the checker does not know these operations; implement Workload::kind".into(),
-            },
+            }
+            .naming(|_| None),
         }
     })
 }

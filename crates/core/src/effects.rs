@@ -104,6 +104,15 @@ pub enum Observation<'a> {
         /// Its result.
         result: &'a str,
     },
+    /// A named note for the lab's page: see [`view`](crate::view).
+    Published {
+        /// One of the [`NOTES`](crate::view::NOTES).
+        name: &'static str,
+        /// An operation's id, or 0.
+        value: u64,
+        /// Fields separated by tabs.
+        text: fmt::Arguments<'a>,
+    },
 }
 
 /// The services that a runtime provides to an activation: signatures and disk reads.

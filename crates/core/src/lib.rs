@@ -33,6 +33,7 @@ pub mod testing;
 pub mod time;
 mod topology;
 pub mod trace;
+pub mod view;
 mod wire;
 
 pub use bytes::Bytes;

@@ -70,6 +70,7 @@ impl<P: Protocol> Effects<P> for Vec<EffectOf<P>> {
             Observation::Note(note) => note.to_string(),
             Observation::Reached(point) => format!("reached {point}"),
             Observation::Completed { id, result } => format!("completed {id} {result}"),
+            Observation::Published { name, value, text } => format!("{name} {value} {text}"),
         }));
     }
 

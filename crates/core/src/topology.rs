@@ -12,7 +12,7 @@ use crate::rng::mix;
 pub enum Topology {
     /// The complete graph. Suitable for up to a few tens of thousands of peers.
     Full,
-    /// A random regular graph: the union of random Hamiltonian cycles, plus a random matching if the degree is odd. A
+    /// A nearly regular random graph: the union of random Hamiltonian cycles, plus a random matching if the degree is odd. A
     /// peer has fewer neighbors where two edges coincide.
     Random {
         /// The number of neighbors of each peer, at least 2.
@@ -25,6 +25,12 @@ pub enum Topology {
     },
     /// A grid, as square as the number of peers allows, with neighbors to the left, right, above and below.
     Grid,
+    /// A random graph in which every peer has exactly `degree` neighbors, or all others if there are fewer. If both the
+    /// degree and the number of peers are odd, no such graph exists, and one peer has one neighbor less.
+    Regular {
+        /// The number of neighbors of each peer, at least 2.
+        degree: u32,
+    },
 }
 
 impl Topology {
@@ -40,6 +46,8 @@ impl Topology {
         match self {
             Self::Full => neighbors.extend(0..peers),
             Self::Random { degree } if degree.saturating_add(1) >= peers => neighbors.extend(0..peers),
+            Self::Regular { degree } if degree.max(2).saturating_add(1) >= peers => neighbors.extend(0..peers),
+            Self::Regular { degree } => regular(seed, peers, me, degree.max(2), neighbors),
             Self::Random { degree } => random(seed, peers, me, degree.max(2), neighbors),
             Self::Ring { reach } => {
                 for step in 1..=reach.max(1).min(peers / 2) {
@@ -68,6 +76,32 @@ fn random(seed: u64, peers: u32, me: u32, degree: u32, neighbors: &mut Vec<u32>)
             neighbors.push(order.at(partner));
         }
     }
+}
+
+/// The peers stand on a ring in random order. Each further pair of neighbors comes from a permutation that shuffles
+/// places within blocks and then shifts them. The distances that it can produce are a band of its own, so no two links
+/// coincide.
+fn regular(seed: u64, peers: u32, me: u32, degree: u32, neighbors: &mut Vec<u32>) {
+    let order = Permutation::new(mix(seed), peers);
+    let (place, half, is_odd) = (order.place_of(me), peers / 2, !degree.is_multiple_of(2));
+    neighbors.extend([(place + 1) % peers, (place + peers - 1) % peers]);
+    if is_odd && place < 2 * half {
+        neighbors.push((place + half) % (2 * half));
+    }
+    let (bands, farthest) = (degree / 2 - 1, if is_odd { half - 1 } else { (peers - 1) / 2 });
+    for band in 0..bands {
+        let width = (farthest - 1) / bands;
+        let block = width.div_ceil(2);
+        let shift = 1 + band * width + block;
+        let shuffle = |place: u32, apply: fn(&Permutation, u32) -> u32| {
+            let start = place - place % block;
+            let key = mix(seed ^ mix(u64::from(band) << 32 | u64::from(start)));
+            start + apply(&Permutation::new(key, block.min(peers - start)), place - start)
+        };
+        neighbors.push((shuffle(place, Permutation::at) + shift) % peers);
+        neighbors.push(shuffle((place + peers - shift) % peers, Permutation::place_of));
+    }
+    neighbors.iter_mut().for_each(|place| *place = order.at(*place));
 }
 
 fn grid(peers: u32, me: u32, neighbors: &mut Vec<u32>) {
@@ -163,7 +197,7 @@ mod tests {
     proptest! {
         #[test]
         fn every_topology_is_symmetric_and_connected(seed: u64, peers in 1_u32..200, degree in 2_u32..9) {
-            let all = [Topology::Full, Topology::Random { degree }, Topology::Ring { reach: degree }, Topology::Grid];
+            let all = [Topology::Full, Topology::Random { degree }, Topology::Ring { reach: degree }, Topology::Grid, Topology::Regular { degree }];
             for topology in all {
                 let graph = graph(topology, seed, peers);
                 prop_assert_eq!(reached(&graph), peers as usize);
@@ -186,6 +220,23 @@ mod tests {
             met.sort_unstable();
             prop_assert!(met.into_iter().eq(0..len));
         }
+    }
+
+    #[test]
+    fn a_regular_graph_has_exactly_its_degree_and_a_small_diameter() {
+        for (peers, degree) in (1..70).flat_map(|peers| (2..20).map(move |degree| (peers, degree))) {
+            let graph = graph(Topology::Regular { degree }, 3, peers);
+            let expected = degree.min(peers - 1) as usize;
+            let short: Vec<usize> = graph.iter().map(Vec::len).filter(|&len| len != expected).collect();
+            let is_impossible = peers as usize * expected % 2 == 1;
+            assert_eq!(short, Vec::from_iter(is_impossible.then(|| expected - 1)), "{peers} peers, degree {degree}");
+        }
+        let graph = graph(Topology::Regular { degree: 8 }, 5, 20_000);
+        let mut reached = std::collections::BTreeSet::from([1]);
+        for _ in 0..8 {
+            reached = reached.iter().flat_map(|&peer| &graph[peer as usize - 1]).chain(&reached).copied().collect();
+        }
+        assert_eq!(reached.len(), 20_000);
     }
 
     #[test]

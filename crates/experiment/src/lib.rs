@@ -119,6 +119,12 @@ impl Experiment {
         Ok(experiment)
     }
 
+    /// The file's `topic`: its heading in the lab's gallery. Empty if it has none.
+    #[must_use]
+    pub fn topic(&self) -> String {
+        language::define(&self.file(), &self.source).map(|definition| definition.topic).unwrap_or_default()
+    }
+
     /// The file's `seed`, for runs for which the user names none.
     #[must_use]
     pub fn seed(&self) -> Option<u64> {

@@ -48,6 +48,7 @@ impl Experiment {
         if !self.about.is_empty() {
             field("about", &quote(&self.about));
         }
+        field("topic", &quote("Saved runs"));
         field("protocol", &quote(&self.protocol));
         seed.iter().for_each(|seed| field("seed", &seed.to_string()));
         let parameters =
@@ -201,6 +202,7 @@ fn parts_or_good(conditions: &Conditions) -> String {
 fn topology(topology: Topology) -> String {
     match topology {
         Topology::Random { degree } => format!("random_graph({})", degree.max(2)),
+        Topology::Regular { degree } => format!("regular_graph({})", degree.max(2)),
         Topology::Ring { reach } => format!("ring({})", reach.max(1)),
         Topology::Grid => "grid()".into(),
         _ => "full()".into(),

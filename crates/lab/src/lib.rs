@@ -17,3 +17,8 @@ mod rewind;
 mod run_manager;
 pub mod server;
 pub mod view;
+
+/// An id that counts from 1 in each lab, made unique by the time at which its run or job started.
+fn link_name(id: &str, started: &str) -> String {
+    format!("{id}-{}", started.replace(|c: char| !c.is_ascii_digit(), ""))
+}

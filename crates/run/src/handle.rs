@@ -10,7 +10,7 @@ use rumormill_core::plan::{Fault, Timed};
 use rumormill_sim::{Settings, SettingsError};
 use rumormill_trace::RunFile;
 
-use super::{Mode, Progress, Resolved};
+use super::{Mode, Progress, Resolved, Speed};
 
 /// The time within which a run must apply a manual fault.
 const INJECT_TIMEOUT: Duration = Duration::from_secs(10);
@@ -132,12 +132,24 @@ impl RunController {
     pub(super) fn new(control: &Arc<Control>, resolved: &Resolved) -> Self {
         let mut settings = resolved.settings();
         settings.plan.faults.clear();
+        control.lock().speed = (resolved.order.mode == Mode::Sim).then_some(resolved.order.speed);
         Self { control: Arc::clone(control), settings: Arc::new(settings), mode: resolved.order.mode }
     }
 
     /// Asks the run to end soon.
     pub fn stop(&self) {
         self.control.stop();
+    }
+
+    /// The speed of a simulation. Real processes have none.
+    #[must_use]
+    pub fn speed(&self) -> Option<Speed> {
+        self.control.lock().speed
+    }
+
+    /// Changes the speed of a simulation, which does not change its result.
+    pub fn set_speed(&self, speed: Speed) {
+        self.control.lock().speed.iter_mut().for_each(|known| *known = speed);
     }
 
     /// Does this to the run, as soon as it can. Returns when that was: the fault is part of the run's plan
@@ -180,6 +192,7 @@ pub(super) struct Control {
 #[derive(Debug, Default)]
 pub(super) struct PendingFaults {
     pub(super) stop: bool,
+    pub(super) speed: Option<Speed>,
     pub(super) faults: Vec<FaultRequest>,
     /// How many there were, these included.
     by_hand: u32,

@@ -31,6 +31,7 @@ mod start;
 mod sweep;
 mod trial;
 mod verdict;
+mod watch;
 
 use std::path::PathBuf;
 

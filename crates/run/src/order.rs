@@ -74,6 +74,16 @@ pub enum Speed {
     Times(f64),
 }
 
+/// As it is parsed.
+impl std::fmt::Display for Speed {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        match self {
+            Self::Max => f.write_str("max"),
+            Self::Times(times) => times.fmt(f),
+        }
+    }
+}
+
 impl std::str::FromStr for Speed {
     type Err = Problem;
 

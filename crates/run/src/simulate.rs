@@ -41,8 +41,9 @@ impl Running {
 
     fn drive(&mut self, simulation: &mut dyn Simulated) -> (Outcome, Option<String>) {
         let order = &self.resolved.order;
+        let speed = order.speed;
         let from = order.branch.as_ref().map_or(Instant::ZERO, |branch| Instant::ZERO + branch.at);
-        let mut pace = Pace::new(order.speed, from);
+        let mut pace = Pace::new(speed, from);
         loop {
             for FaultRequest { fault, answer } in self.control.take_faults() {
                 let injected = simulation.inject(fault.clone()).map_err(|error| InjectError::of(&error));
@@ -54,6 +55,7 @@ impl Running {
             if self.control.is_stopped() {
                 return (Outcome::Stopped, None);
             }
+            pace.set(self.control.lock().speed.unwrap_or(speed));
             let begun = Wall::now();
             let ended = simulation.run_until(pace.next());
             let status = simulation.status();
@@ -111,6 +113,13 @@ impl Pace {
         Self { speed, from, began: None, until: Instant::ZERO, slice: Duration::from_millis(1) }
     }
 
+    /// Goes on from the time reached so far at this speed.
+    fn set(&mut self, speed: Speed) {
+        if speed != self.speed {
+            (self.speed, self.from, self.began) = (speed, self.from.max(self.until), None);
+        }
+    }
+
     fn is_fast(&self) -> bool {
         self.speed == Speed::Max || self.until < self.from
     }
@@ -163,6 +172,14 @@ mod tests {
         assert_eq!(pace.next(), Instant::ZERO);
         assert_eq!(pace.after(Duration::from_millis(5)), Some(Duration::from_millis(15)));
         assert_eq!(pace.after(Duration::from_millis(50)), None);
+    }
+
+    #[test]
+    fn another_speed_continues_from_the_time_reached() {
+        let mut pace = Pace::new(Speed::Max, Instant::ZERO);
+        let reached = pace.next();
+        pace.set(Speed::Times(0.0));
+        assert_eq!((pace.next(), pace.after(Duration::ZERO)), (reached, Some(TICK)));
     }
 
     #[test]

@@ -27,6 +27,7 @@ mod list;
 mod lock;
 mod metrics;
 mod name;
+mod operations;
 mod query;
 mod recorder;
 mod report;
@@ -45,13 +46,14 @@ pub use fuzz::{fuzz_pattern, fuzz_read};
 pub use links::Link;
 pub use list::{DeleteError, Listed, delete, folders, list};
 pub use metrics::{COLUMNS_USUAL, Histogram, Meter, Metrics, Series, SeriesKind};
+pub use operations::{Operation, Operations};
 pub use query::{
     COLUMNS_MAX, Charts, ChartsSoFar, Cone, Density, EVENTS_SHOWN_MAX, FIND_MAX, Follow, Found, Frontier,
     LINK_TIMES_MAX, LinkLatency, LinkTimes, Message, PATH_MAX, PATTERN_BYTES_MAX, Part, Pattern, PatternError, Picture,
     RESULTS_MAX, ROWS_MAX, SCANNED_MAX, SearchQuery, SeenChart, SeenState, SeenTransition, Spacetime, SpacetimeQuery,
 };
 pub use recorder::{RecordError, Recorder};
-pub use report::report;
+pub use report::{Explanation, report};
 pub use run::{Damage, OpenError, Run};
 pub use run_file::{Build, Machine, Messages, Mode, Parent, RunFile, State, Target, Violation};
 pub use segment::ReadError;

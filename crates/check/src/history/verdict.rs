@@ -60,6 +60,19 @@ impl Verdict {
         }
     }
 
+    /// Converts it to a property's result that names the witness's operations as `#ID`, by their ids in the trace.
+    /// The lab and the report then draw them.
+    ///
+    /// # Errors
+    /// Unless the guarantee holds.
+    pub fn naming(self, id_in_trace: impl Fn(OperationId) -> Option<u64>) -> Result<(), String> {
+        let Self::Violated(Witness { pattern, text, operations }) = self else {
+            return property::Verdict::verdict(self);
+        };
+        let name = |&id: &OperationId| id_in_trace(id).map_or_else(|| id.to_string(), |id| format!("#{id}"));
+        Err(format!("{pattern}: {text} (operations {})", operations.iter().map(name).collect::<Vec<_>>().join(", ")))
+    }
+
     /// It was not kept, as these operations show.
     pub(crate) fn violated(pattern: &'static str, text: String, operations: &[&Operation]) -> Self {
         let operations = operations.iter().map(|operation| operation.id).collect();

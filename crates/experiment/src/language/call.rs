@@ -18,6 +18,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] protocol: Value<'v>,
         #[starlark(require = named)] parameters: Value<'v>,
         #[starlark(require = named, default = "")] about: &'v str,
+        #[starlark(require = named, default = "")] topic: &'v str,
         #[starlark(require = named)] network: Option<Value<'v>>,
         #[starlark(require = named)] topology: Option<Value<'v>>,
         #[starlark(require = named)] disk: Option<Value<'v>>,
@@ -49,6 +50,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         let said = heap.alloc(AllocStruct([
             ("title", heap.alloc(title)),
             ("about", heap.alloc(about)),
+            ("topic", heap.alloc(topic)),
             ("protocol", protocol),
             ("parameters", parameters),
             ("network", or_none(network)),

@@ -33,6 +33,7 @@ const STACK_BYTES: usize = 64 << 20;
 pub(crate) struct Definition {
     pub(crate) title: String,
     pub(crate) about: String,
+    pub(crate) topic: String,
     pub(crate) protocol: String,
     pub(crate) program: Option<crate::Program>,
     pub(crate) parameters: Vec<Parameter>,
@@ -65,6 +66,7 @@ pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
             explore: read::explore(field(&said, "explore"), &parameters)?,
             title: text("title"),
             about: text("about"),
+            topic: text("topic"),
             protocol,
             program,
             parameters,

@@ -169,7 +169,13 @@ pub(super) fn world(builder: &mut GlobalsBuilder) {
         Ok(Data(Datum::Topology(Topology::Full)))
     }
 
-    /// A random graph in which everybody knows this many.
+    /// A random graph in which each peer has exactly this many neighbors.
+    fn regular_graph(degree: u32) -> anyhow::Result<Data> {
+        anyhow::ensure!((2..=1_000).contains(&degree), "degree {degree} is not between 2 and 1000");
+        Ok(Data(Datum::Topology(Topology::Regular { degree })))
+    }
+
+    /// A random graph in which each peer has at most this many neighbors.
     fn random_graph(degree: u32) -> anyhow::Result<Data> {
         anyhow::ensure!((2..=1_000).contains(&degree), "degree {degree} is not between 2 and 1000");
         Ok(Data(Datum::Topology(Topology::Random { degree })))

@@ -110,7 +110,7 @@ pub(super) fn network(value: Value<'_>) -> anyhow::Result<Parts> {
 pub(super) fn topology(value: Value<'_>) -> anyhow::Result<Topology> {
     match Data::from_value(value) {
         Some(Data(Datum::Topology(topology))) => Ok(topology),
-        _ => anyhow::bail!("expected full(), random_graph(8), ring(2) or grid(), not {}", what(value)),
+        _ => anyhow::bail!("expected full(), regular_graph(8), ring(2) or grid(), not {}", what(value)),
     }
 }
 

@@ -5,6 +5,7 @@ use std::sync::atomic::Ordering;
 use std::sync::{Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Outcome;
+use rumormill_sim::testing::Summary;
 use serde_json::{Value, json};
 
 use super::Job;
@@ -29,6 +30,8 @@ struct ExploreStatus {
     done: u64,
     shrink: Option<Shrink>,
     found: Option<Value>,
+    /// What was checked and covered, once all seeds have run.
+    summary: Option<Summary>,
 }
 
 struct Shrink {
@@ -50,7 +53,7 @@ impl Exploring {
     /// An exploration of these seeds, at most [`SEEDS_MAX`], that has not begun.
     pub(crate) fn new(values: Values, seeds: (u64, u64)) -> Self {
         let count = usize::try_from((seeds.1 - seeds.0).saturating_add(1).min(SEEDS_MAX)).unwrap_or(0);
-        let told = ExploreStatus { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None };
+        let told = ExploreStatus { outcomes: vec![NOT_YET; count], done: 0, shrink: None, found: None, summary: None };
         Self { values, seeds, told: Mutex::new(told) }
     }
 
@@ -77,6 +80,7 @@ impl Exploring {
         }
         let found = workbench.explore(&order, &search, |step| self.hear(step), job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
+        self.lock().summary = Some(found.summary);
         if let Some(shrink) = &mut self.lock().shrink {
             shrink.is_over = true;
         }
@@ -149,6 +153,7 @@ impl Exploring {
             "failing": failing,
             "shrink": told.shrink.as_ref().map(Shrink::json),
             "found": told.found,
+            "summary": told.summary,
             "error": job.error(),
             "stopping": job.cancel().load(Ordering::Relaxed),
         })

@@ -80,6 +80,7 @@ pub(crate) enum Work {
 #[derive(Debug, Serialize)]
 pub(crate) struct Line {
     job: String,
+    link: String,
     kind: &'static str,
     experiment: String,
     started: String,
@@ -128,8 +129,7 @@ impl Jobs {
 
     /// The job of this id.
     pub(crate) fn find(&self, id: &str) -> Option<Arc<Job>> {
-        let number: u64 = id.strip_prefix('j')?.parse().ok()?;
-        self.lock().jobs.get(&number).cloned()
+        self.lock().jobs.values().find(|job| job.id == id || job.link() == id).cloned()
     }
 
     /// All of them, newest first.
@@ -163,6 +163,11 @@ impl JobTable {
 }
 
 impl Job {
+    /// The name for links, which never names another job after the lab restarts.
+    pub(crate) fn link(&self) -> String {
+        crate::link_name(&self.id, &self.started)
+    }
+
     fn new(number: u64, experiment: String, work: Work) -> Self {
         Self {
             id: format!("j{number}"),
@@ -222,6 +227,7 @@ impl Job {
         };
         Line {
             job: self.id.clone(),
+            link: self.link(),
             kind,
             experiment: self.experiment.clone(),
             started: self.started.clone(),

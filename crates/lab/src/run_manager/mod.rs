@@ -105,8 +105,7 @@ impl RunManager {
     /// # Errors
     /// When there is none, or its recording cannot be read.
     pub fn find(&self, id: &str) -> Result<Found, OpenError> {
-        let number = id.strip_prefix('r').and_then(|number| number.parse().ok());
-        if let Some(run) = number.and_then(|number: u64| self.lock().runs.get(&number).cloned()) {
+        if let Some(run) = self.own().into_iter().find(|run| run.is_named(id)) {
             return Ok(Found::Live(run));
         }
         self.recordings.open(id).map(Found::Recorded)
@@ -140,7 +139,7 @@ impl RunManager {
 
     /// Forgets a run that has ended, and what is recorded of it.
     pub fn forget(&self, id: &str) {
-        self.lock().runs.retain(|number, _| id.strip_prefix('r') != Some(number.to_string().as_str()));
+        self.lock().runs.retain(|_, run| !run.is_named(id));
         self.recordings.forget(id);
         self.meters.forget(id);
     }
@@ -196,6 +195,16 @@ impl LiveRun {
     pub fn meter(&self) -> MutexGuard<'_, Meter> {
         // Whoever panicked left at worst one event half counted.
         self.meter.lock().unwrap_or_else(PoisonError::into_inner)
+    }
+
+    fn is_named(&self, name: &str) -> bool {
+        let view = self.view.lock();
+        view.run().id == name || view.run().link() == name
+    }
+
+    /// The handle of a run that this lab executes, once it has begun.
+    pub fn controller(&self) -> Option<&RunController> {
+        self.controller.get()
     }
 
     /// Is it over?

@@ -45,10 +45,10 @@ pub(super) async fn start(
     let Json(new) = new?;
     let order = new.order()?;
     let job = lab.work(move |lab| begin(lab, new, order)).await??;
-    Ok((StatusCode::CREATED, Json(json!({ "job": job }))))
+    Ok((StatusCode::CREATED, Json(json!({ "job": job.id(), "link": job.link() }))))
 }
 
-fn begin(lab: &Lab, new: NewExploration, order: Order) -> Result<String, ApiError> {
+fn begin(lab: &Lab, new: NewExploration, order: Order) -> Result<Arc<Job>, ApiError> {
     let experiment = lab.workbench.resolve(order.clone()).map_err(|problems: Problems| ApiError::from(problems))?;
     let experiments = lab.workbench.gallery.home().ok_or_else(|| {
         ApiError::conflict("this lab has no experiments folder in which to save a counterexample")
@@ -61,7 +61,7 @@ fn begin(lab: &Lab, new: NewExploration, order: Order) -> Result<String, ApiErro
         Work::Explore(exploring) => exploring.go(job, &workbench, &order, &places),
         Work::Sweep(_) => Ok(()),
     };
-    Ok(lab.jobs.start(experiment.experiment.name, work, go)?.id().to_owned())
+    Ok(lab.jobs.start(experiment.experiment.name, work, go)?)
 }
 
 /// `GET /api/explore/{job}`: how far it is and what it found.

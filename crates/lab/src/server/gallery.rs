@@ -33,6 +33,7 @@ fn entry(entry: Entry, registry: &Registry) -> Value {
             let checked = checks::resolve(&experiment.check, &properties).unwrap_or_default();
             let mut told = serde_json::to_value(&experiment).unwrap_or_default();
             told["seed"] = experiment.seed().into();
+            told["topic"] = experiment.topic().into();
             told["checks"] = json!(checked);
             told["properties"] = json!(properties);
             told["broken"] = Value::Null;

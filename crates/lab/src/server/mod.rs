@@ -8,6 +8,7 @@ mod client_message;
 mod compare;
 mod error;
 mod explore;
+mod failure;
 mod faults;
 mod gallery;
 mod headers;
@@ -221,13 +222,14 @@ impl Serving {
     /// The address that shows this run at once.
     #[must_use]
     pub fn address_of(&self, run: &str) -> String {
-        format!("{}#/run/{run}/graph", self.address())
+        let link = self.lab.manager.find(run).map_or_else(|_| run.into(), |found| found.view().lock().run().link());
+        format!("{}#/run/{link}", self.address())
     }
 
     /// The address that shows the states of this run's peers at once.
     #[must_use]
     pub fn address_of_states(&self, run: &str) -> String {
-        format!("{}#/run/{run}/states", self.address())
+        format!("{}/states", self.address_of(run))
     }
 
     /// The address that shows this service at once.

@@ -16,8 +16,8 @@ use tower_http::compression::CompressionLayer;
 use super::error::ApiError;
 use super::services::status;
 use super::{
-    Lab, access, assets, branch, chart, compare, explore, faults, gallery, headers, link, log, metrics, networks,
-    prometheus, runs, save, search, services, spacetime, state, sweep, timeline, tree,
+    Lab, access, assets, branch, chart, compare, explore, failure, faults, gallery, headers, link, log, metrics,
+    networks, prometheus, runs, save, search, services, spacetime, state, sweep, timeline, tree,
 };
 
 /// The most bytes of a request's body.
@@ -37,6 +37,8 @@ pub(super) fn routes(lab: Arc<Lab>) -> Router {
         .route("/runs", get(runs::list).post(runs::start))
         .route("/runs/{id}", get(runs::one).delete(runs::delete))
         .route("/runs/{id}/stop", post(runs::stop))
+        .route("/runs/{id}/speed", post(runs::speed))
+        .route("/runs/{id}/failure", get(failure::failure))
         .route("/runs/{id}/log", get(log::lines))
         .route("/runs/{id}/live", get(runs::live))
         .route("/runs/{id}/timeline", get(timeline::timeline))

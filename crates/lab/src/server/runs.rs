@@ -18,13 +18,20 @@ use super::error::ApiError;
 use super::live::{MESSAGE_BYTES_MAX, PAGES_MAX, Page};
 use super::{Lab, gallery, start};
 use crate::run_manager::Found;
+use crate::view::RunLine;
 use rumormill_experiment::{Problem, Values};
-use rumormill_run::{Mode, Order};
+use rumormill_run::{Mode, Order, RunController, Speed};
 
 /// `GET /api/runs`: all, live ones first.
 pub(super) async fn list(State(lab): State<Arc<Lab>>) -> Result<Json<Value>, ApiError> {
     let runs = lab.work(|lab| lab.manager.list()).await?;
-    Ok(Json(json!({ "runs": runs })))
+    Ok(Json(json!({ "runs": runs.iter().map(line_json).collect::<Vec<_>>() })))
+}
+
+fn line_json(line: &RunLine) -> Value {
+    let mut json = serde_json::to_value(line).unwrap_or_default();
+    json["link"] = line.link().into();
+    json
 }
 
 /// What a page orders.
@@ -52,7 +59,7 @@ impl NewRun {
         Ok(Order {
             values: self.values,
             mode: self.r#as,
-            speed: self.speed.as_deref().unwrap_or("1").parse()?,
+            speed: self.speed.as_deref().filter(|speed| *speed != "auto").unwrap_or("1").parse()?,
             record: self.record.unwrap_or(true).then(|| runs_dir.to_path_buf()),
             time_limit: time_limit.transpose()?,
             peers_per_process: self.peers_per_process.unwrap_or(0),
@@ -67,10 +74,15 @@ pub(super) async fn start(
     new: Result<Json<NewRun>, JsonRejection>,
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let Json(new) = new?;
+    let is_auto = new.speed.as_deref() == Some("auto");
     let (seed, order) = (new.seed, new.order(lab.manager.runs_dir())?);
     let start = move |lab: &Lab| {
         let seed = seed.or_else(|| lab.workbench.gallery.find(&order.experiment).ok()?.seed()).unwrap_or(order.seed);
-        start::start(lab, Order { seed, ..order })
+        let mut resolved = lab.workbench.resolve(Order { seed, ..order })?;
+        if is_auto {
+            resolved.order.speed = lab.workbench.watchable_speed(&resolved);
+        }
+        start::start_resolved(lab, resolved)
     };
     let run = lab.work(start).await??;
     Ok((StatusCode::CREATED, Json(json!({ "run": run }))))
@@ -79,7 +91,10 @@ pub(super) async fn start(
 /// `GET /api/runs/{id}`: one run, with what was asked.
 pub(super) async fn one(State(lab): State<Arc<Lab>>, Path(id): Path<String>) -> Result<Json<Value>, ApiError> {
     let found = lab.work(move |lab| lab.manager.find(&id)).await??;
-    let mut run = serde_json::to_value(found.view().lock().run()).unwrap_or_default();
+    let mut run = line_json(found.view().lock().run());
+    if let Found::Live(live) = &found {
+        run["speed"] = live.controller().and_then(RunController::speed).map(|speed| speed.to_string()).into();
+    }
     if let (Value::Object(run), Value::Object(asked)) = (&mut run, found.asked()) {
         run.extend(asked);
     }
@@ -94,6 +109,28 @@ pub(super) async fn stop(State(lab): State<Arc<Lab>>, Path(id): Path<String>) ->
             return Err(ApiError::conflict("the run is not live in this lab, so it cannot be stopped"));
         }
     }
+    Ok(Json(json!({ "ok": true })))
+}
+
+#[derive(Deserialize)]
+#[serde(deny_unknown_fields)]
+pub(super) struct NewSpeed {
+    speed: String,
+}
+
+/// `POST /api/runs/{id}/speed`: changes the speed of a simulation in progress.
+pub(super) async fn speed(
+    State(lab): State<Arc<Lab>>,
+    Path(id): Path<String>,
+    new: Result<Json<NewSpeed>, JsonRejection>,
+) -> Result<Json<Value>, ApiError> {
+    let speed = new?.0.speed.parse::<Speed>()?;
+    let found = lab.work(move |lab| lab.manager.find(&id)).await??;
+    let controller = match &found {
+        Found::Live(run) if !run.has_ended() => run.controller().filter(|controller| controller.speed().is_some()),
+        _ => None,
+    };
+    controller.ok_or_else(|| ApiError::conflict("only a simulation in progress has a speed"))?.set_speed(speed);
     Ok(Json(json!({ "ok": true })))
 }
 

@@ -181,6 +181,7 @@ fn cone_json(cone: &Cone) -> Value {
         "future": frontier(&cone.future),
         "path": cone.path.iter().map(LogLine::from).collect::<Vec<_>>(),
         "path_cut": cone.is_path_cut,
+        "origin": cone.origin,
     })
 }
 

@@ -8,6 +8,7 @@ use axum::extract::{Path, Query, State};
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, MAX_PEERS, Outcome};
 use rumormill_run::rewind::{At, Rewind, RewindError, Seen};
+use rumormill_sim::Body;
 use rumormill_trace::RunFile;
 use serde::Deserialize;
 use serde_json::{Value, json};
@@ -21,6 +22,9 @@ use crate::view::log::LogLine;
 
 /// Bytes of a message that are shown; its length says how many there are.
 const BYTES_SHOWN_MAX: usize = 16 << 10;
+
+/// The number of events of one moment among which a message is looked for.
+const ACTIVATION_EVENTS_MAX: u64 = 64;
 
 /// Characters of a message in words.
 const TEXT_SHOWN_MAX: usize = 64 << 10;
@@ -95,8 +99,49 @@ pub(super) async fn state(
         Some(event) => At::Event(event_id(event)?),
         None => At::Time(moment("t", &wanted.t)?.unwrap_or(Instant::MAX)),
     };
-    let seen = lab.work(move |lab| Known::of(lab, &id)?.rewind(lab, &id, |run, latest| run.state(peer, at, latest)));
+    let seen = lab.work(move |lab| {
+        let known = Known::of(lab, &id)?;
+        let state = |at| known.rewind(lab, &id, |run, latest| run.state(peer, at, latest));
+        let seen = state(at);
+        let At::Event(event) = at else { return seen };
+        match in_other_recording(lab, &id, event).map(|event| event.time) {
+            Some(time) if !seen.as_ref().is_ok_and(|seen| seen.seconds() == time.as_secs_f64()) => {
+                state(At::Time(time))
+            }
+            _ => seen,
+        }
+    });
     Ok(Json(seen.await??))
+}
+
+/// An event of a run that this lab did not record. Another build may have emitted other notes, and then the same id
+/// names another event when the run is repeated.
+fn in_other_recording(lab: &Lab, id: &str, event: EventId) -> Option<Event> {
+    let Found::Recorded(_) = lab.manager.find(id).ok()? else { return None };
+    lab.history.run(lab, id).ok()?.find(&[event]).pop()
+}
+
+/// Finds a recorded message in the repeated run, by its id or else by its time.
+fn repeat_message(run: &mut dyn Rewind, old: &Event, latest: Instant) -> Option<(Event, Body)> {
+    let peer = old.id.peerid();
+    let at = |run: &mut dyn Rewind, id: u64| {
+        let is_same = |(new, _): &(Event, Body)| (new.time, new.kind, new.other) == (old.time, old.kind, old.other);
+        run.message(EventId(id), latest).ok().filter(is_same)
+    };
+    at(run, old.id.0).or_else(|| {
+        let start = EventId::new(peer, 1).0;
+        let (mut low, mut high) = (start, start + 4 * old.id.0.saturating_sub(start) + ACTIVATION_EVENTS_MAX);
+        while low < high {
+            let middle = low.midpoint(high);
+            let seen = run.state(peer, At::Event(EventId(middle)), latest);
+            if seen.is_ok_and(|seen| seen.seconds() < old.time.as_secs_f64()) {
+                low = middle + 1
+            } else {
+                high = middle
+            }
+        }
+        (low..low + ACTIVATION_EVENTS_MAX).find_map(|id| at(run, id))
+    })
 }
 
 /// The query parameters that select a message by its event.
@@ -119,7 +164,13 @@ pub(super) async fn message(
         if known.file.mode != rumormill_trace::Mode::Sim {
             return recorded(lab, &id, &known.file, event);
         }
-        let (event, body) = known.rewind(lab, &id, |run, latest| run.message(event, latest))?;
+        let old = in_other_recording(lab, &id, event).filter(|old| old.other.is_some());
+        let repeated = known.rewind(lab, &id, |run, latest| match &old {
+            Some(old) => Ok(repeat_message(run, old, latest)),
+            None => run.message(event, latest).map(Some),
+        })?;
+        let Some((new, body)) = repeated else { return recorded(lab, &id, &known.file, event) };
+        let event = old.unwrap_or(new);
         Ok(told(&event, &body.text, &body.bytes, body.bytes.len() as u64, "re-executed"))
     });
     Ok(Json(told.await??))

@@ -53,10 +53,10 @@ pub(super) async fn start(
 ) -> Result<(StatusCode, Json<Value>), ApiError> {
     let sweep = new?.0.sweep()?;
     let job = lab.work(move |lab| begin(lab, sweep)).await??;
-    Ok((StatusCode::CREATED, Json(json!({ "job": job }))))
+    Ok((StatusCode::CREATED, Json(json!({ "job": job.id(), "link": job.link() }))))
 }
 
-fn begin(lab: &Lab, sweep: Sweep) -> Result<String, ApiError> {
+fn begin(lab: &Lab, sweep: Sweep) -> Result<Arc<Job>, ApiError> {
     lab.workbench.check_sweep(&sweep)?;
     let workbench = lab.workbench.clone();
     let go = move |job: &Job| match &job.work {
@@ -64,7 +64,7 @@ fn begin(lab: &Lab, sweep: Sweep) -> Result<String, ApiError> {
         Work::Explore(_) => Ok(()),
     };
     let experiment = sweep.order.experiment.clone();
-    Ok(lab.jobs.start(experiment, Work::Sweep(Sweeping::new(sweep)), go)?.id().to_owned())
+    Ok(lab.jobs.start(experiment, Work::Sweep(Sweeping::new(sweep)), go)?)
 }
 
 /// `GET /api/sweeps/{job}`: every point with what was measured so far.

@@ -1,6 +1,6 @@
 //! Applies individual trace events to a view.
 
-use rumormill_core::trace::{Event, Kind};
+use rumormill_core::trace::{Event, Kind, RANGES};
 
 use super::links::{LinkId, Traffic};
 use super::peers::{Progress, Status};
@@ -10,6 +10,7 @@ impl View {
     /// A peer boots; a real one says in which process.
     pub(super) fn note_boot(&mut self, event: &Event, peerid: u32) -> bool {
         self.gauges.forget(peerid);
+        self.published.reset(peerid);
         self.forget(peerid);
         let pid = event.text.strip_prefix("process ").and_then(|pid| pid.parse().ok());
         let moved = pid.is_some_and(|pid| self.peers.set_pid(peerid, pid));
@@ -43,6 +44,7 @@ impl View {
     pub(super) fn note_progress(&mut self, event: &Event, peerid: u32) -> bool {
         let target = self.names.targets.number(&event.name);
         let progress = Progress { target, current: event.value, goal: event.goal };
+        self.spread.iter_mut().for_each(|spread| spread.progress(event, peerid));
         let news = self.peers.set_progress(peerid, progress);
         if news && let Some(&reach) = self.peers.reach().get(usize::from(target)) {
             self.timeline.target(event, target, reach.met == reach.peers);
@@ -59,6 +61,7 @@ impl View {
 
     /// A pause or its end: of one peer, or of those that the plan names next.
     pub(super) fn note_fault(&mut self, event: &Event, peerid: u32) -> bool {
+        self.operations.add(event);
         let paused = match &*event.name {
             "pause" => true,
             "resume" => false,
@@ -95,10 +98,15 @@ impl View {
         !matches!(self.peers.status(peerid), Some(Status::Waiting | Status::Up | Status::Paused))
     }
 
-    /// A peer says what it answers for. Of a crowd nobody sees it.
-    pub(super) fn note_ranges(&mut self, event: &Event, peerid: u32) {
-        if self.groups.is_none() && !self.is_gone(peerid) {
-            self.ranges.set(peerid, &event.text);
+    /// Takes a note for the page. Grouped peers are not drawn one by one, so only their operations are kept.
+    pub(super) fn note_published(&mut self, event: &Event, peerid: u32) {
+        self.operations.add(event);
+        if self.groups.is_some() || self.is_gone(peerid) {
+            return;
+        }
+        match &*event.name {
+            RANGES => self.ranges.set(peerid, &event.text),
+            name => self.published.set(peerid, name, &event.text),
         }
     }
 
@@ -111,6 +119,20 @@ impl View {
         let name = names.number(&event.name);
         if names.list().get(usize::from(name)).is_some_and(|known| *known == event.name) {
             self.relations.set(peerid, name, event.value, &event.text);
+        }
+    }
+
+    fn note_delivery(&mut self, event: &Event, peerid: u32) {
+        let from = event.other.map_or(0, |other| number(other.0));
+        if let Some(spread) = &mut self.spread {
+            spread.delivered(event.id, from);
+        } else if from > 0 && peerid > 0 {
+            let link = LinkId::new(from, peerid, 0, self.names.communities.number(&event.community));
+            let traffic = Traffic { sent: 1, bytes: event.bytes, lost: 0, last: event.time };
+            self.deliveries.add(link, traffic);
+            if self.is_watched() {
+                self.news.deliveries.add(link, traffic);
+            }
         }
     }
 
@@ -128,7 +150,7 @@ impl View {
             self.run.messages = self.totals;
         }
         let traffic = match event.kind {
-            Kind::Delivered => return,
+            Kind::Delivered => return self.note_delivery(event, peerid),
             Kind::Dropped => Traffic { sent: 0, bytes: 0, lost: 1, last: event.time },
             _ => Traffic { sent: 1, bytes: event.bytes, lost: 0, last: event.time },
         };

@@ -20,11 +20,18 @@ pub(super) struct Changes {
     pub members: Dirty,
     /// What passed over links.
     pub links: Links,
+    /// What was delivered over them.
+    pub deliveries: Links,
 }
 
 impl Changes {
     pub fn new() -> Self {
-        Self { units: Dirty::default(), members: Dirty::default(), links: Links::new(LINKS_MAX) }
+        Self {
+            units: Dirty::default(),
+            members: Dirty::default(),
+            links: Links::new(LINKS_MAX),
+            deliveries: Links::new(LINKS_MAX),
+        }
     }
 }
 
@@ -47,6 +54,12 @@ pub(super) struct Cursor {
     pub moves: u64,
     /// How many changes of what peers answer for it knows.
     pub ranges: u64,
+    /// How many changes of published values it knows.
+    pub published: u64,
+    /// How many invocations and completions it knows.
+    pub operations: u64,
+    /// How many peers of the spread it knows.
+    pub spread: u32,
     /// How many changes of measured values it knows, and how many of values that are not followed.
     pub gauges: (u64, u64),
     /// How many changes of whom peers know it knows, and how much there was of each relation.
@@ -62,6 +75,8 @@ impl Cursor {
     pub fn new(view: &View) -> Self {
         let mut waiting = Changes::new();
         (view.first_unit()..view.first_unit() + view.units()).for_each(|unit| waiting.units.insert(unit));
+        let delivered = view.deliveries.busiest(EDGES_WAIT_MAX).into_iter();
+        delivered.for_each(|(link, traffic)| waiting.deliveries.add(link, traffic));
         let events = view.log.seen().saturating_sub(super::log::LINES_MAX as u64);
         let mut cursor = Self {
             waiting,
@@ -72,6 +87,9 @@ impl Cursor {
             labels: 0,
             moves: 0,
             ranges: 0,
+            published: 0,
+            operations: 0,
+            spread: 0,
             gauges: (0, 0),
             relations: (0, Vec::new()),
             version: 0,
@@ -94,6 +112,9 @@ impl Cursor {
         self.labels == view.peers.labels().len()
             && self.moves == view.peers.places().moves()
             && self.ranges == view.ranges.changes()
+            && self.published == view.published.changes()
+            && self.operations == view.operations.changes()
+            && self.waiting.deliveries.is_empty()
             && self.gauges == (view.gauges.changes(), view.gauges.left_out())
             && self.relations.0 == view.relations.changes()
             && self.version == view.version

@@ -8,6 +8,10 @@
 //! - `gauges_left_out`: the number of readings dropped so far because of a bound
 //!   ([`GAUGES_MAX`](super::gauges::GAUGES_MAX), or too many names).
 //! - `positions` and `ranges`: each peer's coordinates and the ranges of the key ring that it owns, one row per peer.
+//! - `published`: rows of peer, name and text of a [note for the page](rumormill_core::view); `reset` clears a peer's.
+//! - `operations`: those that began or ended, and `operations_total`.
+//! - `deliveries`: like `edges`, but of the messages that arrived, and without kinds.
+//! - `spread`: where peers are grouped, the peers reached after each number of hops, and the first and last time.
 //! - `related`: rows of peer, relation index and all of the peer's current neighbours in that relation.
 //! - `related_totals`: for each relation, the number of peers with a neighbour and the total number of neighbours. The
 //!   totals exceed what was sent when there are too many links
@@ -15,6 +19,8 @@
 
 use std::collections::BTreeMap;
 
+use rumormill_core::Instant;
+use rumormill_core::trace::EventId;
 use serde::Serialize;
 use smallvec::SmallVec;
 
@@ -106,14 +112,21 @@ pub(super) fn frame(view: &View, cursor: &mut Cursor, place: Option<&Playhead>) 
     if let Some(place) = place {
         frame.field("cursor", place);
     }
+    if let Some(spread) = view.spread.as_ref().filter(|spread| spread.peers() != cursor.spread) {
+        cursor.spread = spread.peers();
+        frame.field("spread", spread.hops());
+    }
     names(view, cursor, &mut frame);
     kinds(view, cursor, &mut frame);
     log(view, cursor, &mut frame);
     labels(view, cursor, &mut frame);
     positions(view, cursor, &mut frame);
     ranges(view, cursor, &mut frame);
+    published(view, cursor, &mut frame);
+    operations(view, cursor, &mut frame);
     gauges(view, cursor, &mut frame);
     related(view, cursor, &mut frame);
+    deliveries(cursor, &mut frame);
     edges(cursor, &mut frame);
     if view.groups.is_some() {
         groups(view, cursor, &mut frame);
@@ -204,6 +217,40 @@ fn ranges(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
         let told = frame.rows("ranges", PLACE_BYTES_MAX, news.iter().map(|(_, peerid, ranges)| (peerid, &**ranges)));
         cursor.ranges = news[..told].last().map_or(cursor.ranges, |&(number, ..)| number);
     }
+}
+
+fn published(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
+    if cursor.published < view.published.changes() {
+        let changed = view.published.since(cursor.published);
+        let written = frame.rows("published", PLACE_BYTES_MAX, changed.iter().map(|(_, row)| row));
+        cursor.published = changed[..written].last().map_or(cursor.published, |&(number, _)| number);
+    }
+}
+
+fn operations(view: &View, cursor: &mut Cursor, frame: &mut Frame) {
+    if cursor.operations == view.operations.changes() {
+        return;
+    }
+    let mut changed: Vec<_> = view.operations.iter().filter(|&(_, change, _)| change > cursor.operations).collect();
+    changed.sort_unstable_by_key(|&(_, change, _)| change);
+    let event = |(id, time): (EventId, Instant)| (id.0.to_string(), time.as_secs_f64());
+    let rows = changed.iter().map(|&(position, _, it)| {
+        (position, it.peer, &it.text, it.key, event(it.invoked), it.completed.map(event), &it.result, it.has_failed)
+    });
+    let written = frame.rows("operations", GAUGE_BYTES_MAX, rows);
+    frame.field("operations_total", &view.operations.invoked());
+    let unwritten = changed.get(written);
+    cursor.operations = unwritten.map_or(view.operations.changes(), |&(_, change, _)| change - 1);
+}
+
+/// Uses at most a third of the room that links have.
+fn deliveries(cursor: &mut Cursor, frame: &mut Frame) {
+    let links = &mut cursor.waiting.deliveries;
+    let busiest = links.busiest(EDGES_MAX / 2);
+    let limit = frame.json.len() + EDGE_BYTES_MAX.saturating_sub(frame.json.len()) / 3;
+    let written = frame.rows("deliveries", limit, busiest.iter().map(|&(link, traffic)| EdgeRow::new(link, traffic)));
+    busiest[..written].iter().for_each(|&(link, _)| links.remove(link));
+    links.keep_busiest(EDGES_WAIT_MAX);
 }
 
 /// Measured values that have changed, as far as there is room.

@@ -27,30 +27,34 @@ mod pauses;
 pub mod peers;
 pub mod playhead;
 pub mod positions;
+mod published;
 pub mod ranges;
 pub mod relations;
 mod run;
 mod shared;
+mod spread;
 mod subscribers;
 pub mod timeline;
 mod totals;
 
 use rumormill_core::Instant;
 use rumormill_core::plan::{Plan, Timed};
-use rumormill_core::trace::{Event, EventId, Kind, POSITION, RANGES, Sink};
-use rumormill_trace::{Messages, Mode};
+use rumormill_core::trace::{Event, EventId, Kind, POSITION, Sink};
+use rumormill_trace::{Messages, Mode, Operations};
 
 use cursor::{Changes, Cursor};
 use event_counts::EventCounts;
 use gauges::Gauges;
 use groups::{Groups, PEERS_SHOWN_MAX, Share};
-use links::Traffic;
+use links::{LINKS_MAX, Links, Traffic};
 use log::Log;
 use names::Names;
 use pauses::Pauses;
 use peers::{Peers, Status};
+use published::Published;
 use ranges::Ranges;
 use relations::Relations;
+use spread::Spread;
 use timeline::Timeline;
 use totals::Totals;
 
@@ -61,6 +65,9 @@ pub use shared::{SharedView, Watcher};
 pub use subscribers::FOCUS_MAX;
 
 pub use rumormill_core::trace::LABEL;
+
+/// The number of operations that are kept: the most recent ones.
+const OPERATIONS_MAX: usize = 1_000;
 
 /// What a run looks like now.
 #[derive(Debug)]
@@ -78,6 +85,8 @@ pub struct View {
     groups: Option<Groups>,
     names: Vocabulary,
     links: Totals,
+    /// The messages delivered on each link, as `sent`, of all kinds together. Empty where peers are grouped.
+    deliveries: Links,
     /// Do pages hear of links as messages pass?
     tells_links: bool,
     /// Messages and bytes sent, by kind.
@@ -88,6 +97,10 @@ pub struct View {
     relations: Relations,
     /// Which parts of a circle of keys they answer for.
     ranges: Ranges,
+    published: Published,
+    operations: Operations,
+    /// Only where peers are grouped.
+    spread: Option<Spread>,
     log: Log,
     timeline: Timeline,
     /// Messages in the trace so far; the run's own number is this until the run has ended.
@@ -134,6 +147,10 @@ impl View {
             tells_links: true,
             relations: Relations::new(peers, groups.is_some()),
             ranges: Ranges::default(),
+            deliveries: Links::new(LINKS_MAX),
+            published: Published::default(),
+            operations: Operations::new(OPERATIONS_MAX),
+            spread: groups.as_ref().map(|_| Spread::new(peers)),
             groups,
             kinds: Vec::new(),
             gauges: Gauges::default(),
@@ -234,6 +251,7 @@ impl View {
         self.links.share();
         self.heard.share();
         self.relations.share();
+        self.spread.iter_mut().for_each(Spread::share);
     }
 
     /// A copy that no page watches, with the end of the log: a moment to come back to.
@@ -255,6 +273,10 @@ impl View {
             gauges: self.gauges.clone(),
             relations: self.relations.clone(),
             ranges: self.ranges.clone(),
+            deliveries: self.deliveries.clone(),
+            published: self.published.clone(),
+            operations: self.operations.clone(),
+            spread: self.spread.clone(),
             log: self.log.tail(),
             timeline: self.timeline.clone(),
             totals: self.totals,
@@ -274,6 +296,9 @@ impl View {
             + self.links.bytes(other.map(|other| &other.links))
             + self.heard.bytes(other.map(|other| &other.heard))
             + self.relations.bytes(other.map(|other| &other.relations))
+            + self.spread.as_ref().map_or(0, |spread| spread.bytes(other.and_then(|other| other.spread.as_ref())))
+            + self.deliveries.bytes()
+            + self.published.bytes()
             + (256 << 10)
     }
 
@@ -321,7 +346,7 @@ impl View {
                 Kind::Sent | Kind::Delivered | Kind::Dropped => self.note_message(event, peerid),
                 Kind::Measured => self.note_measure(event, peerid),
                 Kind::Related => self.note_relation(event, peerid),
-                Kind::Note if event.name == RANGES => self.note_ranges(event, peerid),
+                Kind::Note => self.note_published(event, peerid),
                 _ => {}
             }
             return;
@@ -349,8 +374,8 @@ impl View {
                     view.note_relation(event, peerid);
                     false
                 }
-                Kind::Note if event.name == RANGES => {
-                    view.note_ranges(event, peerid);
+                Kind::Note => {
+                    view.note_published(event, peerid);
                     false
                 }
                 _ => false,

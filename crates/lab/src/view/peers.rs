@@ -97,8 +97,13 @@ pub struct Peers {
     met: u64,
 }
 
-/// Said that it is done.
+/// The peer has declared itself done.
+const DECLARED: u8 = 1 << 6;
+
+/// It has declared itself done, and all its targets are met: the rule by which a run completes.
 const DONE: u8 = 1 << 7;
+
+const FLAGS: u8 = DECLARED | DONE;
 
 impl From<Reach> for Target {
     fn from(reach: Reach) -> Self {
@@ -149,10 +154,10 @@ impl Peers {
     #[must_use]
     pub fn status(&self, peerid: u32) -> Option<Status> {
         let state = self.states.get(place(peerid)?)?;
-        Some(Status::ALL.get(usize::from(state & !DONE)).copied().unwrap_or_default())
+        Some(Status::ALL.get(usize::from(state & !FLAGS)).copied().unwrap_or_default())
     }
 
-    /// Has the peer said that it is done?
+    /// Has the peer declared itself done, and met all its targets?
     #[must_use]
     pub fn is_done(&self, peerid: u32) -> bool {
         place(peerid).and_then(|place| self.states.get(place)).is_some_and(|state| state & DONE != 0)
@@ -202,7 +207,7 @@ impl Peers {
         &self.reach
     }
 
-    /// How many peers have said that they are done.
+    /// How many peers [are done](Self::is_done).
     #[must_use]
     pub const fn done(&self) -> u32 {
         self.done
@@ -268,13 +273,11 @@ impl Peers {
     /// Whether the peer runs. A boot or a crash takes back that it was done. Returns whether that is news.
     pub fn set_status(&mut self, peerid: u32, status: Status) -> bool {
         let Some(known) = self.status(peerid) else { return false };
-        let undone = matches!(status, Status::Up | Status::Crashed) && self.is_done(peerid);
-        let news = known != status || undone;
-        if news && let Some(state) = self.state_mut(peerid) {
-            *state = status as u8 | if undone { 0 } else { *state & DONE };
-            self.done -= u32::from(undone);
+        let kept = if matches!(status, Status::Up | Status::Crashed) { !DECLARED } else { FLAGS };
+        if let Some(state) = self.state_mut(peerid) {
+            *state = status as u8 | *state & FLAGS & kept;
         }
-        news
+        self.recount(peerid) || known != status
     }
 
     /// The peer froze or goes on; one that does not run stays as it is. Returns whether that is news.
@@ -282,19 +285,29 @@ impl Peers {
         let (from, to) = if paused { (Status::Up, Status::Paused) } else { (Status::Paused, Status::Up) };
         let news = self.status(peerid) == Some(from);
         if news && let Some(state) = self.state_mut(peerid) {
-            *state = to as u8 | *state & DONE;
+            *state = to as u8 | *state & FLAGS;
         }
         news
     }
 
     /// The peer said that it is done. Returns whether that is news.
     pub fn set_done(&mut self, peerid: u32) -> bool {
-        let news = self.is_known(peerid) && !self.is_done(peerid);
-        if news && let Some(state) = self.state_mut(peerid) {
-            *state |= DONE;
-            self.done += 1;
+        if let Some(state) = self.state_mut(peerid) {
+            *state |= DECLARED;
         }
-        news
+        self.recount(peerid)
+    }
+
+    /// Updates whether the peer is done. Returns whether that changed.
+    fn recount(&mut self, peerid: u32) -> bool {
+        let Some(state) = place(peerid).and_then(|place| self.states.get(place)) else { return false };
+        let is_done = state & DECLARED != 0 && self.targets(peerid).iter().all(Progress::met);
+        let has_changed = is_done != (state & DONE != 0);
+        if has_changed && let Some(state) = self.state_mut(peerid) {
+            *state ^= DONE;
+            self.done = if is_done { self.done + 1 } else { self.done - 1 };
+        }
+        has_changed
     }
 
     /// The peer was seen in this community. Returns whether that is news.
@@ -345,6 +358,7 @@ impl Peers {
         reach.met -= u32::from(was_met);
         self.met += u64::from(progress.met());
         self.met -= u64::from(was_met);
+        self.recount(peerid);
         true
     }
 
@@ -396,6 +410,17 @@ mod tests {
         assert!(peers.set_progress(1, at(0)));
         assert_eq!(peers.reach()[3], Reach { met: 1, peers: 2 });
         assert!(!peers.set_progress(0, at(1)) && !peers.set_progress(3, at(1)), "no such peers");
+    }
+
+    #[test]
+    fn a_peer_is_done_only_while_its_targets_are_met() {
+        let mut peers = Peers::new(1);
+        peers.set_done(1);
+        let done = [0, 40, 39].map(|current| {
+            peers.set_progress(1, Progress { target: 0, current, goal: 40 });
+            peers.done()
+        });
+        assert_eq!(done, [0, 1, 0]);
     }
 
     #[test]

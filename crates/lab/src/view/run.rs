@@ -161,6 +161,14 @@ impl RunLine {
         }
     }
 
+    /// The name for links: unlike `r1`, it never names another run after the lab restarts. It is the name of the
+    /// folder if the run is recorded.
+    #[must_use]
+    pub fn link(&self) -> String {
+        let folder = self.folder.as_deref().and_then(|folder| std::path::Path::new(folder).file_name()?.to_str());
+        folder.map_or_else(|| crate::link_name(&self.id, &self.started), String::from)
+    }
+
     /// Takes over how the run ended.
     pub fn end(&mut self, file: &RunFile) {
         self.state = State::Ended;

@@ -107,10 +107,12 @@ impl View {
         for page in pages {
             self.news.units.iter().for_each(|unit| page.waiting.units.insert(unit));
             self.news.links.iter().for_each(|(link, traffic)| page.waiting.links.add(link, traffic));
+            self.news.deliveries.iter().for_each(|(link, traffic)| page.waiting.deliveries.add(link, traffic));
         }
         if let Some(page) = first {
             self.news.units.iter().for_each(|unit| page.waiting.units.insert(unit));
             self.news.links.drain_into(&mut page.waiting.links);
+            self.news.deliveries.drain_into(&mut page.waiting.deliveries);
         }
         self.news.units.clear();
         let Some(groups) = &self.groups else { return };

@@ -441,7 +441,11 @@ fn peers_that_stand_somewhere_are_told_once_for_each_move() {
     assert_eq!(told(), serde_json::json!([[1, 1.0, 0.0]]));
     stand(2, "0.25 0.5");
     assert_eq!(told(), Value::Null);
-    let answers = |peer, text: &str| Event { name: RANGES.into(), text: text.into(), ..event(1, peer, Kind::Note) };
+    let answers = |peer, text: &str| Event {
+        name: rumormill_core::trace::RANGES.into(),
+        text: text.into(),
+        ..event(1, peer, Kind::Note)
+    };
     shared.lock().event(&answers(2, "0.25 0.5 0.75 1"));
     shared.lock().event(&answers(7, "0 1"));
     let frame: Value = serde_json::from_str(&page.frame().unwrap()).unwrap();

@@ -7,6 +7,7 @@ use std::collections::{BTreeMap, VecDeque};
 
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, Kind, POSITION, RANGES};
+use rumormill_core::view::NOTES;
 use serde::Serialize;
 
 /// The most columns; at least half of them are in use once a run is longer than a few milliseconds.
@@ -164,8 +165,11 @@ impl Timeline {
             *self.column(event.time) += news;
         }
         if let Some(kind) = MarkKind::of(event.kind)
-            && !matches!(&*event.name, super::LABEL | POSITION | RANGES)
+            && (kind != MarkKind::Note
+                || !(NOTES.contains(&&*event.name) || [POSITION, RANGES].contains(&&*event.name)))
         {
+            // A request is no fault, and many of them must not displace the faults.
+            let kind = if kind == MarkKind::Fault && event.name == "request" { MarkKind::Note } else { kind };
             let place = MarkKind::MANY.iter().position(|&(known, _)| known == kind).unwrap_or(0);
             self.marks[place].push(Mark::new(event, kind), MarkKind::MANY[place].1);
         }

@@ -2,7 +2,7 @@
 
 use std::time::Duration;
 
-use rumormill_core::trace::ranges_text;
+use rumormill_core::trace::{COMPLETED, POSITION, RANGES, REACHED, ranges_text};
 use rumormill_core::{Effects, Observation, PeerId, Protocol};
 
 use crate::disk::Write;
@@ -23,13 +23,16 @@ pub(super) enum Observed {
     Joined(&'static str),
     Entered(String),
     Exited(String),
-    Placed(String),
-    Covers(String),
-    Measured { name: String, value: u64 },
-    Related { name: String, peers: Vec<PeerId> },
-    Note(String),
-    Reached(&'static str),
-    Completed { id: u64, result: String },
+    Measured {
+        name: String,
+        value: u64,
+    },
+    Related {
+        name: String,
+        peers: Vec<PeerId>,
+    },
+    /// A note's name, value and text.
+    Note(&'static str, u64, String),
 }
 
 /// All that one activation asked for.
@@ -90,13 +93,14 @@ impl<P: Protocol> Effects<P> for EffectBuffer<P> {
             Observation::Joined(community) => Observed::Joined(community),
             Observation::Entered(state) => Observed::Entered(state.to_string()),
             Observation::Exited(state) => Observed::Exited(state.to_string()),
-            Observation::Placed { x, y } => Observed::Placed(format!("{x:.6} {y:.6}")),
-            Observation::Covers { ranges } => Observed::Covers(ranges_text(ranges)),
+            Observation::Placed { x, y } => Observed::Note(POSITION, 0, format!("{x:.6} {y:.6}")),
+            Observation::Covers { ranges } => Observed::Note(RANGES, 0, ranges_text(ranges)),
             Observation::Measured { name, value } => Observed::Measured { name: name.to_string(), value },
             Observation::Related { name, peers } => Observed::Related { name: name.into(), peers: peers.to_vec() },
-            Observation::Note(note) => Observed::Note(note.to_string()),
-            Observation::Reached(point) => Observed::Reached(point),
-            Observation::Completed { id, result } => Observed::Completed { id, result: result.into() },
+            Observation::Note(note) => Observed::Note("", 0, note.to_string()),
+            Observation::Reached(point) => Observed::Note(REACHED, 0, point.into()),
+            Observation::Completed { id, result } => Observed::Note(COMPLETED, id, result.into()),
+            Observation::Published { name, value, text } => Observed::Note(name, value, text.to_string()),
             _ => return,
         }));
     }
@@ -107,7 +111,7 @@ impl<P: Protocol> Effects<P> for EffectBuffer<P> {
 
     fn warn(&mut self, warning: std::fmt::Arguments<'_>) {
         tracing::warn!("{warning}");
-        self.rest.push(Effect::Observed(Observed::Note(warning.to_string())));
+        self.rest.push(Effect::Observed(Observed::Note("", 0, warning.to_string())));
     }
 
     fn halt(&mut self, why: std::fmt::Arguments<'_>) {

@@ -3,7 +3,7 @@
 
 use bytes::Bytes;
 use rumormill_core::dynamic::Hosted;
-use rumormill_core::trace::{BODY_BYTES_MAX, COMPLETED, EventId, Kind, POSITION, RANGES, REACHED, related_text};
+use rumormill_core::trace::{BODY_BYTES_MAX, EventId, Kind, related_text};
 use rumormill_core::{Instant, PeerId, Wire as _};
 use tokio::sync::mpsc::error::TrySendError;
 
@@ -85,15 +85,13 @@ impl<P: Hosted + 'static> Driver<P> {
     }
 
     fn observe(&self, now: Instant, cause: Option<EventId>, observed: Observed) {
-        let (kind, text) = match &observed {
-            Observed::Joined(community) => (Kind::Joined, (*community).to_string()),
-            Observed::Entered(state) => (Kind::Entered, state.clone()),
-            Observed::Exited(state) => (Kind::Exited, state.clone()),
-            Observed::Placed(text) | Observed::Covers(text) | Observed::Note(text) => (Kind::Note, text.clone()),
-            Observed::Reached(point) => (Kind::Note, (*point).to_string()),
-            Observed::Completed { result, .. } => (Kind::Note, result.clone()),
-            Observed::Measured { name, .. } => (Kind::Measured, name.clone()),
-            Observed::Related { name, .. } => (Kind::Related, name.clone()),
+        let kind = match observed {
+            Observed::Joined(_) => Kind::Joined,
+            Observed::Entered(_) => Kind::Entered,
+            Observed::Exited(_) => Kind::Exited,
+            Observed::Note(..) => Kind::Note,
+            Observed::Measured { .. } => Kind::Measured,
+            Observed::Related { .. } => Kind::Related,
         };
         let emitter = &self.parts.emitter;
         emitter.event(now, kind, |event| {
@@ -103,17 +101,13 @@ impl<P: Hosted + 'static> Driver<P> {
                     event.community = community.into();
                     event.name = community.into();
                 }
-                Observed::Entered(_) | Observed::Exited(_) => event.name = text.into(),
-                Observed::Placed(_) => (event.name, event.text) = (POSITION.into(), text),
-                Observed::Covers(_) => (event.name, event.text) = (RANGES.into(), text),
-                Observed::Measured { value, .. } => (event.name, event.value) = (text.into(), value),
-                Observed::Related { peers, .. } => {
-                    (event.name, event.value) = (text.into(), peers.len() as u64);
+                Observed::Entered(state) | Observed::Exited(state) => event.name = state.into(),
+                Observed::Measured { name, value } => (event.name, event.value) = (name.into(), value),
+                Observed::Related { name, peers } => {
+                    (event.name, event.value) = (name.into(), peers.len() as u64);
                     event.text = related_text(peers.iter().filter_map(|&peer| emitter.number(peer)));
                 }
-                Observed::Reached(_) => (event.name, event.text) = (REACHED.into(), text),
-                Observed::Completed { id, .. } => (event.name, event.value, event.text) = (COMPLETED.into(), id, text),
-                Observed::Note(_) => event.text = text,
+                Observed::Note(name, value, text) => (event.name, event.value, event.text) = (name.into(), value, text),
             }
         });
     }

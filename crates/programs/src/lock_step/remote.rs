@@ -4,6 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use rumormill_core::coverage::hash;
+use rumormill_core::view::NOTES;
 use rumormill_core::{
     Announced, Announcement, Context, Duration, Init, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Rng,
     Signature,
@@ -173,6 +174,11 @@ fn apply(cx: &mut Context<'_, Remote>, effect: Effect) -> Result<(), String> {
         }
         Effect::Place(x, y) => cx.place(x, y),
         Effect::Cover(ranges) => cx.cover(ranges),
+        Effect::Publish(name, value, text) => {
+            let known = NOTES.into_iter().find(|known| *known == name);
+            let name = known.ok_or_else(|| format!("cannot publish {name:?}; expected one of {}", NOTES.join(", ")))?;
+            cx.publish(name, value, format_args!("{text}"));
+        }
     }
     Ok(())
 }

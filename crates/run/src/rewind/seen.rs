@@ -74,6 +74,12 @@ impl Seen {
     /// The most timers, messages, inputs that wait and disk keys, of each.
     pub const LISTED_MAX: usize = 100;
 
+    /// The time of the run at which this is the peer's state, in seconds.
+    #[must_use]
+    pub const fn seconds(&self) -> f64 {
+        self.t
+    }
+
     pub(super) fn new(
         peer: u32,
         now: Instant,

@@ -74,6 +74,7 @@ impl<P: Protocol> Effects<P> for Collector<'_, P> {
             Observation::Note(note) => Effect::Note(note.to_string()),
             Observation::Reached(point) => Effect::Reach(point.into()),
             Observation::Completed { id, result } => Effect::Complete(id, result.into()),
+            Observation::Published { name, value, text } => Effect::Publish(name.into(), value, text.to_string()),
             _ => return,
         });
     }

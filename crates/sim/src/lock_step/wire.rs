@@ -153,6 +153,7 @@ pub enum Effect {
     Relate(String, Vec<u64>),
     Place(f64, f64),
     Cover(Vec<(f64, f64)>),
+    Publish(String, u64, String),
 }
 
 /// What stands for a message in the trace and the digest, if its body is not readable itself.

@@ -36,7 +36,7 @@ impl Neighbors {
     ) -> Self {
         let everybody = match topology {
             Topology::Full => true,
-            Topology::Random { degree } => degree.saturating_add(1) >= peers,
+            Topology::Random { degree } | Topology::Regular { degree } => degree.saturating_add(1) >= peers,
             Topology::Ring { reach } => reach >= peers / 2,
             _ => false,
         };

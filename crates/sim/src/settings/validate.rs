@@ -43,7 +43,7 @@ impl Settings {
         let peers = self.peers;
         let degree = match self.topology {
             Topology::Full => peers - 1,
-            Topology::Random { degree } => degree.max(2).min(peers - 1),
+            Topology::Random { degree } | Topology::Regular { degree } => degree.max(2).min(peers - 1),
             Topology::Ring { reach } => reach.saturating_mul(2).max(2).min(peers - 1),
             _ => 4,
         };

@@ -139,6 +139,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     fn observe(&mut self, observation: Observation<'_>) {
         let skippable = match observation {
             Observation::Placed { .. } | Observation::Covers { .. } | Observation::Note(_) => Some(Kind::Note),
+            Observation::Published { .. } => Some(Kind::Note),
             Observation::Measured { .. } => Some(Kind::Measured),
             Observation::Related { .. } => Some(Kind::Related),
             _ => None,
@@ -149,6 +150,7 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
         match observation {
             Observation::Reached(point) => self.observed(Kind::Note, REACHED.into(), point.into()),
             Observation::Completed { id, result } => self.counted(Kind::Note, COMPLETED, id, result.into()),
+            Observation::Published { name, value, text } => self.counted(Kind::Note, name, value, text.to_string()),
             Observation::Joined(community) => {
                 let (name, text) = (String::new(), String::new());
                 let observed = Observed { kind: Kind::Joined, name, text, value: 0, community };

@@ -4,13 +4,14 @@
 use std::collections::VecDeque;
 use std::ops::ControlFlow;
 
-use rumormill_core::trace::{Event, EventId};
+use rumormill_core::trace::{Event, EventId, Kind};
+use rumormill_core::view::INVOKED;
 
 use super::backwards::Backwards;
 use super::peers::PerPeer;
 use super::{count, each};
-use crate::Run;
 use crate::segment::Need;
+use crate::{Operations, Run};
 
 /// Events of a path, at most; of a longer one, the last ones.
 pub const PATH_MAX: usize = 500;
@@ -33,6 +34,9 @@ pub struct Cone {
     pub path: Vec<Event>,
     /// Are earlier events of the path left out?
     pub is_path_cut: bool,
+    /// The index in `path` at which the event's own story starts: the activation that began the latest operation on
+    /// the path, or else the latest timer that another timer set. What precedes it is mostly unrelated.
+    pub origin: usize,
 }
 
 /// The edge of a cone. The count of an event is the low bits of its id.
@@ -53,8 +57,29 @@ impl Run {
     pub fn cone(&self, id: EventId) -> Option<Cone> {
         let event = self.find(&[id]).pop()?;
         let (past, path) = past(self, &event);
-        Some(Cone { future: future(self, &event), past, is_path_cut: path.is_cut, path: path.read(self), event })
+        let (is_path_cut, path) = (path.is_cut, path.read(self));
+        Some(Cone { future: future(self, &event), past, is_path_cut, origin: origin(self, &path), path, event })
     }
+}
+
+fn origin(run: &Run, path: &[Event]) -> usize {
+    let (Some(first), Some(last)) = (path.first(), path.last()) else { return 0 };
+    // The activation that completes one operation may begin the next.
+    let completed = Operations::id_of(last).filter(|_| last.name != INVOKED);
+    let mut began = None;
+    each(run, Need::OPERATIONS, first.time, |event| {
+        if event.kind == Kind::Note && event.name == INVOKED && (event.time, event.id) <= (last.time, last.id) {
+            let index = path.iter().rposition(|step| Some(step.id) == event.cause);
+            let is_own = completed == Some(event.value) && event.id.peerid() == last.id.peerid();
+            began = began.max(index.map(|index| (is_own, index)));
+        }
+        if event.time > last.time { ControlFlow::Break(()) } else { ControlFlow::Continue(()) }
+    });
+    let repeated = path.windows(2).rposition(|pair| pair.iter().all(|step| step.kind == Kind::Timer));
+    began
+        .map(|(_, index)| index)
+        .or(repeated.filter(|_| Operations::id_of(first).is_none()).map(|index| index + 1))
+        .unwrap_or(0)
 }
 
 /// The past, and the path of causes.

@@ -1,11 +1,11 @@
 //! `report.html`: a self-contained, shareable report on a run.
 
 mod charts;
+mod failure;
 mod formatting;
 mod graph;
 mod plots;
 mod rerun;
-mod violations;
 
 use std::fmt::{self, Display};
 
@@ -16,6 +16,7 @@ use crate::export::xml;
 use crate::scan::Scan;
 use crate::summary::{Summary, Tally};
 use crate::{Link, Meter, Metrics, Run, RunFile, State};
+pub use failure::Explanation;
 use formatting::{bytes, count, seconds};
 
 /// A fact of more letters gets a row of its own.
@@ -54,7 +55,7 @@ pub(crate) fn page(file: &RunFile, counted: &mut Counted, damage: &[String], run
     let mut summary = counted.tally.summary();
     summary.notes.splice(0..0, damage.iter().cloned());
     let metrics = counted.meter.metrics(COLUMNS, None);
-    let violations = violations::sections(file, run);
+    let violations = failure::sections(file, run);
     Page { file, summary, metrics, links: counted.tally.links(), violations }.to_string()
 }
 
@@ -75,7 +76,8 @@ impl Display for Page<'_> {
         // Nothing in here is a program, whatever a peer wrote into its messages.
         let policy = "default-src 'none'; style-src 'unsafe-inline'";
         writeln!(f, "<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">")?;
-        writeln!(f, "<title>{}</title>\n<style>\n{}</style>", xml(&self.file.name), include_str!("style.css"))?;
+        let style = concat!(include_str!("style.css"), include_str!("failure.css"));
+        writeln!(f, "<title>{}</title>\n<style>\n{style}</style>", xml(&self.file.name))?;
         writeln!(f, "<h1>{}</h1>\n<p class=\"quiet\">{}</p>", xml(title), xml(&self.file.name))?;
         self.verdict(f)?;
         self.repeat(f)?;
@@ -209,11 +211,15 @@ impl Page<'_> {
     }
 
     fn faults(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let rows = self.summary.faults.iter().map(|fault| {
-            let name = if fault.name.is_empty() { fault.kind.name() } else { &fault.name };
-            [seconds(fault.at_s), who(fault.peer), xml(name).to_string(), xml(&fault.text).to_string()]
-        });
-        table(f, "Faults", "words", ["At", "Where", "What", ""], rows)
+        for (title, are_requests) in [("Faults", false), ("Requests", true)] {
+            let faults = self.summary.faults.iter().filter(|fault| (fault.name == "request") == are_requests);
+            let rows = faults.map(|fault| {
+                let name = if fault.name.is_empty() { fault.kind.name() } else { &fault.name };
+                [seconds(fault.at_s), who(fault.peer), xml(name).to_string(), xml(&fault.text).to_string()]
+            });
+            table(f, title, "words", ["At", "Where", "What", ""], rows)?;
+        }
+        Ok(())
     }
 
     fn counts(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {

@@ -95,6 +95,8 @@ impl Need {
     pub(crate) const NAMED: Self = Self(Self::MESSAGES.0 | 1 << 7 | 1 << 10);
     /// The same with what they say.
     pub(crate) const TEXTS: Self = Self(Self::NAMED.0 | 1 << 11);
+    /// What happened when and why, its name and its value.
+    pub(crate) const OPERATIONS: Self = Self(Self::CAUSES.0 | 1 << 4 | 1 << 7 | 1 << 8);
     /// What happened when, in which community, and what it is called.
     pub(crate) const STATES: Self = Self(Self::CAUSES.0 | 1 << 3 | 1 << 4 | 1 << 7);
 

@@ -23,6 +23,7 @@ def faults(p):
 experiment(
     title = "Distributed hash table",
     about = "Any node accepts reads and writes. Each key is replicated on several nodes with read and write quorums, so crashes lose no data.",
+    topic = "Distributed hash table",
     protocol = "dht",
     parameters = [
         count("peers", 24, min = 1, max = 1000000, help = "Number of peers"),

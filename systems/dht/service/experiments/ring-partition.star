@@ -4,6 +4,7 @@
 experiment(
     title = "Ring: partition recovery",
     about = "During a partition, each half forms its own ring. After it heals, the two rings merge.",
+    topic = "Distributed hash table",
     protocol = "ring",
     parameters = [
         count("peers", 20, min = 2, max = 2000, help = "Number of peers"),

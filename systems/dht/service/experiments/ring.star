@@ -22,6 +22,7 @@ def session_churn(p):
 experiment(
     title = "Ring: Chord and Kademlia",
     about = "Nodes look up the owner of a key, halving the distance with each hop. Others join and crash, and stabilization repairs the ring.",
+    topic = "Distributed hash table",
     protocol = "ring",
     parameters = [
         count("peers", 24, min = 1, max = 1000000, help = "Number of peers"),

@@ -22,6 +22,7 @@ def faults(p):
 experiment(
     title = "Swarm: file distribution",
     about = "One peer seeds a file, and the others exchange its blocks as in BitTorrent.",
+    topic = "Distributed hash table",
     protocol = "swarm",
     parameters = [
         count("peers", 9, min = 2, max = 2000, help = "Number of peers"),

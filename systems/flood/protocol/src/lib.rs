@@ -105,6 +105,7 @@ impl Protocol for Flood {
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         self.recover(cx);
         self.report(cx);
+        cx.show_requests(&[("sync", "Run anti-entropy with a random neighbor now")]);
         if self.created(cx.me) < self.share {
             cx.set_timer(Duration::ZERO, Timer::Create);
         }

@@ -14,6 +14,7 @@ def faults(p):
 experiment(
     title = "Flood under faults",
     about = "30 % of the messages are lost, the network is partitioned for six seconds, and some peers crash and restart from disk.",
+    topic = "Broadcast",
     protocol = "flood",
     parameters = [
         count("peers", 20, min = 2, help = "Number of peers"),
@@ -27,7 +28,7 @@ experiment(
     ],
     explore = {"nemesis": "5s"},
     network = lambda p: latency(uniform = ("5ms", "50ms")) + loss(p.loss),
-    topology = lambda p: random_graph(p.degree),
+    topology = lambda p: regular_graph(p.degree),
     faults = faults,
     check = all_properties(),
     stop = targets_met(within = "60s"),

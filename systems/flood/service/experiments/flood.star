@@ -3,6 +3,7 @@
 experiment(
     title = "Flood community",
     about = "Every peer floods its messages to its neighbors; the run ends when every peer has every message.",
+    topic = "Broadcast",
     protocol = "flood",
     parameters = [
         count("peers", 10, min = 1, help = "Number of peers"),
@@ -17,7 +18,7 @@ experiment(
         number("loss", 0.0, min = 0.0, max = 0.99, help = "Probability that a message is lost"),
     ],
     network = lambda p: latency(uniform = ("5ms", "50ms")) + loss(p.loss),
-    topology = lambda p: random_graph(p.degree),
+    topology = lambda p: regular_graph(p.degree),
     stop = targets_met(within = "60s"),
     check = [],  # Checks would slow a run of a million peers; --check all turns them on.
 )

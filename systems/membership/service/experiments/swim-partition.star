@@ -4,6 +4,7 @@
 experiment(
     title = "SWIM: partition recovery",
     about = "During a partition, the two halves declare each other dead. After it heals, peers reconnect and the group merges.",
+    topic = "Membership",
     protocol = "swim",
     parameters = [
         count("peers", 20, min = 2, max = 2000, help = "Number of peers"),

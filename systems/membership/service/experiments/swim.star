@@ -24,6 +24,7 @@ def faults(p):
 experiment(
     title = "SWIM: failure detection",
     about = "Each peer probes one other per period and piggybacks membership updates, so all peers learn of crashes, restarts and leaves.",
+    topic = "Membership",
     protocol = "swim",
     parameters = [
         count("peers", 24, min = 16, max = 2000, help = "Number of peers"),

@@ -32,6 +32,7 @@ def faults(p):
 experiment(
     title = "Selfish overlay",
     about = "Nodes selfishly choose a few neighbors, forward each other's packets, and rewire when a node fails.",
+    topic = "Overlay routing",
     protocol = "overlay",
     parameters = [
         count("peers", 50, min = 2, max = 2000, help = "Number of peers; more than 50 share the sites"),

@@ -18,6 +18,7 @@ def faults(p):
 experiment(
     title = "Leader election",
     about = "Raft's leader election under crashes and a partition. Each term has at most one leader.",
+    topic = "Consensus",
     protocol = "election",
     parameters = [
         count("peers", 5, min = 1, max = 100, help = "Number of peers; a majority elects the leader"),

@@ -29,6 +29,7 @@ def faults(p):
 experiment(
     title = "Raft: a replicated log",
     about = "Peers submit entries to a replicated log, and the leader orders them. Committed entries survive crashes, a lost disk and a partition.",
+    topic = "Consensus",
     protocol = "raft",
     parameters = [
         count("peers", 5, min = 1, max = 15, help = "Number of peers"),

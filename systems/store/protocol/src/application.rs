@@ -24,6 +24,9 @@ impl<T: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync +
 ///
 /// The state is a set of parts, each with a key, so that a change writes only the parts that it touched.
 pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'static {
+    /// Examples of typed operations, and what each does, for the lab's request box.
+    const REQUESTS: &'static [(&'static str, &'static str)] = &[];
+
     /// What changes the state.
     type Update: Operation;
     /// What looks at it.

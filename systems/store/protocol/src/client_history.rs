@@ -12,8 +12,9 @@ use super::{CallId, Entry, Executed, HlcTimestamp, Op, Order, Replica, Slot, Sto
 /// Sessions of the reads that look at every replica at the end begin here: no client has such a number.
 const SURVEY: u64 = 1 << 60;
 
-/// What the clients of a run saw, what its replicas executed, and what each of these holds now.
-pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> History {
+/// What the clients of a run saw, what its replicas executed, and what each of these holds now. Also
+/// returns the operations' ids in the trace.
+pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> (History, BTreeMap<OperationId, u64>) {
     let fronts = world.all().filter_map(|peer| match peer.state {
         Store::FrontEnd(front) => Some(front.history()),
         Store::Replica(_) => None,
@@ -38,7 +39,7 @@ pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> History {
         }
     }
     writer.leave_out_mixed();
-    writer.history
+    (writer.history, writer.ids_in_trace)
 }
 
 /// A call of a made-up client that failed, if there is one: who, which, and why. Whoever types at a front end may
@@ -70,6 +71,7 @@ struct Writer<'a, A: Workload> {
     /// The latest time that was written down.
     last: Instant,
     history: History,
+    ids_in_trace: BTreeMap<OperationId, u64>,
 }
 
 impl<'a, A: Workload> Writer<'a, A> {
@@ -83,7 +85,7 @@ impl<'a, A: Workload> Writer<'a, A> {
         let executed = replicas.iter().flat_map(|replica| replica.executed()).flat_map(Executed::updates);
         let times = executed.map(|stamp| (stamp.call, stamp.time)).collect();
         let (calls, last, history) = (BTreeMap::new(), Instant::ZERO, History::default());
-        Self { entries, ended, slots, times, calls, last, history }
+        Self { entries, ended, slots, times, calls, last, history, ids_in_trace: BTreeMap::new() }
     }
 
     fn write_operations(&mut self) {
@@ -104,6 +106,7 @@ impl<'a, A: Workload> Writer<'a, A> {
             for kind in kinds.into_iter().take(count) {
                 number += 1;
                 let operation = self.operation(entry, OperationId { session, number }, kind);
+                self.ids_in_trace.insert(operation.id, entry.id_in_trace());
                 self.history.operations.push(operation);
             }
         }

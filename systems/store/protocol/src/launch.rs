@@ -13,6 +13,17 @@ const TYPED: SessionId = SessionId(0);
 /// How long a typed call is tried.
 const PATIENCE: Duration = Duration::from_secs(5);
 
+pub(super) const REPLICA_REQUESTS: &[(&str, &str)] = &[
+    ("gossip", "Gossip now"),
+    ("offline", "Refuse calls"),
+    ("overloaded", "Answer calls with \"overloaded\""),
+    ("online", "Accept calls again"),
+    ("add 6", "At the primary: add a replica"),
+    ("remove 2", "At the primary: remove a replica"),
+    ("evict 2", "At the primary: remove a replica that is unreachable"),
+    ("status", "Report the status"),
+];
+
 impl<A: Workload> Launch for Store<A> {
     fn config(parameters: &Parameters) -> Result<Config, ParameterError> {
         Config::from_parameters(parameters)

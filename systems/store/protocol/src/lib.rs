@@ -105,6 +105,13 @@ impl<A: Application> Protocol for Store<A> {
     type Indication = Indication<A>;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        let (role, requests) = match self {
+            Self::Replica(_) => ("replica", launch::REPLICA_REQUESTS),
+            Self::FrontEnd(_) => ("front end", A::REQUESTS),
+        };
+        cx.show_view(rumormill_core::view::View::Replicas);
+        cx.show_role(role, "");
+        cx.show_requests(requests);
         match self {
             Self::Replica(replica) => replica.on_start(cx),
             Self::FrontEnd(front) => front.on_start(cx),

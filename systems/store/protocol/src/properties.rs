@@ -35,7 +35,10 @@ const PROMISES: [(&str, &str, Check); 11] = [
 /// their clocks, so that `linearizable` is of use only when these are right.
 pub(super) fn properties<A: Workload>() -> Vec<Property<Store<A>>> {
     let promised = PROMISES.map(|(name, about, check)| {
-        Property::eventually(name, about, move |world: &World<'_, Store<A>>| check(&client_history::history(world)))
+        Property::eventually(name, about, move |world: &World<'_, Store<A>>| {
+            let (history, ids_in_trace) = client_history::history(world);
+            check(&history).naming(|id| ids_in_trace.get(&id).copied())
+        })
     });
     let log_empties = Property::eventually_each(
         "log_empties",

@@ -33,6 +33,7 @@ def faults(p):
 experiment(
     title = "Replicated store under faults",
     about = "Message loss, duplication, delays, crashes, a partition and clock skew; with f+1, a replica also loses its disk. Every guarantee holds.",
+    topic = "Replicated store",
     protocol = "store",
     parameters = [
         count("peers", 5, min = 5, max = 100, help = "Number of peers: first the replicas, then the front ends"),

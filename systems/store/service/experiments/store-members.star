@@ -5,6 +5,7 @@
 experiment(
     title = "Store: membership changes",
     about = "Two replicas join, one leaves, and one crashes and is evicted, while clients read and write. Every guarantee holds.",
+    topic = "Replicated store",
     protocol = "store",
     parameters = [
         count("peers", 7, min = 7, max = 100, help = "Number of peers: first the initial replicas, then the front ends, then the spares"),

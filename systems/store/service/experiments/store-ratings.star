@@ -25,6 +25,7 @@ def faults(p):
 experiment(
     title = "Store: propagation of a rating",
     about = "Three replicas gossip every two seconds, so a rating is visible at one before the others. Then replicas go offline and come back.",
+    topic = "Replicated store",
     protocol = "store",
     parameters = [
         count("peers", 5, min = 3, max = 20, help = "Number of peers: first the replicas, then the front ends"),

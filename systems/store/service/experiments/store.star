@@ -8,6 +8,7 @@
 experiment(
     title = "Replicated store",
     about = "Replicas serve calls locally and gossip. The clients' history is checked for causal consistency, a total order of forced updates, linearizable immediate calls, exactly-once execution and convergence.",
+    topic = "Replicated store",
     protocol = "store",
     parameters = [
         count("peers", 5, min = 2, max = 100, help = "Number of peers: first the replicas, then the front ends"),

@@ -10,7 +10,7 @@ use serde::Serialize;
 use smallvec::SmallVec;
 
 use super::preference_list::{Nodes, PreferenceList};
-use super::{Content, Dht, Failure, Indication, Options, Value, VersionVector, Versions};
+use super::{Content, Dht, Failure, Indication, Options, Value, VersionVector, Versions, visualization};
 use crate::ring::{self, Id, Node};
 use rumormill_core::Bytes;
 
@@ -134,6 +134,7 @@ impl Dht {
         deed: Operation,
         options: &Options,
     ) {
+        visualization::show_call(cx, asker, key, &deed);
         let until = cx.now + options.patience.unwrap_or(cx.config.patience);
         let call = Call {
             asker,
@@ -240,6 +241,7 @@ impl Dht {
             Operation::Write(..) | Operation::Keep(_) | Operation::Sign { .. } => Outcome::Done(Err(failure)),
         });
         let (key, Caller::Above(number) | Caller::Load(number)) = (call.key, call.asker);
+        visualization::show_outcome(cx, call.asker, key, &outcome);
         if matches!(outcome, Outcome::Got(Ok(Content::Missing))) {
             self.load.note_miss(key);
         }

@@ -310,6 +310,7 @@ impl Protocol for Dht {
             was_member = Ring::was_member(cx);
             ring.on_start(cx);
         });
+        cx.show_requests(&visualization::REQUESTS);
         self.load_coverage(cx, was_member);
         self.note_ring_size(cx, false);
         self.moved(cx);

@@ -32,7 +32,7 @@ const ACTORS_MAX: usize = 64;
 pub struct Actor(pub u64);
 
 /// The name of one write.
-#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 pub struct Dot {
     /// Who counted it.
     pub actor: Actor,
@@ -42,8 +42,20 @@ pub struct Dot {
 
 /// The causal context of a key: for each actor, the number up to which its writes were seen. A reader receives it with
 /// the values and passes it to its next write, which then replaces those values.
-#[derive(Clone, Debug, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
+#[derive(Clone, Default, PartialEq, Eq, Hash, Serialize, Deserialize)]
 pub struct VersionVector(#[serde(deserialize_with = "list")] SmallVec<[Dot; 1]>);
+
+impl std::fmt::Debug for Dot {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{:x}:{}", self.actor.0, self.count)
+    }
+}
+
+impl std::fmt::Debug for VersionVector {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        f.debug_set().entries(&self.0).finish()
+    }
+}
 
 /// A list from outside. Room is made for what is there, and not for what it says that there is.
 fn list<'de, D, T>(deserializer: D) -> Result<SmallVec<[T; 1]>, D::Error>

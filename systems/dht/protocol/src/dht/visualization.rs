@@ -1,9 +1,63 @@
-//! Records in the trace which replicas store a node's ranges, which the page draws as arcs of the ring.
+//! Publishes a node's operations, and the replicas of its ranges, for the lab's page.
 
 use rumormill_core::{Context, PeerId};
 
-use super::Dht;
+use super::coordinator::{Caller, Operation, Outcome};
 use super::preference_list::{PreferenceList, distinct, view};
+use super::{Content, Dht};
+use crate::ring::Id;
+use crate::ring::visualization::share;
+
+pub(super) const REQUESTS: [(&str, &str); 8] = [
+    ("put apple red", "Write a value"),
+    ("get apple", "Read a key"),
+    ("delete apple", "Delete a key"),
+    ("locate apple", "Find the replicas of a key"),
+    ("sign apple red", "Write a value that only this node can replace"),
+    ("status", "Report neighbors and stored keys"),
+    ("leave", "Hand over all keys, and leave the ring"),
+    ("join", "Join it again"),
+];
+
+fn operation_id(caller: Caller, key: Id) -> u64 {
+    match caller {
+        Caller::Load(number) => number,
+        // Typed requests all have the number 0.
+        Caller::Above(number) => number ^ key.digest(),
+    }
+}
+
+pub(super) fn show_call(cx: &mut Context<'_, Dht>, caller: Caller, key: Id, operation: &Operation) {
+    let description = std::fmt::from_fn(|f| match operation {
+        Operation::Locate => write!(f, "locate {key:?}"),
+        Operation::Get => write!(f, "get {key:?}"),
+        Operation::GetBlock => write!(f, "get block {key:?}"),
+        Operation::Keep(_) => write!(f, "put block {key:?}"),
+        Operation::Write(Some((value, _)), _) | Operation::Sign { value: Some(value), .. } => {
+            write!(f, "put {key:?} {value:?}")
+        }
+        Operation::Write(..) | Operation::Sign { .. } => write!(f, "delete {key:?}"),
+    });
+    cx.begin_lookup(operation_id(caller, key), share(key), description);
+}
+
+pub(super) fn show_outcome(cx: &mut Context<'_, Dht>, caller: Caller, key: Id, outcome: &Outcome) {
+    let id = operation_id(caller, key);
+    match outcome {
+        Outcome::Got(Ok(Content::Values { values, .. })) if values.len() == 1 => {
+            cx.end_operation(id, format_args!("{:?}", values[0]))
+        }
+        Outcome::Got(Ok(Content::Values { values, .. })) => cx.end_operation(id, format_args!("siblings {values:?}")),
+        Outcome::Got(Ok(Content::Deleted { .. })) => cx.end_operation(id, "deleted"),
+        Outcome::Got(Ok(Content::Missing)) | Outcome::Block(Ok(None)) => cx.end_operation(id, "not found"),
+        Outcome::Block(Ok(Some(block))) => cx.end_operation(id, format_args!("{} bytes", block.len())),
+        Outcome::Done(Ok(_)) => cx.end_operation(id, "ok"),
+        Outcome::Located(Ok(nodes)) => cx.end_operation(id, format_args!("{nodes:?}")),
+        Outcome::Got(Err(why)) | Outcome::Block(Err(why)) | Outcome::Done(Err(why)) | Outcome::Located(Err(why)) => {
+            cx.fail_operation(id, why)
+        }
+    }
+}
 
 impl Dht {
     /// Records the replicas of this node's ranges, where they have changed.

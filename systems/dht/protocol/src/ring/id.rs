@@ -62,7 +62,7 @@ impl Id {
     }
 
     /// Its first bits, which are as random as all of them.
-    pub(super) const fn digest(self) -> u64 {
+    pub(crate) const fn digest(self) -> u64 {
         self.0[0]
     }
 

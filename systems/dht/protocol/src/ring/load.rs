@@ -90,6 +90,7 @@ impl Ring {
         let Some(Check { key, cost, owners }) = self.load.checks.remove(&number) else { return };
         let Cost { hops, timeouts, took } = cost;
         self.load.found.insert(key, owner);
+        self.show_owner(cx, key, Purpose::Load, Some((owner, hops)));
         cx.measure("hops", hops.into());
         cx.measure("timeouts", timeouts.into());
         cx.measure("lookup_us", took.as_micros() as u64);

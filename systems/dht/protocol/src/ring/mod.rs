@@ -29,7 +29,7 @@ mod stabilization;
 #[cfg(test)]
 mod tests;
 mod virtual_nodes;
-mod visualization;
+pub(crate) mod visualization;
 
 use std::collections::BTreeMap;
 
@@ -203,6 +203,12 @@ impl Protocol for Ring {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         self.boot(cx);
+        cx.show_requests(&[
+            ("lookup apple", "Find the owner of a key"),
+            ("stabilize", "Run stabilization now"),
+            ("leave", "Leave the ring"),
+            ("join", "Join it again"),
+        ]);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {

@@ -79,6 +79,7 @@ impl PendingLookups {
 impl Ring {
     /// Looks a key up.
     pub(super) fn start_lookup(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
+        self.show_lookup(cx, key, purpose);
         if self.phase != Phase::Member {
             return self.missed(cx, key, purpose);
         }
@@ -184,6 +185,7 @@ impl Ring {
             Purpose::Load => self.check_load(cx, key, owners, cost),
             Purpose::Asked => {
                 let Cost { hops, timeouts, took } = cost;
+                self.show_owner(cx, key, purpose, owners.first().map(|&owner| (owner, hops)));
                 cx.indicate(Indication::Found { key, owners, hops, timeouts, took });
             }
         }
@@ -191,6 +193,7 @@ impl Ring {
 
     /// Nobody could tell who owns a key.
     pub(super) fn missed(&mut self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
+        self.show_owner(cx, key, purpose, None);
         match purpose {
             Purpose::Join => self.join_later(cx),
             Purpose::Finger(_) | Purpose::Bucket | Purpose::Around(_) => {}

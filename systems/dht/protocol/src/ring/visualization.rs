@@ -7,6 +7,7 @@ use serde::Serialize;
 
 use super::chord::Neighbors;
 use super::config::Overlay;
+use super::pending_lookups::Purpose;
 use super::{Id, Node, Phase, Ring};
 
 /// Sums of whom a node knows, near and far, as last said.
@@ -46,6 +47,32 @@ impl Ring {
     }
 }
 
+impl Ring {
+    /// Whether a lookup is an operation of its own. Without a load the ring is embedded, and its lookups are steps of
+    /// the operations of the layer above.
+    fn is_operation(&self, cx: &Context<'_, Self>, purpose: Purpose) -> bool {
+        purpose.is_use() && cx.config.lookups(self.seat.peerid) > 0
+    }
+
+    pub(super) fn show_lookup(&self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose) {
+        if self.is_operation(cx, purpose) {
+            cx.begin_lookup(key.digest(), share(key), format_args!("lookup {key:?}"));
+        }
+    }
+
+    /// Ends the operation of a lookup with the owner and the number of hops, or without.
+    pub(super) fn show_owner(&self, cx: &mut Context<'_, Self>, key: Id, purpose: Purpose, found: Option<(Node, u32)>) {
+        match found {
+            _ if !self.is_operation(cx, purpose) => {}
+            Some((owner, hops)) => {
+                let (owner, plural) = (cx.peer_number(owner.peer()).unwrap_or(0), if hops == 1 { "" } else { "s" });
+                cx.end_operation(key.digest(), format_args!("peer {owner}, {hops} hop{plural}"));
+            }
+            None => cx.fail_operation(key.digest(), "no owner found"),
+        }
+    }
+}
+
 /// The part of the circle that a place answers for, as far as that is known.
 fn owned(place: &Neighbors) -> Option<(f64, f64)> {
     match place.predecessor() {
@@ -55,6 +82,6 @@ fn owned(place: &Neighbors) -> Option<(f64, f64)> {
 }
 
 /// How far around the circle an identifier is, 0 to 1.
-fn share(id: Id) -> f64 {
+pub(crate) fn share(id: Id) -> f64 {
     id.digest() as f64 / u64::MAX as f64
 }

@@ -11,7 +11,7 @@ use rumormill_core::property::Property;
 use rumormill_core::{Context, Launch, ParameterError, Parameters, PeerId, Protocol, Seat, Stacks};
 use serde::{Deserialize, Serialize};
 
-use super::{Indication, Membership, Message, Stage};
+use super::{Indication, Membership, Message, Stage, Status};
 pub use config::SwimConfig;
 
 /// The name of the target: how many members a peer counts, less those that it counts too many.
@@ -113,6 +113,7 @@ impl Protocol for Swim {
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         self.drive(cx, |membership, cx| membership.on_start(cx));
         self.on_request(cx, Request::Join);
+        cx.show_requests(&[("leave", "Leave the group"), ("join", "Join it again")]);
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
@@ -153,7 +154,15 @@ impl Swim {
         activate: impl FnOnce(&mut Membership, &mut Context<'_, Membership>),
     ) {
         for indication in cx.embed(|cx| activate(&mut self.membership, cx)) {
+            let belief = match indication {
+                Indication::Joined { peer } | Indication::Alive { peer } => Some((peer, Status::Alive)),
+                Indication::Suspected { peer } => Some((peer, Status::Suspect)),
+                Indication::Failed { peer } => Some((peer, Status::Failed)),
+                Indication::Left { peer } => Some((peer, Status::Left)),
+                Indication::Misbehaved { .. } => None,
+            };
             cx.indicate(indication);
+            belief.into_iter().for_each(|(peer, status)| cx.show_matrix("Membership", peer, status.name()));
         }
         self.tell(cx);
     }

@@ -82,7 +82,13 @@ impl Overlay {
                 Metric::Load => "load_thousandths",
                 Metric::Bandwidth => "bandwidth_kbit",
             };
-            cx.measure(name, metric.said(costs.iter().sum::<f64>() / costs.len() as f64).into());
+            let mean = costs.iter().sum::<f64>() / costs.len() as f64;
+            cx.measure(name, metric.said(mean).into());
+            match metric {
+                Metric::Delay => cx.show_role("", format_args!("cost {mean:.0} ms")),
+                Metric::Load => cx.show_role("", format_args!("cost {mean:.1}")),
+                Metric::Bandwidth => cx.show_role("", format_args!("{:.1} Mbit/s", mean.abs())),
+            }
         }
     }
 

@@ -428,6 +428,7 @@ impl Protocol for Overlay {
     type Indication = Indication;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        cx.show_requests(&[("explain", "Explain the choice of links"), ("send 7 hello", "Route a packet to a peer")]);
         self.traffic.begin_at(cx.now.as_nanos());
         self.ping_candidates(cx);
         // Nodes are not to choose at the same time: each sees what the one before it did.

@@ -175,6 +175,8 @@ impl Protocol for Election {
             self.vote = vote;
         }
         cx.enter(self.role.name());
+        self.show(cx);
+        cx.show_requests(&[("campaign", "Start an election now"), ("step down", "At the leader: become a follower")]);
         cx.progress(TARGET, 0, 1);
         self.reset_election_timeout(cx);
     }
@@ -312,6 +314,19 @@ impl Election {
         cx.exit(self.role.name());
         cx.enter(role.name());
         self.role = role;
+        self.show(cx);
+    }
+
+    /// Publishes the role, the term and the vote for the lab's page.
+    fn show(&self, cx: &mut Context<'_, Self>) {
+        cx.show_role(self.role.name(), format_args!("term {}", self.vote.term));
+        cx.show_cell("Votes", "term", self.vote.term);
+        for (column, peer) in [("voted for", self.vote.candidate), ("leader", self.leader)] {
+            match peer.and_then(|peer| cx.peer_number(peer)) {
+                Some(number) => cx.show_cell("Votes", column, number),
+                None => cx.show_cell("Votes", column, "none"),
+            }
+        }
     }
 
     /// Hears who leads, or that nobody does. When that stays so, this peer is done.
@@ -320,6 +335,7 @@ impl Election {
             return;
         }
         self.leader = leader;
+        self.show(cx);
         self.calm = self.calm.wrapping_add(1);
         cx.progress(TARGET, u64::from(leader.is_some()), 1);
         if leader.is_some() {
@@ -335,6 +351,7 @@ impl Election {
             // Ids and numbers are always written.
             let bytes = postcard::to_stdvec(&vote).unwrap_or_default();
             cx.persist(KEY, &bytes);
+            self.show(cx);
         }
     }
 }

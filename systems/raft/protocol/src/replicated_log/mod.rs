@@ -12,6 +12,7 @@ mod coverage;
 mod message;
 mod properties;
 mod state_machine;
+mod view;
 
 use std::collections::{BTreeSet, VecDeque};
 
@@ -218,6 +219,7 @@ impl Protocol for ReplicatedLog {
         }
         self.report(cx);
         self.drive(cx, |raft, cx| raft.on_start(cx));
+        view::show_all(&self.raft, cx);
         cx.set_timer(cx.config.create_every, Timer::Create);
         let first = cx.rng.between(Duration::ZERO, RESEND_EVERY);
         cx.set_timer(first, Timer::Again);
@@ -319,12 +321,14 @@ impl ReplicatedLog {
         cx: &mut Context<'_, Self>,
         activate: impl FnOnce(&mut Raft<ClientEntry>, &mut Context<'_, Raft<ClientEntry>>),
     ) {
+        let shown = view::Shown::of(&self.raft);
         let mut heard: VecDeque<_> = cx.embed(|cx| activate(&mut self.raft, cx)).into();
         while let Some(indication) = heard.pop_front() {
             if let Some(request) = self.hear(cx, indication) {
                 heard.extend(cx.embed(|cx| self.raft.on_request(cx, request)));
             }
         }
+        shown.update(&self.raft, cx);
     }
 
     /// Hears what Raft reports; what to ask of it next.

@@ -71,6 +71,16 @@ const KV: u8 = 0;
 const RATINGS: u8 = 1;
 
 impl Application for Bundle {
+    const REQUESTS: &'static [(&'static str, &'static str)] = &[
+        ("set x 5", "Write a key, in causal order"),
+        ("get x", "Read a key"),
+        ("incr n", "Add 1 to a counter"),
+        ("forced set x 5", "Write in the total order of forced updates"),
+        ("immediate get x", "Read linearizably"),
+        ("rate 1 4.5", "Rate a movie"),
+        ("average 1", "Read a movie's average rating"),
+    ];
+
     type Update = Update;
     type Query = Query;
     type Answer = Answer;

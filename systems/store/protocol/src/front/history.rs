@@ -34,6 +34,11 @@ pub struct Entry<A: Application> {
 }
 
 impl<A: Application> Entry<A> {
+    /// The id of its operation in the trace: the session, followed by five digits for the number.
+    pub(crate) const fn id_in_trace(&self) -> u64 {
+        self.operation.session.wrapping_mul(100_000).wrapping_add(self.operation.number)
+    }
+
     /// Did a made-up client make the call, rather than somebody who typed it?
     #[must_use]
     pub fn is_of_client(&self) -> bool {
@@ -95,6 +100,11 @@ impl<A: Application> CallHistory<A> {
     /// The call ended like this.
     fn end(&mut self, cx: &mut Context<'_, Store<A>>, place: u32, end: End<A>) {
         if let Some(entry) = self.entries.get_mut(place as usize) {
+            match &end.result {
+                Ok(Some(answer)) => cx.end_operation(entry.id_in_trace(), format_args!("{answer:?}")),
+                Ok(None) => cx.end_operation(entry.id_in_trace(), "ok"),
+                Err(failure) => cx.fail_operation(entry.id_in_trace(), failure),
+            }
             entry.end = Some(end);
             self.write(cx, place);
         }
@@ -128,6 +138,15 @@ impl<A: Application> FrontEnd<A> {
             }
         };
         let entry = Entry { operation, call, order, op: op.clone(), invoked: cx.now, end: None };
+        let order = match order {
+            Order::Causal => "",
+            Order::Forced => "forced ",
+            Order::Immediate => "immediate ",
+        };
+        match op {
+            Op::Update(update) => cx.begin_operation(entry.id_in_trace(), format_args!("{order}{update:?}")),
+            Op::Query(query) => cx.begin_operation(entry.id_in_trace(), format_args!("{order}{query:?}")),
+        }
         clients.journal.begin(cx, entry)
     }
 

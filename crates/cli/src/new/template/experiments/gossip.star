@@ -7,7 +7,7 @@ experiment(
         span("nemesis", "2s", max = "1m", help = "How long a nemesis causes random faults; 0s for none, as processes need"),
         number("loss", 0.2, min = 0.0, max = 0.9, help = "Probability that a message is lost"),
     ],
-    topology = random_graph(4),
+    topology = regular_graph(4),
     network = lambda p: latency(uniform = ("5ms", "50ms")) + loss(p.loss),
     faults = lambda p: [at("0s", nemesis(p.nemesis))],
     check = all_properties(),

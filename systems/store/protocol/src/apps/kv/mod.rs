@@ -89,6 +89,14 @@ impl Key for Place {
 }
 
 impl Application for KeyValue {
+    const REQUESTS: &'static [(&'static str, &'static str)] = &[
+        ("set x 5", "Write a key, in causal order"),
+        ("get x", "Read a key"),
+        ("incr n", "Add 1 to a counter"),
+        ("forced set x 5", "Write in the total order of forced updates"),
+        ("immediate get x", "Read linearizably"),
+    ];
+
     type Update = Update;
     type Query = Query;
     type Answer = Answer;

@@ -115,6 +115,9 @@ impl Own {
 }
 
 impl Application for Ratings {
+    const REQUESTS: &'static [(&'static str, &'static str)] =
+        &[("rate 1 4.5", "Rate a movie"), ("average 1", "Read a movie's average rating")];
+
     type Update = Update;
     type Query = Query;
     type Answer = Answer;

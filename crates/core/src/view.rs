@@ -1,0 +1,259 @@
+//! What a protocol publishes for the lab's page: roles, logs, tables, operations, its requests and its default view.
+//!
+//! Each call adds one named note to the trace, whose text is fields separated by tabs. Nothing is formatted unless the
+//! run is recorded, and nothing changes the run or its digest. Publish a value when it changes; a restart clears what
+//! the peer has published.
+
+use std::fmt::{self, Display, Write};
+use std::ops::RangeInclusive;
+
+use crate::effects::Observation;
+use crate::trace::LABEL;
+use crate::{Context, PeerId, Protocol};
+
+/// The name of a note with the fields: role, detail.
+pub const ROLE: &str = "role";
+/// The name of a note with the fields: title, first index, commit index, then `COUNT TEXT` for each run of equal entries.
+pub const LOG: &str = "log";
+/// The name of a note with the fields: title, column, value.
+pub const CELL: &str = "cell";
+/// The name of a note with the fields: title, another peer's number, value.
+pub const MATRIX: &str = "matrix";
+/// The name of a note with the fields: description, and optionally a position on the key ring. Its value is the id.
+pub const INVOKED: &str = "invoked";
+/// The name of a note whose text is an operation's result. Its value is the id.
+pub const RETURNED: &str = "returned";
+/// The name of a note whose text is why an operation failed. Its value is the id.
+pub const FAILED: &str = "failed";
+/// The name of a note with two fields for each request: an example, and what it does.
+pub const REQUESTS: &str = "requests";
+/// The name of a note whose text is the name of a [`View`].
+pub const VIEW: &str = "view";
+
+/// The names of all notes that a protocol can publish.
+pub const NOTES: [&str; 10] = [LABEL, ROLE, LOG, CELL, MATRIX, INVOKED, RETURNED, FAILED, REQUESTS, VIEW];
+
+/// Only the peers up to this number publish logs, tables, matrices and requests.
+pub const PEERS_MAX: u32 = 100;
+
+/// The maximum number of log entries in one note: the last ones.
+pub const ENTRIES_MAX: u64 = 128;
+
+/// The maximum number of characters of a name, role or cell, and of any other field.
+const SHORT: usize = 40;
+const LONG: usize = 200;
+
+/// A view of the lab's page.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum View {
+    /// Peers and links, with logs, tables and operations beside them.
+    Graph,
+    /// The space-time diagram.
+    SpaceTime,
+    /// The statechart.
+    States,
+    /// Plots over time.
+    Metrics,
+    /// How far each replica is with each stream of updates.
+    Replicas,
+}
+
+impl<P: Protocol> Context<'_, P> {
+    /// Names this peer, such as by its site. The page shows the name in place of its number.
+    pub fn show_name(&mut self, name: impl Display) {
+        self.publish(LABEL, 0, format_args!("{}", Field(name, SHORT)));
+    }
+
+    /// Shows a role on this peer, which colours it, and a detail: `show_role("leader", format_args!("term {term}"))`.
+    /// Either may be empty.
+    pub fn show_role(&mut self, role: &str, detail: impl Display) {
+        self.publish(ROLE, 0, format_args!("{}\t{}", Field(role, SHORT), Field(detail, SHORT)));
+    }
+
+    /// Shows this peer's log beside those of the others. Entries with equal text get one colour, so a Raft log passes
+    /// each entry's term. The entries up to `committed` are drawn solid.
+    ///
+    /// The page keeps committed entries before `indices`, so compaction does not hide where logs diverged.
+    pub fn show_log<T: Display + PartialEq>(
+        &mut self,
+        title: &str,
+        indices: RangeInclusive<u64>,
+        committed: u64,
+        entry: impl Fn(u64) -> T,
+    ) {
+        if !self.is_shown(self.me) {
+            return;
+        }
+        let last = *indices.end();
+        let first = last.saturating_sub(ENTRIES_MAX - 1).max(*indices.start());
+        let runs = fmt::from_fn(|f| {
+            let mut entries = (first..=last).map(&entry).peekable();
+            while let Some(text) = entries.next() {
+                let equal = std::iter::from_fn(|| entries.next_if_eq(&text)).count();
+                write!(f, "\t{} {}", equal + 1, Field(text, SHORT / 4))?;
+            }
+            Ok(())
+        });
+        self.publish(LOG, 0, format_args!("{}\t{first}\t{committed}{runs}", Field(title, SHORT)));
+    }
+
+    /// Sets one cell of a table that has a row for each peer.
+    pub fn show_cell(&mut self, title: &str, column: &str, value: impl Display) {
+        if self.is_shown(self.me) {
+            let (title, column) = (Field(title, SHORT), Field(column, SHORT));
+            self.publish(CELL, 0, format_args!("{title}\t{column}\t{}", Field(value, SHORT)));
+        }
+    }
+
+    /// Sets one cell of a peer-by-peer matrix: what this peer holds of `other`, such as `suspect`.
+    pub fn show_matrix(&mut self, title: &str, other: PeerId, value: impl Display) {
+        if self.is_shown(self.me) && self.is_shown(other) {
+            let other = self.peer_number(other).unwrap_or_default();
+            self.publish(MATRIX, 0, format_args!("{}\t{other}\t{}", Field(title, SHORT), Field(value, SHORT)));
+        }
+    }
+
+    /// Begins an operation, which the page shows as a span with its messages. No other operation in progress at this
+    /// peer may have the same `id`. The calls of a [client](crate::plan::Clients) are shown without this.
+    pub fn begin_operation(&mut self, id: u64, description: impl Display) {
+        self.publish(INVOKED, id, format_args!("{}", Field(description, LONG)));
+    }
+
+    /// Like [`Context::begin_operation`], for a key at `position` on the ring: 0 to 1, clockwise from the top.
+    pub fn begin_lookup(&mut self, id: u64, position: f64, description: impl Display) {
+        self.publish(INVOKED, id, format_args!("{}\t{position:.6}", Field(description, LONG)));
+    }
+
+    /// Ends an operation with its result.
+    pub fn end_operation(&mut self, id: u64, result: impl Display) {
+        self.publish(RETURNED, id, format_args!("{}", Field(result, LONG)));
+    }
+
+    /// Ends an operation that failed.
+    pub fn fail_operation(&mut self, id: u64, why: impl Display) {
+        self.publish(FAILED, id, format_args!("{}", Field(why, LONG)));
+    }
+
+    /// Lists up to 16 [requests](crate::Launch::request) that this peer accepts: an example of each, and what it does.
+    pub fn show_requests(&mut self, requests: &[(&str, &str)]) {
+        if self.is_shown(self.me) {
+            let fields = fmt::from_fn(|f| {
+                requests.iter().take(16).enumerate().try_for_each(|(index, (example, about))| {
+                    let separator = if index == 0 { "" } else { "\t" };
+                    write!(f, "{separator}{}\t{}", Field(example, SHORT), Field(about, 2 * SHORT))
+                })
+            });
+            self.publish(REQUESTS, 0, format_args!("{fields}"));
+        }
+    }
+
+    /// Chooses the view in which a run opens. Only peer 1's choice counts.
+    pub fn show_view(&mut self, view: View) {
+        let name = match view {
+            View::Graph => "graph",
+            View::SpaceTime => "spacetime",
+            View::States => "states",
+            View::Metrics => "metrics",
+            View::Replicas => "replicas",
+        };
+        if self.effects.recording() && self.peer_number(self.me) == Some(1) {
+            self.publish(VIEW, 0, format_args!("{name}"));
+        }
+    }
+
+    /// Adds one of the [`NOTES`] to the trace, for a protocol in another process.
+    #[doc(hidden)]
+    #[inline]
+    pub fn publish(&mut self, name: &'static str, value: u64, text: fmt::Arguments<'_>) {
+        if self.effects.recording() {
+            self.effects.observe(Observation::Published { name, value, text });
+        }
+    }
+
+    fn is_shown(&self, peer: PeerId) -> bool {
+        self.effects.recording() && self.peer_number(peer).is_some_and(|number| number <= PEERS_MAX)
+    }
+}
+
+/// A value as one field: at most this many characters, and no tab or other control character.
+struct Field<T>(T, usize);
+
+impl<T: Display> Display for Field<T> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut cut = Cut { out: f, left: self.1, is_cut: false };
+        let written = write!(cut, "{}", self.0);
+        if cut.is_cut { f.write_char('…') } else { written }
+    }
+}
+
+struct Cut<'a, 'f> {
+    out: &'a mut fmt::Formatter<'f>,
+    left: usize,
+    is_cut: bool,
+}
+
+impl Write for Cut<'_, '_> {
+    fn write_str(&mut self, text: &str) -> fmt::Result {
+        text.chars().try_for_each(|letter| {
+            self.is_cut = self.left == 0;
+            self.left = self.left.checked_sub(1).ok_or(fmt::Error)?;
+            self.out.write_char(if letter.is_control() { ' ' } else { letter })
+        })
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::Never;
+    use crate::testing::{Effect, TestPeer};
+
+    struct Publisher;
+
+    impl Protocol for Publisher {
+        type Config = ();
+        type Message = Never;
+        type Timer = Never;
+        type Request = fn(&mut Context<'_, Self>);
+        type Indication = Never;
+
+        fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, _: Never) {}
+
+        fn on_request(&mut self, cx: &mut Context<'_, Self>, publish: Self::Request) {
+            publish(cx);
+        }
+    }
+
+    fn notes(peer: u64, publish: fn(&mut Context<'_, Publisher>)) -> Vec<String> {
+        let effects = TestPeer::new(Publisher, (), PeerId(peer), &[]).request(publish);
+        effects
+            .into_iter()
+            .filter_map(|effect| if let Effect::Observed(text) = effect { Some(text) } else { None })
+            .collect()
+    }
+
+    #[test]
+    fn a_log_is_runs_of_its_last_entries() {
+        assert_eq!(notes(1, |cx| cx.show_log("log", 3..=7, 4, |index| index / 5)), ["log 0 log\t3\t4\t2 0\t3 1"]);
+        assert_eq!(notes(1, |cx| cx.show_log("log", 1..=1000, 0, |_| 7)), ["log 0 log\t873\t0\t128 7"]);
+        assert_eq!(notes(1, |cx| cx.show_log("log", RangeInclusive::new(1, 0), 0, |_| 7)), ["log 0 log\t1\t0"]);
+    }
+
+    #[test]
+    fn text_cannot_leave_its_field() {
+        let cut = format!("role 0 a b \t{}…", "é".repeat(SHORT));
+        assert_eq!(notes(1, |cx| cx.show_role("a\tb\n", "é".repeat(SHORT + 1))), [cut]);
+    }
+
+    #[test]
+    fn only_the_first_peers_fill_tables() {
+        let publish = |cx: &mut Context<'_, Publisher>| {
+            cx.show_matrix("m", PeerId(101), "x");
+            cx.show_matrix("m", PeerId(2), "y");
+            cx.show_view(View::States);
+        };
+        assert_eq!(notes(1, publish), ["matrix 0 m\t2\ty", "view 0 states"]);
+        assert!(notes(101, publish).is_empty());
+    }
+}

@@ -1,0 +1,184 @@
+//! Pairs the invocations and completions in a trace into operations.
+
+use std::collections::VecDeque;
+use std::sync::Arc;
+
+use rumormill_core::Instant;
+use rumormill_core::plan::words::REQUEST;
+use rumormill_core::trace::{COMPLETED, Event, EventId, Kind};
+use rumormill_core::view::{FAILED, INVOKED, RETURNED};
+use serde_json::Value;
+
+/// The maximum number of characters of a description or a result.
+const TEXT_MAX: usize = 200;
+
+/// An operation that a protocol [began](rumormill_core::Context::begin_operation), or a client's call.
+#[derive(Clone, Debug, PartialEq)]
+#[non_exhaustive]
+pub struct Operation {
+    /// The peer that performs it.
+    pub peer: u64,
+    /// Its id at that peer.
+    pub id: u64,
+    /// What was asked.
+    pub text: String,
+    /// Its key's position on the ring, from 0 to 1.
+    pub key: Option<f32>,
+    /// The invocation.
+    pub invoked: (EventId, Instant),
+    /// The event from which its messages descend.
+    pub root: EventId,
+    /// The completion, if there was one.
+    pub completed: Option<(EventId, Instant)>,
+    /// The result, or why it failed.
+    pub result: String,
+    /// Whether it is known to have failed.
+    pub has_failed: bool,
+}
+
+/// The most recent operations of a trace.
+#[derive(Clone, Debug)]
+pub struct Operations {
+    /// In order of invocation, each with the number of its last change.
+    recent: VecDeque<(u64, Arc<Operation>)>,
+    limit: usize,
+    invoked: u64,
+    changes: u64,
+}
+
+impl Operations {
+    /// Keeps the last `limit` operations.
+    #[must_use]
+    pub const fn new(limit: usize) -> Self {
+        Self { recent: VecDeque::new(), limit, invoked: 0, changes: 0 }
+    }
+
+    /// Returns the id of the operation that an event invokes or completes.
+    #[must_use]
+    pub fn id_of(event: &Event) -> Option<u64> {
+        match event.kind {
+            Kind::Note => [INVOKED, RETURNED, FAILED, COMPLETED].contains(&&*event.name).then_some(event.value),
+            Kind::Fault => call(&event.text).map(|(_, id, _)| id),
+            _ => None,
+        }
+    }
+
+    /// Takes the next event, of any kind.
+    pub fn add(&mut self, event: &Event) {
+        let Some(id) = Self::id_of(event) else { return };
+        if let Some((peer, _, text)) = call(&event.text).filter(|_| event.kind == Kind::Fault) {
+            self.invoke(event, (peer, id), words(text), None, event.id);
+        } else if event.name == INVOKED {
+            let (text, key) = event.text.split_once('\t').unwrap_or((&event.text, ""));
+            let key = key.parse().ok().filter(|key| (0.0..=1.0).contains(key));
+            self.invoke(event, (event.peer.0, id), text.into(), key, event.cause.unwrap_or(event.id));
+        } else {
+            self.complete(event, id);
+        }
+    }
+
+    fn invoke(&mut self, event: &Event, (peer, id): (u64, u64), text: String, key: Option<f32>, root: EventId) {
+        let (text, invoked, result) = (shorten(text), (event.id, event.time), String::new());
+        let operation = Operation { peer, id, text, key, invoked, root, completed: None, result, has_failed: false };
+        (self.invoked, self.changes) = (self.invoked + 1, self.changes + 1);
+        self.recent.push_back((self.changes, Arc::new(operation)));
+        if self.recent.len() > self.limit {
+            self.recent.pop_front();
+        }
+    }
+
+    fn complete(&mut self, event: &Event, id: u64) {
+        // Any peer may answer a client's call.
+        let is_call = event.name == COMPLETED;
+        let is_it =
+            |it: &Operation| it.id == id && if is_call { it.invoked.0.peerid() == 0 } else { it.peer == event.peer.0 };
+        let found = self.recent.iter_mut().rev().find(|(_, operation)| is_it(operation));
+        let Some((change, operation)) = found.filter(|(_, operation)| operation.completed.is_none()) else { return };
+        self.changes += 1;
+        *change = self.changes;
+        let operation = Arc::make_mut(operation);
+        operation.completed = Some((event.id, event.time));
+        operation.result = shorten(if is_call { words(&event.text) } else { event.text.clone() });
+        operation.has_failed = event.name == FAILED || is_call && operation.result == "fail";
+    }
+
+    /// The number of operations so far, including those that are no longer kept.
+    #[must_use]
+    pub const fn invoked(&self) -> u64 {
+        self.invoked
+    }
+
+    /// The number of invocations and completions so far.
+    #[must_use]
+    pub const fn changes(&self) -> u64 {
+        self.changes
+    }
+
+    /// The kept operations in order of invocation: each one's position among all, the number of its last change, and itself.
+    pub fn iter(&self) -> impl Iterator<Item = (u64, u64, &Operation)> {
+        let first = self.invoked - self.recent.len() as u64;
+        (first..).zip(&self.recent).map(|(position, (change, operation))| (position, *change, &**operation))
+    }
+}
+
+/// The peer, id and operation of a client's call, in the text of a request.
+fn call(text: &str) -> Option<(u64, u64, &str)> {
+    let (peers, request) = text.split_once(REQUEST)?;
+    let (id, operation) = request.strip_prefix('#')?.split_once(' ')?;
+    let peer = peers.strip_prefix("peer ").and_then(|rest| rest.split(' ').next()?.parse().ok());
+    Some((peer.unwrap_or(0), id.parse().ok()?, operation))
+}
+
+/// The JSON of a call or a reply as a person would write it: `write 7`.
+fn words(json: &str) -> String {
+    let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), String::from);
+    match serde_json::from_str(json) {
+        Ok(Value::Object(fields)) => match (fields.get("f").or(fields.get("type")), fields.get("value")) {
+            (Some(name), None | Some(Value::Null)) => plain(name),
+            (Some(name), Some(value)) => format!("{} {value}", plain(name)),
+            _ => fields.iter().map(|(name, value)| format!("{name} {value}")).collect::<Vec<_>>().join(", "),
+        },
+        Ok(Value::Null) => "none".into(),
+        Ok(value) => plain(&value),
+        Err(_) => json.into(),
+    }
+}
+
+fn shorten(text: String) -> String {
+    text.char_indices().nth(TEXT_MAX).map_or_else(|| text.clone(), |(end, _)| format!("{}…", &text[..end]))
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::PeerId;
+
+    use super::*;
+
+    fn add(operations: &mut Operations, peer: u32, name: &'static str, value: u64, text: &str) {
+        let kind = if peer == 0 { Kind::Fault } else { Kind::Note };
+        let event = Event::new(EventId::new(peer, operations.changes()), Instant::ZERO, PeerId(peer.into()), kind);
+        operations.add(&Event { name: name.into(), value, text: text.into(), ..event });
+    }
+
+    #[test]
+    fn completions_find_their_invocations() {
+        let mut all = Operations::new(3);
+        add(&mut all, 1, INVOKED, 1, "evicted");
+        add(&mut all, 1, INVOKED, 7, "get a\t0.25");
+        add(&mut all, 2, INVOKED, 7, "get b");
+        add(&mut all, 0, "request", 0, &format!(r#"peer 3 is{REQUEST}#7 {{"f":"write","value":5}}"#));
+        add(&mut all, 0, "request", 0, &format!("peer 3 is{REQUEST}campaign"));
+        add(&mut all, 1, FAILED, 7, "timeout");
+        add(&mut all, 2, COMPLETED, 7, r#"{"type":"ok","value":null}"#);
+        add(&mut all, 2, COMPLETED, 7, "\"again\"");
+        add(&mut all, 1, RETURNED, 1, "too late");
+        let seen = all.iter().map(|(at, _, it)| (at, it.peer, &*it.text, it.key, &*it.result, it.has_failed));
+        let expected = [
+            (1, 1, "get a", Some(0.25), "timeout", true),
+            (2, 2, "get b", None, "", false),
+            (3, 3, "write 5", None, "ok", false),
+        ];
+        assert_eq!(seen.collect::<Vec<_>>(), expected);
+        assert_eq!((all.invoked(), all.changes()), (4, 6));
+    }
+}

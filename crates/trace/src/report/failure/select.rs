@@ -1,0 +1,209 @@
+//! Selects the peers, operations, messages and faults that explain a violation.
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+
+use rumormill_core::Instant;
+use rumormill_core::plan::Fault;
+use rumormill_core::trace::{Event, EventId, Kind};
+use rumormill_core::view::ROLE;
+
+use crate::{Operation, Operations, Run, Violation};
+
+const OPERATIONS_MAX: usize = 12;
+const MESSAGES_MAX: usize = 120;
+const PEERS_MAX: usize = 12;
+
+/// The most recent faults, changes of role and lost messages that are shown, of each.
+const RECENT_MAX: usize = 12;
+
+/// The last steps of a causal chain that are shown.
+const STEPS_MAX: usize = 12;
+
+/// A longer trace gets only the causal chain of the violation itself, because each chain takes several scans.
+const SHORT_TRACE: u64 = 1_000_000;
+
+/// What matters about a violation.
+#[derive(Default)]
+pub(super) struct Story {
+    /// The event that shows the violation: for a history, the last completion of its witness.
+    pub focus: Option<Event>,
+    pub peers: BTreeSet<u64>,
+    /// The operations that the violation names as `#ID`.
+    pub operations: Vec<Operation>,
+    /// By the event that sent each.
+    pub messages: BTreeMap<EventId, Message>,
+    /// Faults, changes of role, and the causal chain of the focus, in order.
+    pub steps: Vec<Event>,
+    /// The crashes and restarts of those peers.
+    pub lifecycle: Vec<Event>,
+    pub earlier_faults: usize,
+}
+
+pub(super) struct Message {
+    pub sent: Event,
+    /// Its delivery or loss.
+    pub end: Option<Event>,
+    /// The index of its operation.
+    pub operation: Option<usize>,
+}
+
+impl Story {
+    pub fn of(run: &Run, violation: &Violation) -> Self {
+        let mut story = Self::default();
+        let ids = named_operations(&violation.text);
+        let mut named = named_peers(&violation.text);
+        named.extend(Some(u64::from(violation.peer)).filter(|&peer| peer > 0));
+        let mut operations = Operations::new(OPERATIONS_MAX);
+        let (mut faults, mut roles, mut lost) = (Recent::default(), Recent::default(), Recent::default());
+        let mut has_roles = false;
+        for event in run.events().flatten() {
+            let operation = Operations::id_of(&event);
+            let is_named = named.contains(&event.peer.0);
+            match event.kind {
+                Kind::Violated if event.name == violation.property => {
+                    story.focus = Some(event);
+                    break;
+                }
+                _ if operation.is_some_and(|id| ids.contains(&id)) => operations.add(&event),
+                Kind::Fault if operation.is_none() && event.name != Fault::Wait.name() => faults.push(event),
+                Kind::Note if event.name == ROLE && is_named => {
+                    has_roles = true;
+                    roles.push(event);
+                }
+                Kind::Entered if is_named => roles.push(event),
+                Kind::Dropped if is_named || event.other.is_some_and(|other| named.contains(&other.0)) => {
+                    lost.push(event)
+                }
+                _ => {}
+            }
+        }
+        roles.last.retain(|event| !has_roles || event.kind == Kind::Note);
+        story.operations = operations.iter().map(|(.., operation)| operation.clone()).collect();
+        let completions = story.operations.iter().filter_map(|operation| operation.completed);
+        let focus = violation.event.or(completions.max_by_key(|&(_, time)| time).map(|(event, _)| event));
+        if let Some(focus) = focus.and_then(|focus| run.find(&[focus]).pop()) {
+            story.focus = Some(focus);
+        }
+        if story.operations.is_empty() && violation.event.is_some() {
+            story.steps = focus.map(|focus| story.add_chain(run, focus)).unwrap_or_default();
+            // How each of the other peers came to its role.
+            let latest: BTreeMap<u64, EventId> = roles.last.iter().map(|role| (role.peer.0, role.id)).collect();
+            for role in latest.into_values().filter(|_| run.len() <= SHORT_TRACE).take(3) {
+                story.add_chain(run, role);
+            }
+        } else if story.operations.is_empty() {
+            let sent = run.find(&lost.last.iter().filter_map(|event| event.cause).collect::<Vec<_>>());
+            story.add_messages(sent.iter().chain(&lost.last));
+        }
+        let end = story.focus.as_ref().map_or(Instant::MAX, |focus| focus.time);
+        story.earlier_faults = faults.count - faults.last.len();
+        story.steps.extend(faults.last.into_iter().chain(roles.last).filter(|event| event.time <= end));
+        story.steps.sort_by_key(|event| (event.time, event.id));
+        story.steps.dedup_by_key(|event| event.id);
+        story.follow_operations(run, end, named);
+        story
+    }
+
+    /// Adds the messages on the causal chain of an event, and returns the steps other than sends.
+    fn add_chain(&mut self, run: &Run, event: EventId) -> Vec<Event> {
+        let Some(cone) = run.cone(event) else { return Vec::new() };
+        let path = &cone.path[cone.origin.max(cone.path.len().saturating_sub(STEPS_MAX))..];
+        self.add_messages(path.iter());
+        path.iter().filter(|step| step.kind != Kind::Sent).cloned().collect()
+    }
+
+    fn add_messages<'a>(&mut self, events: impl Iterator<Item = &'a Event>) {
+        events.for_each(|event| self.add_message(event, None));
+    }
+
+    fn add_message(&mut self, event: &Event, operation: Option<usize>) {
+        if event.kind == Kind::Sent && self.messages.len() < MESSAGES_MAX {
+            self.messages.entry(event.id).or_insert_with(|| Message { sent: event.clone(), end: None, operation });
+        } else if matches!(event.kind, Kind::Delivered | Kind::Dropped)
+            && let Some(message) = event.cause.and_then(|sent| self.messages.get_mut(&sent))
+        {
+            message.end.get_or_insert_with(|| event.clone());
+        }
+    }
+
+    /// Adds the messages that descend from each operation while it is in progress, and then the peers.
+    fn follow_operations(&mut self, run: &Run, end: Instant, named: BTreeSet<u64>) {
+        let mut owners: HashMap<EventId, usize> = self.operations.iter().map(|it| it.root).zip(0..).collect();
+        for event in run.events().flatten().take_while(|event| event.time <= end) {
+            if matches!(event.kind, Kind::Crashed | Kind::Restarted) && self.lifecycle.len() < MESSAGES_MAX {
+                self.lifecycle.push(event);
+            } else if let Some(&owner) = event.cause.and_then(|cause| owners.get(&cause)) {
+                let is_open = self.operations[owner].completed.is_none_or(|(_, time)| event.time < time);
+                if is_open && self.messages.len() < MESSAGES_MAX {
+                    owners.entry(event.id).or_insert(owner);
+                }
+                if is_open || event.kind != Kind::Sent {
+                    self.add_message(&event, Some(owner));
+                }
+            }
+        }
+        let ends = self.messages.values().flat_map(|it| [it.sent.peer.0, it.sent.other.unwrap_or_default().0]);
+        let operators = self.operations.iter().map(|operation| operation.peer);
+        for peer in named.into_iter().chain(operators).chain(ends).filter(|&peer| peer > 0) {
+            if self.peers.len() < PEERS_MAX && peer <= run.file().peers.into() {
+                self.peers.insert(peer);
+            }
+        }
+        self.lifecycle.retain(|event| self.peers.contains(&event.peer.0));
+    }
+}
+
+/// The last [`RECENT_MAX`] of some events.
+#[derive(Default)]
+struct Recent {
+    last: VecDeque<Event>,
+    count: usize,
+}
+
+impl Recent {
+    fn push(&mut self, event: Event) {
+        self.count += 1;
+        self.last.push_back(event);
+        if self.last.len() > RECENT_MAX {
+            self.last.pop_front();
+        }
+    }
+}
+
+/// The numbers that follow a `#`.
+fn named_operations(text: &str) -> BTreeSet<u64> {
+    text.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()).collect()
+}
+
+/// The numbers in phrases such as "peer 3" and "peers 1, 2 and 4".
+fn named_peers(text: &str) -> BTreeSet<u64> {
+    let (mut peers, mut expected) = (BTreeSet::new(), 0);
+    for word in text.split_whitespace().map(|word| word.trim_matches(|c: char| !c.is_alphanumeric())) {
+        match (word, word.trim_end_matches("'s").parse()) {
+            ("peer", _) => expected = 1,
+            ("peers", _) => expected = PEERS_MAX,
+            (_, Ok(peer)) if expected > 0 => {
+                peers.insert(peer);
+                expected -= 1;
+            }
+            ("and", _) => {}
+            _ => expected = 0,
+        }
+    }
+    peers
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_text_names_peers_and_operations() {
+        assert!(
+            named_peers("peers 1, 2 and 4 lead term 7; peer 9: 3 entries; peer 5's log")
+                .into_iter()
+                .eq([1, 2, 4, 5, 9])
+        );
+        assert!(named_operations("#7 read 3 after (#12, #x) #").into_iter().eq([7, 12]));
+    }
+}
