@@ -56,8 +56,10 @@ pub(crate) fn run(args: &RunArgs, workbench: Workbench, folders: &Folders, table
         return sweep::sweep(args, asked, order, &workbench, table);
     }
     let mut resolved = workbench.resolve(order).map_err(|problems| meant(problems, table))?;
-    resolved.order.threads = args.choice.threads.unwrap_or_else(|| threads_for(resolved.setup.peers));
     resolved.order.record = record(args, &resolved, folders);
+    // One thread passes all events to the recorder, so further threads would only wait for it.
+    let threads = if resolved.order.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
+    resolved.order.threads = args.choice.threads.unwrap_or(threads);
     if args.watch {
         return serve::watch(resolved.order, workbench, folders);
     }

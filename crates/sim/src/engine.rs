@@ -146,13 +146,15 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         loop {
             let step = self.scheduler.step(&[shard.shard_status()], until);
             if let Step::Window { end, time_max } | Step::Part { end, time_max } = step {
+                // A window of a large run has millions of events. Bucket by bucket they stay in the cache.
+                let is_piecewise = F::Recorder::ON && shard.monitor.is_none() && shard.cells.len() > PIECEWISE_PEERS;
+                for piece in shard.calendar.next_bucket().filter(|_| is_piecewise).unwrap_or(end) + 1..end {
+                    shard.run(piece, time_max);
+                    hand_over(shard, sink);
+                }
                 shard.run(end, time_max);
             }
-            let mut record = shard.take_record();
-            if !record.is_empty() {
-                shard.read(&mut record);
-                emit(&mut record, sink);
-            }
+            hand_over(shard, sink);
             if !matches!(step, Step::Window { .. }) {
                 return;
             }
@@ -176,10 +178,26 @@ pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
     fault.is_adaptive() || matches!(fault, Fault::Intercept { .. })
 }
 
+/// A recorded run of more peers than this hands over its events after each bucket.
+const PIECEWISE_PEERS: usize = 10_000;
+
+#[inline]
+fn hand_over<P: Simulable, F: Form<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
+    let mut record = shard.take_record();
+    if !record.is_empty() {
+        shard.read(&mut record);
+        emit(&mut record, sink);
+    }
+    shard.recorder.reuse(record);
+}
+
 /// Hands on what was recorded in a window, in an order that does not depend on shards.
 fn emit(events: &mut Vec<TraceEvent>, sink: &mut dyn FnMut(&TraceEvent)) {
-    events.sort_by_key(|event| (event.time, event.id));
-    events.drain(..).for_each(|event| sink(&event));
+    // Events are large, so their positions are sorted. A stable sort is quick on what is nearly in order.
+    let mut order: Vec<u32> = (0..events.len() as u32).collect();
+    order.sort_by_key(|&index| (events[index as usize].time, events[index as usize].id));
+    order.into_iter().for_each(|index| sink(&events[index as usize]));
+    events.clear();
 }
 
 impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {

@@ -8,6 +8,9 @@ use rumormill_core::{Instant, PeerId};
 
 use crate::limits::TRACE_TEXT;
 
+/// The capacity up to which the vector of events is kept between windows.
+const REUSED_MAX: usize = 1 << 16;
+
 /// A set of event kinds.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) struct Kinds(u32);
@@ -52,6 +55,16 @@ pub(crate) trait Recording: Clone + Send + 'static {
 
     /// Takes what was written since the last time.
     fn take(&mut self) -> Vec<Event>;
+
+    /// Makes room for this many events at once, because growing would copy them all again and again.
+    fn reserve(&mut self, events: usize) {
+        let _ = events;
+    }
+
+    /// Takes back an emptied vector, to save growing another.
+    fn reuse(&mut self, empty: Vec<Event>) {
+        let _ = empty;
+    }
 
     /// From now on only events of these kinds are built, and one that is sought. The others are counted.
     fn build_only(&mut self, kinds: Kinds) {
@@ -173,6 +186,7 @@ impl Recording for Tracing {
         Self { counts: Counts::new(first, peers), community, kinds: Kinds::ALL, sought: None, events: Vec::new() }
     }
 
+    #[inline]
     fn write(&mut self, time: u64, peer: u32, kind: Kind, cause: Caused, fill: impl FnOnce(&mut Event)) -> Caused {
         let id = self.counts.next(peer);
         if self.kinds.has(kind) && self.counts.tells(peer) || self.sought == Some(id) {
@@ -189,6 +203,18 @@ impl Recording for Tracing {
 
     fn take(&mut self) -> Vec<Event> {
         std::mem::take(&mut self.events)
+    }
+
+    fn reserve(&mut self, events: usize) {
+        if self.kinds == Kinds::ALL {
+            self.events.reserve(events);
+        }
+    }
+
+    fn reuse(&mut self, empty: Vec<Event>) {
+        if self.events.is_empty() && empty.capacity() <= REUSED_MAX {
+            self.events = empty;
+        }
     }
 
     fn build_only(&mut self, kinds: Kinds) {
@@ -234,7 +260,7 @@ impl Default for Caused {
 
 /// `value` as a person reads it, cut to what a trace holds.
 pub(crate) fn text_of(value: &(impl Debug + ?Sized)) -> String {
-    let mut text = Cut { text: String::new(), left: TRACE_TEXT };
+    let mut text = Cut { text: String::with_capacity(64), left: TRACE_TEXT };
     // An error means that the text is full.
     let _ = write!(text, "{value:?}");
     text.text
@@ -249,7 +275,7 @@ pub(crate) fn text_of_arguments(arguments: fmt::Arguments<'_>) -> String {
 
 /// The first word of a value's text: the name of an enum's variant.
 pub(crate) fn name_of(text: &str) -> String {
-    text.chars().take_while(|letter| letter.is_alphanumeric() || *letter == '_').collect()
+    text[..text.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(text.len())].into()
 }
 
 /// Text that stops growing at a number of characters, so that a long message costs no more than that.
@@ -260,6 +286,11 @@ struct Cut {
 
 impl Write for Cut {
     fn write_str(&mut self, more: &str) -> fmt::Result {
+        if more.len() <= self.left && more.is_ascii() {
+            self.left -= more.len();
+            self.text.push_str(more);
+            return Ok(());
+        }
         for letter in more.chars() {
             if self.left == 0 {
                 self.text.push('…');

@@ -91,6 +91,8 @@ pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     effects: Vec<Effect<P>>,
     /// A buffer for checking the codec.
     encoded: Vec<u8>,
+    /// The text of the message that was recorded last, and its activation: a broadcast is formatted once.
+    last_sent: (Option<(u64, rumormill_core::Measure)>, String),
     pub(crate) disks: Sparse<Disk<HeldEffect<P, F>>>,
     pub(crate) backlogs: Sparse<Backlog<EventOf<P, F>>>,
     pub(crate) clocks: Sparse<Clock>,
@@ -181,6 +183,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             begun: false,
             effects: Vec::new(),
             encoded: Vec::new(),
+            last_sent: Default::default(),
             disks: Sparse::default(),
             backlogs: Sparse::default(),
             clocks: Sparse::default(),
@@ -241,6 +244,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             begun: self.begun,
             effects: Vec::new(),
             encoded: Vec::new(),
+            last_sent: Default::default(),
             disks: self.disks.clone(),
             backlogs: self.backlogs.clone(),
             clocks: self.clocks.clone(),
@@ -329,6 +333,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             for cell in self.cells.iter().skip(index).take(2) {
                 seen ^= cell.book.activations;
             }
+            seen ^= self.recorder.count(event.to) as u32;
         }
         // What peers do at a time of their own choice mostly begins with a neighbor.
         for event in self.calendar.ahead(AHEAD).filter(|event| matches!(event.input, Input::Timer(_))) {

@@ -108,6 +108,9 @@ impl<P: Simulate, S: Sink> Simulation<P, S> {
     /// # Errors
     /// When the settings are invalid; the error names the field.
     pub fn monomorphized_recorded(config: P::Config, settings: Settings, sink: S) -> Result<Self, SettingsError> {
+        if settings.plan.is_adaptive() {
+            return Self::recorded(config, settings, sink);
+        }
         settings.validate_against::<P>(&config)?;
         Ok(Self { backend: Backend::Monomorphized(machine::monomorphized::<P, Tracing>(config, settings)), sink })
     }

@@ -162,7 +162,8 @@ impl Batch {
         self.rows.iter().map(|row| self.event(row))
     }
 
-    fn event(&self, row: &Row) -> EventRef<'_> {
+    #[inline]
+    pub(crate) fn event(&self, row: &Row) -> EventRef<'_> {
         EventRef {
             id: row.id,
             time: row.time,
@@ -269,6 +270,7 @@ impl Names {
         number
     }
 
+    #[inline]
     fn get(&self, number: u32) -> &str {
         self.all.get(number as usize).map_or("", |name| name)
     }

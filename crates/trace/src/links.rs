@@ -6,6 +6,7 @@ use serde::Serialize;
 
 use crate::batch::EventRef;
 use crate::hash::FastMap;
+use crate::peer_table::PeerTable;
 
 /// Messages from one peer to another.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
@@ -37,18 +38,22 @@ impl Link {
 pub(crate) struct Links {
     links: FastMap<(PeerId, PeerId), Link>,
     links_max: usize,
+    /// The peers that send on a counted link. In a very large run few do, and this saves the lookup for the others.
+    senders: PeerTable<bool>,
     /// Messages on links beyond those that are counted.
     pub(crate) uncounted: u64,
 }
 
 impl Links {
     pub(crate) fn new(links_max: usize) -> Self {
-        Self { links: FastMap::default(), links_max, uncounted: 0 }
+        Self { links: FastMap::default(), links_max, senders: PeerTable::default(), uncounted: 0 }
     }
 
     pub(crate) fn add(&mut self, event: &EventRef<'_>) {
         let Some((from, to)) = event.link() else { return };
-        if self.links.len() >= self.links_max && !self.links.contains_key(&(from, to)) {
+        if self.links.len() < self.links_max {
+            *self.senders.entry(from) = true;
+        } else if self.senders.get(from) != Some(&true) || !self.links.contains_key(&(from, to)) {
             self.uncounted += u64::from(event.kind == Kind::Sent);
             return;
         }

@@ -342,7 +342,7 @@ fn write_segments(queue: &EventQueue, folder: &Path, with_bodies: bool, mut limi
             queue.fail(RecordError::Write { path, source: Arc::new(source) });
             break;
         }
-        batch.iter().for_each(|event| counted.add(&event));
+        counted.add_all(&batch);
         if let Some(Err(source)) = limit.as_mut().map(|limit| limit.add(number)) {
             queue.fail(RecordError::Write { path: folder.into(), source: Arc::new(source) });
             break;

@@ -66,12 +66,13 @@ impl Registry {
         self
     }
 
-    /// Like [`Registry::protocol`], but simulations that are neither recorded nor checked use
+    /// Like [`Registry::protocol`], but simulations that check no property use
     /// [`Simulation::monomorphized`]. That makes very large runs faster and smaller, and the build slower.
     #[must_use]
     pub fn protocol_monomorphized<P: Simulate + Clone + Serialize>(mut self, name: &'static str) -> Self {
         let entry = Entry {
             unrecorded: Simulation::monomorphized,
+            recorded: Simulation::monomorphized_recorded,
             state_bytes: size_of::<P>(),
             ..Entry::<P>::transparent(name)
         };
@@ -245,6 +246,8 @@ struct Entry<P: Simulate> {
     name: &'static str,
     /// Creates a simulation that is neither recorded nor checked: this selects the engine.
     unrecorded: Constructor<P>,
+    /// The same for one that is recorded.
+    recorded: RecordedConstructor<P>,
     state_bytes: usize,
     rewinder: NewRewinder<P>,
     with_snapshots: fn(Subject) -> Subject,
@@ -253,7 +256,14 @@ struct Entry<P: Simulate> {
 impl<P: Simulate> Entry<P> {
     fn opaque(name: &'static str) -> Self {
         let (rewinder, with_snapshots) = (|_, _| Err(SimulateError::Opaque), |subject| subject);
-        Self { name, unrecorded: Simulation::new, state_bytes: boxed_bytes(size_of::<P>()), rewinder, with_snapshots }
+        Self {
+            name,
+            unrecorded: Simulation::new,
+            recorded: Simulation::recorded,
+            state_bytes: boxed_bytes(size_of::<P>()),
+            rewinder,
+            with_snapshots,
+        }
     }
 
     fn transparent(name: &'static str) -> Self
@@ -269,6 +279,7 @@ impl<P: Simulate> Entry<P> {
 }
 
 type Constructor<P> = fn(<P as Protocol>::Config, Settings) -> Result<Simulation<P>, SettingsError>;
+type RecordedConstructor<P> = fn(<P as Protocol>::Config, Settings, Tap) -> Result<Simulation<P, Tap>, SettingsError>;
 
 /// The memory that the erased engine needs for a state of `bytes`: a wide pointer and a heap block, which allocators
 /// round up to 16 bytes.
@@ -324,7 +335,7 @@ impl<P: Simulate> Runnable for Entry<P> {
         let settings = Settings { community: self.name, parameters: parameters.clone(), ..settings };
         Ok(match sink {
             None => Box::new((self.unrecorded)(config, settings)?),
-            Some(sink) => Box::new(Simulation::<P, _>::recorded(config, settings, Tap(sink))?),
+            Some(sink) => Box::new((self.recorded)(config, settings, Tap(sink))?),
         })
     }
 

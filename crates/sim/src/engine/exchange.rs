@@ -50,7 +50,7 @@ impl<E> Exchange<E> {
         for (to, letters) in outgoing.iter_mut().enumerate().filter(|(_, letters)| !letters.is_empty()) {
             std::mem::swap(&mut *lock(&side.letters[shard * self.shards + to]), letters);
         }
-        lock(&side.records[shard]).extend(record);
+        *lock(&side.records[shard]) = record;
     }
 
     /// Posts a standing anew.
@@ -77,7 +77,12 @@ impl<E> Exchange<E> {
 
     /// Everything that was recorded in a window.
     pub(super) fn record(&self, window: usize) -> Vec<TraceEvent> {
-        self.sides[window % 2].records.iter().flat_map(|record| std::mem::take(&mut *lock(record))).collect()
+        let records = self.sides[window % 2].records.iter().map(|record| std::mem::take(&mut *lock(record)));
+        let joined = records.reduce(|mut all, mut more| {
+            all.append(&mut more);
+            all
+        });
+        joined.unwrap_or_default()
     }
 
     /// Tells the others when this thread panics, so that they do not wait for it for ever.

@@ -62,7 +62,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.tally.messages.bytes += u64::from(measure.bytes);
         let place = u64::from(from) << 32 | u64::from(sequence);
         self.tally.digest.add(Entry::Send, time, place, measure.hash ^ to.0.rotate_left(32));
-        let cause = self.record_send(trigger, to, measure.bytes, &message);
+        let cause = self.record_send(trigger, to, measure, &message);
         let fate = if to.0.wrapping_sub(1) >= u64::from(self.shared.peers) {
             Fate::Lost(Loss::Nobody)
         } else if measure.bytes as usize > P::max_message_bytes(&self.config) {
@@ -175,14 +175,18 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         &mut self,
         trigger: &Trigger<CauseOf<P, F>>,
         to: PeerId,
-        bytes: u32,
+        measure: Measure,
         message: &P::Message,
     ) -> CauseOf<P, F> {
         let from = self.first + trigger.index as u32;
+        let (place, (known, text)) = (self.place(trigger.index), &mut self.last_sent);
         let sent = self.recorder.write(trigger.time, from, Kind::Sent, trigger.cause, |event| {
             describe(event, to, message);
-            event.bytes = u64::from(bytes);
-            event.text = text_of(message);
+            event.bytes = u64::from(measure.bytes);
+            if *known != Some((place, measure)) {
+                (*known, *text) = (Some((place, measure)), text_of(message));
+            }
+            event.text.clone_from(text);
         });
         self.probe_message(message);
         sent

@@ -18,6 +18,8 @@ use crate::recording::Recording;
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// The first boot of all peers that are there from the start.
     pub(super) fn begin(&mut self, time: u64) {
+        // A start is a few events, and room that stays unused is never touched.
+        self.recorder.reserve(4 * self.cells.len());
         for index in 0..self.cells.len() {
             if index % BATCH == 0 && P::takes_announcements(&self.config) {
                 self.announce_starts(time, index);

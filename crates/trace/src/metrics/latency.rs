@@ -3,11 +3,12 @@
 use std::fmt;
 
 use hdrhistogram::Histogram as Recorded;
-use rumormill_core::Instant;
 use rumormill_core::trace::EventId;
+use rumormill_core::{Instant, PeerId};
 
 use super::Histogram;
 use crate::hash::FastMap;
+use crate::peer_table::PeerTable;
 
 /// The maximum number of tracked in-flight messages: what a table of 2²⁰ slots holds, 18 MB. Beyond it the older half
 /// is dropped, because real processes may never report their delivery.
@@ -28,6 +29,9 @@ const WIDE: f64 = 50.0;
 /// The messages in flight.
 #[derive(Clone, Debug, Default)]
 pub(super) struct InFlight {
+    /// For each sender, the messages of one moment. In a large run this holds most, and needs no hashing.
+    bursts: PeerTable<Burst>,
+    /// The other messages.
     sent: FastMap<EventId, Instant>,
     /// Arrived, though nobody has told yet that they left.
     early: FastMap<EventId, Instant>,
@@ -35,11 +39,36 @@ pub(super) struct InFlight {
     pub(super) given_up: u64,
 }
 
+/// Messages that one peer sent at the same time.
+#[derive(Clone, Copy, Debug, Default)]
+struct Burst {
+    at: Instant,
+    first: EventId,
+    /// A bit for each of the events from `first` on that is a message in flight.
+    in_flight: u32,
+}
+
+impl Burst {
+    fn bit(&self, sent: EventId) -> u32 {
+        sent.0.checked_sub(self.first.0).filter(|&offset| offset < 32).map_or(0, |offset| 1 << offset)
+    }
+}
+
 impl InFlight {
     /// A message leaves; gives the time of its arrival if that is known already.
     pub(super) fn leave(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
-        if let Some(arrived) = self.early.remove(&sent) {
+        if !self.early.is_empty()
+            && let Some(arrived) = self.early.remove(&sent)
+        {
             return Some(arrived);
+        }
+        let burst = self.bursts.entry(PeerId(sent.peerid().into()));
+        if burst.in_flight == 0 {
+            (burst.at, burst.first) = (at, sent);
+        }
+        if burst.at == at && burst.bit(sent) != 0 {
+            burst.in_flight |= burst.bit(sent);
+            return None;
         }
         if self.sent.len() == IN_FLIGHT_MAX {
             self.give_up();
@@ -51,6 +80,11 @@ impl InFlight {
     /// A message arrives or is lost; gives the time when it left. Of a message that arrives twice, the
     /// first arrival counts.
     pub(super) fn arrive(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
+        let burst = self.bursts.entry(PeerId(sent.peerid().into()));
+        if burst.in_flight & burst.bit(sent) != 0 {
+            burst.in_flight ^= burst.bit(sent);
+            return Some(burst.at);
+        }
         let left = self.sent.remove(&sent);
         if left.is_none() {
             if self.early.len() == EARLY_MAX {
@@ -62,9 +96,13 @@ impl InFlight {
         left
     }
 
+    pub(super) fn touch(&self, sent: EventId) {
+        self.bursts.touch(PeerId(sent.peerid().into()));
+    }
+
     /// No more messages come.
     pub(super) fn close(&mut self) {
-        (self.sent, self.early) = (FastMap::default(), FastMap::default());
+        *self = Self { given_up: self.given_up, ..Self::default() };
     }
 
     fn give_up(&mut self) {
@@ -183,7 +221,8 @@ mod tests {
     #[test]
     fn messages_that_never_arrive_make_room_in_the_end() {
         let mut messages = InFlight::default();
-        for count in 0..=IN_FLIGHT_MAX as u64 {
+        // The first is a burst.
+        for count in 0..=IN_FLIGHT_MAX as u64 + 1 {
             messages.leave(EventId::new(1, count), Instant::from_nanos(count));
         }
         assert!((messages.sent.len(), messages.given_up) == (IN_FLIGHT_MAX / 2, IN_FLIGHT_MAX as u64 / 2 + 1));

@@ -10,7 +10,7 @@ use super::latency::InFlight;
 use super::peers::{PEERS_MAX, Peers};
 use super::targets::{Moved, Target};
 use super::tracks::{Fold, TrackId, Tracks};
-use crate::batch::EventRef;
+use crate::batch::{EventRef, Row};
 
 /// Targets, names of indications, reasons of loss, and gauges that are told apart, at most each.
 const NAMES_MAX: usize = 64;
@@ -128,6 +128,19 @@ impl Meter {
         self.notes.extend(notes);
     }
 
+    /// See [`PeerTable::touch`](crate::peer_table::PeerTable::touch).
+    pub(crate) fn touch(&self, row: &Row) {
+        match row.kind {
+            Kind::Sent => self.under_way.touch(row.id),
+            Kind::Delivered => self.under_way.touch(row.cause.unwrap_or_default()),
+            Kind::Progress => {
+                self.peers.touch(row.peer);
+                self.targets.iter().take(2).for_each(|target| target.touch(row.peer));
+            }
+            _ => {}
+        }
+    }
+
     pub(crate) fn take(&mut self, event: &EventRef<'_>) {
         self.events += 1;
         self.last = self.last.max(event.time);
@@ -190,10 +203,15 @@ impl Meter {
             None => return self.unfollowed += 1,
         };
         let (target, is_room) = (&mut self.targets[place], self.followed < PEERS_MAX);
-        match target.move_to(&mut self.tracks, event.time, event.peer, (event.value, event.goal), is_room) {
-            Moved::Known => {}
+        let moved = target.move_to(&mut self.tracks, event.time, event.peer, (event.value, event.goal), is_room);
+        match moved {
+            Moved::Known { .. } => {}
             Moved::New => self.followed += 1,
-            Moved::Unfollowed => self.unfollowed += 1,
+            Moved::Unfollowed => return self.unfollowed += 1,
+        }
+        let is_unmet = event.value < event.goal;
+        if is_unmet != (moved == Moved::Known { was_met: false }) {
+            self.peers.target(&mut self.tracks, event.time, event.peer, is_unmet);
         }
     }
 

@@ -4,7 +4,8 @@ use rumormill_core::trace::Kind;
 use rumormill_core::{Instant, PeerId};
 
 use super::tracks::{Fold, TrackId, Tracks};
-use crate::hash::FastMap;
+use crate::done::Done;
+use crate::peer_table::PeerTable;
 
 /// Peers that are followed, here and for their targets.
 pub(super) const PEERS_MAX: usize = 2_000_000;
@@ -12,7 +13,8 @@ pub(super) const PEERS_MAX: usize = 2_000_000;
 /// How many peers are up and done.
 #[derive(Clone, Debug)]
 pub(super) struct Peers {
-    states: FastMap<PeerId, Condition>,
+    states: PeerTable<Option<Condition>>,
+    followed: usize,
     up: u64,
     done: u64,
     /// Changes of those numbers.
@@ -25,13 +27,13 @@ pub(super) struct Peers {
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 struct Condition {
     up: bool,
-    done: bool,
+    done: Done,
 }
 
 impl Peers {
     pub(super) fn new(tracks: &mut Tracks) -> Self {
         let [up_track, done_track] = [Fold::Sum; 2].map(|fold| tracks.open(fold));
-        Self { states: FastMap::default(), up: 0, done: 0, up_track, done_track, unfollowed: 0 }
+        Self { states: PeerTable::default(), followed: 0, up: 0, done: 0, up_track, done_track, unfollowed: 0 }
     }
 
     pub(super) fn up(&self) -> u64 {
@@ -44,33 +46,51 @@ impl Peers {
 
     /// Nothing changes any more.
     pub(super) fn close(&mut self) {
-        self.states = FastMap::default();
+        self.states = PeerTable::default();
     }
 
     pub(super) fn change(&mut self, tracks: &mut Tracks, time: Instant, peer: PeerId, kind: Kind) {
-        if self.states.len() >= PEERS_MAX && !self.states.contains_key(&peer) {
-            self.unfollowed += u64::from(kind == Kind::Started);
-            return;
+        let is_followed = self.update(tracks, time, peer, |Condition { up, done }| {
+            let up = matches!(kind, Kind::Started | Kind::Restarted) || up && kind == Kind::Done;
+            Condition { up, done: done.after(kind) }
+        });
+        self.unfollowed += u64::from(!is_followed && kind == Kind::Started);
+    }
+
+    /// One of the peer's targets is no longer unmet, or has become so.
+    pub(super) fn target(&mut self, tracks: &mut Tracks, time: Instant, peer: PeerId, is_unmet: bool) {
+        self.update(tracks, time, peer, |old| Condition { done: old.done.with_target(!is_unmet, is_unmet), ..old });
+    }
+
+    pub(super) fn touch(&self, peer: PeerId) {
+        self.states.touch(peer);
+    }
+
+    /// Returns whether the peer is followed.
+    fn update(
+        &mut self,
+        tracks: &mut Tracks,
+        time: Instant,
+        peer: PeerId,
+        change: impl FnOnce(Condition) -> Condition,
+    ) -> bool {
+        if self.followed >= PEERS_MAX && self.states.get(peer).is_none_or(Option::is_none) {
+            return false;
         }
-        let state = self.states.entry(peer).or_default();
-        let now = match kind {
-            // It has to say again in its next life that it is done.
-            Kind::Started | Kind::Restarted => Condition { up: true, done: false },
-            Kind::Crashed => Condition::default(),
-            Kind::Stopped => Condition { up: false, ..*state },
-            Kind::Done => Condition { done: true, ..*state },
-            _ => *state,
-        };
-        let before = std::mem::replace(state, now);
-        if before == now {
-            return;
+        let state = self.states.entry(peer);
+        self.followed += usize::from(state.is_none());
+        let before = state.unwrap_or_default();
+        let now = *state.insert(change(before));
+        for (total, track, was, is) in [
+            (&mut self.up, self.up_track, before.up, now.up),
+            (&mut self.done, self.done_track, before.done.holds(), now.done.holds()),
+        ] {
+            if was != is {
+                *total = *total + u64::from(is) - u64::from(was);
+                let column = tracks.column(time);
+                tracks.add(track, column, if is { 1.0 } else { -1.0 });
+            }
         }
-        let column = tracks.column(time);
-        for (total, track, was, is) in
-            [(&mut self.up, self.up_track, before.up, now.up), (&mut self.done, self.done_track, before.done, now.done)]
-        {
-            *total = *total + u64::from(is) - u64::from(was);
-            tracks.add(track, column, f64::from(u8::from(is)) - f64::from(u8::from(was)));
-        }
+        true
     }
 }

@@ -5,13 +5,13 @@ use std::collections::BTreeMap;
 use rumormill_core::{Instant, PeerId};
 
 use super::tracks::{Fold, TrackId, Tracks};
-use crate::hash::FastMap;
+use crate::peer_table::PeerTable;
 
 /// Values of one target, peer by peer.
 #[derive(Clone, Debug)]
 pub(super) struct Target {
     pub(super) name: String,
-    peers: FastMap<PeerId, Progress>,
+    peers: PeerTable<Option<Progress>>,
     /// How many peers have it, as far as they have told.
     pub(super) peers_known: u64,
     /// How many peers have each value.
@@ -37,7 +37,7 @@ struct Progress {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Moved {
     /// A peer's that is followed.
-    Known,
+    Known { was_met: bool },
     /// A peer's that is followed from now on.
     New,
     /// A peer's for which there is no room.
@@ -48,7 +48,7 @@ impl Target {
     pub(super) fn new(name: &str, tracks: &mut Tracks) -> Self {
         let [least, median, most] = [Fold::Last; 3].map(|fold| tracks.open(fold));
         let [sum, met] = [Fold::Sum; 2].map(|fold| tracks.open(fold));
-        let (peers, values) = (FastMap::default(), BTreeMap::new());
+        let (peers, values) = (PeerTable::default(), BTreeMap::new());
         Self { name: name.into(), peers, peers_known: 0, values, moved: None, least, median, most, sum, met }
     }
 
@@ -69,16 +69,17 @@ impl Target {
             self.flush(tracks);
         }
         let now = Progress { value, is_met: value >= goal };
-        let (before, moved) = match self.peers.get_mut(&peer) {
-            Some(known) => (std::mem::replace(known, now), Moved::Known),
-            None if !is_room => return Moved::Unfollowed,
+        if !is_room && self.peers.get(peer).is_none_or(Option::is_none) {
+            return Moved::Unfollowed;
+        }
+        let (before, moved) = match self.peers.entry(peer).replace(now) {
+            Some(known) => (known, Moved::Known { was_met: known.is_met }),
             None => {
-                self.peers.insert(peer, now);
                 self.peers_known += 1;
                 (Progress::default(), Moved::New)
             }
         };
-        if moved == Moved::Known {
+        if moved != Moved::New {
             forget(&mut self.values, before.value);
         }
         *self.values.entry(value).or_default() += 1;
@@ -86,6 +87,10 @@ impl Target {
         tracks.add(self.met, column, f64::from(u8::from(now.is_met)) - f64::from(u8::from(before.is_met)));
         self.moved = self.moved.max(Some(time));
         moved
+    }
+
+    pub(super) fn touch(&self, peer: PeerId) {
+        self.peers.touch(peer);
     }
 
     /// Writes the values of the column in which the target last changed.
@@ -102,13 +107,13 @@ impl Target {
     /// Nothing moves any more.
     pub(super) fn close(&mut self, tracks: &mut Tracks) {
         self.flush(tracks);
-        (self.peers, self.values) = (FastMap::default(), BTreeMap::new());
+        (self.peers, self.values) = (PeerTable::default(), BTreeMap::new());
     }
 
     /// The value of the middle peer: half of the others have no more.
     fn middle(&self) -> f64 {
         let mut before = 0;
-        let half = (self.peers.len() as u64).div_ceil(2);
+        let half = self.peers_known.div_ceil(2);
         let middle = self.values.iter().find(|&(_, count)| {
             before += count;
             before >= half

@@ -11,7 +11,7 @@ use std::fmt::{self, Display};
 
 use rumormill_core::Outcome;
 
-use crate::batch::EventRef;
+use crate::batch::{Batch, EventRef};
 use crate::export::xml;
 use crate::scan::Scan;
 use crate::summary::{Summary, Tally};
@@ -47,6 +47,17 @@ impl Counted {
     pub(crate) fn add(&mut self, event: &EventRef<'_>) {
         self.tally.add(event);
         self.meter.take(event);
+    }
+
+    /// Like [`Counted::add`] for each event, but faster where the peers do not fit into the cache.
+    pub(crate) fn add_all(&mut self, batch: &Batch) {
+        for rows in batch.rows.chunks(128) {
+            for row in rows {
+                self.tally.touch(row);
+                self.meter.touch(row);
+            }
+            rows.iter().for_each(|row| self.add(&batch.event(row)));
+        }
     }
 }
 

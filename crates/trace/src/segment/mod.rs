@@ -2,6 +2,7 @@
 
 mod column;
 mod decode;
+mod dictionary;
 mod group;
 mod pages;
 mod read;

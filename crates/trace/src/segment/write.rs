@@ -11,9 +11,10 @@ use parquet::data_type::{ByteArray, ByteArrayType, Int64Type};
 use parquet::errors::ParquetError;
 use parquet::file::properties::{EnabledStatistics, WriterProperties, WriterPropertiesPtr};
 use parquet::file::writer::{SerializedFileWriter, SerializedRowGroupWriter};
-use parquet::schema::types::ColumnPath;
+use parquet::schema::types::{ColumnPath, SchemaDescriptor};
 use rumormill_core::trace::Kind;
 
+use super::dictionary::Dictionary;
 use super::{SCHEMA, SCHEMA_WITH_BODY};
 use crate::batch::{Batch, Row};
 
@@ -22,6 +23,9 @@ const STEP: usize = 4096;
 
 /// The number of values between checks of a page's size. With strings of 8 KiB, a page overshoots by 2 MiB.
 const SIZE_CHECK_INTERVAL: usize = 256;
+
+/// Numbers below this need no lookup in a dictionary.
+const SMALL: u64 = 128;
 
 static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
     let mut properties = WriterProperties::builder()
@@ -32,7 +36,7 @@ static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
         .set_statistics_enabled(EnabledStatistics::Chunk)
         .set_offset_index_disabled(true);
     // Numbers that hardly repeat: differences are small where values are large.
-    for name in ["id", "time_ns", "cause"] {
+    for name in ["id", "time_ns", "peer", "other", "cause"] {
         let column = ColumnPath::from(name);
         properties = properties
             .set_column_dictionary_enabled(column.clone(), false)
@@ -68,25 +72,21 @@ fn write_columns(
     batch: &Batch,
     with_bodies: bool,
 ) -> Result<(), ParquetError> {
-    let text = Bytes::copy_from_slice(batch.text.as_bytes());
-    let names: Vec<ByteArray> = batch.names.all().iter().map(|name| name.as_bytes().to_vec().into()).collect();
-    let kinds = Kind::ALL.map(|kind| ByteArray::from(Bytes::from_static(kind.name().as_bytes())));
-    let name = |number: u32| names[number as usize].clone();
-
+    let names: Vec<&str> = batch.names.all().iter().map(|name| &**name).collect();
     let mut columns = Columns { group, rows: &batch.rows };
     columns.numbers(|row| row.id.0)?;
     // Beyond 292 years the sign would turn; nobody can tell the difference.
     columns.numbers(|row| row.time.as_nanos().min(i64::MAX as u64))?;
     columns.numbers(|row| row.peer.0)?;
-    columns.texts(|row| name(row.community))?;
-    columns.texts(|row| kinds[row.kind as usize].clone())?;
+    columns.names("community", &names, |row| row.community)?;
+    columns.names("kind", &Kind::ALL.map(Kind::name), |row| row.kind as u32)?;
     columns.optional(|row| row.other.map(|other| other.0))?;
     columns.optional(|row| row.cause.map(|cause| cause.0))?;
-    columns.texts(|row| name(row.name))?;
-    columns.numbers(|row| row.value)?;
-    columns.numbers(|row| row.goal)?;
-    columns.numbers(|row| row.bytes)?;
-    columns.texts(|row| text.slice(row.text.0 as usize..row.text.1 as usize).into())?;
+    columns.names("name", &names, |row| row.name)?;
+    columns.counts("value", |row| row.value)?;
+    columns.counts("goal", |row| row.goal)?;
+    columns.counts("bytes", |row| row.bytes)?;
+    columns.texts("text", |row| &batch.text[row.text.0 as usize..row.text.1 as usize])?;
     if with_bodies {
         let bodies = Bytes::copy_from_slice(&batch.bodies);
         columns
@@ -102,7 +102,7 @@ struct Columns<'a, 'g, 'f> {
     rows: &'a [Row],
 }
 
-impl Columns<'_, '_, '_> {
+impl<'a> Columns<'a, '_, '_> {
     fn numbers(&mut self, value: impl Fn(&Row) -> u64) -> Result<(), ParquetError> {
         let mut column = self.group.next_column()?.ok_or_else(none_left)?;
         let mut values = Vec::with_capacity(STEP);
@@ -137,12 +137,65 @@ impl Columns<'_, '_, '_> {
         column.close()
     }
 
-    fn texts(&mut self, value: impl Fn(&Row) -> ByteArray) -> Result<(), ParquetError> {
+    /// Writes a column whose values are positions in `names`.
+    fn names(&mut self, column: &str, names: &[&str], number: impl Fn(&Row) -> u32) -> Result<(), ParquetError> {
+        let mut dictionary = Dictionary::default();
+        if !names.iter().all(|name| dictionary.add_text(name).is_some()) {
+            return self.plain_texts(|row| names[number(row) as usize]);
+        }
+        self.append(column, &dictionary, &self.rows.iter().map(|row| number(row) as u16).collect::<Vec<_>>())
+    }
+
+    /// Writes a column of numbers that mostly repeat.
+    fn counts(&mut self, column: &str, value: impl Fn(&Row) -> u64) -> Result<(), ParquetError> {
+        let mut dictionary = Dictionary::default();
+        // Small numbers are their own indices.
+        (0..SMALL).for_each(|small: u64| _ = dictionary.add(&small.to_le_bytes()));
+        let mut known = ahash::AHashMap::new();
+        let index = |row| match value(row) {
+            small @ 0..SMALL => Some(small as u16),
+            large => *known.entry(large).or_insert_with(|| dictionary.add(&large.to_le_bytes())),
+        };
+        match self.indices(index) {
+            Some(indices) => self.append(column, &dictionary, &indices),
+            None => self.numbers(value),
+        }
+    }
+
+    fn texts<'t>(&mut self, column: &str, value: impl Fn(&Row) -> &'t str) -> Result<(), ParquetError> {
+        let (mut dictionary, mut known) = (Dictionary::default(), ahash::AHashMap::new());
+        let empty = dictionary.add_text("");
+        let index = |row| match value(row) {
+            "" => empty,
+            text => *known.entry(text).or_insert_with(|| dictionary.add_text(text)),
+        };
+        match self.indices(index) {
+            Some(indices) => self.append(column, &dictionary, &indices),
+            None => self.plain_texts(value),
+        }
+    }
+
+    fn indices(&self, mut index: impl FnMut(&'a Row) -> Option<u16>) -> Option<Vec<u16>> {
+        let mut indices = Vec::with_capacity(self.rows.len());
+        for row in self.rows {
+            indices.push(index(row)?);
+        }
+        Some(indices)
+    }
+
+    fn append(&mut self, column: &str, dictionary: &Dictionary, indices: &[u16]) -> Result<(), ParquetError> {
+        let schema = SchemaDescriptor::new(Arc::clone(&SCHEMA));
+        let column = schema.columns().iter().find(|known| known.name() == column).ok_or_else(none_left)?;
+        let (bytes, chunk) = dictionary.encode(Arc::clone(column), indices)?;
+        self.group.append_column(&bytes, chunk)
+    }
+
+    fn plain_texts<'t>(&mut self, value: impl Fn(&Row) -> &'t str) -> Result<(), ParquetError> {
         let mut column = self.group.next_column()?.ok_or_else(none_left)?;
         let mut values = Vec::with_capacity(STEP);
         for rows in self.rows.chunks(STEP) {
             values.clear();
-            values.extend(rows.iter().map(&value));
+            values.extend(rows.iter().map(|row| ByteArray::from(value(row))));
             column.typed::<ByteArrayType>().write_batch(&values, None, None)?;
         }
         column.close()

@@ -1,4 +1,4 @@
-//! Per-peer progress for the summary.
+//! Tracks each peer's targets and whether it is done.
 
 use std::collections::BTreeMap;
 
@@ -6,112 +6,129 @@ use rumormill_core::trace::Kind;
 use rumormill_core::{Instant, PeerId};
 
 use super::{Slow, TargetCount};
-use crate::batch::EventRef;
-use crate::hash::FastMap;
+use crate::batch::{EventRef, Row};
+use crate::done::Done;
+use crate::peer_table::PeerTable;
 
-/// Targets of peers that are followed; a million peers have one or two each.
+/// The targets that are followed, of all peers together.
 const TARGETS_MAX: usize = 2_000_000;
 
 #[derive(Default)]
 pub(super) struct Progress {
-    peers: FastMap<PeerId, Peer>,
-    targets: FastMap<PeerId, Vec<PeerTarget>>,
-    /// Names of targets by number.
-    names: Vec<String>,
+    /// The peers with events. Every event looks here, so it is small enough for the cache.
+    seen: PeerTable<bool>,
+    peers: PeerTable<Done>,
+    /// When each peer last became done.
+    done_at: PeerTable<Instant>,
+    targets: Vec<(String, PeerTable<Option<PeerTarget>>)>,
     followed: usize,
-    /// Events about targets beyond those that are followed.
+    /// The changes of targets beyond [`TARGETS_MAX`].
     pub(super) unfollowed: u64,
-}
-
-#[derive(Clone, Copy, Default)]
-struct Peer {
-    done: Option<Instant>,
 }
 
 #[derive(Clone, Copy)]
 struct PeerTarget {
-    name: usize,
     value: u64,
     goal: u64,
-    /// When it was met, if it is.
-    met: Option<Instant>,
+    /// Since when it is met, if it is.
+    met_at: Instant,
+}
+
+impl PeerTarget {
+    const fn is_met(&self) -> bool {
+        self.value >= self.goal
+    }
 }
 
 impl Progress {
-    /// Takes note of an event; says by how much the number of peers that are done changes.
+    /// Returns by how much the event changes the number of peers that are done.
+    #[inline]
     pub(super) fn add(&mut self, event: &EventRef<'_>) -> i64 {
         if event.peer == PeerId(0) {
             return 0;
         }
-        let peer = self.peers.entry(event.peer).or_default();
-        let was_done = peer.done.is_some();
-        match event.kind {
-            Kind::Done => peer.done = peer.done.or(Some(event.time)),
-            // It has to say so again in its next life.
-            Kind::Crashed | Kind::Restarted | Kind::Started => peer.done = None,
-            _ => {}
+        *self.seen.entry(event.peer) = true;
+        if !matches!(event.kind, Kind::Progress | Kind::Done | Kind::Started | Kind::Restarted | Kind::Crashed) {
+            return 0;
         }
-        let change = i64::from(peer.done.is_some()) - i64::from(was_done);
-        if event.kind == Kind::Progress {
-            self.move_target(event);
+        let (was_unmet, is_unmet) = if event.kind == Kind::Progress { self.move_target(event) } else { (false, false) };
+        let peer = self.peers.entry(event.peer);
+        let now = peer.after(event.kind).with_target(was_unmet, is_unmet);
+        let before = std::mem::replace(peer, now);
+        if now.holds() && !before.holds() {
+            *self.done_at.entry(event.peer) = event.time;
         }
-        change
+        i64::from(now.holds()) - i64::from(before.holds())
     }
 
-    fn move_target(&mut self, event: &EventRef<'_>) {
-        let name = self.names.iter().position(|name| name == event.name);
-        let targets = self.targets.entry(event.peer).or_default();
-        let known = name.and_then(|name| targets.iter().position(|target| target.name == name));
+    /// See [`PeerTable::touch`].
+    pub(super) fn touch(&self, row: &Row) {
+        if row.kind == Kind::Progress {
+            self.peers.touch(row.peer);
+            self.done_at.touch(row.peer);
+            self.targets.iter().take(2).for_each(|(_, peers)| peers.touch(row.peer));
+        }
+    }
+
+    /// Returns whether the target was unmet, and whether it is.
+    fn move_target(&mut self, event: &EventRef<'_>) -> (bool, bool) {
+        let index = self.targets.iter().position(|(name, _)| name == event.name);
+        let known = index.and_then(|index| *self.targets[index].1.get(event.peer)?);
         if known.is_none() && self.followed >= TARGETS_MAX {
             self.unfollowed += 1;
-            return;
+            return (false, false);
         }
-        let index = known.unwrap_or_else(|| {
-            self.followed += 1;
-            let name = name.unwrap_or_else(|| {
-                self.names.push(event.name.into());
-                self.names.len() - 1
-            });
-            targets.push(PeerTarget { name, value: 0, goal: 0, met: None });
-            targets.len() - 1
+        self.followed += usize::from(known.is_none());
+        let index = index.unwrap_or_else(|| {
+            self.targets.push((event.name.into(), PeerTable::default()));
+            self.targets.len() - 1
         });
-        let target = &mut targets[index];
-        (target.value, target.goal) = (event.value, event.goal);
-        target.met = (event.value >= event.goal).then(|| target.met.unwrap_or(event.time));
+        let met_at = known.filter(PeerTarget::is_met).map_or(event.time, |known| known.met_at);
+        let now = PeerTarget { value: event.value, goal: event.goal, met_at };
+        *self.targets[index].1.entry(event.peer) = Some(now);
+        (known.is_some_and(|known| !known.is_met()), !now.is_met())
+    }
+
+    /// The peers with events, and whether each is done.
+    fn seen(&self) -> impl Iterator<Item = (PeerId, bool)> {
+        let is_done = |peer| self.peers.get(peer).is_some_and(|done| done.holds());
+        self.seen.iter().filter(|(_, is_seen)| **is_seen).map(move |(peer, _)| (peer, is_done(peer)))
     }
 
     pub(super) fn peers(&self) -> u64 {
-        self.peers.len() as u64
+        self.seen().count() as u64
     }
 
     pub(super) fn done(&self) -> u64 {
-        self.peers.values().filter(|peer| peer.done.is_some()).count() as u64
+        self.seen().filter(|&(_, is_done)| is_done).count() as u64
     }
 
     pub(super) fn targets(&self) -> BTreeMap<String, TargetCount> {
-        let mut counts = vec![TargetCount::default(); self.names.len()];
-        for target in self.targets.values().flatten() {
-            let count = &mut counts[target.name];
-            count.peers += 1;
-            count.value = count.value.saturating_add(target.value);
-            count.goal = count.goal.saturating_add(target.goal);
-            if let Some(met) = target.met.map(Instant::as_secs_f64) {
-                count.met += 1;
-                count.first_met_s = Some(count.first_met_s.map_or(met, |first| first.min(met)));
-                count.last_met_s = Some(count.last_met_s.map_or(met, |last| last.max(met)));
+        let count = |peers: &PeerTable<Option<PeerTarget>>| {
+            let mut count = TargetCount::default();
+            for target in peers.iter().filter_map(|(_, target)| *target) {
+                count.peers += 1;
+                count.value = count.value.saturating_add(target.value);
+                count.goal = count.goal.saturating_add(target.goal);
+                if target.is_met() {
+                    let met = target.met_at.as_secs_f64();
+                    count.met += 1;
+                    count.first_met_s = Some(count.first_met_s.map_or(met, |first| first.min(met)));
+                    count.last_met_s = Some(count.last_met_s.map_or(met, |last| last.max(met)));
+                }
             }
-        }
-        self.names.iter().cloned().zip(counts).collect()
+            count
+        };
+        self.targets.iter().map(|(name, peers)| (name.clone(), count(peers))).collect()
     }
 
-    /// Peers that are not done, then those that were done last. None when no peer ever was: then the
-    /// protocol does not say.
+    /// The peers that are not done, then those that were done last. Empty if no peer is done.
     pub(super) fn slowest(&self, count: usize) -> Vec<Slow> {
         if self.done() == 0 {
             return Vec::new();
         }
-        let mut peers: Vec<(Option<Instant>, PeerId)> =
-            self.peers.iter().map(|(&peer, state)| (state.done, peer)).collect();
+        let done_at = |(peer, is_done): (PeerId, bool)| (self.done_at.get(peer).copied().filter(|_| is_done), peer);
+        let mut peers: Vec<(Option<Instant>, PeerId)> = self.seen().map(done_at).collect();
         let place = |&(done, peer): &(Option<Instant>, PeerId)| (std::cmp::Reverse(done.unwrap_or(Instant::MAX)), peer);
         if peers.len() > count {
             peers.select_nth_unstable_by_key(count, place);

@@ -1,14 +1,12 @@
 //! Streaming event counts for the summary, in bounded memory.
 
-use std::collections::BTreeMap;
-
 use rumormill_core::Instant;
 use rumormill_core::trace::Kind;
 
 use super::progress::Progress;
 use super::timeline::Timeline;
 use super::{FaultLine, MessageCount, Summary};
-use crate::batch::EventRef;
+use crate::batch::{EventRef, Row};
 use crate::links::{Link, Links};
 
 /// Names of messages, and reasons of loss, that are told apart; the rest are counted together.
@@ -32,8 +30,8 @@ pub(crate) struct Tally {
     first_delivery: Option<Instant>,
     last_delivery: Option<Instant>,
     kinds: [u64; Kind::ALL.len()],
-    messages: BTreeMap<String, MessageCount>,
-    lost: BTreeMap<String, u64>,
+    messages: Vec<(String, MessageCount)>,
+    lost: Vec<(String, u64)>,
     faults: Vec<FaultLine>,
     faults_unlisted: u64,
     links: Links,
@@ -49,8 +47,8 @@ impl Default for Tally {
             first_delivery: None,
             last_delivery: None,
             kinds: [0; Kind::ALL.len()],
-            messages: BTreeMap::new(),
-            lost: BTreeMap::new(),
+            messages: Vec::new(),
+            lost: Vec::new(),
             faults: Vec::new(),
             faults_unlisted: 0,
             links: Links::new(LINKS_MAX),
@@ -75,6 +73,10 @@ impl Tally {
             Kind::Fault | Kind::Crashed | Kind::Restarted => self.add_fault(event),
             _ => {}
         }
+    }
+
+    pub(crate) fn touch(&self, row: &Row) {
+        self.progress.touch(row);
     }
 
     fn add_message(&mut self, event: &EventRef<'_>) {
@@ -131,8 +133,8 @@ impl Tally {
             first_delivery_s: self.first_delivery.map(Instant::as_secs_f64),
             last_delivery_s: self.last_delivery.map(Instant::as_secs_f64),
             kinds: counts.filter(|&(_, count)| count > 0).collect(),
-            messages: self.messages.clone(),
-            lost: self.lost.clone(),
+            messages: self.messages.iter().cloned().collect(),
+            lost: self.lost.iter().cloned().collect(),
             targets: self.progress.targets(),
             faults: self.faults.clone(),
             top_links: self.links.top(TOP),
@@ -156,11 +158,15 @@ impl Tally {
 }
 
 /// The entry of this name, or of all others when there are too many names.
-fn entry<'a, T: Default>(names: &'a mut BTreeMap<String, T>, name: &str) -> &'a mut T {
-    let name = if names.len() < NAMES_MAX || names.contains_key(name) { name } else { OTHERS };
-    // Names come again and again: look before making a string.
-    if !names.contains_key(name) {
-        names.insert(name.into(), T::default());
-    }
-    names.get_mut(name).expect("it was put there if it was not")
+fn entry<'a, T: Default>(names: &'a mut Vec<(String, T)>, name: &str) -> &'a mut T {
+    // They are few, and compared by length first.
+    let position = |names: &[(String, T)], name| names.iter().position(|(known, _)| known == name);
+    let index = position(names, name).unwrap_or_else(|| {
+        let name = if names.len() < NAMES_MAX { name } else { OTHERS };
+        position(names, name).unwrap_or_else(|| {
+            names.push((name.into(), T::default()));
+            names.len() - 1
+        })
+    });
+    &mut names[index].1
 }
