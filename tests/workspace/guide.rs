@@ -30,3 +30,30 @@ fn every_page_of_the_guide_is_in_its_index() {
         assert!(name == "README.md" || index.contains(&format!("({name})")), "{name} is not in docs/README.md");
     }
 }
+
+/// The attributes of each fenced block that rustdoc treats as Rust, which includes a block without a language.
+fn rust_blocks(markdown: &str) -> Vec<&str> {
+    let opening = markdown.lines().filter_map(|line| line.trim().strip_prefix("```")).step_by(2);
+    opening
+        .filter(|fence| fence.is_empty() || ["rust", "no_run", "ignore"].iter().any(|it| fence.contains(it)))
+        .collect()
+}
+
+#[test]
+fn every_rust_block_in_the_guide_is_a_doctest() {
+    assert_eq!(rust_blocks("```sh\na\n```\n```\nb\n```\n```rust,ignore\nc\n```"), ["", "rust,ignore"]);
+    let facade = text(Path::new("crates/rumormill/src/lib.rs"));
+    for page in crate::code::files("docs", &[".md"]) {
+        let (name, markdown) = (page.file_name().unwrap().to_string_lossy(), text(&page));
+        let blocks = rust_blocks(&markdown);
+        assert!(!blocks.iter().any(|fence| fence.contains("ignore")), "{name} has an ignored block; use no_run");
+        // The tutorial's blocks form one file, which tests/new compiles and runs.
+        if blocks.is_empty() || name == "find-a-bug.md" {
+            continue;
+        }
+        let include = format!("include_str!(\"../docs/{name}\")");
+        assert!(facade.contains(&include), "{name} has Rust blocks; add {include} to crates/rumormill/src/lib.rs");
+        let link = Path::new("crates/rumormill").join(&page);
+        assert!(text(&link) == markdown, "{} must be a symbolic link to {}", link.display(), page.display());
+    }
+}

@@ -43,3 +43,47 @@ use {
     rumormill_charts_service as _, rumormill_dht_service as _, rumormill_flood_service as _,
     rumormill_membership_service as _, rumormill_overlay_service as _, rumormill_raft_service as _,
 };
+
+/// The other pages of the manual that have Rust code, so that it is compiled and run as doctests.
+#[cfg(doctest)]
+mod manual {
+    #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/bitdrizzle.md")]
+    mod bitdrizzle {}
+
+    #[cfg(feature = "mesh")]
+    #[doc = include_str!("../docs/charts.md")]
+    mod charts {}
+
+    #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/composing.md")]
+    mod composing {}
+
+    #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/content.md")]
+    mod content {}
+
+    #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/dht.md")]
+    mod dht {}
+
+    #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/lock-step.md")]
+    mod lock_step {}
+
+    #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/raft.md")]
+    mod raft {}
+
+    #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/ring.md")]
+    mod ring {}
+
+    #[cfg(feature = "net")]
+    #[doc = include_str!("../docs/services.md")]
+    mod services {}
+
+    #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/swim.md")]
+    mod swim {}
+}
