@@ -72,7 +72,7 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
         let hash = ring(&["put", &format!("tree/{name}")]).expect(0).out.trim().to_string();
         ring(&["put", "other", "--key", &hash]).expect(1).complains(&["is the hash of other content"]);
         ring(&["delete", &hash]).expect(0);
-        ring(&["delete", &hash]).expect(1).complains(&["was deleted"]);
+        ring(&["delete", &hash]).expect(1).complains(&["was already deleted"]);
     }
     ring(&["get", "tree", "-o", "copy"]).expect(0);
     for (name, text) in &files {

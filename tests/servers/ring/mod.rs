@@ -36,7 +36,7 @@ fn values() -> Vec<Vec<u8>> {
 /// The address of the node that a prompt asks.
 fn http(prompt: &mut Prompt) -> String {
     let (info, _) = prompt.say("RI FULL");
-    info.lines().find_map(|line| line.strip_prefix("programs")).unwrap().trim().to_string()
+    info.lines().find_map(|line| line.strip_prefix("http")).unwrap().trim().to_string()
 }
 
 #[test]

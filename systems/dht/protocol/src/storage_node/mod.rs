@@ -27,6 +27,9 @@ pub const SHARED_MAX: usize = 10_000;
 /// How often a node greets those who own the hash of a content, about: a good deal sooner than they forget.
 const GREET_EVERY: Duration = Duration::from_secs(30);
 
+/// The first intervals. A node that has just started, or a ring that is repairing itself, may name the wrong owners.
+const FIRST_GREETINGS: [Duration; 3] = [Duration::from_secs(1), Duration::from_secs(2), Duration::from_secs(4)];
+
 /// How soon it looks for them again, when they could not be found.
 const RETRY_AFTER: Duration = Duration::from_secs(3);
 
@@ -54,6 +57,8 @@ pub struct StorageNode {
     /// that it took back since.
     shared: BTreeMap<Id, u64>,
     shares: u64,
+    /// How often it has announced each content.
+    greetings: BTreeMap<Id, usize>,
     /// Whose owners are being looked for, by the number of the call.
     looking: BTreeMap<u64, (Id, u64)>,
     calls: u64,
@@ -109,6 +114,7 @@ impl StorageNode {
     /// Neither offers a content nor gets it any more, and keeps nothing of it.
     fn unshare(&mut self, cx: &mut Context<'_, Self>, root: Id) {
         if self.shared.remove(&root).is_some() {
+            self.greetings.remove(&root);
             cx.forget(&name(root));
         }
         let keep = self.shared.keys().copied().collect();
@@ -133,7 +139,13 @@ impl StorageNode {
         at.sort_unstable();
         at.dedup();
         self.ask_swarm(cx, swarm::Request::Meet { root, at });
-        let pause = if found { GREET_EVERY.mul_f64(0.75 + cx.rng.unit() / 2.0) } else { RETRY_AFTER };
+        if self.shared.get(&root) != Some(&share) {
+            return;
+        }
+        let greetings = self.greetings.entry(root).or_default();
+        let interval = *FIRST_GREETINGS.get(*greetings).unwrap_or(&GREET_EVERY);
+        *greetings += usize::from(found);
+        let pause = if found { interval.mul_f64(0.75 + cx.rng.unit() / 2.0) } else { RETRY_AFTER };
         cx.set_timer(pause, Timer::Greet(root, share));
     }
 
@@ -207,6 +219,7 @@ impl Launch for StorageNode {
             swarm: Swarm::default(),
             shared: BTreeMap::new(),
             shares: 0,
+            greetings: BTreeMap::new(),
             looking: BTreeMap::new(),
             calls: 0,
         }

@@ -71,6 +71,24 @@ fn a_hash_is_enough_to_get_it_also_when_the_first_one_is_gone() {
 }
 
 #[test]
+fn a_lost_announcement_is_soon_repeated() {
+    for seed in seeds(1..=4) {
+        let mut simulation = World::new(seed, 6).simulation::<StorageNode>(1_000, StopRule::TimeLimit);
+        simulation.run_for(Duration::from_secs(10));
+        let root = store(&mut simulation, 1, Kind::File, &random(seed, 1_000));
+        simulation.request(1, Request::Share { root });
+        simulation.run_for(Duration::from_millis(500));
+        for node in 2..=6 {
+            simulation.inject(Fault::Crash { peers: one(node) }).unwrap();
+            simulation.inject(Fault::Restart { peers: one(node), disk: DiskFate::Kept }).unwrap();
+        }
+        simulation.run_for(Duration::from_secs(1));
+        simulation.request(2, Request::Share { root });
+        assert!(wait(&mut simulation, &[2], root) <= 10, "seed {seed}");
+    }
+}
+
+#[test]
 fn a_folder_comes_with_all_that_is_in_it() {
     let mut simulation = World::new(3, NODES).simulation::<StorageNode>(1_000, StopRule::TimeLimit);
     simulation.run_for(Duration::from_secs(10));

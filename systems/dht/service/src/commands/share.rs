@@ -14,7 +14,7 @@ use rumormill_cli::bar::Bar;
 use rumormill_cli::{CommandResult, Exit, output};
 
 /// So long nobody may answer who shares it: then nobody does.
-const NOBODY_WITHIN: Duration = Duration::from_secs(5);
+const NOBODY_WITHIN: Duration = Duration::from_secs(10);
 
 /// So long nothing may come from those who share it.
 const NOTHING_WITHIN: Duration = Duration::from_secs(60);

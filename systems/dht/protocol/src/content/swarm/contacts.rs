@@ -41,11 +41,6 @@ impl Contacts {
         }
     }
 
-    /// Is this one still to be reached?
-    pub(super) fn has(&self, peer: PeerId) -> bool {
-        self.0.contains_key(&peer)
-    }
-
     /// It answered.
     pub(super) fn remove(&mut self, peer: PeerId) {
         self.0.remove(&peer);

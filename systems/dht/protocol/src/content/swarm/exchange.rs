@@ -354,9 +354,9 @@ impl Exchange {
         self.fill_slots(cx);
     }
 
-    /// A neighbor is gone, or has nothing of this content, and may come back.
+    /// A peer is gone, or has nothing of this content. A neighbor is tried again later; any other keeps its backoff.
     pub(super) fn miss(&mut self, cx: &mut Context<'_, Swarm>, peer: PeerId) {
-        if !self.is_complete() && (self.neighbors.contains_key(&peer) || self.contacts.has(peer)) {
+        if !self.is_complete() && self.neighbors.contains_key(&peer) {
             self.contacts.put_off(peer, cx.now);
         }
         self.lose(cx, peer);
