@@ -5,7 +5,7 @@ import { BranchDialog } from "./frame/branch";
 import { Centre } from "./frame/centre";
 import { Header } from "./frame/header";
 import { Help } from "./frame/help";
-import { Left } from "./frame/left";
+import { isGalleryAlone, Left } from "./frame/left";
 import { SaveDialog } from "./frame/save";
 import { Toast } from "./frame/toast";
 import { Inspector } from "./inspector/panel";
@@ -38,7 +38,7 @@ export function App() {
     document.title = `${what || service}Rumormill`;
   });
   const run = bench.value ? "with-run" : "";
-  const left = leftFolded.value ? "left-folded" : "";
+  const left = isGalleryAlone() ? "no-left" : leftFolded.value ? "left-folded" : "";
   const right = rightFolded.value ? "right-folded" : "";
   return (
     <div class={`frame ${run} ${left} ${right}`}>

@@ -164,7 +164,7 @@ async function saved(lab, run) {
       async () => again.digest === run.digest && run.digest !== null,
     );
     await lab.click("save-open");
-    await holds("the gallery has it", () => lab.seen(`experiment-${name}`));
+    await holds("its form opens", async () => (await page.inputValue(id("experiment"))) === name);
     await lab.picture("break-gallery");
   } finally {
     rmSync(file, { force: true });
@@ -174,7 +174,7 @@ async function saved(lab, run) {
 /** Branches of an ended run: the same when nothing changes, another when something does. */
 async function branches(lab) {
   const { page } = lab;
-  await lab.click("experiment-flood");
+  await lab.choose("flood");
   await lab.fill("param-peers", "6");
   await lab.fill("param-messages", "10");
   await page.selectOption(id("speed"), "max");

@@ -37,7 +37,7 @@ class House {
 }
 
 async function joins(lab, { place, key }) {
-  await lab.click("tab-experiments");
+  await lab.load("#/");
   await lab.click("join-network");
   await lab.fill("join-place", place);
   await lab.fill("join-key", key);

@@ -2,6 +2,7 @@
 // the command line.
 
 import { execFile } from "node:child_process";
+import { openRun, post } from "./runs.mjs";
 import { bin, full } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
@@ -12,19 +13,10 @@ const command = (args) =>
     execFile(bin, args, { maxBuffer: 1 << 26 }, (_, text) => done(JSON.parse(text)));
   });
 
-const post = (page, path, body) =>
-  page.evaluate(
-    async ([at, order]) => {
-      const headers = { "Content-Type": "application/json" };
-      return (await fetch(at, { method: "POST", headers, body: JSON.stringify(order) })).json();
-    },
-    [path, body],
-  );
-
 async function wall(lab) {
   const values = { peers: 12, degree: 4, anti_entropy: false, loss: 0.3 };
   const order = { experiment: "flood", values, seeds: [1, 40] };
-  const { job, error } = await post(lab.page, "/api/explore", order);
+  const { job, error } = await post(lab.page, "explore", order);
   if (!job) throw new Error(error?.message ?? "the exploration did not start");
   await lab.page.goto(`${lab.origin}/#/explore/${job}`);
   await holds("all seeds run", async () => (await lab.attribute("explore", "state")) === "ended");
@@ -47,7 +39,7 @@ async function wall(lab) {
 }
 
 async function smallest(lab) {
-  await holds("it was made smaller", async () => {
+  await holds("it was shrunk", async () => {
     const peers = lab.page.locator(`${id("shrink")} [data-pair="peers"]`);
     const [, before, now] = /(\d+)\D+(\d+)/.exec(await peers.textContent()) ?? [];
     console.log(`        peers ${before} to ${now}`);
@@ -56,6 +48,37 @@ async function smallest(lab) {
   await lab.click("open-found");
   await holds("the smallest case opens", () => lab.is("run-outcome", /./));
   await lab.picture("explore-found");
+}
+
+/** One click leads from a search to the cause of its shrunk failure. */
+async function explained(lab) {
+  const { page } = lab;
+  await lab.load("#/experiment/raft");
+  await page.selectOption(id("param-bug"), "always-truncates");
+  await page.click(`${id("explore-open")}:not([disabled])`);
+  await lab.fill("explore-seeds", "1..40");
+  await lab.click("explore-start");
+  await holds("a search shows its parameters, with the experiment's nemesis", () =>
+    lab.is("explore-parameters", /bug = always-truncates.*nemesis = 3s/),
+  );
+  await holds("and what it checked", () => lab.is("coverage", /checked\w+.*faults applied\d/));
+  await lab.picture("explore-bug");
+  await lab.click("open-found");
+  await page.waitForSelector(id("failure"));
+  const [{ property, text }] = (await openRun(page)).violations;
+  await holds("the failure names the property and its cause", async () => {
+    const shown = await lab.text("failure");
+    return shown.includes(property) && shown.includes(text);
+  });
+  await holds("the violating event is selected", async () => {
+    return (await lab.attribute("event", "event")) === (await lab.attribute("failure", "event"));
+  });
+  await holds("only some of the messages are drawn", async () => {
+    const drawn = await page.locator(`${id("failure")} .message`).count();
+    return drawn > 0 && drawn < (await lab.number("messages-sent", "value"));
+  });
+  await lab.picture("failure");
+  await lab.darkPicture("failure");
 }
 
 async function sweep(lab) {
@@ -68,7 +91,7 @@ async function sweep(lab) {
     seeds: [1, 4],
     as: "sim",
   };
-  const { job, error } = await post(lab.page, "/api/sweeps", order);
+  const { job, error } = await post(lab.page, "sweeps", order);
   if (!job) throw new Error(error?.message ?? "the sweep did not start");
   await lab.page.goto(`${lab.origin}/#/sweep/${job}`);
   await holds("the sweep ends", async () => (await lab.attribute("sweep", "state")) === "ended");
@@ -91,7 +114,7 @@ async function sweep(lab) {
 }
 
 async function tests(lab) {
-  for (const part of [wall, smallest, sweep]) await part(lab);
+  for (const part of [wall, smallest, explained, sweep]) await part(lab);
 }
 
 await finish(() => visit(tests));

@@ -14,7 +14,7 @@ async function form(lab) {
     "the token is not left in the address bar",
     async () => !lab.page.url().includes("token"),
   );
-  await lab.click("experiment-flood");
+  await lab.choose("flood");
   await lab.fill("param-peers", "10");
   await lab.fill("param-messages", "100 if peerid ==");
   await holds("a wrong expression is told with line and column", () =>

@@ -18,7 +18,7 @@ const seconds = ({ secs, nanos }) => secs + nanos / 1e9;
 /** Starts a flood. */
 async function start(lab, { messages, speed, record = true }) {
   const { page } = lab;
-  await lab.click("experiment-flood");
+  await lab.choose("flood");
   await lab.fill("param-peers", "6");
   await lab.fill("param-messages", String(messages));
   await page.selectOption(id("speed"), speed);

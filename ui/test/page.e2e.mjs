@@ -17,6 +17,7 @@ async function firstVisit(lab) {
   await holds("it can be changed", async () => (await theme()) === "light");
   await page.reload();
   await holds("the change survives a reload", async () => (await theme()) === "light");
+  await lab.choose("flood");
   await page.click('[aria-label="Hide the left panel"]');
   await holds("the left panel folds", async () => !(await lab.seen("run")));
   await page.click('[aria-label="Show the left panel"]');
@@ -27,8 +28,9 @@ async function firstVisit(lab) {
   );
   await lab.picture("no-store");
   await page.setViewportSize({ width: 400, height: 800 });
-  await page.reload();
-  await holds("a narrow page opens with the experiments", () => lab.seen("tab-experiments"));
+  await lab.load("#/");
+  await holds("a narrow page opens with the gallery", () => lab.seen("experiment-flood"));
+  await lab.picture("narrow-gallery");
   await page.setViewportSize({ width: 1280, height: 720 });
 }
 
@@ -47,7 +49,7 @@ async function mistakes(lab) {
 
 async function pointer(lab) {
   const { page } = lab;
-  await lab.click("experiment-flood");
+  await lab.choose("flood");
   await page.selectOption(id("speed"), "max");
   await page.waitForSelector(`${id("run")}:not([disabled])[data-checking="false"]`);
   await page.press(id("run"), "Enter");

@@ -57,6 +57,19 @@ export function ask(page, path) {
   }, path);
 }
 
+/** Posts to the lab's API from the page; returns the body of the response. */
+export function post(page, path, body) {
+  const init = {
+    method: "POST",
+    headers: { "Content-Type": "application/json" },
+    body: JSON.stringify(body),
+  };
+  return page.evaluate(
+    async ([path, init]) => (await fetch(`/api/${path}`, init)).json(),
+    [path, init],
+  );
+}
+
 /** The id of the run in the address. */
 export function runInAddress(page) {
   return decodeURIComponent(/#\/run\/([^/?]+)/.exec(page.url())?.[1] ?? "");

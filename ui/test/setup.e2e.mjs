@@ -31,15 +31,15 @@ async function compare(lab) {
   const { page } = lab;
   const ids = [];
   for (const seed of ["1", "2"]) {
-    await lab.click("experiment-flood");
+    await lab.choose("flood");
     await lab.fill("seed", seed);
     await page.selectOption(id("speed"), "max");
     await lab.run();
     await holds(`seed ${seed} completes`, async () => {
       const done = (await lab.attribute("run-outcome", "outcome")) === "completed";
-      return done && !ids.includes((await openRun(page)).id);
+      return done && !ids.includes((await openRun(page)).link);
     });
-    ids.push((await openRun(page)).id);
+    ids.push((await openRun(page)).link);
   }
   await lab.click("tab-runs");
   await lab.click(`pick-${ids[0]}`);
@@ -58,7 +58,7 @@ async function compare(lab) {
 /** Many seeds and a sweep, from the form to their pages. */
 async function jobs(lab) {
   const { page } = lab;
-  await lab.click("experiment-flood");
+  await lab.choose("flood");
   await page.waitForSelector(`${id("explore-open")}:not([disabled])`);
   await lab.click("explore-open");
   await lab.fill("explore-seeds", "5..1");
@@ -74,7 +74,7 @@ async function jobs(lab) {
     const { body } = await ask(page, `explore/${job}`);
     return body.seeds[0] === 1 && body.seeds[1] === 5 && body.state === "ended";
   });
-  await lab.click("experiment-flood");
+  await lab.choose("flood");
   await page.waitForSelector(`${id("sweep-open")}:not([disabled])`);
   await lab.click("sweep-open");
   await page.selectOption(id("sweep-parameter"), "peers");

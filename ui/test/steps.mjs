@@ -86,6 +86,18 @@ export class Lab {
     await this.page.goto(address).catch(() => this.page.goto(address));
   }
 
+  /** Opens the form of an experiment, from the gallery or from the side panel's menu. */
+  async choose(name) {
+    const card = this.page.locator(id(`configure-${name}`));
+    await card
+      .or(this.page.locator(id("tab-experiments")))
+      .first()
+      .waitFor();
+    if (await card.isVisible()) return card.click();
+    await this.click("tab-experiments");
+    await this.page.selectOption(id("experiment"), name);
+  }
+
   /** Saves a screenshot if SCREENSHOTS names a directory. */
   async picture(name) {
     if (!screenshots) return;
@@ -109,7 +121,7 @@ export class Lab {
     await this.page.waitForSelector(`${id("run")}:not([disabled])[data-checking="false"]`);
     await this.click("run");
     await until(async () => run() && run() !== previous);
-    await this.page.waitForSelector(id("graph-canvas"));
+    await this.page.waitForSelector(id("run-state"));
   }
 }
 

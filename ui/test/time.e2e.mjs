@@ -18,6 +18,7 @@ import {
 } from "./runs.mjs";
 import { full } from "./sandbox.mjs";
 import { finish, flush, holds, id } from "./steps.mjs";
+import { path } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 const completed = (lab) => async () =>
@@ -25,7 +26,7 @@ const completed = (lab) => async () =>
 
 /** Starts the flood under faults and waits for its end. */
 async function recorded(lab) {
-  await lab.click("experiment-flood-faults");
+  await lab.choose("flood-faults");
   await lab.fill("param-messages", "3");
   await lab.page.selectOption(id("speed"), "max");
   await lab.run();
@@ -232,9 +233,7 @@ async function event(lab, events) {
   await holds("an event opens by its address", async () => {
     return (await lab.attribute("event", "event")) === one.id;
   });
-  const chain = [];
-  const known = new Map(events.map((e) => [e.id, e]));
-  for (let at = one; at; at = at.cause ? known.get(at.cause) : null) chain.unshift(at);
+  const chain = path(events, one.id);
   await holds(`its path has ${chain.length} steps`, async () => {
     return (await lab.number("why", "steps")) === chain.length;
   });
@@ -257,8 +256,7 @@ async function event(lab, events) {
 /** A stranger's question: which peer got the message last, through whom, how long did it take? */
 async function stranger(lab) {
   const { page } = lab;
-  await lab.click("tab-experiments");
-  await lab.click("experiment-flood");
+  await lab.choose("flood");
   await lab.fill("param-messages", "1 if peerid == 1 else 0");
   await page.selectOption(id("speed"), "max");
   await lab.run();
@@ -270,9 +268,7 @@ async function stranger(lab) {
     return (await lab.attribute("cursor-event", "event")) === last.id;
   });
   await lab.click("cursor-event");
-  const known = new Map(events.map((e) => [e.id, e]));
-  const chain = [];
-  for (let at = last; at; at = at.cause ? known.get(at.cause) : null) chain.unshift(at);
+  const chain = path(events, last.id);
   await holds("its path names the events that led there, in order", async () => {
     const shown = await page
       .locator(`${id("why")} [data-event]`)
@@ -319,31 +315,30 @@ async function tour(open) {
     "a first visit begins the tour",
     async () => (await lab.number("tour", "step")) === 1,
   );
-  await holds("which leaves Run in the focus", async () => {
-    return (await page.evaluate(() => document.activeElement?.dataset.testid)) === "run";
-  });
   await lab.picture("tour-1");
-  await lab.click("tour-next");
-  await lab.fill("param-messages", "5");
-  await lab.run();
-  await holds("Run is its second step", async () => (await lab.number("tour", "step")) === 3);
+  await lab.click("experiment-flood");
+  await holds(
+    "running one is its first step",
+    async () => (await lab.number("tour", "step")) === 2,
+  );
   await holds("its words leave the panel beside the picture free", async () =>
     page.evaluate(() => {
       const box = (selector) => document.querySelector(selector).getBoundingClientRect();
       return box(".tour").right <= box(".panel.right").left;
     }),
   );
-  await lab.picture("tour-3");
+  await lab.picture("tour-2");
   await setDetails(page, { peer: "3" });
-  await holds("selecting a peer its third", async () => (await lab.number("tour", "step")) === 4);
+  await holds("selecting a peer its second", async () => (await lab.number("tour", "step")) === 3);
+  await page.selectOption(id("run-speed"), "max");
   await holds("the run completes", completed(lab));
-  await lab.picture("tour-4");
+  await lab.picture("tour-3");
   await dragTo(page, 0.5);
-  await holds("going back its fourth", async () => (await lab.number("tour", "step")) === 5);
-  await lab.picture("tour-5");
+  await holds("going back its third", async () => (await lab.number("tour", "step")) === 4);
+  await lab.picture("tour-4");
   await lab.click("tour-end");
   await page.goto(lab.url);
-  await page.waitForSelector(id("run"));
+  await page.waitForSelector(id("experiment-flood"));
   await flush(page, 300);
   await holds("it does not come again", async () => !(await lab.seen("tour")));
   await page.keyboard.press("?");
@@ -351,17 +346,17 @@ async function tour(open) {
   await holds("unless asked for in help", async () => (await lab.number("tour", "step")) === 1);
   await page.context().close();
   const other = await open({ tour: true }, "&tour=off");
-  await other.page.waitForSelector(id("run"));
+  await other.page.waitForSelector(id("experiment-flood"));
   await flush(other.page, 300);
   await holds("nor with ?tour=off", async () => !(await other.seen("tour")));
   await other.page.context().close();
   const theirs = await open({ tour: true });
   await holds("it begins for others", async () => (await theirs.number("tour", "step")) === 1);
-  await theirs.click("experiment-ring");
+  await theirs.choose("ring");
   await theirs.run();
   await holds(
     "and goes on with whatever they run",
-    async () => (await theirs.number("tour", "step")) === 3,
+    async () => (await theirs.number("tour", "step")) === 2,
   );
   await theirs.picture("tour-own");
 }

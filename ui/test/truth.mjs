@@ -141,12 +141,13 @@ export function cone(events, id, direction) {
   return seen;
 }
 
-/** The chain of causes from its root to an event. */
+/** The causes of an event in a run without operations, back to the last timer that a timer set. */
 export function path(events, id) {
   const known = byId(events);
   const out = [];
   for (let at = known.get(id); at; at = at.cause ? known.get(at.cause) : undefined) out.unshift(at);
-  return out;
+  const isRepeated = (event, i) => event.kind === "timer" && out[i - 1]?.kind === "timer";
+  return out.slice(Math.max(0, out.findLastIndex(isRepeated)));
 }
 
 /** For each a, the first b after it within so many seconds: on the same peer, or on any. */

@@ -88,6 +88,11 @@ function query(of: LogQuery): string {
   return parts.toString();
 }
 
+/** An id such as `r1` names another run after the lab restarts, so it must not get into an address. */
+function byLink(run: Run): Run {
+  return { ...run, id: run.link ?? run.id };
+}
+
 export const lab = {
   experiments: () =>
     ask<{ experiments: Experiment[] }>("/api/experiments").then((a) => a.experiments),
@@ -96,8 +101,10 @@ export const lab = {
     signal: AbortSignal,
   ) => ask<Check>("/api/check", post(order, signal)),
   start: (order: Order) => ask<{ run: string }>("/api/runs", post(order)).then((a) => a.run),
-  runs: () => ask<{ runs: Run[] }>("/api/runs").then((a) => a.runs),
-  run: (id: string) => ask<Run>(`/api/runs/${encodeURIComponent(id)}`),
+  runs: () => ask<{ runs: Run[] }>("/api/runs").then((a) => a.runs.map(byLink)),
+  run: (id: string) => ask<Run>(`/api/runs/${encodeURIComponent(id)}`).then(byLink),
+  setSpeed: (id: string, speed: string) =>
+    ask<unknown>(`/api/runs/${encodeURIComponent(id)}/speed`, post({ speed })),
   stop: (id: string) => ask<unknown>(`/api/runs/${encodeURIComponent(id)}/stop`, post({})),
   remove: (id: string) => ask<unknown>(`/api/runs/${encodeURIComponent(id)}`, { method: "DELETE" }),
   log: (id: string, of: LogQuery, signal?: AbortSignal) =>

@@ -25,6 +25,7 @@ export interface Conditions {
   reordering_by: Span;
   delay: Span;
   bandwidth: number | null;
+  upload?: number | null;
 }
 
 /** The value of a parameter in a plan. */

@@ -66,6 +66,8 @@ export interface Exploration {
   failing: number[];
   shrink: Shrinking | null;
   found: Found | null;
+  /** Once all seeds have run. */
+  summary?: Coverage | null;
   error?: string | null;
   values?: Record<string, Value>;
 }
@@ -77,6 +79,19 @@ export interface Shrinking {
   faults: [number, number];
   peers: [number, number];
   messages?: [number, number];
+}
+
+/** What the seeds that passed have checked and reached. */
+export interface Coverage {
+  seeds: number;
+  branches: number;
+  events: number;
+  faults_planned: number;
+  faults_applied: number;
+  properties: string[];
+  message_orders: number;
+  states: [name: string, values: number][];
+  assertions: [name: string, runs: number][];
 }
 
 /** The smallest failing run that was found. */
@@ -113,6 +128,7 @@ export interface Sweep {
 
 /** A job of the lab, in its list. */
 export interface JobLine {
+  link: string;
   job: string;
   kind: "explore" | "sweep";
   experiment: string;
@@ -133,7 +149,7 @@ export const figures = {
     values: Record<string, Value>;
     seeds: [number, number];
     time_limit_s?: number;
-  }) => ask<{ job: string }>("/api/explore", post(order)).then((a) => a.job),
+  }) => ask<{ link: string }>("/api/explore", post(order)).then((a) => a.link),
   exploration: (job: string) => ask<Exploration>(`/api/explore/${encodeURIComponent(job)}`),
   stopExploration: (job: string) =>
     ask<unknown>(`/api/explore/${encodeURIComponent(job)}/stop`, post({})),
@@ -144,10 +160,13 @@ export const figures = {
     points: Value[];
     seeds: [number, number];
     as: Mode;
-  }) => ask<{ job: string }>("/api/sweeps", post(order)).then((a) => a.job),
+  }) => ask<{ link: string }>("/api/sweeps", post(order)).then((a) => a.link),
   sweepOf: (job: string) => ask<Sweep>(`/api/sweeps/${encodeURIComponent(job)}`),
   stopSweep: (job: string) => ask<unknown>(`/api/sweeps/${encodeURIComponent(job)}/stop`, post({})),
-  jobs: () => ask<{ jobs: JobLine[] }>("/api/jobs").then((a) => a.jobs),
+  jobs: () =>
+    ask<{ jobs: JobLine[] }>("/api/jobs").then((a) =>
+      a.jobs.map((job) => ({ ...job, job: job.link })),
+    ),
 };
 
 const LETTERS: Record<string, Outcome | null> = {

@@ -1,7 +1,7 @@
 // What the lab tells of a run's course and of single moments in it.
 
 import { ask } from "./client";
-import type { LogLine } from "./types";
+import type { LogLine, Run } from "./types";
 
 /** What a mark on the timeline stands for. */
 export type MarkKind = "fault" | "crash" | "restart" | "target" | "note" | "violated" | "done";
@@ -100,8 +100,16 @@ export interface Cone {
   event: LogLine;
   past: { peers: [number, number][]; events: number };
   future: { peers: [number, number][]; events: number };
-  /** The chain of causes, from its root to the event. */
+  /** The chain of causes, from the operation or periodic timer that began it to the event. */
   path: LogLine[];
+}
+
+/** Why a property was violated. */
+export interface Explanation {
+  property: string;
+  event: string | null;
+  peers: number[];
+  html: string;
 }
 
 /** What became of the messages from one peer to another. */
@@ -147,7 +155,11 @@ export const past = {
   message: (run: string, event: string, signal?: AbortSignal) =>
     ask<MessageBody>(`${of(run)}/message?${query({ event })}`, abortable(signal)),
   cone: (run: string, event: string, signal?: AbortSignal) =>
-    ask<Cone>(`${of(run)}/cone?${query({ event })}`, abortable(signal)),
+    ask<Cone & { origin: number }>(`${of(run)}/cone?${query({ event })}`, abortable(signal)).then(
+      ({ origin, ...cone }): Cone => ({ ...cone, path: cone.path.slice(origin) }),
+    ),
+  failure: (run: string) =>
+    ask<{ violations: Explanation[] }>(`${of(run)}/failure`).then((answer) => answer.violations),
   events: (run: string, ids: readonly string[], signal?: AbortSignal) =>
     ask<{ events: LogLine[] }>(
       `${of(run)}/events?${query({ ids: ids.join(",") })}`,
@@ -161,3 +173,12 @@ export const past = {
       abortable(signal),
     ),
 };
+
+/** The recording of a run in progress lags by about a second: waits for an event to be in it. */
+export async function recorded(run: Run, id: string, signal: AbortSignal) {
+  for (let tries = run.state === "ended" ? 1 : 6; ; tries--) {
+    const [line] = await past.events(run.id, [id], signal);
+    if (line || tries === 1) return line;
+    await new Promise((done) => setTimeout(done, 400));
+  }
+}

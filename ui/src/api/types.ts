@@ -23,6 +23,8 @@ export interface Experiment {
   name: string;
   title: string;
   about: string;
+  /** Its heading in the gallery. */
+  topic?: string;
   protocol: string;
   modes: Mode[];
   parameters: Param[];
@@ -100,6 +102,10 @@ export interface RunState {
 /** One run, live or recorded. */
 export interface Run extends RunState {
   id: string;
+  /** The name for links, which the page uses as the id. */
+  link?: string;
+  /** Of a simulation that this lab runs: a factor, or "max". */
+  speed?: string | null;
   name: string;
   experiment: string;
   title: string;
@@ -197,6 +203,21 @@ export type RelatedTotal = [number, number];
 /** [peer, the parts of a circle that it answers for: from, to, each 0 to 1 clockwise from the top] */
 export type RangeRow = [number, [number, number][]];
 
+/** [peer, the note's name, its text] */
+export type PublishedRow = [number, string, string];
+export type OperationRow = [
+  position: number,
+  peer: number,
+  text: string,
+  key: number | null,
+  invoked: [event: string, t: number],
+  completed: [event: string, t: number] | null,
+  result: string,
+  failed: boolean,
+];
+/** The peers reached after one number of hops, and when the first and the last were. */
+export type HopRow = [peers: number, first: number, last: number];
+
 /** What changed since the frame before. */
 export interface Frame {
   type: "frame";
@@ -218,6 +239,12 @@ export interface Frame {
   peers?: PeerRow[];
   labels?: Record<string, string>;
   edges?: EdgeRow[];
+  /** The messages that arrived, of all kinds together. */
+  deliveries?: EdgeRow[];
+  published?: PublishedRow[];
+  operations?: OperationRow[];
+  operations_total?: number;
+  spread?: HopRow[];
   edges_hidden?: number;
   kinds?: KindRow[];
   log?: LogLine[];

@@ -2,7 +2,13 @@
 
 import { useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";
-import { type Exploration, type Found, figures, type Shrinking } from "../api/figures";
+import {
+  type Coverage,
+  type Exploration,
+  type Found,
+  figures,
+  type Shrinking,
+} from "../api/figures";
 import { loadExperiments } from "../state/gallery";
 import { usePolled } from "../state/polled";
 import { format, go, runRoute } from "../state/route";
@@ -41,6 +47,11 @@ export function ExploreView({ job }: { job: string }) {
       <h1>
         {value.experiment}: seeds {exact(value.seeds[0])} to {exact(value.seeds[1])}
       </h1>
+      <p class="quiet" data-testid="explore-parameters">
+        {Object.entries(value.values ?? {})
+          .map(([name, given]) => `${name} = ${given}`)
+          .join(" · ")}
+      </p>
       <Progress of={value} stop={() => void attempt(() => figures.stopExploration(job))} />
       {(refused ?? error ?? value.error) && (
         <p class="notice" role="alert">
@@ -57,6 +68,7 @@ export function ExploreView({ job }: { job: string }) {
       <Verdict of={value} />
       {value.shrink && <Shrunk of={value.shrink} found={value.found} />}
       {value.found && <Smallest of={value.found} />}
+      {value.summary && <Covered of={value.summary} />}
     </div>
   );
 }
@@ -118,6 +130,36 @@ function Verdict({ of }: { of: Exploration }) {
   );
 }
 
+function Covered({ of }: { of: Coverage }) {
+  return (
+    <section data-testid="coverage">
+      <h2>Coverage</h2>
+      <dl class="facts">
+        <dt>checked</dt>
+        <dd>{of.properties.join(", ") || "no property"}</dd>
+        <dt>faults applied</dt>
+        <dd>
+          {exact(of.faults_applied)} of {exact(of.faults_planned)} planned
+        </dd>
+        <dt>handler calls</dt>
+        <dd>{exact(of.events)}</dd>
+        <dt>message orders</dt>
+        <dd>{exact(of.message_orders)}</dd>
+        {of.states.map(([name, values]) => [
+          <dt key={name}>{name}</dt>,
+          <dd key={`${name} values`}>{plural(values, "distinct value")}</dd>,
+        ])}
+        {of.assertions.map(([name, runs]) => [
+          <dt key={name}>{name}</dt>,
+          <dd key={`${name} runs`} class={runs === 0 ? "field-warning" : ""}>
+            {runs === 0 ? "never reached" : `reached in ${plural(runs, "run")}`}
+          </dd>,
+        ])}
+      </dl>
+    </section>
+  );
+}
+
 function Pair({ name, of }: { name: string; of: [number, number] | undefined }) {
   if (!of) return null;
   return (
@@ -143,7 +185,7 @@ function Shrunk({ of, found }: { of: Shrinking; found: Found | null }) {
 }
 
 function Smallest({ of }: { of: Found }) {
-  const there = of.run && runRoute(of.run, { view: "spacetime", event: of.event });
+  const there = of.run && runRoute(of.run);
   return (
     <section data-testid="found" data-run={of.run ?? ""} data-event={of.event ?? ""}>
       <h2>Smallest failing case</h2>
@@ -165,7 +207,7 @@ function Smallest({ of }: { of: Found }) {
       {there && (
         <p>
           <a class="primary" href={format(there)} data-testid="open-found">
-            {of.event ? "Open at the failing event" : "Open the run"}
+            Open the failure
           </a>
         </p>
       )}

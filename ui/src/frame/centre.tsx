@@ -3,6 +3,7 @@
 import type { ComponentType } from "preact";
 import { CompareView } from "../compare/view";
 import { ExploreView } from "../explore/view";
+import { FailureView } from "../failure/view";
 import { GraphView } from "../graph/view";
 import { LogView } from "../log/view";
 import { MetricsView } from "../metrics/view";
@@ -10,6 +11,7 @@ import type { Bench } from "../model/run";
 import { troubleOf } from "../network/remarks";
 import { ReplicasView } from "../replicas/view";
 import { About } from "../setup/about";
+import { Gallery } from "../setup/gallery";
 import { SpacetimeView } from "../spacetime/view";
 import { bench, benchError, watchRun } from "../state/bench";
 import { adjust, route, VIEWS, type View } from "../state/route";
@@ -30,6 +32,7 @@ const TITLES: Record<View, string> = {
   targets: "Targets",
   log: "Log",
   replicas: "Replicas",
+  failure: "Failure",
 };
 
 const VIEW_OF: Record<View, ComponentType<{ bench: Bench }>> = {
@@ -40,16 +43,13 @@ const VIEW_OF: Record<View, ComponentType<{ bench: Bench }>> = {
   targets: TargetsView,
   log: LogView,
   replicas: ReplicasView,
+  failure: FailureView,
 };
 
 export function Centre() {
   const at = route.value;
   if (at.at === "bench")
-    return (
-      <main class="centre">
-        <About />
-      </main>
-    );
+    return <main class="centre">{at.experiment === null ? <Gallery /> : <About />}</main>;
   if (at.at !== "run")
     return (
       <main class="centre">

@@ -109,7 +109,7 @@ function Progress({ of }: { of: Bench }) {
         {run.state === "ended" ? span(run.virtual_seconds) : clock(runEnd.value)}
       </span>
       {!isNetwork(run) && (
-        <span class="number">
+        <span class="number" data-testid="run-done">
           {exact(of.done)}/{exact(of.size)} done{inPast.value ? " at cursor" : ""}
         </span>
       )}

@@ -1,15 +1,22 @@
 // The left panel: what to run, and what has been run.
 
-import { JoinButton } from "../network/join";
 import { Services } from "../services/list";
 import { Form } from "../setup/form";
-import { Gallery } from "../setup/gallery";
+import { ExperimentMenu } from "../setup/gallery";
 import { Runs } from "../setup/runs";
 import { runs } from "../state/gallery";
 import { leftFolded, leftTab } from "../state/preferences";
+import { route } from "../state/route";
 import { Fold } from "./fold";
 
+/** The gallery takes the whole width, unless the runs or services are open beside it. */
+export function isGalleryAlone(): boolean {
+  const at = route.value;
+  return at.at === "bench" && at.experiment === null && leftTab.value === "experiments";
+}
+
 export function Left() {
+  if (isGalleryAlone()) return null;
   if (leftFolded.value) return <Fold side="left" />;
   const live = runs.value?.filter((run) => run.live && run.state !== "ended").length ?? 0;
   const many = runs.value?.length ?? 0;
@@ -24,8 +31,7 @@ export function Left() {
       </div>
       {leftTab.value === "experiments" && (
         <>
-          <Gallery />
-          <JoinButton />
+          <ExperimentMenu />
           <Form />
         </>
       )}

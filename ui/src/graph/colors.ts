@@ -1,6 +1,6 @@
 // Colours of the picture: kinds of message by Okabe and Ito, progress from red over amber to green.
 
-/** At most seven kinds have a colour of their own. */
+/** Okabe and Ito's seven colours, then five of Paul Tol's. Further kinds are grey. */
 const OKABE_ITO = [
   "#0072b2",
   "#e69f00",
@@ -9,6 +9,7 @@ const OKABE_ITO = [
   "#56b4e9",
   "#d55e00",
   "#b8a500",
+  ...["#332288", "#882255", "#44aa99", "#aa4499", "#117733"],
 ] as const;
 const OKABE_ITO_DARK = [
   "#4a9fd8",
@@ -18,9 +19,10 @@ const OKABE_ITO_DARK = [
   "#8accf2",
   "#f07f3c",
   "#f0e442",
+  ...["#9a8cf0", "#d9679d", "#7fd6c8", "#d080e0", "#6fbf5a"],
 ] as const;
 
-/** The colour of a kind of message, the same in every view. */
+/** The colour at a place of the palette: see state/colors.ts. */
 export function kindColor(kind: number, dark: boolean): string {
   const colors = dark ? OKABE_ITO_DARK : OKABE_ITO;
   return colors[kind] ?? (dark ? "#8a9099" : "#8a857c");
@@ -69,7 +71,11 @@ export function readPalette(dark: boolean): Palette {
 }
 
 function channels(hex: string): [number, number, number] {
-  const n = Number.parseInt(hex.slice(1), 16);
+  // The style sheet's minifier shortens #ffffff to #fff.
+  const n = Number.parseInt(
+    hex.length === 4 ? hex.slice(1).replace(/./g, "$&$&") : hex.slice(1),
+    16,
+  );
   return [(n >> 16) & 255, (n >> 8) & 255, n & 255];
 }
 

@@ -2,8 +2,8 @@
 // was answered, of a rumor that was heard.
 
 import { useEffect, useState } from "preact/hooks";
-import { past } from "../api/past";
-import type { LogLine } from "../api/types";
+import { past, recorded } from "../api/past";
+import type { LogLine, Run } from "../api/types";
 
 /** Longer ways are shown from their end: the beginning is in the inspector. */
 const HOPS_MAX = 60;
@@ -18,9 +18,11 @@ export interface Hop {
 
 const CARRIED: readonly string[] = ["sent", "delivered", "dropped"];
 
-/** The messages at the end of a chain of causes, since a peer last began something of its own accord. */
-export function hopsOf(path: readonly LogLine[]): Hop[] {
-  const before = path.slice(0, -1).findLastIndex((event) => !CARRIED.includes(event.kind));
+/** The messages at the end of a chain of causes, since a peer last acted by itself; of an operation, all. */
+export function hopsOf(path: readonly LogLine[], isOperation = false): Hop[] {
+  const before = isOperation
+    ? -1
+    : path.slice(0, -1).findLastIndex((event) => !CARRIED.includes(event.kind));
   const sent = path.slice(before + 1).filter((event) => event.kind === "sent" && event.other);
   const out: Hop[] = [];
   let station = 0;
@@ -36,18 +38,18 @@ export function hopsOf(path: readonly LogLine[]): Hop[] {
 const NONE: readonly Hop[] = [];
 
 /** The hops that led to an event of a run, once they are known. */
-export function useHops(run: string, event: string | null): readonly Hop[] {
+export function useHops(run: Run, event: string | null, isOperation: boolean): readonly Hop[] {
   const [hops, setHops] = useState(NONE);
   useEffect(() => {
     setHops(NONE);
     if (event === null) return;
     const stop = new AbortController();
     // Without them the picture is as it was; the inspector says why.
-    past
-      .cone(run, event, stop.signal)
-      .then(({ path }) => setHops(hopsOf(path)))
+    recorded(run, event, stop.signal)
+      .then((line) => line && past.cone(run.id, event, stop.signal))
+      .then((cone) => cone && setHops(hopsOf(cone.path, isOperation)))
       .catch(() => {});
     return () => stop.abort();
-  }, [run, event]);
+  }, [run.id, event, isOperation]);
   return hops;
 }

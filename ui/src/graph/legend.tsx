@@ -1,42 +1,55 @@
 // The kinds of message and the relations between peers: their colours and counts. A click hides one or shows
 // it again.
 
+import { useState } from "preact/hooks";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
+import { kindSlots } from "../state/colors";
 import { theme } from "../state/preferences";
-import { bytes, count, plural } from "../words/format";
+import { count, plural } from "../words/format";
 import { kindColor, relationColor } from "./colors";
 import { hiddenKinds, hiddenRelations, toggleKind, toggleRelation } from "./settings";
 
+/** So many entries fit into the legend's one line. */
+const FEW = 3;
+
 export function Legend({ bench }: { bench: Bench }) {
+  const [isOpen, setOpen] = useState(false);
   watchRun();
   const dark = theme.value === "dark";
+  const slots = kindSlots(bench);
   if (bench.kinds.length === 0 && bench.relations.names.length === 0) return null;
   return (
-    <div class="legend">
-      {!bench.aggregated && <RelationList bench={bench} dark={dark} />}
-      <ul aria-label="Message kinds">
-        {bench.kinds.map((name, kind) => {
-          const of = bench.kindCounts[kind];
-          if (!of) return null;
-          const hidden = hiddenKinds.value.has(kind);
-          return (
-            <li key={name}>
-              <button
-                type="button"
-                aria-pressed={!hidden}
-                title={`${plural(of.sent, "message")}, ${plural(of.bytes, "byte")}. Click to ${hidden ? "show" : "hide"}.`}
-                onClick={() => toggleKind(kind)}
-              >
-                <i class="swatch" style={{ background: kindColor(kind, dark) }} />
-                <span class="legend-name">{name || "message"}</span>
-                <span class="number">{count(of.sent)}</span>
-                <span class="number quiet">{bytes(of.bytes)}</span>
-              </button>
-            </li>
-          );
-        })}
-      </ul>
+    <div class={isOpen ? "legend open" : "legend"}>
+      <div>
+        {!bench.aggregated && <RelationList bench={bench} dark={dark} />}
+        <ul aria-label="Message kinds">
+          {bench.kinds.map((name, kind) => {
+            const of = bench.kindCounts[kind];
+            if (!of) return null;
+            const hidden = hiddenKinds.value.has(kind);
+            return (
+              <li key={name}>
+                <button
+                  type="button"
+                  aria-pressed={!hidden}
+                  title={`${plural(of.sent, "message")}, ${plural(of.bytes, "byte")}. Click to ${hidden ? "show" : "hide"}.`}
+                  onClick={() => toggleKind(kind)}
+                >
+                  <i class="swatch" style={{ background: kindColor(slots[kind] ?? kind, dark) }} />
+                  <span class="legend-name">{name || "message"}</span>
+                  <span class="number">{count(of.sent)}</span>
+                </button>
+              </li>
+            );
+          })}
+        </ul>
+      </div>
+      {bench.kinds.length + bench.relations.names.length > FEW && (
+        <button type="button" class="plain" aria-expanded={isOpen} onClick={() => setOpen(!isOpen)}>
+          {isOpen ? "Less" : "All"}
+        </button>
+      )}
     </div>
   );
 }
@@ -64,7 +77,6 @@ function RelationList({ bench, dark }: { bench: Bench; dark: boolean }) {
               <i class="swatch line" style={{ background: relationColor(i, dark) }} />
               <span class="legend-name">{name}</span>
               <span class="number">{count(links)}</span>
-              <span class="number quiet" />
             </button>
           </li>
         );

@@ -1,6 +1,7 @@
 // The peers in words, for those who hear the page and for tests: the same as the picture says.
 
 import { useEffect, useState } from "preact/hooks";
+import { captionOf, roleWords } from "../model/caption";
 import { statusWord } from "../model/peers";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
@@ -34,9 +35,11 @@ function List({ bench }: { bench: Bench }) {
         <li
           key={id}
           data-testid={`peer-${id}`}
+          data-caption={captionOf(bench, id)}
           data-status={statusWord(bench.peers.status[id] ?? 0)}
         >
           {bench.caption(id)}, {statusWord(bench.peers.status[id] ?? 0)}
+          {roleWords(bench, id) && `, ${roleWords(bench, id)}`}
           {bench.peers.done[id] === 1 ? ", done" : ""}
         </li>
       ))}

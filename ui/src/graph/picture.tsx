@@ -3,6 +3,7 @@
 import { useEffect, useRef, useState } from "preact/hooks";
 import type { Bench } from "../model/run";
 import { bench as open, say, watchRun } from "../state/bench";
+import { kindSlots, roleSlots } from "../state/colors";
 import { still, theme } from "../state/preferences";
 import { adjust, route, selectedPeer } from "../state/route";
 import { lassoed, setLasso } from "../state/selection";
@@ -88,9 +89,11 @@ export function Picture({ bench, community, layout, branches, name }: Props) {
     stage?.style({ hiddenRelations: [...hiddenRelations.value] });
   }, [stage, hiddenRelations.value]);
   useEffect(() => stage?.style({ bar: bar.value }), [stage, bar.value]);
-  // The legend gets longer with each kind that comes up.
-  const lines = bench.kinds.length + bench.relations.names.length;
-  useEffect(() => stage?.refit(), [stage, lines]);
+  const slots = { kinds: kindSlots(bench), roles: roleSlots(bench) };
+  useEffect(() => stage?.style({ slots }), [stage, JSON.stringify(slots)]);
+  // Captions need room.
+  const captions = `${bench.targets.length} ${bench.published.roles.size > 0}`;
+  useEffect(() => stage?.refit(), [stage, captions]);
   useEffect(
     () => stage?.style({ palette: readPalette(theme.value === "dark") }),
     [stage, theme.value],
@@ -109,8 +112,11 @@ export function Picture({ bench, community, layout, branches, name }: Props) {
     if (sought.value) stage?.goTo(sought.value.peer);
   }, [sought.value]);
   useEffect(() => parts?.grow(packed(branches)), [parts, branches]);
-  const hops = useHops(bench.run.id, route.value.at === "run" ? route.value.event : null);
-  useEffect(() => parts?.way.show(hops), [parts, hops]);
+  const event = route.value.at === "run" ? route.value.event : null;
+  const operation = bench.published.operationOf(event);
+  const hops = useHops(bench.present, event, operation !== undefined);
+  const key = layout === "own" && bench.isCircle ? (operation?.key ?? null) : null;
+  useEffect(() => parts?.way.show(hops, key), [parts, hops, key]);
   useEffect(() => parts?.studio.replan(bench.run.plan), [parts, bench.run.plan]);
 
   return (

@@ -16,8 +16,10 @@ export function radiusFor(spacing_px: number): number {
 const CAPTIONS_MAX = 60;
 /** In a narrower picture, captions would leave no room for what they are about, pixels. */
 const CAPTIONS_WIDTH_MIN = 460;
+/** More discs than this need a wider picture. */
+const FEW = 12;
 
 /** Are captions written before somebody zooms in? */
 export function captioned(discs: number, width: number): boolean {
-  return discs <= CAPTIONS_MAX && width >= CAPTIONS_WIDTH_MIN;
+  return discs <= CAPTIONS_MAX && width >= CAPTIONS_WIDTH_MIN + (discs > FEW ? 100 : 0);
 }

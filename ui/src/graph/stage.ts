@@ -1,8 +1,8 @@
 // One picture, on the page's side: where things are, where the camera looks, what is under the pointer.
 // What is seen is painted by another thread; here a hand is answered at once.
 
+import { captionOf } from "../model/caption";
 import type { Bench } from "../model/run";
-import { pictured } from "../network/remarks";
 import { type Camera, fitAll, type Size, toPicture, toScreen, zoomAt } from "./camera";
 import { inPolygon } from "./lasso";
 import { nearest, Places } from "./nearby";
@@ -20,9 +20,6 @@ const TOOLS_PX = 32;
 const WORDS_PX = 44;
 /** A disc is hit from this close, however small it is, pixels. */
 const REACH_PX = 7;
-/** The legend lies over the lower left corner: so wide, and so high for each of its lines, pixels. */
-const LEGEND_PX = 180;
-const LEGEND_LINE_PX = 19;
 /** A picture has at most so many pixels; a finer screen gets them a little larger. */
 const PIXELS_MAX = 6e6;
 
@@ -147,7 +144,6 @@ export class Stage {
     const shown = this.bars > 0 ? cornersAround(places) : places;
     const camera = fitAll(shown, this.size, { x, y: y + below / 2 });
     this.camera = { ...camera, y: camera.y + below / 2 / camera.scale };
-    this.camera.x -= this.aside(x) / camera.scale;
     this.fitScale = camera.scale;
     this.look();
   }
@@ -155,22 +151,6 @@ export class Stage {
   /** Shows everything again when there is another room for it, unless somebody has moved the picture. */
   refit(): void {
     if (!this.byHand && this.size.width > 0) this.fit();
-  }
-
-  /** How far the picture moves to the right so that the legend covers no disc, if there is room, pixels. */
-  private aside(margin: number): number {
-    const { kinds, relations } = this.bench;
-    // With several communities it has a row of its own; a plain picture has none.
-    if (pictured(this.bench).length > 1 || this.plain) return 0;
-    const top = this.size.height - LEGEND_LINE_PX * (kinds.length + relations.names.length + 2);
-    const { places } = this.placed;
-    let [covered, right] = [0, 0];
-    for (let i = 0; i + 1 < places.length; i += 2) {
-      const [x, y] = toScreen(this.camera, this.size, places[i] ?? 0, places[i + 1] ?? 0);
-      if (y > top) covered = Math.max(covered, LEGEND_PX + margin - x);
-      right = Math.max(right, x);
-    }
-    return Math.max(0, Math.min(covered, this.size.width - margin - right));
   }
 
   /** Room for captions and tools around the discs, pixels. */
@@ -184,7 +164,7 @@ export class Stage {
     if (!captioned(units.length, this.size.width)) return { x: 36, y: 58 };
     let longest = groups.reduce((most, card) => Math.max(most, card.name.length + 6), 8);
     for (const unit of units)
-      if (unit > 0) longest = Math.max(longest, this.bench.caption(unit).length - 6);
+      if (unit > 0) longest = Math.max(longest, captionOf(this.bench, unit).length);
     // Groups are larger than peers, the more so the more they hold.
     const wide = RADIUS_MAX * (Math.max(1, ...(this.placed.sizes ?? [])) - 1);
     const x = 30 + longest * CAPTION_CHARACTER_PX + wide;

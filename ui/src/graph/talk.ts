@@ -28,6 +28,8 @@ export interface Style {
   opened: number[];
   /** Kinds of message that are not drawn. */
   hiddenKinds: number[];
+  /** Places in the palette: of each kind of message, and of roles. */
+  slots?: { kinds: number[]; roles: [string, number][] };
   by: Measure;
   /** Relations between peers that are not drawn. */
   hiddenRelations: number[];

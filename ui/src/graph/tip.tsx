@@ -1,5 +1,6 @@
 // What is written beside the pointer.
 
+import { roleWords } from "../model/caption";
 import type { Bench } from "../model/run";
 import { bytes, exact, outOf, plural, span } from "../words/format";
 import type { Size } from "./camera";
@@ -59,9 +60,11 @@ export function tipOfUnit(
     const targets = bench.aggregated
       ? (bench.members.get(unit)?.[3] ?? [])
       : bench.peers.targets(unit);
-    const lines = targets.map(([t, now, goal]) => `${bench.targets[t] ?? ""}: ${now}/${goal}`);
+    const lines = targets
+      .filter(([, , goal]) => goal > 0)
+      .map(([t, now, goal]) => `${bench.targets[t] ?? ""}: ${now}/${goal}`);
     const more = [...known(bench, unit), ...heard(bench, unit, branches)];
-    return { title, at, lines: [...lines, ...more] };
+    return { title, at, lines: [roleWords(bench, unit), ...lines, ...more].filter(Boolean) };
   }
   const card = bench.aggregated
     ? bench.groups.list[groupOfUnit(unit)]

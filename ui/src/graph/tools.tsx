@@ -4,11 +4,12 @@ import { useState } from "preact/hooks";
 import { type Collapse, collapses, grouping } from "../model/grouping";
 import { sitesOf } from "../model/places";
 import type { Bench } from "../model/run";
+import { hasSpread } from "../protocol/spread";
 import { watchRun } from "../state/bench";
 import { adjust } from "../state/route";
 import { setLasso } from "../state/selection";
 import { noPeerSentence } from "../words/sentences";
-import { bar, by, collapse, fitAsked, goal, opened, sought } from "./settings";
+import { bar, by, collapse, fitAsked, goal, layout, opened, sought } from "./settings";
 import type { Layout } from "./talk";
 
 const LAYOUT_NAMES: Record<Layout, [string, string]> = {
@@ -46,6 +47,11 @@ export function layoutOf(bench: Bench, chosen: Layout | null): Layout {
   return chosen && offered.includes(chosen) ? chosen : (offered[0] ?? "ring");
 }
 
+/** Whether the spread is shown in place of the groups: by default, if there is one. */
+export function showsSpread(bench: Bench): boolean {
+  return hasSpread(bench) && layout.value === null;
+}
+
 export function Tools({ bench, now }: { bench: Bench; now: Layout }) {
   watchRun();
   // On a circle of keys peers are seen one by one, whatever else they have in common.
@@ -73,14 +79,25 @@ export function Tools({ bench, now }: { bench: Bench; now: Layout }) {
         ))}
       </fieldset>
       <fieldset class="segments" aria-label="Layout">
+        {hasSpread(bench) && (
+          <button
+            type="button"
+            data-testid="layout-spread"
+            aria-pressed={showsSpread(bench)}
+            title="Peers by their number of hops from the origin"
+            onClick={() => adjust({ layout: null })}
+          >
+            Spread
+          </button>
+        )}
         {layouts(bench).map((name, i) => (
           <button
             type="button"
             key={name}
             data-testid={`layout-${name}`}
-            aria-pressed={now === name}
+            aria-pressed={now === name && !showsSpread(bench)}
             title={LAYOUT_NAMES[name][1]}
-            onClick={() => adjust({ layout: i === 0 ? null : name })}
+            onClick={() => adjust({ layout: i === 0 && !hasSpread(bench) ? null : name })}
           >
             {LAYOUT_NAMES[name][0]}
           </button>

@@ -3,6 +3,9 @@
 import { useEffect } from "preact/hooks";
 import type { Bench } from "../model/run";
 import { pictured, troubleOf } from "../network/remarks";
+import { Dock } from "../protocol/dock";
+import { Logs } from "../protocol/logs";
+import { Spread } from "../protocol/spread";
 import { watchRun } from "../state/bench";
 import { adjust, route, selectedPeer } from "../state/route";
 import { Legend } from "./legend";
@@ -11,7 +14,7 @@ import { Picture } from "./picture";
 import { followPlan } from "./plan";
 import { goal, hiddenKinds, hiddenRelations, layout, opened } from "./settings";
 import type { Layout } from "./talk";
-import { layoutOf, Tools } from "./tools";
+import { layoutOf, showsSpread, Tools } from "./tools";
 import { useTree } from "./tree";
 
 /** Pictures side by side; more are chosen one at a time. */
@@ -42,20 +45,30 @@ export function GraphView({ bench }: { bench: Bench }) {
         {names.length > 1 && <Communities names={names} one={one} />}
         <Tools bench={bench} now={now} />
       </div>
-      <div class={`pictures tiles-${shown.length}`}>
-        {shown.map((community, i) => (
-          <figure key={`${community}`}>
-            {shown.length > 1 && community !== null && <figcaption>{names[community]}</figcaption>}
-            {bench.greeted && (
-              <Tile bench={bench} community={community} layout={now} first={i === 0} />
-            )}
-          </figure>
-        ))}
+      <div class="graph-main">
+        {showsSpread(bench) ? (
+          <Spread bench={bench} />
+        ) : (
+          <div class={`pictures tiles-${shown.length}`}>
+            {shown.map((community, i) => (
+              <figure key={`${community}`}>
+                {shown.length > 1 && community !== null && (
+                  <figcaption>{names[community]}</figcaption>
+                )}
+                {bench.greeted && (
+                  <Tile bench={bench} community={community} layout={now} first={i === 0} />
+                )}
+              </figure>
+            ))}
+          </div>
+        )}
+        <Dock bench={bench} />
       </div>
       {size === 0 && (
         <p class="graph-empty">{troubleOf(bench) ?? "Waiting for the first peer to start."}</p>
       )}
       <Legend bench={bench} />
+      <Logs bench={bench} />
       {!bench.aggregated && <PeerList bench={bench} />}
     </div>
   );

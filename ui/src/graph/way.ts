@@ -1,5 +1,7 @@
 // Draws hops over the picture: one lights up after the other, with the number of the station it leads to.
 
+import { pointAt } from "../model/circle";
+import { toScreen } from "./camera";
 import type { Hop } from "./hops";
 import { bend } from "./paint/strokes";
 import type { Stage } from "./stage";
@@ -10,6 +12,7 @@ const SVG = "http://www.w3.org/2000/svg";
 export class Way {
   private readonly group = document.createElementNS(SVG, "g");
   private hops: readonly Hop[] = [];
+  private key: number | null = null;
 
   constructor(
     private readonly stage: Stage,
@@ -20,9 +23,10 @@ export class Way {
     svg.append(this.group);
   }
 
-  /** Shows these hops from now on. */
-  show(hops: readonly Hop[]): void {
+  /** Shows these hops from now on, and their key on the circle if they have one. */
+  show(hops: readonly Hop[], key: number | null): void {
     this.hops = hops;
+    this.key = key;
     this.group.dataset["hops"] = String(hops.length);
     this.group.replaceChildren(
       ...hops.flatMap((hop, i) => {
@@ -35,6 +39,16 @@ export class Way {
         return [line, name];
       }),
     );
+    if (key !== null) {
+      const [mark, name] = [
+        document.createElementNS(SVG, "path"),
+        document.createElementNS(SVG, "text"),
+      ];
+      mark.setAttribute("class", "key");
+      Object.assign(mark.dataset, { testid: "graph-key", key: String(key) });
+      name.textContent = "key";
+      this.group.append(mark, name);
+    }
     this.follow();
   }
 
@@ -50,6 +64,14 @@ export class Way {
       name?.setAttribute("x", x.toFixed(1));
       name?.setAttribute("y", y.toFixed(1));
     }
+    if (this.key === null) return;
+    const { camera, size } = this.stage;
+    const [mark, name] = [...shapes].slice(-2);
+    const at = (inward_px: number) =>
+      toScreen(camera, size, ...pointAt(this.key ?? 0, 1 - inward_px / camera.scale));
+    mark?.setAttribute("d", `M${at(0).join()}L${at(20).join()}m0,-7l7,7l-7,7l-7,-7z`);
+    name?.setAttribute("x", at(44)[0].toFixed(1));
+    name?.setAttribute("y", at(44)[1].toFixed(1));
   }
 
   /** From rim to rim, bowed as links are, so that the way back runs apart. */

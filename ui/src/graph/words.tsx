@@ -1,5 +1,6 @@
 // What a picture shows, in true counts: how much of it is drawn, the path, the sides, who was reached last.
 
+import { Heal } from "../inspector/breaking";
 import { sideName } from "../model/grouping";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
@@ -135,6 +136,7 @@ function SideWords({ sides }: { sides: readonly number[] }) {
           {sideName(side)} {plural(peers, "peer")}
         </span>
       ))}
+      <Heal />
     </p>
   );
 }
@@ -159,9 +161,11 @@ function WeatherWords({ weather }: { weather: WeatherReport }) {
           <svg class="sign worse" viewBox="0 0 14 12" aria-hidden="true">
             <path d="M7 2 11 6 7 10 3 6Z" />
           </svg>
-          {plural(worse, "link")} {conditions ? `with ${conditionsWords(conditions)}` : "degraded"}
+          {plural(worse, "link")}
+          {conditions ? `: ${conditionsWords(conditions)}` : " degraded"}
         </span>
       )}
+      {isBroken && <Heal />}
       {everywhere && <span class="side">All links: {conditionsWords(everywhere)}</span>}
     </p>
   );

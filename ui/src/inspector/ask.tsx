@@ -1,6 +1,7 @@
 // A small form under a button: how slow, which request, what delay.
 
 import { useState } from "preact/hooks";
+import type { Request } from "../model/published";
 
 /** One field of it. */
 export interface AskField {
@@ -16,12 +17,14 @@ interface Props {
   verb: string;
   testid: string;
   fields: AskField[];
+  /** Texts to choose from for the first field. */
+  examples?: readonly Request[];
   /** Does it with what was typed; gives a sentence when that is not right. */
   apply: (values: Record<string, string>) => string | null;
   close: () => void;
 }
 
-export function AskForm({ verb, testid, fields, apply, close }: Props) {
+export function AskForm({ verb, testid, fields, examples = [], apply, close }: Props) {
   const [typed, setTyped] = useState<Record<string, string>>({});
   const [wrong, setWrong] = useState<string | null>(null);
   const submit = (event: Event) => {
@@ -57,6 +60,17 @@ export function AskForm({ verb, testid, fields, apply, close }: Props) {
           />
         </label>
       ))}
+      {examples.length > 0 && (
+        <ul class="requests" aria-label="Requests that the peer accepts" data-testid="requests">
+          {examples.map(({ example, about }) => (
+            <li key={example}>
+              <button type="button" onClick={() => setTyped({ [fields[0]?.name ?? ""]: example })}>
+                <code>{example}</code> <span class="quiet">{about}</span>
+              </button>
+            </li>
+          ))}
+        </ul>
+      )}
       {wrong && (
         <p class="field-error" role="alert">
           {wrong}

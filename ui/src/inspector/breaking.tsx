@@ -2,7 +2,9 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { partitionAt } from "../model/partition";
 import { Status } from "../model/peers";
+import type { Request } from "../model/published";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { cursor } from "../state/cursor";
@@ -52,6 +54,24 @@ function Act({ name, text, title, press, open }: ActProps) {
       onClick={press}
     >
       {text}
+    </button>
+  );
+}
+
+const HEAL = "Remove all partitions, cuts and per-link conditions";
+
+/** Offered wherever a partition or a cut is shown. */
+export function Heal() {
+  if (hands.value.can === "nothing") return null;
+  return (
+    <button
+      type="button"
+      class="heal"
+      data-testid="heal-shown"
+      title={HEAL}
+      onClick={() => void act("heal")}
+    >
+      Heal
     </button>
   );
 }
@@ -121,13 +141,14 @@ export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
             press={() => void act({ resume: { peers: these } })}
           />
         )}
-        {!one && (
-          <Act
-            name="partition"
-            text="Partition from the rest"
-            title="Drop all messages between these peers and the others"
-            press={() => void act({ partition: { groups: [these] } })}
-          />
+        <Act
+          name={one ? "isolate" : "partition"}
+          text={one ? "Isolate" : "Partition from the rest"}
+          title={`Drop all messages between ${who} and the others`}
+          press={() => void act({ partition: { groups: [these] } })}
+        />
+        {partitionAt(bench.run.plan, bench.now) && (
+          <Act name="heal" text="Heal" title={HEAL} press={() => void act("heal")} />
         )}
         <Act
           name="slow"
@@ -151,7 +172,14 @@ export function PeerHands({ peers, bench }: { peers: number[]; bench: Bench }) {
           press={() => toggle("request")}
         />
       </div>
-      {form && <PeerAsk form={form} numbers={peers} close={() => setForm(null)} />}
+      {form && (
+        <PeerAsk
+          form={form}
+          numbers={peers}
+          examples={form === "request" ? bench.published.requestsAt(peers[0] ?? 1) : []}
+          close={() => setForm(null)}
+        />
+      )}
     </Breaking>
   );
 }
@@ -172,10 +200,11 @@ const PEER_VERBS = { slow: "Slow down", clock: "Skew clock", request: "Send" };
 interface AskProps {
   form: Exclude<PeerForm, null>;
   numbers: number[];
+  examples: readonly Request[];
   close: () => void;
 }
 
-function PeerAsk({ form, numbers, close }: AskProps) {
+function PeerAsk({ form, numbers, examples, close }: AskProps) {
   const of = (values: Record<string, string>): Wished => {
     const these = { numbers };
     if (form === "slow") return slowBy(these, values["by"] ?? "");
@@ -188,6 +217,7 @@ function PeerAsk({ form, numbers, close }: AskProps) {
       verb={PEER_VERBS[form]}
       testid={form}
       fields={PEER_FIELDS[form]}
+      examples={examples}
       apply={(values) => wish(of(values))}
       close={close}
     />
@@ -216,7 +246,7 @@ export function LinkHands({ link }: { link: [number, number] }) {
         <Act
           name="cut"
           text="Cut"
-          title="Drop all messages on this link (x)"
+          title="Drop all messages on this link (x cuts both directions)"
           press={() => cut(both)}
         />
         <Act
@@ -232,12 +262,7 @@ export function LinkHands({ link }: { link: [number, number] }) {
           title="Reset this link's delay and loss to the network defaults"
           press={() => void act(...linkFaults(link, null, both))}
         />
-        <Act
-          name="heal"
-          text="Heal all links"
-          title="Remove all partitions, cuts and per-link conditions"
-          press={() => void act("heal")}
-        />
+        <Act name="heal" text="Heal all links" title={HEAL} press={() => void act("heal")} />
       </div>
       {form && (
         <AskForm

@@ -3,14 +3,16 @@
 import type { ComponentChildren } from "preact";
 import { useEffect, useState } from "preact/hooks";
 import { LabError } from "../api/client";
-import { type Cone, type MessageBody, past } from "../api/past";
+import { type Cone, type MessageBody, past, recorded } from "../api/past";
 import type { LogLine, Run } from "../api/types";
-import { describe } from "../log/words";
+import { describe, kindWord, textOf } from "../log/words";
 import type { Bench } from "../model/run";
+import { resultWords } from "../protocol/operations";
 import { cursor, seekEvent } from "../state/cursor";
 import { adjust } from "../state/route";
 import { bytes, exact, plural, span } from "../words/format";
 import { coneWords } from "../words/sentences";
+import { rendered } from "../words/values";
 import { EFFECTS_MAX, type Effects, effectsOf } from "./effects";
 import { hexRows } from "./hex";
 
@@ -52,7 +54,7 @@ function useEvent(of: Run, id: string): Known {
       if (!stop.signal.aborted) setKnown((before) => ({ ...before, ...more }));
     };
     const ask = async () => {
-      const [line] = await past.events(run, [id], stop.signal);
+      const line = await recorded(of, id, stop.signal);
       if (!line) return add({ error: `The run has no event ${id}. It may not be recorded yet.` });
       add({ line });
       const cone = past.cone(run, id, stop.signal).then((cone) => add({ cone }));
@@ -74,7 +76,7 @@ function useEvent(of: Run, id: string): Known {
 }
 
 export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
-  const known = useEvent(bench.run, id);
+  const known = useEvent(bench.present, id);
   const { line, error } = known;
   if (!line)
     return (
@@ -82,11 +84,17 @@ export function EventPanel({ bench, id }: { bench: Bench; id: string }) {
         {error ?? "Loading the event…"}
       </p>
     );
+  const operation = bench.published.operationOf(id);
   return (
     <div data-testid="event" data-event={line.id} data-kind={line.kind}>
       <p>
-        <b class={`log-kind ${line.kind}`}>{line.kind}</b> {describe(line)}
+        <b class={`log-kind ${kindWord(line)}`}>{kindWord(line)}</b> {describe(line)}
       </p>
+      {operation && (
+        <p data-testid="event-operation">
+          <strong>{rendered(operation.text)}</strong> → {resultWords(operation)}
+        </p>
+      )}
       <Fields line={line} bench={bench} />
       <div class="acts">
         {cursor.value?.event?.id !== line.id && (
@@ -145,7 +153,7 @@ function Fields({ line, bench }: { line: LogLine; bench: Bench }) {
       )}
       {line.bytes > 0 && <Fact name="size">{plural(line.bytes, "byte")}</Fact>}
       {line.community && <Fact name="community">{line.community}</Fact>}
-      {line.text && <Fact name="text">{line.text}</Fact>}
+      {line.text && <Fact name="text">{textOf(line)}</Fact>}
     </dl>
   );
 }
@@ -184,7 +192,7 @@ function Body({ known }: { known: Known }) {
       <h3>
         Message <span class="quiet number">{bytes(body.length)}</span>
       </h3>
-      {body.text && <pre class="body-text">{body.text}</pre>}
+      {body.text && <pre class="body-text">{rendered(body.text)}</pre>}
       <table class="hex code">
         <caption class="unseen">Message bytes</caption>
         <tbody>
@@ -279,7 +287,7 @@ function EventList({ lines }: { lines: LogLine[] }) {
             onClick={() => adjust({ event: line.id })}
           >
             <span class="number quiet">{span(line.t)}</span>
-            <span class={`log-kind ${line.kind}`}>{line.kind}</span>
+            <span class={`log-kind ${kindWord(line)}`}>{kindWord(line)}</span>
             <span class="log-text">
               {line.peer > 0 ? `${line.peer}: ` : ""}
               {describe(line)}

@@ -1,12 +1,15 @@
 // Where a run came from and what was done to it: its parent, its plan's faults, what did not hold.
 
+import type { Timed } from "../api/faults";
 import type { Run } from "../api/types";
+import { partitionAt } from "../model/partition";
 import { watchRun } from "../state/bench";
 import { cursor, seek, seekEvent } from "../state/cursor";
 import { branchOpen, hands, planFaults, saveOpen } from "../state/hands";
 import { adjust, format, runRoute } from "../state/route";
 import { faultWords, secondsOf } from "../words/faults";
 import { exact, span } from "../words/format";
+import { Heal } from "./breaking";
 
 /** Faults that are listed; the timeline marks all. */
 const SHOWN = 40;
@@ -56,23 +59,25 @@ export function Violations({ run }: { run: Run }) {
   );
 }
 
-export function Faults({ run }: { run: Run }) {
+type Row = Timed & { hand: boolean };
+
+const isRequest = ({ fault }: Timed) => typeof fault === "object" && "request" in fault;
+
+export function Faults({ run, now }: { run: Run; now: number }) {
   watchRun();
   const faults = planFaults(run);
   const first = faults.length - (run.by_hand ?? 0);
-  const rows = faults
-    .map((timed, i) => ({
-      at: secondsOf(timed.at),
-      text: faultWords(timed.fault),
-      hand: i >= first,
-    }))
-    .sort((a, b) => a.at - b.at);
+  const all = faults
+    .map((timed, i) => ({ ...timed, hand: i >= first }))
+    .sort((a, b) => secondsOf(a.at) - secondsOf(b.at));
+  const requests = all.filter(isRequest);
+  const rows = all.filter((row) => !isRequest(row) && row.fault !== "wait");
   const can = hands.value.can;
   return (
     <section data-testid="plan" data-count={faults.length}>
       <h3>
         Faults
-        {(rows.length > 0 || run.folder) && (
+        {(all.length > 0 || run.folder) && (
           <button
             type="button"
             class="plain"
@@ -86,6 +91,12 @@ export function Faults({ run }: { run: Run }) {
           </button>
         )}
       </h3>
+      {partitionAt(run.plan, now) && (
+        <p>
+          The network is partitioned.
+          <Heal />
+        </p>
+      )}
       {rows.length === 0 ? (
         <p class="quiet">
           None. {can === "inject" && "Select a peer or a link to inject one."}
@@ -94,21 +105,8 @@ export function Faults({ run }: { run: Run }) {
             "Move the cursor back and select a peer to inject one in a branch."}
         </p>
       ) : (
-        <ul class="timed">
-          {rows.slice(0, SHOWN).map((row, i) => (
-            <li key={i} class={row.hand ? "by-hand" : ""}>
-              <button type="button" class="row-button number" onClick={() => seek(row.at)}>
-                {span(row.at)}
-              </button>
-              <span>
-                {row.text}
-                {row.hand && <span class="quiet"> · manual</span>}
-              </span>
-            </li>
-          ))}
-        </ul>
+        <TimedList rows={rows} testid="faults" />
       )}
-      {rows.length > SHOWN && <p class="quiet">and {exact(rows.length - SHOWN)} more</p>}
       {can === "branch" && (
         <button
           type="button"
@@ -122,6 +120,31 @@ export function Faults({ run }: { run: Run }) {
           Branch at {span(cursor.value?.t ?? 0)}…
         </button>
       )}
+      {requests.length > 0 && (
+        <>
+          <h3>Requests</h3>
+          <TimedList rows={requests} testid="plan-requests" />
+        </>
+      )}
     </section>
+  );
+}
+
+function TimedList({ rows, testid }: { rows: readonly Row[]; testid: string }) {
+  return (
+    <ul class="timed" data-testid={testid}>
+      {rows.slice(0, SHOWN).map(({ at, fault, hand }, i) => (
+        <li key={i} class={hand ? "by-hand" : ""}>
+          <button type="button" class="row-button number" onClick={() => seek(secondsOf(at))}>
+            {span(secondsOf(at))}
+          </button>
+          <span>
+            {faultWords(fault)}
+            {hand && <span class="quiet"> · manual</span>}
+          </span>
+        </li>
+      ))}
+      {rows.length > SHOWN && <li class="quiet">and {exact(rows.length - SHOWN)} more</li>}
+    </ul>
   );
 }

@@ -3,7 +3,7 @@
 import { useEffect, useState } from "preact/hooks";
 import { lab } from "../api/client";
 import type { LogLine } from "../api/types";
-import { describe } from "../log/words";
+import { describe, kindWord } from "../log/words";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { cursor, inPast } from "../state/cursor";
@@ -73,7 +73,7 @@ export function Latest({ bench, peer, other }: Props) {
               onClick={() => adjust({ event: event.id })}
             >
               <span class="number quiet">{span(event.t)}</span>
-              <span class={`log-kind ${event.kind}`}>{event.kind}</span>
+              <span class={`log-kind ${kindWord(event)}`}>{kindWord(event)}</span>
               <span class="log-text">{describe(event)}</span>
             </button>
           </li>

@@ -21,6 +21,9 @@ export interface TreeLine {
 /** Lines that are shown at most; a person reads no more. */
 export const LINES_MAX = 400;
 
+/** Characters of a closed struct's fields. */
+const BRIEF_MAX = 48;
+
 /** Children by name. */
 function children(of: Tree): [string, Tree][] {
   if (of.type === "struct") return of.fields;
@@ -43,8 +46,14 @@ function isInline(of: Tree): boolean {
 export function brief(of: Tree): string {
   if (of.type === "leaf") return of.text;
   const inside = children(of);
-  if (of.type === "struct")
-    return inside.length === 0 ? of.name : of.name ? `${of.name} {…}` : "{…}";
+  if (of.type === "struct") {
+    const fields = inside.map(
+      ([name, item]) => `${/^\d/.test(name) ? "" : `${name} `}${brief(item)}`,
+    );
+    const all = fields.join(", ");
+    const text = all.length > BRIEF_MAX ? `${all.slice(0, BRIEF_MAX)}…` : all;
+    return of.name && text ? `${of.name}(${text})` : of.name || text;
+  }
   const many = inside.length + hidden(of);
   if (many === 0) return of.type === "map" ? "{}" : "[]";
   if (isInline(of)) return `[${inside.map(([, i]) => brief(i)).join(", ")}]`;
@@ -96,7 +105,7 @@ export function treeLines(
         path: at,
         depth,
         name,
-        text: brief(item),
+        text: open && item.type === "struct" ? item.name : brief(item),
         inner,
         open,
         changed: hot,

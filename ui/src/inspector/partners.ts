@@ -9,18 +9,18 @@ export interface Partner {
   lost: number;
 }
 
-/** The peers that `id` sent to and heard from, most messages first. */
+/** The peers that `id` sent to and received from, most messages first. */
 export function partners(edges: readonly Edge[], id: number): { to: Partner[]; from: Partner[] } {
   const to = new Map<number, Partner>();
   const from = new Map<number, Partner>();
   for (const edge of edges) {
     if (edge.from === id) add(to, edge.to, edge);
-    if (edge.to === id) add(from, edge.from, edge);
+    if (edge.to === id) add(from, edge.from, { ...edge.delivered, lost: edge.lost });
   }
   return { to: ranked(to), from: ranked(from) };
 }
 
-function add(into: Map<number, Partner>, peer: number, edge: Edge): void {
+function add(into: Map<number, Partner>, peer: number, edge: Omit<Partner, "peer">): void {
   const partner = into.get(peer) ?? { peer, count: 0, bytes: 0, lost: 0 };
   partner.count += edge.count;
   partner.bytes += edge.bytes;
@@ -29,5 +29,7 @@ function add(into: Map<number, Partner>, peer: number, edge: Edge): void {
 }
 
 function ranked(of: Map<number, Partner>): Partner[] {
-  return [...of.values()].sort((a, b) => b.count - a.count || a.peer - b.peer);
+  return [...of.values()]
+    .filter(({ count }) => count > 0)
+    .sort((a, b) => b.count - a.count || a.peer - b.peer);
 }

@@ -1,5 +1,6 @@
 // A selected peer: its targets, what can be done to it, what it holds, and with whom it speaks.
 
+import { roleWords } from "../model/caption";
 import { statusWord } from "../model/peers";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
@@ -29,15 +30,22 @@ export function PeerPanel({ bench, id }: { bench: Bench; id: number }) {
         {done ? " · done" : ""}
         {pid > 0 && <span class="quiet number"> · process {pid}</span>}
       </p>
-      {targets.map(([target, current, goal]) => (
-        <div class="gauge" key={target}>
-          <span>{bench.targets[target]}</span>
-          <span class="number">
-            {exact(current)}/{exact(goal)}
-          </span>
-          <Bar share={goal > 0 ? current / goal : 1} label={bench.targets[target] ?? ""} />
-        </div>
-      ))}
+      {roleWords(bench, id) && (
+        <p data-testid="role">
+          <strong>{roleWords(bench, id)}</strong>
+        </p>
+      )}
+      {targets
+        .filter(([, , goal]) => goal > 0)
+        .map(([target, current, goal]) => (
+          <div class="gauge" key={target}>
+            <span>{bench.targets[target]}</span>
+            <span class="number">
+              {exact(current)}/{exact(goal)}
+            </span>
+            <Bar share={current / goal} label={bench.targets[target] ?? ""} />
+          </div>
+        ))}
       <PeerHands peers={[id]} bench={bench} />
       {communities.length > 0 && (
         <dl class="facts">

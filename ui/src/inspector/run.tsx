@@ -45,8 +45,12 @@ export function RunPanel({ bench }: { bench: Bench }) {
         <dd class="number" title={`${span(run.wall_seconds)} of wall time`}>
           {span(run.virtual_seconds)}
         </dd>
-        <dt>events</dt>
-        <dd class="number">{exact(run.events)}</dd>
+        <dt title="Starts, deliveries, timers and requests. Each adds several events to the trace.">
+          {run.mode === "sim" || run.mode === "processes" ? "handler calls" : "events"}
+        </dt>
+        <dd class="number" data-testid="handler-calls">
+          {exact(run.events)}
+        </dd>
         {run.digest && (
           <>
             <dt>digest</dt>
@@ -65,7 +69,7 @@ export function RunPanel({ bench }: { bench: Bench }) {
         <dt>folder</dt>
         <dd class="code wrap">{run.folder ?? "not recorded"}</dd>
       </dl>
-      {!isNetwork(run) && <Faults run={run} />}
+      {!isNetwork(run) && <Faults run={run} now={bench.now} />}
       {parameters.length > 0 && (
         <>
           <h3>

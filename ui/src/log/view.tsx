@@ -13,7 +13,7 @@ import { watchRun } from "../state/bench";
 import { adjust, route } from "../state/route";
 import { plural, stamp } from "../words/format";
 import { type Filter, isEmpty, useLines } from "./lines";
-import { describe } from "./words";
+import { describe, kindWord } from "./words";
 
 const ROW_PX = 22;
 
@@ -170,7 +170,7 @@ function Line({ bench, entry }: { bench: Bench; entry: Entry | undefined }) {
       ) : (
         <span class="quiet">net</span>
       )}
-      <span class={`log-kind ${entry.kind}`}>{entry.kind}</span>
+      <span class={`log-kind ${kindWord(entry)}`}>{kindWord(entry)}</span>
       <button
         type="button"
         class="log-text"

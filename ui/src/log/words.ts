@@ -2,6 +2,23 @@
 
 import type { LogLine } from "../api/types";
 import { bytes, exact, startsWithName } from "../words/format";
+import { rendered } from "../words/values";
+
+/** An event's kind for a reader. In the trace a request is a fault, because the plan has both. */
+export function kindWord({ kind, name }: Pick<LogLine, "kind" | "name">): string {
+  return kind === "fault" && name === "request" ? "request" : kind;
+}
+
+/** An event's text for a reader. */
+export function textOf({ kind, name, text }: Pick<LogLine, "kind" | "name" | "text">): string {
+  const fields = text.split("\t");
+  if (kind !== "note") return rendered(text);
+  if (name === "invoked") return rendered(fields[0] ?? "");
+  if (name !== "log") return fields.filter(Boolean).map(rendered).join(", ");
+  const [, first, committed, ...runs] = fields;
+  const entries = runs.map((run) => run.replace(" ", " × ")).join(", ");
+  return `from ${first}: ${entries || "empty"}; committed ${committed}`;
+}
 
 /** The rest of a line behind its time, peer and kind. */
 export function describe(line: LogLine, label: (peer: number) => string = String): string {
@@ -10,7 +27,8 @@ export function describe(line: LogLine, label: (peer: number) => string = String
   // A text that only repeats the name says nothing more.
   const parts = (...all: string[]) => [...new Set(all.filter(Boolean))].join(" · ");
   const message = line.name || "message";
-  const body = line.text === line.name ? "" : line.text;
+  const text = textOf(line);
+  const body = text === line.name ? "" : text;
   const named = (value: string) => (line.name ? `${line.name}: ${value}` : value);
   switch (line.kind) {
     case "sent":
@@ -28,8 +46,8 @@ export function describe(line: LogLine, label: (peer: number) => string = String
     case "joined":
       return parts(line.community, line.text);
     default:
-      return startsWithName(line.text, line.name)
-        ? parts(line.text, other)
-        : parts(line.name, other, line.text);
+      return startsWithName(text, line.name) || kindWord(line) === line.name
+        ? parts(text, other)
+        : parts(line.name, other, text);
   }
 }

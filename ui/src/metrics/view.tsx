@@ -6,6 +6,7 @@ import { kindColor } from "../graph/colors";
 import type { Bench } from "../model/run";
 import { HistogramFigure, PlotFigure } from "../plot/figure";
 import { watchRun } from "../state/bench";
+import { kindsBySlot } from "../state/colors";
 import { cursor, seek } from "../state/cursor";
 import { usePolled } from "../state/polled";
 import { theme } from "../state/preferences";
@@ -111,6 +112,7 @@ function latencyTitle(kind: string): string {
 function Plots({ of, bench }: { of: Metrics; bench: Bench }) {
   const x = columns(of);
   const dark = theme.value === "dark";
+  const bySlot = kindsBySlot(bench);
   const at = cursor.value?.t ?? null;
   const shown = groupsOf(of, direction.value).filter((group) => !hidden.value.has(group.id));
   const histograms = of.histograms.filter((h) => !hidden.value.has(h.id));
@@ -122,13 +124,13 @@ function Plots({ of, bench }: { of: Metrics; bench: Bench }) {
         <PlotFigure
           key={group.id}
           id={group.id.replaceAll(/\W+/g, "-")}
-          data={plotOf(group, x, bench.kinds, dark)}
+          data={plotOf(group, x, bySlot, dark)}
           cursor={at}
           onPick={seek}
         />
       ))}
       {histograms.map((histogram, i) => {
-        const kind = bench.kinds.indexOf(histogram.name);
+        const kind = bySlot.indexOf(histogram.name);
         return (
           <HistogramFigure
             key={histogram.id}

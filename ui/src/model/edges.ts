@@ -27,6 +27,8 @@ export interface Edge {
   /** Run time of its latest message, seconds. */
   last: number;
   kinds: EdgeKind[];
+  /** The messages that arrived, and when the latest did. */
+  delivered: { count: number; bytes: number; last: number };
 }
 
 /** All links seen. */
@@ -59,16 +61,10 @@ export class Edges {
   take(row: EdgeRow, t: number): Edge | undefined {
     const [from, to, kind, community, count, bytes, lost, last_us] = row;
     const last = last_us === undefined ? t : last_us / 1e6;
-    const key = this.key(from, to, community);
-    let edge = this.byPair.get(key);
+    const edge = this.edge(from, to, community);
     if (!edge) {
-      if (this.list.length >= EDGES_MAX) {
-        this.refused += 1;
-        return undefined;
-      }
-      edge = { from, to, community, count: 0, bytes: 0, lost: 0, last, kinds: [] };
-      this.byPair.set(key, edge);
-      this.list.push(edge);
+      this.refused += 1;
+      return undefined;
     }
     edge.count += count;
     edge.bytes += bytes;
@@ -82,6 +78,27 @@ export class Edges {
     cell.count += count;
     cell.bytes += bytes;
     cell.lost += lost;
+    return edge;
+  }
+
+  /** Adds messages that arrived. */
+  deliver([from, to, , community, count, bytes, , last_us = 0]: EdgeRow): void {
+    const delivered = this.edge(from, to, community)?.delivered;
+    if (!delivered) return;
+    delivered.count += count;
+    delivered.bytes += bytes;
+    delivered.last = Math.max(delivered.last, last_us / 1e6);
+  }
+
+  private edge(from: number, to: number, community: number): Edge | undefined {
+    const key = this.key(from, to, community);
+    let edge = this.byPair.get(key);
+    if (!edge && this.list.length < EDGES_MAX) {
+      const delivered = { count: 0, bytes: 0, last: Number.NEGATIVE_INFINITY };
+      edge = { from, to, community, count: 0, bytes: 0, lost: 0, last: 0, kinds: [], delivered };
+      this.byPair.set(key, edge);
+      this.list.push(edge);
+    }
     return edge;
   }
 

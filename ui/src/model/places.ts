@@ -45,3 +45,13 @@ export function sitesOf(plan: unknown): Sites | null {
 export function siteOf(sites: Sites, peer: number): number {
   return (peer - 1) % sites.names.length;
 }
+
+const cached = new WeakMap<object, Sites | null>();
+
+/** The name of a peer's site; empty when the network has no sites. */
+export function siteName(plan: unknown, peer: number): string {
+  if (typeof plan !== "object" || plan === null) return "";
+  if (!cached.has(plan)) cached.set(plan, sitesOf(plan));
+  const sites = cached.get(plan);
+  return sites?.names[siteOf(sites, peer)] ?? "";
+}

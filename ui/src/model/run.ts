@@ -1,12 +1,13 @@
 // One run on the bench: applies what the lab's frames say. The page knows nothing else of it.
 
-import type { CursorRow, EdgeRow, Frame, Hello, PeerRow, Run, Word } from "../api/types";
+import type { CursorRow, EdgeRow, Frame, Hello, HopRow, PeerRow, Run, Word } from "../api/types";
 import { areOnCircle } from "./circle";
 import { Edges } from "./edges";
 import { Gauges } from "./gauges";
 import { Groups } from "./groups";
 import { Journal } from "./journal";
 import { Peers, Status } from "./peers";
+import { Published } from "./published";
 import { Relations } from "./relations";
 
 /** Messages of one kind since the run began. */
@@ -46,6 +47,9 @@ export class Bench {
   readonly gauges = new Gauges();
   /** Whom they know. */
   readonly relations = new Relations();
+  published = new Published();
+  /** Of a very large run: the peers reached after each number of hops. */
+  spread: HopRow[] = [];
   /** Do they stand on a circle? */
   isCircle = false;
   journal = new Journal();
@@ -81,7 +85,7 @@ export class Bench {
   /** Starts anew: the line to the lab is fresh, and all that follows rebuilds the state. */
   private greet(hello: Hello): void {
     this.greeted = true;
-    this.run = { ...this.run, ...hello.run };
+    this.run = { ...this.run, ...hello.run, id: this.run.id };
     this.past = hello.past === true;
     if (!this.past) this.present = { ...this.run };
     this.aggregated = hello.aggregated;
@@ -93,6 +97,8 @@ export class Bench {
     this.relations.forget(hello.relations ?? []);
     this.resize(hello.peers);
     this.kindCounts = [];
+    this.published = new Published();
+    this.spread = [];
     this.journal = new Journal();
     this.t = hello.past ? 0 : hello.run.virtual_seconds;
     this.catchingUp = hello.past === true || hello.run.events > 0;
@@ -133,6 +139,9 @@ export class Bench {
     this.gauges.take(frame.gauges ?? [], this.measures);
     this.gauges.leftOut = frame.gauges_left_out ?? this.gauges.leftOut;
     for (const row of frame.edges ?? []) this.edges.take(row, frame.t);
+    for (const row of frame.deliveries ?? []) this.edges.deliver(row);
+    this.published.take(frame);
+    this.spread = frame.spread ?? this.spread;
     if (frame.edges_hidden !== undefined) this.edges.setHidden(frame.edges_hidden);
     for (const [kind, sent, bytes] of frame.kinds ?? []) this.kindCounts[kind] = { sent, bytes };
     this.journal.take(frame.log ?? [], frame.log_skipped ?? 0);
@@ -197,7 +206,12 @@ export class Bench {
     return this.aggregated ? this.members.has(id) : id <= this.peers.size;
   }
 
-  /** Peers that said that they are done. */
+  /** Are arrivals counted for each link? Programs that report do not tell of them. */
+  get knowsDeliveries(): boolean {
+    return !this.aggregated && this.run.messages.delivered > 0;
+  }
+
+  /** Peers that have declared themselves done, and have met their targets. */
   get done(): number {
     return this.aggregated ? this.groups.done : this.peers.doneCount;
   }

@@ -13,6 +13,8 @@ export interface Snapshot {
   frame: Frame;
   /** All links, packed: copying a hundred thousand small lists would hold up the page. */
   links: Float64Array;
+  /** The same for deliveries: from, to, community, time of the latest. */
+  deliveries: Float64Array;
   cursor: CursorRow | null;
   run: Run;
 }
@@ -32,11 +34,23 @@ export function snapshot(bench: Bench): Snapshot {
       return [g.index, g.peers, g.up, g.done, g.met, g.current, g.goal];
     }),
     positions: [...bench.positions].map(([peer, [x, y]]) => [peer, x, y]),
+    published: bench.published.roleRows(),
     edges_hidden: bench.edges.hidden,
     gauges: bench.gauges.told(measures),
     ...bench.relations.told(),
   };
-  return { hello, frame, links: pack(bench.edges.list), cursor: bench.cursor, run: bench.run };
+  const arrived = bench.edges.list.filter((edge) => edge.delivered.count > 0);
+  const deliveries = Float64Array.from(
+    arrived.flatMap(({ from, to, community, delivered }) => [from, to, community, delivered.last]),
+  );
+  return {
+    hello,
+    frame,
+    links: pack(bench.edges.list),
+    deliveries,
+    cursor: bench.cursor,
+    run: bench.run,
+  };
 }
 
 function rows({ peers }: Bench): PeerRow[] {
@@ -66,12 +80,16 @@ function pack(edges: readonly Edge[]): Float64Array {
 }
 
 /** The same run, on this thread. */
-export function revive({ hello, frame, links, cursor, run }: Snapshot): Bench {
+export function revive({ hello, frame, links, deliveries, cursor, run }: Snapshot): Bench {
   const bench = new Bench(run);
   bench.take(hello);
   for (let at = 0; at < links.length; at += PER_CELL) {
     const n = (i: number) => links[at + i] ?? 0;
     bench.edges.take([n(0), n(1), n(2), n(3), n(4), n(5), n(6)], n(7));
+  }
+  for (let at = 0; at < deliveries.length; at += 4) {
+    const [from = 0, to = 0, community = 0, last = 0] = deliveries.subarray(at, at + 4);
+    bench.edges.deliver([from, to, 0, community, 1, 0, 0, last * 1e6]);
   }
   bench.take(frame);
   bench.cursor = cursor;

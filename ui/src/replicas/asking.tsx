@@ -12,9 +12,6 @@ import { answerWords, useAnswers } from "./answers";
 /** Front ends and replicas that are offered; the others are asked in the inspector. */
 const OFFERED_MAX = 40;
 
-const TO_FRONT_END = ["rate 1 4.5", "view 1", "set x 5", "get x"];
-const TO_REPLICA = ["offline", "online", "overloaded", "gossip"];
-
 interface Props {
   bench: Bench;
   replicas: readonly number[];
@@ -27,7 +24,7 @@ export function Asking({ bench, replicas }: Props) {
   const [text, setText] = useState("");
   const [wrong, setWrong] = useState<string | null>(null);
   const peer = chosen ?? fronts[0] ?? replicas[0] ?? 1;
-  const examples = replicas.includes(peer) ? TO_REPLICA : TO_FRONT_END;
+  const examples = bench.published.requestsAt(peer);
   const now = hands.value;
   const label = (id: number) => bench.peers.label(id);
   const ask = (event: Event) => {
@@ -69,14 +66,14 @@ export function Asking({ bench, replicas }: Props) {
             list="asking-examples"
             autocomplete="off"
             spellcheck={false}
-            placeholder={examples.join(", ")}
+            placeholder={examples.map(({ example }) => example).join(", ")}
             aria-invalid={wrong !== null}
             value={text}
             onInput={(event) => setText(event.currentTarget.value)}
           />
           <datalist id="asking-examples">
-            {examples.map((example) => (
-              <option key={example} value={example} />
+            {examples.map(({ example, about }) => (
+              <option key={example} value={example} label={about} />
             ))}
           </datalist>
           <button

@@ -1,7 +1,7 @@
 // What a search found, as a list; a click shows the event where it happened.
 
 import { Rows } from "../frame/rows";
-import { describe } from "../log/words";
+import { describe, kindWord } from "../log/words";
 import type { Bench } from "../model/run";
 import { exact, plural, span, stamp } from "../words/format";
 import { FOUND_MAX, findMore, lookAt, nextResult, type Result, type Search, search } from "./state";
@@ -90,7 +90,7 @@ function Line({ bench, result, current, choose }: LineProps) {
       <button type="button" class="event-line" aria-current={current} onClick={choose}>
         <span class="number quiet">{stamp(first.t)}</span>
         <span class="number">{first.peer > 0 ? bench.peers.label(first.peer) : "net"}</span>
-        <span class={`log-kind ${first.kind}`}>{first.kind}</span>
+        <span class={`log-kind ${kindWord(first)}`}>{kindWord(first)}</span>
         <span class="log-text">
           {describe(first)}
           {second && (

@@ -37,7 +37,7 @@ function Nothing() {
     ? labError.value
     : experiments.value === null
       ? "Loading experiments…"
-      : "Choose an experiment on the left.";
+      : "There is no such experiment. Choose one on the left.";
   return <p class="empty">{sentence}</p>;
 }
 

@@ -21,6 +21,9 @@ import { Field } from "./field";
 import { JobButtons } from "./jobs";
 import { SPEEDS } from "./speeds";
 
+/** The lab chooses the speed at which the run takes 10 to 25 seconds. */
+const AUTO = ["auto", "automatic"] as const;
+
 export function Form() {
   const of = experiment.value;
   if (!of) return null;
@@ -70,7 +73,7 @@ function HowToRun({ of }: { of: Experiment }) {
             value={speed.value}
             onChange={(event) => set("speed", event.currentTarget.value)}
           >
-            {SPEEDS.map(([value, text]) => (
+            {[AUTO, ...SPEEDS].map(([value, text]) => (
               <option key={value} value={value}>
                 {text}
               </option>

@@ -1,51 +1,129 @@
-// The experiments to choose from.
+// The experiments by topic: as the landing page, and as a menu in the side panel.
 
 import type { Experiment } from "../api/types";
-import { choose, chosen } from "../state/draft";
-import { experiments, labError } from "../state/gallery";
+import { JoinButton } from "../network/join";
+import { choose, chosen, startWithDefaults } from "../state/draft";
+import { experiments, labError, runs } from "../state/gallery";
+import { leftFolded, leftTab } from "../state/preferences";
 import { teaches } from "./drawing";
 import { SketchPicture } from "./sketch";
 
+const OWN = "Your experiments";
+
+/** The user's own come first, then the topics by name. */
+function byTopic(all: readonly Experiment[]): [string, Experiment[]][] {
+  const rank = (topic: string) => (topic === OWN ? "" : topic);
+  const topics = [...Map.groupBy(all, (of) => of.topic || OWN)];
+  return topics.sort(([a], [b]) => rank(a).localeCompare(rank(b)));
+}
+
+function Missing() {
+  const none =
+    "No experiments found. Add a file such as experiments/mine.star in the lab's working directory, then reload this page.";
+  const text = experiments.value ? none : (labError.value ?? "Loading experiments…");
+  return <p class="panel-note">{text}</p>;
+}
+
 export function Gallery() {
-  const all = experiments.value;
-  if (all === null) return <p class="panel-note">{labError.value ?? "Loading experiments…"}</p>;
-  if (all.length === 0)
-    return (
-      <p class="panel-note">
-        No experiments found. Add a file such as experiments/mine.star in the lab's working
-        directory, then reload this page.
-      </p>
-    );
+  const all = experiments.value ?? [];
+  const isAlone = leftTab.value === "experiments";
   return (
-    <ul class="gallery" aria-label="Experiments">
-      {all.map((of) => (
-        <li key={of.name}>
-          <Entry of={of} />
-        </li>
-      ))}
-    </ul>
+    <div class="landing" data-testid="gallery">
+      <header>
+        <h1>Choose an experiment to run</h1>
+        <span class="grow" />
+        {isAlone && <Open tab="runs" text={`Runs ${runs.value?.length || ""}`} />}
+        {isAlone && <Open tab="services" text="Services" />}
+        <JoinButton />
+      </header>
+      {all.length === 0 && <Missing />}
+      <div class="topics">
+        {byTopic(all).map(([topic, group]) => (
+          <section key={topic}>
+            <h2>{topic}</h2>
+            <ul>
+              {group.map((of) => (
+                <Card key={of.name} of={of} />
+              ))}
+            </ul>
+          </section>
+        ))}
+      </div>
+    </div>
   );
 }
 
-function Entry({ of }: { of: Experiment }) {
+function Open({ tab, text }: { tab: typeof leftTab.value; text: string }) {
+  const open = () => {
+    leftTab.value = tab;
+    leftFolded.value = false;
+  };
   return (
-    <button
-      type="button"
-      class="entry pictured"
-      data-testid={`experiment-${of.name}`}
-      aria-current={chosen.value === of.name}
-      title={of.broken ? of.broken.message : of.about}
-      onClick={() => choose(of.name)}
-    >
-      {of.broken ? <span class="sketch" /> : <SketchPicture of={of} />}
-      <span class="entry-words">
-        <span class="entry-title">{of.title || of.name}</span>
-        {of.broken ? (
-          <span class="broken">invalid</span>
-        ) : (
-          <span class="entry-about">{teaches(of.about)}</span>
-        )}
-      </span>
+    <button type="button" class="plain" data-testid={`tab-${tab}`} onClick={open}>
+      {text}
     </button>
+  );
+}
+
+function Card({ of }: { of: Experiment }) {
+  const title = of.title || of.name;
+  return (
+    <li class="card">
+      <button
+        type="button"
+        class="entry pictured"
+        data-testid={`experiment-${of.name}`}
+        title={of.broken ? of.broken.message : `Run: ${of.about}`}
+        onClick={() => void startWithDefaults(of)}
+      >
+        {of.broken ? <span class="sketch" /> : <SketchPicture of={of} />}
+        <span class="entry-words">
+          <span class="entry-title">{title}</span>
+          {of.broken ? (
+            <span class="broken">invalid</span>
+          ) : (
+            <span class="entry-about">{teaches(of.about)}</span>
+          )}
+        </span>
+      </button>
+      <button
+        type="button"
+        class="plain"
+        data-testid={`configure-${of.name}`}
+        aria-label={`Configure ${title}`}
+        onClick={() => choose(of.name)}
+      >
+        Configure
+      </button>
+    </li>
+  );
+}
+
+export function ExperimentMenu() {
+  const all = experiments.value ?? [];
+  if (all.length === 0) return <Missing />;
+  return (
+    <div class="experiment-menu">
+      <select
+        aria-label="Experiment"
+        data-testid="experiment"
+        value={chosen.value ?? ""}
+        onChange={(event) => choose(event.currentTarget.value)}
+      >
+        {chosen.value === null && <option value="">Choose an experiment…</option>}
+        {byTopic(all).map(([topic, group]) => (
+          <optgroup key={topic} label={topic}>
+            {group.map((of) => (
+              <option key={of.name} value={of.name}>
+                {of.title || of.name}
+              </option>
+            ))}
+          </optgroup>
+        ))}
+      </select>
+      <a href="#/" data-testid="to-gallery">
+        Gallery
+      </a>
+    </div>
   );
 }

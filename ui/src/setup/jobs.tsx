@@ -5,7 +5,7 @@ import { useState } from "preact/hooks";
 import { LabError } from "../api/client";
 import { figures } from "../api/figures";
 import { Dialog } from "../frame/dialog";
-import { experiment, mode, ready, values } from "../state/draft";
+import { experiment, isTyped, mode, ready, values } from "../state/draft";
 import { go } from "../state/route";
 import { plural } from "../words/format";
 import { words } from "./field";
@@ -115,9 +115,15 @@ function Explore({ close }: { close: () => void }) {
     const seconds = Number(limit);
     if (limit.trim() && !(seconds > 0))
       return setRefused("time limit: enter a positive number of seconds, or leave it empty");
+    // The experiment may search with other values than its defaults.
+    const changed = Object.entries(values.value).filter(([name]) => isTyped(name));
     try {
       const job = await figures.explore({
-        ...{ experiment: experiment.value?.name ?? "", values: values.value, seeds: range.seeds },
+        ...{
+          experiment: experiment.value?.name ?? "",
+          values: Object.fromEntries(changed),
+          seeds: range.seeds,
+        },
         ...(limit.trim() ? { time_limit_s: seconds } : {}),
       });
       close();

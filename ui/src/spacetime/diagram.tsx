@@ -5,6 +5,7 @@ import { useEffect, useRef, useState } from "preact/hooks";
 import { hiddenKinds } from "../graph/settings";
 import type { Bench } from "../model/run";
 import { foundEvents, search } from "../search/state";
+import { kindSlots } from "../state/colors";
 import { cursor, seek, wanted } from "../state/cursor";
 import { theme } from "../state/preferences";
 import { adjust, route, selectedPeer } from "../state/route";
@@ -70,6 +71,7 @@ export function Diagram(props: Props) {
         ...{ hidden: hiddenKinds.peek(), cones: null, landmarks: props.landmarks },
         label: (peer) => latest.current.bench.peers.label(peer),
         kindOf: (name) => kindOf(latest.current.bench, name),
+        slotOf: (kind) => kindSlots(latest.current.bench)[kind],
         ...{ pinned: props.pinned, peer: selectedPeer.peek(), link: null },
       },
       (span) => latest.current.moved(span),

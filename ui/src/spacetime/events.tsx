@@ -1,7 +1,7 @@
 // The events in sight as a list: the same as the diagram says, for those who hear the page.
 
 import { Rows } from "../frame/rows";
-import { describe } from "../log/words";
+import { describe, kindWord } from "../log/words";
 import type { Bench } from "../model/run";
 import { adjust, route } from "../state/route";
 import { exact, plural, span, stamp } from "../words/format";
@@ -57,7 +57,7 @@ export function EventsInSight({
               >
                 <span class="number quiet">{stamp(event.t)}</span>
                 <span class="number">{bench.peers.label(event.peer)}</span>
-                <span class={`log-kind ${event.kind}`}>{event.kind}</span>
+                <span class={`log-kind ${kindWord(event)}`}>{kindWord(event)}</span>
                 <span class="log-text">{describe({ ...EMPTY, ...event })}</span>
               </button>
             </li>

@@ -42,7 +42,7 @@ export async function loadLandmarks(run: string, signal: AbortSignal): Promise<L
 
 /** What concerns the whole run, in the order of time: faults of the network, and violations. */
 export function flags({ faults, violated }: Landmarks): LogLine[] {
-  return [...faults, ...violated].sort(inTime);
+  return [...faults.filter(({ name }) => name !== "request"), ...violated].sort(inTime);
 }
 
 function inTime(a: LogLine, b: LogLine): number {

@@ -1,7 +1,7 @@
 // "Why did peer 37 learn this": the chain of causes that led to the selected event, step by step.
 
 import { Rows } from "../frame/rows";
-import { describe } from "../log/words";
+import { describe, kindWord } from "../log/words";
 import type { Bench } from "../model/run";
 import { seekEvent } from "../state/cursor";
 import { adjust } from "../state/route";
@@ -93,7 +93,7 @@ export function Why({ bench, chosen, error, showPath, onlyPath }: Props) {
                 <span class="number quiet">{stamp(step.t)}</span>
                 <span class="number quiet">{before ? `+${span(step.t - before.t)}` : ""}</span>
                 <span class="number">{step.peer > 0 ? bench.peers.label(step.peer) : "net"}</span>
-                <span class={`log-kind ${step.kind}`}>{step.kind}</span>
+                <span class={`log-kind ${kindWord(step)}`}>{kindWord(step)}</span>
                 <span class="log-text">{describe(step)}</span>
               </button>
             </li>

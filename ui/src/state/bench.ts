@@ -6,6 +6,7 @@ import { type Line, LiveLine } from "../api/live";
 import type { Wish } from "../api/types";
 import { complain } from "../frame/toast";
 import { Bench } from "../model/run";
+import { adjust } from "./route";
 
 /** The open run, if any. */
 export const bench = signal<Bench | null>(null);
@@ -65,6 +66,7 @@ export async function openRun(id: string): Promise<void> {
       benchError.value = null;
     });
     listenTo(opened);
+    if (run.id !== id) adjust({ run: run.id });
   } catch (error) {
     if (mine === opening) benchError.value = whyNot(id, error);
   }

@@ -59,10 +59,12 @@ export const mode = computed<Mode>(() => {
   return modes.length === 0 || modes.includes(wanted) ? wanted : (modes[0] ?? wanted);
 });
 
-/** How fast a simulation plays: a flood is over in a blink, a fault timeline takes its seconds. */
-export const speed = computed(
-  () => settings.value.speed ?? (experiment.value?.faults.length ? "1" : "0.1"),
-);
+/** How fast a simulation plays. A saved failure goes straight to its end. */
+export const speed = computed(() => settings.value.speed ?? defaultSpeed(experiment.value));
+
+function defaultSpeed(of: Experiment | null): string {
+  return of?.seed == null ? "auto" : "max";
+}
 
 /** What is wrong with the settings, by field. */
 export const settingErrors = computed<Record<string, string>>(() => {
@@ -149,7 +151,7 @@ export function reset(name: string): void {
 /** Can a run's values be taken into a form again? */
 export function canAdopt(run: Run): boolean {
   const of = experiments.value?.find((e) => e.name === run.experiment);
-  return of != null && of.broken === null && Object.keys(run.values ?? {}).length > 0;
+  return of != null && of.broken === null;
 }
 
 /** Fills the form with what a run was started with. */
@@ -188,11 +190,25 @@ function order(of: Experiment): Order {
 /** Starts the run, and puts it on the bench. */
 export async function start(): Promise<void> {
   const of = experiment.peek();
-  if (!of || !ready.peek()) return;
+  if (of && ready.peek()) await submit(order(of));
+}
+
+/** Runs an experiment as its file defines it. If it cannot run, its form shows why. */
+export async function startWithDefaults(of: Experiment): Promise<void> {
+  if (starting.peek()) return;
+  const as = of.modes.includes("sim") ? "sim" : "processes";
+  const speed = as === "sim" ? defaultSpeed(of) : "1";
+  const defaults = Object.fromEntries(of.parameters.map((p) => [p.name, p.default]));
+  const asked = { experiment: of.name, values: defaults, seed: of.seed ?? 1, record: true };
+  if (!of.broken) await submit({ ...asked, as, speed });
+  if (of.broken || refusal.peek()) choose(of.name);
+}
+
+async function submit(asked: Order): Promise<void> {
   starting.value = true;
   refusal.value = null;
   try {
-    const run = await lab.start(order(of));
+    const run = await lab.start(asked);
     go(runRoute(run));
     void loadRuns();
   } catch (error) {
@@ -212,16 +228,14 @@ function adoptSeed(of: Experiment | undefined): void {
   if (of.seed != null) set("seed", String(of.seed));
 }
 
-/** Opens the form that the address names, at first the gallery's first sound experiment. */
+/** Opens the form that the address names. */
 function followRoute(): void {
   const at = route.value;
   const all = experiments.value;
   if (at.at === "bench" && at.experiment) {
     chosen.value = at.experiment;
     adoptSeed(all?.find((e) => e.name === at.experiment));
-  } else if (chosen.peek() === null && all)
-    chosen.value =
-      (all.find((e) => e.name === "flood") ?? all.find((e) => !e.broken))?.name ?? null;
+  }
 }
 
 /** Checks the form's values with the lab a moment after they changed. */

@@ -42,7 +42,7 @@ export function handsOf(run: Run, past: boolean): Hands {
     can: "nothing",
     why: going
       ? "Real processes cannot be rewound. Go live to inject faults."
-      : "This run has ended, and only simulations can be branched. Simulate the experiment to branch it.",
+      : "This run has ended, and only simulations can be branched.",
   };
 }
 

@@ -11,6 +11,7 @@ export const VIEWS = [
   "targets",
   "log",
   "replicas",
+  "failure",
 ] as const;
 export type View = (typeof VIEWS)[number];
 
@@ -23,6 +24,8 @@ export type Route =
       at: "run";
       run: string;
       view: View;
+      /** Nobody has chosen the view: the run's own default will replace it. */
+      automatic?: boolean;
       peer: number | null;
       /** The selected link, from sender to receiver. */
       link: [number, number] | null;
@@ -59,10 +62,12 @@ export function parse(hash: string): Route {
     const query = new URLSearchParams(search);
     const t = Number.parseFloat(query.get("t") ?? "");
     const event = query.get("event");
+    const known = VIEWS.find((v) => v === view);
     return {
       at: "run",
       run: name,
-      view: VIEWS.find((v) => v === view) ?? "graph",
+      view: known ?? "graph",
+      ...(known ? {} : { automatic: true }),
       peer: peerid(query.get("peer")),
       link: linkOf(query.get("link")),
       event: event && /^\d{1,20}$/.test(event) ? event : null,
@@ -140,14 +145,15 @@ export function format(route: Route): string {
   if (route.rows !== null) query.set("rows", route.rows.join(","));
   if (route.find !== null) query.set("find", route.find);
   const search = query.toString();
-  return `#/run/${encodeURIComponent(route.run)}/${route.view}${search ? `?${search}` : ""}`;
+  const view = route.automatic ? "" : `/${route.view}`;
+  return `#/run/${encodeURIComponent(route.run)}${view}${search ? `?${search}` : ""}`;
 }
 
 const here = () => (typeof location === "undefined" ? "" : location.hash);
 
 export const route = signal<Route>(parse(here()));
 
-/** A view of a run with nothing selected. */
+/** A run with nothing selected, in its default view unless one is given. */
 export function runRoute(
   run: string,
   change: Partial<Extract<Route, { at: "run" }>> = {},
@@ -157,7 +163,8 @@ export function runRoute(
     ...{ layout: null, collapse: null, by: null, bar: null },
   };
   const whole = { span: null, rows: null, find: null };
-  return { at: "run", run, view: "graph", ...nothing, ...whole, ...change };
+  const view = change.view ? { view: change.view } : { view: "graph" as const, automatic: true };
+  return { at: "run", run, ...view, ...nothing, ...whole, ...change };
 }
 
 /** The selected peer, if any. */
@@ -180,7 +187,7 @@ function selecting(change: Partial<Extract<Route, { at: "run" }>>) {
 export function adjust(change: Partial<Extract<Route, { at: "run" }>>): void {
   const now = route.peek();
   if (now.at !== "run") return;
-  const hash = format({ ...now, ...selecting(change) });
+  const hash = format({ ...now, ...selecting(change), ...(change.view && { automatic: false }) });
   if (hash !== here()) history.replaceState(null, "", hash);
   route.value = parse(hash);
 }

@@ -108,6 +108,7 @@ export function markSentence(mark: Mark): string {
     case "violated":
       return `${violationWords(mark.name)}${who ? ` at ${who}` : ""}${mark.text ? `: ${mark.text}` : ""}`;
     default:
+      if (mark.name === "request") return what;
       return [who, what].filter(Boolean).join(": ") || "a note";
   }
 }

@@ -1,6 +1,9 @@
 // The controls of time: play, one event back or forward, speed, live.
 
-import { bench, watchRun } from "../state/bench";
+import { LabError, lab } from "../api/client";
+import type { Run } from "../api/types";
+import { complain } from "../frame/toast";
+import { bench, refreshRun, watchRun } from "../state/bench";
 import { cursor, goLive, inPast, playing, step } from "../state/cursor";
 import { timeline } from "../state/timeline";
 import { playSpeed, setPlaySpeed, togglePlay } from "./playing";
@@ -50,22 +53,58 @@ export function Transport() {
           {ended ? "End" : "Live"}
         </button>
       </div>
-      <label class="transport-speed">
+      <div class="transport-speed">
         <span class="quiet">speed</span>
-        <select
-          data-testid="play-speed"
-          title="Playback speed, in seconds of run time per second (− and +)"
-          value={String(playSpeed.value)}
-          onChange={(event) => setPlaySpeed(Number(event.currentTarget.value))}
-        >
-          {SPEEDS.map((speed) => (
-            <option key={speed} value={String(speed)}>
-              {speed}×
-            </option>
-          ))}
-        </select>
-      </label>
+        {!ended && !inPast.value && of.present.speed ? (
+          <RunSpeed run={of.present} />
+        ) : (
+          <select
+            data-testid="play-speed"
+            aria-label="Playback speed"
+            title="Playback speed, in seconds of run time per second (− and +)"
+            value={String(playSpeed.value)}
+            onChange={(event) => setPlaySpeed(Number(event.currentTarget.value))}
+          >
+            {SPEEDS.map((speed) => (
+              <option key={speed} value={String(speed)}>
+                {speed}×
+              </option>
+            ))}
+          </select>
+        )}
+      </div>
     </fieldset>
+  );
+}
+
+/** The speed of the simulation itself, while the page follows it. */
+function RunSpeed({ run }: { run: Run }) {
+  const now = run.speed ?? "1";
+  const factors = new Set([...SPEEDS, ...(now === "max" ? [] : [Number(now)])]);
+  const change = (speed: string) =>
+    lab
+      .setSpeed(run.id, speed)
+      .then(refreshRun)
+      .catch((error: unknown) =>
+        complain(error instanceof LabError ? error.sentence : String(error)),
+      );
+  return (
+    <select
+      data-testid="run-speed"
+      aria-label="Simulation speed"
+      title="Simulation speed, in seconds of run time per second"
+      value={now}
+      onChange={(event) => void change(event.currentTarget.value)}
+    >
+      {[...factors]
+        .sort((a, b) => a - b)
+        .map((speed) => (
+          <option key={speed} value={String(speed)}>
+            {speed}×
+          </option>
+        ))}
+      <option value="max">fastest</option>
+    </select>
   );
 }
 

@@ -3,6 +3,7 @@
 import { kindColor } from "../graph/colors";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
+import { kindSlots } from "../state/colors";
 import { theme } from "../state/preferences";
 import { bytes, exact } from "../words/format";
 
@@ -29,7 +30,10 @@ export function Kinds({ bench }: { bench: Bench }) {
           return of ? (
             <tr key={name}>
               <th scope="row">
-                <i class="swatch" style={{ background: kindColor(kind, dark) }} />{" "}
+                <i
+                  class="swatch"
+                  style={{ background: kindColor(kindSlots(bench)[kind] ?? kind, dark) }}
+                />{" "}
                 {name || "message"}
               </th>
               <td class="number">{exact(of.sent)}</td>

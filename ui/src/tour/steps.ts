@@ -1,4 +1,4 @@
-// The five steps of the tour, on the flood run: what to do, where, and how one knows that it is done.
+// The four steps of the tour, on the flood run: what to do, where, and how one knows that it is done.
 
 import type { Bench } from "../model/run";
 import { bench } from "../state/bench";
@@ -25,16 +25,8 @@ const isBranch = (of: Bench | null) => of?.run.parent != null;
 export const STEPS: readonly Step[] = [
   {
     title: "Choose an experiment",
-    text: "An experiment is a protocol with its parameters, a network and its faults. Start with flood, in which every peer forwards the messages it receives.",
-    at: ['[data-testid="experiment-flood"]', ".gallery"],
-    side: "right",
-    // Whoever runs another one goes on with that.
-    done: () => bench.value !== null,
-  },
-  {
-    title: "Run it",
-    text: "Press Run or Enter. The simulation is deterministic: the same seed gives the same run. Choose processes to run the same protocol over real sockets.",
-    at: ['[data-testid="run"]'],
+    text: "An experiment is a protocol with its parameters, a network and its faults. Click one to run it. The simulation is deterministic: the same seed gives the same run.",
+    at: ['[data-testid="experiment-flood"]', ".landing"],
     side: "right",
     done: () => bench.value !== null,
   },

@@ -68,20 +68,21 @@ export function peersWords(peers: Peers): string {
   return `${count === 1 ? "1 random peer" : `${count} random peers`}${who}`;
 }
 
+function rateWords(bits: number): string {
+  return bits >= 1e6 ? `${trimmed(bits / 1e6)} Mbit/s` : `${trimmed(bits / 1e3)} kbit/s`;
+}
+
 /** What holds on a link: "30 % loss, 5 ms slower". */
 export function conditionsWords(of: Conditions): string {
   const words = [
     of.loss > 0 ? `${trimmed(of.loss * 100)} % loss` : "",
     of.duplication > 0 ? `${trimmed(of.duplication * 100)} % duplicated` : "",
     of.reordering > 0
-      ? `${trimmed(of.reordering * 100)} % held back up to ${spanWords(secondsOf(of.reordering_by))}`
+      ? `${trimmed(of.reordering * 100)} % reordered by up to ${spanWords(secondsOf(of.reordering_by))}`
       : "",
     secondsOf(of.delay) > 0 ? `${spanWords(secondsOf(of.delay))} slower` : "",
-    of.bandwidth === null
-      ? ""
-      : of.bandwidth >= 1e6
-        ? `${trimmed(of.bandwidth / 1e6)} Mbit/s`
-        : `${trimmed(of.bandwidth / 1e3)} kbit/s`,
+    of.bandwidth === null ? "" : rateWords(of.bandwidth),
+    of.upload == null ? "" : `${rateWords(of.upload)} upload per peer`,
   ].filter(Boolean);
   return words.join(", ") || "good";
 }
@@ -123,17 +124,21 @@ function act(peers: Peers, [several, one]: [string, string], rest = ""): string 
   return `${peersWords(peers)} ${isOne ? one : several}${rest}`;
 }
 
+const HALVES = "peers from 0 to 50 % | peers from 50 to 100 %";
+
 /** What a fault does, in a line. */
 export function faultWords(fault: Fault): string {
-  if (fault === "heal") return "all links heal";
+  if (fault === "heal") return "all links are healed";
   if (fault === "drop_in_flight") return "partitions also drop messages in flight";
   if (fault === "wait") return "the run may complete from now on";
   if ("intercept" in fault) {
     const { from, to } = fault.intercept.messages;
     return `messages from ${peersWords(from)} to ${peersWords(to)} are intercepted`;
   }
-  if ("partition" in fault)
-    return `partition: ${fault.partition.groups.map(peersWords).join(" | ")} | the rest`;
+  if ("partition" in fault) {
+    const groups = fault.partition.groups.map(peersWords).join(" | ");
+    return groups === HALVES ? "partition into two halves" : `partition: ${groups} | the rest`;
+  }
   if ("cut" in fault) {
     const [from, to] = [peersWords(fault.cut.from), peersWords(fault.cut.to)];
     return fault.cut.both ? `cut between ${from} and ${to}` : `cut from ${from} to ${to}`;
@@ -157,7 +162,7 @@ export function faultWords(fault: Fault): string {
   if ("slow" in fault) {
     const by = secondsOf(fault.slow.by);
     return by === 0
-      ? act(fault.slow.peers, ["are", "is"], " back to normal speed")
+      ? act(fault.slow.peers, ["are", "is"], " no longer slow")
       : act(fault.slow.peers, ["take", "takes"], ` ${spanWords(by)} for each message or timer`);
   }
   if ("clock" in fault) {
@@ -169,6 +174,8 @@ export function faultWords(fault: Fault): string {
   if ("join" in fault) return act(fault.join.peers, ["join", "joins"]);
   if ("request" in fault)
     return act(fault.request.peers, ["receive", "receives"], ` request: ${fault.request.text}`);
+  // The lab replaces adaptive faults by concrete ones, but another program's recording may have them.
+  if (!("set" in fault)) return Object.keys(fault).join();
   return Object.entries(fault.set.parameters)
     .map(([name, value]) => `${name} is now ${parameterWords(value)}`)
     .join(", ");
@@ -176,7 +183,7 @@ export function faultWords(fault: Fault): string {
 
 function diskWords(fault: DiskFault): string {
   if (typeof fault === "string")
-    return { copy: "copied", corrupt: "a record corrupted", fill: "full", free: "has space again" }[
+    return { copy: "copied", corrupt: "a record corrupted", fill: "full", free: "space freed" }[
       fault
     ];
   if ("lose_tail" in fault) return `last commits lost (${fault.lose_tail.commits})`;

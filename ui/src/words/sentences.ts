@@ -51,7 +51,7 @@ export function outcomeSentence(run: Run): string {
     case "stopped":
       return `Stopped ${after}: ${targets}.`;
     case "violated":
-      return `Violated ${after}: ${error || "a property did not hold"}. The log shows what led to it.`;
+      return `Violated ${after}: ${run.violations?.[0]?.property || error || "a property did not hold"}.`;
     case "failed":
       return `Failed ${after}: ${error || "no reason was reported"}.`;
     default:

@@ -65,7 +65,7 @@ describe("faults", () => {
     expect(faultWords({ cut: { from: { numbers: [1, 2] }, to: "all", both: false } })).toBe(
       "cut from peers 1, 2 to all peers",
     );
-    expect(faultWords("heal")).toBe("all links heal");
+    expect(faultWords("heal")).toBe("all links are healed");
     expect(faultWords({ set: { parameters: { loss: { number: 0.5 } } } })).toBe("loss is now 0.5");
   });
 

@@ -174,6 +174,8 @@ it("ranks a peer's partners", () => {
     [1, 3, 1, 1],
     [4, 1, 0, 1],
   ]);
+  expect(partners(bench.edges.list, 1).from).toEqual([]);
+  bench.edges.deliver([4, 1, 0, 0, 1, 10, 0]);
   const { to, from } = partners(bench.edges.list, 1);
   expect(to.map((p) => [p.peer, p.count])).toEqual([
     [3, 2],

@@ -25,7 +25,7 @@ describe("addresses", () => {
 
   it("forgive what is not understood", () => {
     expect(parse("#/run/r1/nothing?peer=x")).toEqual(runRoute("r1"));
-    expect(parse("#/run/r1/graph?t=-1&link=3&event=x")).toEqual(runRoute("r1"));
+    expect(parse("#/run/r1/graph?t=-1&link=3&event=x")).toEqual(runRoute("r1", { view: "graph" }));
     expect(parse("#/run/r1/spacetime?from=2&to=1&rows=x,0")).toEqual(
       runRoute("r1", { view: "spacetime" }),
     );

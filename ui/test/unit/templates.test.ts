@@ -101,8 +101,8 @@ describe("protocol-supplied names", () => {
   it("are not repeated when the text equals or starts with them", () => {
     const timer = (text: string) => line({ kind: "timer", name: "Again", text });
     expect(eventWords(timer("Again"))).toBe("peer 1 timer Again");
-    expect(eventWords(timer("Again(3)"))).toBe("peer 1 timer Again(3)");
-    expect(describeEvent(timer("Again { round: 3 }"))).toBe("Again { round: 3 }");
+    expect(eventWords(timer("Again(3)"))).toBe("peer 1 timer Again 3");
+    expect(describeEvent(timer("Again { round: 3 }"))).toBe("Again: round 3");
     expect(describeEvent(timer("Against"))).toBe("Again · Against");
     expect(describeEvent(timer(""))).toBe("Again");
     expect(eventWords(line({ kind: "sent", name: "Ping", other: 2, text: "Ping" }))).toBe(

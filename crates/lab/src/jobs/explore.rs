@@ -70,15 +70,7 @@ impl Exploring {
     pub(crate) fn go(&self, job: &Job, workbench: &Workbench, order: &Order, places: &Places) -> Result<(), String> {
         let seeds = self.seeds.0..=self.seeds.1;
         let search = Search { seeds, threads: super::threads(), folder: &places.experiments, all: true };
-        // The page reruns a seed with these values, so the experiment's `explore` must not replace the defaults.
-        let mut order = order.clone();
-        if let Ok(experiment) = workbench.gallery.find(&order.experiment) {
-            order.values = experiment.with_current_names(&order.values);
-            for parameter in experiment.parameters {
-                order.values.entry(parameter.name).or_insert(parameter.default);
-            }
-        }
-        let found = workbench.explore(&order, &search, |step| self.hear(step), job.cancel());
+        let found = workbench.explore(order, &search, |step| self.hear(step), job.cancel());
         let found = found.map_err(|problems| problems.to_string())?;
         self.lock().summary = Some(found.summary);
         if let Some(shrink) = &mut self.lock().shrink {
@@ -119,7 +111,7 @@ impl Exploring {
         let text = match (violation, failure.outcome) {
             (Some(violation), _) => format!("{}: {}", violation.property, violation.text),
             (None, Outcome::TimeLimit) => "the time limit was reached before every target was met".into(),
-            (None, outcome) => format!("ends as {outcome}"),
+            (None, outcome) => format!("outcome: {outcome}"),
         };
         let event = violation.and_then(|violation| violation.event);
         let name = failure.file.file_stem().map(|stem| stem.to_string_lossy().into_owned());

@@ -48,14 +48,18 @@ pub(super) async fn start(
     Ok((StatusCode::CREATED, Json(json!({ "job": job.id(), "link": job.link() }))))
 }
 
-fn begin(lab: &Lab, new: NewExploration, order: Order) -> Result<Arc<Job>, ApiError> {
+fn begin(lab: &Lab, new: NewExploration, mut order: Order) -> Result<Arc<Job>, ApiError> {
+    // The page reruns any seed with the job's values, so all seeds use the first variant of the experiment's `explore`.
+    if let Ok(experiment) = lab.workbench.gallery.find(&order.experiment) {
+        order.values = experiment.variants(&order.values).into_iter().next().unwrap_or(order.values);
+    }
     let experiment = lab.workbench.resolve(order.clone()).map_err(|problems: Problems| ApiError::from(problems))?;
     let experiments = lab.workbench.gallery.home().ok_or_else(|| {
         ApiError::conflict("this lab has no experiments folder in which to save a counterexample")
             .next("start it with --experiments DIR")
     })?;
     let places = Places { experiments: experiments.to_path_buf(), runs: lab.manager.runs_dir().to_path_buf() };
-    let work = Work::Explore(Exploring::new(new.values, new.seeds));
+    let work = Work::Explore(Exploring::new(order.values.clone(), new.seeds));
     let workbench = lab.workbench.clone();
     let go = move |job: &Job| match &job.work {
         Work::Explore(exploring) => exploring.go(job, &workbench, &order, &places),

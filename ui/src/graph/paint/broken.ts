@@ -33,6 +33,13 @@ export interface Broken {
 export function brokenOf(links: readonly Link[], count: number, weather: Weather): Broken {
   const isBroken = weather.cuts.length > 0 || weather.links.some((link) => link.conditions);
   const out: Broken = { marks: [], report: { isBroken, cut: 0, worse: 0, conditions: null } };
+  for (const link of links)
+    link.isBlocked =
+      (isBroken || weather.sides !== null) &&
+      link.edges.every(({ from, to }) => {
+        const { cut, apart } = weatherOn(weather, from, to);
+        return cut || apart;
+      });
   if (!isBroken) return out;
   const seen = new Set<number>();
   const ways = new Set<string>();

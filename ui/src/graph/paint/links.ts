@@ -24,8 +24,10 @@ export interface Link {
   bytes: number;
   /** The kind that most of them are. */
   kind: number;
-  /** Run time of the latest message, seconds. */
+  /** Run time of the latest message that arrived, seconds. */
   last: number;
+  /** Whether a cut or a partition is in its way. */
+  isBlocked?: boolean;
 }
 
 /** The links of a picture, gathered anew when the run or the picture has changed. */
@@ -46,6 +48,7 @@ export class Links {
       if (from < 0 || to < 0 || from === to) continue;
       const link = shown(edge, from, to, hidden);
       if (!link) continue;
+      if (bench.knowsDeliveries) link.last = edge.delivered.last;
       if (merge) this.merge(link, scene.count);
       else this.list.push(link);
     }

@@ -83,13 +83,14 @@ export class Strokes {
     stroke.b = b;
     stroke.alpha = this.alpha(link);
     stroke.wide = width(link, this.context.by) * this.thin;
-    stroke.color = this.colors[link.kind] ??= kindColor(link.kind, palette.dark);
+    stroke.color = this.colors[link.kind] ??= kindColor(scene.kindSlot(link.kind), palette.dark);
     if (this.context.chosen.has(link)) this.emphasise(stroke);
     return stroke;
   }
 
   private alpha(link: Link): number {
     const { focus, now, dim } = this.context;
+    if (link.isBlocked) return OPACITY_MIN;
     if (focus >= 0) return touches(link, focus) ? OPACITY_MAX : OPACITY_MIN / 2;
     const faded = Math.max(OPACITY_MIN, opacity(now - link.last) * this.crowd) * dim;
     return touches(link, this.context.selected) ? Math.max(faded, SELECTED_MIN) : faded;

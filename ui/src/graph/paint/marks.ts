@@ -1,11 +1,14 @@
 // Draws what lies over the discs: numbers inside them, captions beside them, rings around those chosen.
 
+import { kindColor, mix } from "../colors";
 import type { Discs } from "./discs";
 import type { Scene } from "./scene";
 import type { Pen } from "./strokes";
 
 /** From this radius on, pixels, there is room for the number inside. */
 const NUMBER_RADIUS = 9;
+/** How strongly a role colours the middle of its disc. */
+const ROLE_TINT = 0.55;
 const FONT = "system-ui, sans-serif";
 
 type Point = [number, number];
@@ -31,13 +34,20 @@ export function halo(g: Pen, at: Point, radius: number, color: string, wide = 2)
   g.stroke();
 }
 
-/** Writes each disc's number, or count of peers, inside it. */
+/** Writes each disc's number, or count of peers, inside it, on the colour of its role. */
 export function numbers(g: Pen, { scene, visible, at, radius, palette }: Ground): void {
   g.textAlign = "center";
   g.textBaseline = "middle";
-  g.fillStyle = palette.ink;
   for (const i of visible) {
     const room = radius(i);
+    const role = scene.roleSlot(i);
+    if (role !== undefined) {
+      g.fillStyle = mix(palette.surface, kindColor(role, palette.dark), ROLE_TINT);
+      g.beginPath();
+      g.arc(...at(i), room * 0.66, 0, 2 * Math.PI);
+      g.fill();
+    }
+    g.fillStyle = palette.ink;
     if (room < NUMBER_RADIUS) continue;
     const short = scene.short(i);
     const size = Math.min(13, (room * 2.2) / Math.max(2, short.length));

@@ -135,7 +135,7 @@ export class Picture {
     if (this.style.hiddenKinds.includes(kind)) return null;
     const [a, b] = [this.scene.indexOf(from), this.scene.indexOf(to)];
     if (a < 0 || b < 0 || a === b) return null;
-    return { from: a, to: b, color: kindColor(kind, this.style.palette.dark) };
+    return { from: a, to: b, color: kindColor(this.scene.kindSlot(kind), this.style.palette.dark) };
   }
 
   /** Follows peers that join, groups that form, and partitions that begin and end. */
@@ -340,6 +340,7 @@ export class Picture {
 
   private choose(max: number): Chosen {
     const { bench, scene, style } = this;
+    scene.slots = style.slots;
     if (this.stale) {
       this.links.gather(bench, scene, this.community, new Set(style.hiddenKinds));
       this.stale = false;

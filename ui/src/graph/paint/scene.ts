@@ -1,11 +1,19 @@
 // What one picture shows: peers, groups of peers, or both; and how each of them looks now.
 
+import { captionOf, isDown, isName } from "../../model/caption";
 import type { Grouping } from "../../model/grouping";
 import { type Group, groupProgress } from "../../model/groups";
 import { type Peers, progressOf, Status } from "../../model/peers";
 import type { Bench } from "../../model/run";
 import { exact } from "../../words/format";
-import { type GroupCard, groupOfUnit, type Layout, type Unit, unitOfGroup } from "../talk";
+import {
+  type GroupCard,
+  groupOfUnit,
+  type Layout,
+  type Style,
+  type Unit,
+  unitOfGroup,
+} from "../talk";
 
 /** How a disc looks. */
 export interface Look {
@@ -29,6 +37,7 @@ export class Scene {
   gap: number | null = null;
   /** The peers as they were before a jump in time that is still being told. */
   before: Peers | null = null;
+  slots: Style["slots"];
   private readonly indexByPeer: Int32Array;
   private tallies: Group[] = [];
 
@@ -153,12 +162,20 @@ export class Scene {
   caption(index: number): string {
     const unit = this.units[index] ?? 0;
     if (unit < 0) return this.name(unit);
-    const { targets, peers } = this.bench;
-    const label = peers.label(unit);
-    const met = peers
-      .targets(unit)
-      .map(([target, current, goal]) => `${targets[target] ?? ""}: ${current}/${goal}`);
-    return [...(isName(label) ? [label] : []), ...met].join(", ");
+    return captionOf(this.bench, unit);
+  }
+
+  /** The place in the palette of a peer's role. */
+  roleSlot(index: number): number | undefined {
+    const unit = this.units[index] ?? 0;
+    if (unit < 0 || isDown(this.bench, unit)) return undefined;
+    const role = this.bench.published.roles.get(unit)?.name;
+    return this.slots?.roles.find(([name]) => name === role)?.[1];
+  }
+
+  /** The same of a kind of message. */
+  kindSlot(kind: number): number {
+    return this.slots?.kinds[kind] ?? kind;
   }
 
   private name(unit: Unit): string {
@@ -179,11 +196,6 @@ export class Scene {
     }
     return out;
   }
-}
-
-/** Does a peer call itself something that is no number? */
-function isName(label: string): boolean {
-  return !/^\d+$/.test(label);
 }
 
 function lookOfGroup(group: Group | undefined): Look {

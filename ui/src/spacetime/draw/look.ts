@@ -33,6 +33,8 @@ export interface Look {
   label: (peer: number) => string;
   /** Number of a kind of message. */
   kindOf: (name: string) => number;
+  /** Its place in the palette. */
+  slotOf?: (kind: number) => number | undefined;
   /** Rows that a person has chosen. */
   pinned: ReadonlySet<number>;
   /** The peers of the link that is selected on the page. */
@@ -43,7 +45,7 @@ export interface Look {
 
 /** The colour of a message, the same as in every view. */
 export function arrowColor(look: Look, kind: number): string {
-  return kindColor(kind, look.theme.dark);
+  return kindColor(look.slotOf?.(kind) ?? kind, look.theme.dark);
 }
 
 /** A colour of the palette, made transparent. */

@@ -1,0 +1,54 @@
+// Why a run failed: the lab's explanation of each violation, which is also the one in report.html.
+
+import { useEffect } from "preact/hooks";
+import { past } from "../api/past";
+import type { Bench } from "../model/run";
+import { usePolled } from "../state/polled";
+import { adjust, route } from "../state/route";
+import "../../../crates/trace/src/report/failure.css";
+
+const AGAIN_MS = 300;
+
+export function FailureView({ bench }: { bench: Bench }) {
+  const { id, violations = [] } = bench.present;
+  const { value, error } = usePolled(
+    id,
+    () => past.failure(id),
+    AGAIN_MS,
+    (explained) => explained.length > 0 || bench.present.state === "ended",
+  );
+  const first = value?.[0];
+  useEffect(() => {
+    const at = route.peek();
+    if (first?.event && at.at === "run" && at.event === null) adjust({ event: first.event });
+  }, [first?.event]);
+  if (!value || !first) {
+    const text = violations.map((of) => `${of.property}: ${of.text}`).join(" ");
+    return (
+      <p class="empty">{error ? `${text} (${error})` : text || "No property was violated."}</p>
+    );
+  }
+  const select = ({ target }: MouseEvent) => {
+    const event = (target as Element).closest("[data-event]")?.getAttribute("data-event");
+    if (event) adjust({ event });
+  };
+  return (
+    <div class="page-view failure-view" data-testid="failure" data-event={first.event}>
+      {/* biome-ignore lint/a11y: the keyboard reaches the same events in the space-time view */}
+      <div
+        onClick={select}
+        // The lab escapes every text in it, and the page's security policy allows no inline script.
+        dangerouslySetInnerHTML={{ __html: value.map((of) => of.html).join("") }}
+      />
+      {first.peers.length > 0 && (
+        <button
+          type="button"
+          class="act"
+          onClick={() => adjust({ view: "spacetime", rows: first.peers, event: first.event })}
+        >
+          Show all messages of these peers
+        </button>
+      )}
+    </div>
+  );
+}

@@ -1,0 +1,138 @@
+// What the protocol has published for the page, as of the cursor: roles, logs, tables, matrices,
+// operations, requests and its default view. docs/traces.md specifies the notes.
+
+import type { Frame, OperationRow, PublishedRow } from "../api/types";
+
+/** The lab keeps this many operations: the most recent ones. */
+const OPERATIONS_MAX = 1000;
+
+export interface Role {
+  name: string;
+  detail: string;
+}
+
+export interface Log {
+  first: number;
+  committed: number;
+  /** Runs of equal entries. */
+  runs: { count: number; text: string }[];
+}
+
+/** Values by peer, then by column. */
+export type Table = Map<number, Map<string, string>>;
+
+export interface Operation {
+  /** Its position among all operations of the run. */
+  position: number;
+  peer: number;
+  text: string;
+  /** Its key on the ring, 0 to 1. */
+  key: number | null;
+  invoked: [event: string, t: number];
+  completed: [event: string, t: number] | null;
+  result: string;
+  failed: boolean;
+}
+
+export interface Request {
+  example: string;
+  about: string;
+}
+
+function entry<K, V>(map: Map<K, V>, key: K, make: () => V): V {
+  const value = map.get(key) ?? make();
+  map.set(key, value);
+  return value;
+}
+
+export class Published {
+  readonly roles = new Map<number, Role>();
+  /** By title, then by peer. */
+  readonly logs = new Map<string, Map<number, Log>>();
+  readonly tables = new Map<string, Table>();
+  /** Tables whose columns are peers. */
+  readonly matrices = new Map<string, Table>();
+  view: string | null = null;
+  operationsTotal = 0;
+  private readonly requests = new Map<number, Request[]>();
+  private readonly byPosition = new Map<number, Operation>();
+  private sorted: Operation[] | null = null;
+
+  take(frame: Frame): void {
+    for (const row of frame.published ?? []) this.set(row);
+    for (const row of frame.operations ?? []) this.setOperation(row);
+    if (frame.operations_total === undefined) return;
+    this.operationsTotal = frame.operations_total;
+    for (const position of this.byPosition.keys())
+      if (position < this.operationsTotal - OPERATIONS_MAX) this.byPosition.delete(position);
+    this.sorted = null;
+  }
+
+  private set([peer, name, text]: PublishedRow): void {
+    const fields = text.split("\t");
+    const [title = "", second = "", third = ""] = fields;
+    if (name === "role") this.roles.set(peer, { name: title, detail: second });
+    else if (name === "view") this.view = title;
+    else if (name === "requests") this.requests.set(peer, requestsOf(fields));
+    else if (name === "log") entry(this.logs, title, () => new Map()).set(peer, logOf(fields));
+    else if (name === "cell" || name === "matrix") {
+      const table = entry(name === "cell" ? this.tables : this.matrices, title, () => new Map());
+      entry(table, peer, () => new Map()).set(second, third);
+    } else if (name === "reset") {
+      const titled = [this.logs, this.tables, this.matrices].flatMap((all) => [...all.values()]);
+      for (const values of [this.roles, this.requests, ...titled]) values.delete(peer);
+    }
+  }
+
+  private setOperation(row: OperationRow): void {
+    const [position, peer, text, key, invoked, completed, result, failed] = row;
+    this.byPosition.set(position, {
+      position,
+      peer,
+      text,
+      key,
+      invoked,
+      completed,
+      result,
+      failed,
+    });
+  }
+
+  /** In order of invocation. */
+  get operations(): readonly Operation[] {
+    this.sorted ??= [...this.byPosition.values()].sort((a, b) => a.position - b.position);
+    return this.sorted;
+  }
+
+  /** The operation that an event invokes or completes. */
+  operationOf(event: string | null): Operation | undefined {
+    return this.operations.find((it) => it.invoked[0] === event || it.completed?.[0] === event);
+  }
+
+  /** Only the first peers publish their requests; the others are taken to accept the same as the last of those. */
+  requestsAt(peer: number): readonly Request[] {
+    const last = Math.max(...this.requests.keys());
+    return this.requests.get(Math.min(peer, last)) ?? [];
+  }
+
+  /** The roles as rows of a frame, for the thread that paints. */
+  roleRows(): PublishedRow[] {
+    return [...this.roles].map(([peer, { name, detail }]) => [peer, "role", `${name}\t${detail}`]);
+  }
+}
+
+function requestsOf(fields: readonly string[]): Request[] {
+  const all = fields.map((example, i) => ({ example, about: fields[i + 1] ?? "" }));
+  return all.filter(({ example }, i) => i % 2 === 0 && example !== "");
+}
+
+function logOf([, first, committed, ...fields]: readonly string[]): Log {
+  const runs = fields.map((field) => {
+    return { count: Number.parseInt(field, 10), text: field.slice(field.indexOf(" ") + 1) };
+  });
+  return {
+    first: Number(first) || 0,
+    committed: Number(committed) || 0,
+    runs: runs.filter(({ count }) => count > 0),
+  };
+}

@@ -1,0 +1,41 @@
+// The panel beside the graph: the protocol's matrices, tables and operations, one at a time.
+
+import type { ComponentChildren } from "preact";
+import { useState } from "preact/hooks";
+import type { Bench } from "../model/run";
+import { watchRun } from "../state/bench";
+import { Operations } from "./operations";
+import { Matrix, PeerTable } from "./tables";
+
+type Panel = [title: string, content: ComponentChildren];
+
+export function Dock({ bench }: { bench: Bench }) {
+  watchRun();
+  const [chosen, choose] = useState(0);
+  const { matrices, tables, operationsTotal } = bench.published;
+  const panels: Panel[] = [];
+  for (const [title, table] of matrices) panels.push([title, <Matrix {...{ bench, table }} />]);
+  for (const [title, table] of tables) panels.push([title, <PeerTable {...{ bench, table }} />]);
+  if (operationsTotal > 0) panels.push(["Operations", <Operations bench={bench} />]);
+  const shown = panels[chosen] ?? panels[0];
+  if (!shown) return null;
+  return (
+    <aside class="dock" aria-label={shown[0]}>
+      <div class="dock-tabs" role="tablist">
+        {panels.map((panel, i) => (
+          <button
+            type="button"
+            role="tab"
+            class="tab"
+            key={i}
+            aria-selected={panel === shown}
+            onClick={() => choose(i)}
+          >
+            {panel[0]}
+          </button>
+        ))}
+      </div>
+      {shown[1]}
+    </aside>
+  );
+}

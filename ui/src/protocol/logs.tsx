@@ -1,0 +1,102 @@
+// The peers' logs side by side: one colour for equal entries, solid up to the commit index.
+
+import { kindColor } from "../graph/colors";
+import { isDown, roleWords } from "../model/caption";
+import type { Log } from "../model/published";
+import type { Bench } from "../model/run";
+import { watchRun } from "../state/bench";
+import { theme } from "../state/preferences";
+import { type Column, columnsOf, lastIndex } from "./columns";
+import { PeerCell } from "./tables";
+
+export function Logs({ bench }: { bench: Bench }) {
+  watchRun();
+  return [...bench.published.logs].map(([title, logs]) => (
+    <SideBySide key={title} {...{ bench, title }} logs={[...logs].sort(([a], [b]) => a - b)} />
+  ));
+}
+
+const range = ({ first, last }: Pick<Column, "first" | "last">) =>
+  first === last ? String(first) : `${first}–${last}`;
+
+/** Successive numbers, such as terms, get different colours. */
+function colorOf(text: string): string {
+  const hash = [...text].reduce((sum, letter) => (sum * 31 + letter.charCodeAt(0)) % 9973, 0);
+  return kindColor((/^\d{1,9}$/.test(text) ? Number(text) : hash) % 7, theme.value === "dark");
+}
+
+interface Props {
+  bench: Bench;
+  title: string;
+  logs: [peer: number, log: Log][];
+}
+
+function SideBySide({ bench, title, logs }: Props) {
+  const columns = columnsOf(logs.map(([, log]) => log));
+  const diverging = columns.filter((column) => column.diverges);
+  const [first, last] = [diverging[0]?.first, diverging.at(-1)?.last];
+  return (
+    <section class="logs" data-testid="logs">
+      <h3>
+        {title}
+        {first !== undefined && last !== undefined && (
+          <span class="diverges" data-testid="logs-diverge">
+            The logs diverge at {first === last ? "index" : "indices"} {range({ first, last })}
+          </span>
+        )}
+        <span class="grow" />
+        <span class="quiet">Dashed entries are not known to be committed</span>
+      </h3>
+      <div class="logs-scroll">
+        <table>
+          <thead>
+            <tr>
+              <th scope="col" colSpan={2} class="quiet">
+                peer
+              </th>
+              <th scope="col">commit</th>
+              {columns.map((column) => (
+                <th scope="col" key={column.first} class={column.diverges ? "diverges" : ""}>
+                  {range(column)}
+                </th>
+              ))}
+            </tr>
+          </thead>
+          <tbody>
+            {logs.map(([peer, log], row) => (
+              <tr
+                key={peer}
+                class={isDown(bench, peer) ? "down" : ""}
+                data-testid={`log-${peer}`}
+                data-last={lastIndex(log)}
+              >
+                <PeerCell bench={bench} peer={peer} />
+                <td class="role">{isDown(bench, peer) ? "down" : roleWords(bench, peer)}</td>
+                <td class="number commit">{log.committed}</td>
+                {columns.map((column) => (
+                  <Entry key={column.first} column={column} text={column.texts[row]} log={log} />
+                ))}
+              </tr>
+            ))}
+          </tbody>
+        </table>
+      </div>
+    </section>
+  );
+}
+
+function Entry({ column, text, log }: { column: Column; text: string | undefined; log: Log }) {
+  if (text === undefined) return <td />;
+  const state = column.last <= log.committed ? "committed" : "uncommitted";
+  return (
+    <td
+      class={`log-entry ${state} ${column.diverges ? "diverges" : ""}`}
+      style={{ "--color": colorOf(text) }}
+      title={`${range(column)}: ${text}, ${state}`}
+      data-first={column.first}
+      data-last={column.last}
+    >
+      {text}
+    </td>
+  );
+}

@@ -1,0 +1,47 @@
+// What happens when a run is opened: the form shows its experiment, and unless the link or the user
+// chooses a view, the run's failure or else the protocol's default view is shown.
+
+import { effect, untracked } from "@preact/signals";
+import type { Bench } from "../model/run";
+import { bench, watchRun } from "./bench";
+import { adopt, canAdopt, chosen } from "./draft";
+import { experiments } from "./gallery";
+import { leftTab } from "./preferences";
+import { adjust, route, VIEWS, type View } from "./route";
+import { isOffered } from "./views";
+
+function defaultView(of: Bench): View | undefined {
+  if (isOffered("failure", of)) return "failure";
+  return VIEWS.find((view) => view === of.published.view);
+}
+
+export function followOpening(): void {
+  effect(() => {
+    const run = bench.value?.run;
+    if (!run || !experiments.value) return;
+    untracked(() => {
+      if (canAdopt(run)) adopt(run);
+      else chosen.value = null;
+    });
+  });
+
+  effect(() => {
+    const at = route.value;
+    if (at.at === "bench" && at.experiment) leftTab.value = "experiments";
+  });
+
+  /** The view that was chosen here, as long as nobody has chosen another. */
+  let automatic: { of: Bench; view: View } | null = null;
+  effect(() => {
+    watchRun();
+    const [at, of] = [route.value, bench.value];
+    if (at.at !== "run" || of?.run.id !== at.run) return;
+    if (at.automatic) automatic = { of, view: at.view };
+    if (automatic?.of !== of || automatic.view !== at.view) {
+      automatic = null;
+      return;
+    }
+    automatic.view = defaultView(of) ?? at.view;
+    if (at.automatic || automatic.view !== at.view) adjust({ view: automatic.view });
+  });
+}

@@ -1,0 +1,31 @@
+// Renders Rust's debug text for a reader: `Got { call: 3, result: Ok(Some("x")) }` becomes
+// `Got: call 3, result "x"`. The text may have been cut off anywhere.
+
+const TOKEN = /"(?:\\.|[^"\\])*"?|[A-Za-z_]\w*(?: \{ |\(|: )?| \}|./gsu;
+
+/** Whether a text is a struct or an enum's variant, and not JSON or prose. */
+const IS_DEBUG = /^[A-Z]\w*(?: \{ |\()/;
+
+export function rendered(text: string): string {
+  if (!IS_DEBUG.test(text)) return text;
+  /** What closes each bracket that is open. */
+  const closers: string[] = [];
+  let out = "";
+  for (const [token] of text.matchAll(TOKEN)) {
+    const [, name, opens] = /^(\w+)( \{ |\()$/.exec(token) ?? [];
+    if (name && opens) {
+      // The outermost names need no brackets.
+      const isOuter = closers.every((closer) => closer === "") && !/[,:]/.test(out);
+      const isWrapper = name === "Some" || name === "Ok";
+      const plain = opens === "(" ? `${name} ` : `${name}: `;
+      out += isWrapper ? "" : name === "Err" ? "error " : isOuter ? plain : `${name}(`;
+      closers.push(isWrapper || isOuter || name === "Err" ? "" : ")");
+    } else if (token === "(" || token === "[") {
+      out += token;
+      closers.push(token === "(" ? ")" : "]");
+    } else if (token === ")" || token === "]" || token === " }") out += closers.pop() ?? token;
+    else if (token === "None") out += "none";
+    else out += /^\w+: $/.test(token) ? `${token.slice(0, -2).replaceAll("_", " ")} ` : token;
+  }
+  return out;
+}
