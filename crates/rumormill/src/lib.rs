@@ -86,4 +86,7 @@ mod manual {
     #[cfg(feature = "systems")]
     #[doc = include_str!("../docs/swim.md")]
     mod swim {}
+
+    #[doc = include_str!("../docs/views.md")]
+    mod views {}
 }
