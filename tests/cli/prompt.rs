@@ -101,21 +101,21 @@ fn tab_completes_words_and_titles_and_lists_what_they_may_be() {
     terminal.shows(&["INVALID", "your user id: "]);
     assert!(!terminal.all.contains("find"), "a number is completed by a word: {:?}", terminal.all);
     terminal.press("7\r");
-    terminal.shows(&["change ", "what? "]);
+    terminal.shows(&["change ", "action: "]);
     terminal.press("AV\t");
-    terminal.shows(&["what? average"]);
+    terminal.shows(&["action: average"]);
     terminal.press("\r");
     terminal.shows(&["movie: "]);
     terminal.press("the clock\t");
     terminal.shows(&["movie: The Clockmaker's Orchard (1987)"]);
     terminal.press("\r");
-    terminal.shows(&["Orchard (1987): 4.25 from 10 ratings", "what? "]);
+    terminal.shows(&["Orchard (1987): 4.25 from 10 ratings", "action: "]);
     terminal.press("find\r");
     terminal.shows(&["movie: "]);
     terminal.press("har\t");
     terminal.shows(&["Harbor of Small Lights (1996)", "Harbor of Small Lights (2014)"]);
     terminal.press("2014)\r");
-    terminal.shows(&["(movie 9): 2014", "what? "]);
+    terminal.shows(&["(movie 9): 2014", "action: "]);
     terminal.press("quit\r");
     assert_eq!(terminal.ends(), 0);
 }
@@ -123,21 +123,21 @@ fn tab_completes_words_and_titles_and_lists_what_they_may_be() {
 #[test]
 fn up_recalls_what_answers_the_question() {
     let mut terminal = Terminal::open("movies --user 7");
-    terminal.shows(&["what? "]);
+    terminal.shows(&["action: "]);
     terminal.press("rate\r");
     terminal.shows(&["movie: "]);
     terminal.press("#16\r");
     terminal.shows(&["rating, 0 to 5: "]);
     terminal.press("4.5\r");
-    terminal.shows(&["rating sent: Night Ferry to Ostrava (2008) 4.5", "what? "]);
+    terminal.shows(&["rating sent: Night Ferry to Ostrava (2008) 4.5", "action: "]);
     terminal.press(UP);
-    terminal.shows(&["what? rate"]);
+    terminal.shows(&["action: rate"]);
     terminal.press("\x15view\r");
     terminal.shows(&["movie: "]);
     terminal.press(UP);
     terminal.shows(&["movie: #16"]);
     terminal.press("\r");
-    terminal.shows(&["Night Ferry to Ostrava (2008): you rated it 4.5", "what? "]);
+    terminal.shows(&["Night Ferry to Ostrava (2008): you rated it 4.5", "action: "]);
     terminal.press(CTRL_D);
     assert_eq!(terminal.ends(), 0);
 }
@@ -145,11 +145,11 @@ fn up_recalls_what_answers_the_question() {
 #[test]
 fn ctrl_c_drops_what_was_begun_and_then_leaves() {
     let mut terminal = Terminal::open("movies --user 7");
-    terminal.shows(&["what? "]);
+    terminal.shows(&["action: "]);
     terminal.press("find\r");
     terminal.shows(&["movie: "]);
     terminal.press(&format!("Rob{CTRL_C}"));
-    terminal.shows(&["what? "]);
+    terminal.shows(&["action: "]);
     terminal.press(CTRL_C);
     assert_eq!(terminal.ends(), 0);
 }

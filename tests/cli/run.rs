@@ -4,7 +4,6 @@ use serde_json::{Value, json};
 
 use crate::support::{folder, run};
 
-/// The run of the README, with more arguments.
 fn flood(more: &[&str]) -> Value {
     let base = ["run", "flood", "--peers", "10", "--messages", "100 if peerid == 1 else 0", "--json", "--no-record"];
     run(folder().path(), [&base, more].concat()).expect(0).json()
@@ -41,8 +40,6 @@ fn a_run_reports_every_field() {
 fn the_digest_depends_on_the_seed_and_on_nothing_else() {
     let digest = |more: &[&str]| flood(more)["digest"].as_str().unwrap().to_string();
     let first = digest(&["--seed", "7"]);
-    // Pinned beside the protocol, whose tests compute it in debug as well.
-    assert_eq!(first, include_str!("../../systems/flood/protocol/tests/digest/flood.digest").trim());
     assert_eq!(first, digest(&["--seed", "7"]), "the same run twice");
     assert_eq!(first, digest(&["--seed", "7", "--threads", "1"]), "one thread");
     assert_eq!(first, digest(&["--seed", "7", "--threads", "2"]), "two threads");

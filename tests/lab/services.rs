@@ -80,5 +80,5 @@ async fn a_tracker_is_asked_for_its_overlay_which_is_gathered_for_the_page() {
 
     let store = Service::saying(&json!({ "replicas": [] })).await;
     let told = lab.get(&format!("/api/trackers/{}", store.address)).await;
-    assert!(told["why"].as_str().unwrap().contains("is no tracker"), "{told}");
+    assert!(told["why"].as_str().unwrap().contains("is not a tracker"), "{told}");
 }

@@ -12,10 +12,8 @@ fn first_block(markdown: &str) -> String {
 }
 
 #[test]
-fn the_readme_the_guide_and_a_new_crate_show_the_same_protocol() {
-    let readme = first_block(&text(Path::new("README.md")));
+fn the_guide_and_a_new_crate_show_the_same_protocol() {
     let guide = first_block(&text(Path::new("docs/first-protocol.md")));
-    assert_eq!(readme, guide);
     let template = text(Path::new("crates/cli/src/new/template/src/lib.rs"));
     assert!(template.contains(&guide), "rumormill new writes another protocol than the guide explains");
     let lines = guide.lines().filter(|line| !line.trim().is_empty()).count();

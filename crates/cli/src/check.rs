@@ -48,10 +48,10 @@ fn show(checked: &Rechecked) {
 pub(crate) fn violation(violation: &Violation) {
     let Violation { property, at_s, event, peer, text } = violation;
     let place = match (event, peer) {
-        (Some(event), 0) => format!("event {}", event.0),
-        (Some(event), peer) => format!("peer {peer}, event {}", event.0),
-        (None, _) => "the end".into(),
+        (Some(event), 0) => format!("(event {})", event.0),
+        (Some(event), peer) => format!("(peer {peer}, event {})", event.0),
+        (None, _) => "(at the end of the run)".into(),
     };
     let property = console::style(property).red().bold();
-    output::line(&format!("{property} at {}: {text}  {}", output::seconds(*at_s), output::quiet(&place)));
+    output::line(&format!("{property} at {}: {text} {}", output::seconds(*at_s), output::quiet(&place)));
 }

@@ -63,7 +63,7 @@ pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command
 /// Prints a failure, its explanation, and how to run it again.
 fn counterexample(failure: &Failure, held: u64) {
     let (seed, outcome) = (output::strong(&failure.seed.to_string()), output::outcome(failure.outcome));
-    output::line(&format!("seed {seed} ends as {outcome}; {} completed", output::plural(held, "seed")));
+    output::line(&format!("seed {seed}: {outcome}; {} completed before it", output::plural(held, "seed")));
     failure.violation.iter().for_each(check::violation);
     failure.error.iter().for_each(|error| output::line(error));
     let size = |size: rumormill_run::Size| {

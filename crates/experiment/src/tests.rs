@@ -44,7 +44,7 @@ fn chosen_values_take_the_place_of_defaults() {
     assert_eq!(setup.parameters.get("messages"), Ok(&Value::PerPeer([100, 0, 0, 0].into())));
     assert_eq!(setup.totals["messages"], 100);
     assert_eq!(setup.plan.network.conditions.loss, 0.25);
-    assert_eq!(setup.topology, Topology::Random { degree: 3 });
+    assert_eq!(setup.topology, Topology::Regular { degree: 3 });
     assert_eq!((setup.stop.targets_met, setup.stop.time_limit), (true, Duration::from_secs(60)));
 }
 

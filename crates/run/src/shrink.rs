@@ -129,7 +129,7 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
     let (name, seed) = (&resolved.experiment.name, found.settings.seed);
     let ends = match found.report.violations.first() {
         Some(violation) => format!("violates {}: {}", violation.property, violation.text),
-        None => format!("ends as {}", found.report.outcome),
+        None => format!("outcome: {}", found.report.outcome),
     };
     let setup = Setup { plan: found.settings.plan.clone(), ..resolved.setup.clone() };
     // In a gallery it stands beside the experiment that it comes from.

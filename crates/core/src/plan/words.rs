@@ -77,9 +77,12 @@ impl Fault {
 }
 
 /// A one-line description: `3 random peers crash`.
+const HALVES: [Peers; 2] = [Peers::Share { from: 0.0, to: 0.5 }, Peers::Share { from: 0.5, to: 1.0 }];
+
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
+            Self::Partition { groups } if *groups == HALVES => f.write_str("partition into two halves"),
             Self::Partition { groups } => {
                 let groups: Vec<String> = groups.iter().map(Peers::to_string).collect();
                 write!(f, "partition: {} | the rest", groups.join(" | "))

@@ -204,7 +204,7 @@ mod tests {
         let read = matrix("# ms\n0.1, 20\n20.5,0\n").unwrap();
         assert_eq!((read.sites, read.round_trip_us), (2, vec![100, 20_000, 20_500, 0]));
         assert!(matrix("").unwrap_err().contains("0 numbers"));
-        assert!(matrix("1,2\n3\n").unwrap_err().contains("3 numbers in 2 lines"));
+        assert!(matrix("1,2\n3\n").unwrap_err().contains("3 numbers in 2 rows"));
         assert!(matrix("1,x\n").unwrap_err().contains("line 1: \"x\""));
         assert!(matrix("-1").is_err() && matrix("NaN").is_err());
         assert!(matrix(&"1\n".repeat(3_000)).unwrap_err().contains("more than 2000"));

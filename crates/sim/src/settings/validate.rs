@@ -330,7 +330,7 @@ mod tests {
         );
         let absence = (1, Duration::from_secs(2), Duration::from_secs(1));
         let churn = Churn::Schedule { absences: vec![absence], disk: DiskFate::Kept };
-        assert!(fault_of(|s| s.plan.churn = Some(churn)).starts_with("plan.churn.absences[0]: 2s to 1s"));
+        assert!(fault_of(|s| s.plan.churn = Some(churn)).starts_with("plan.churn.absences[0]: the range 2s to 1s"));
         assert!(fault_of(|s| s.time_limit = Duration::MAX).starts_with("time_limit: "));
     }
 

@@ -321,9 +321,9 @@ fn a_report_shows_what_led_to_a_violation_and_how_to_repeat_the_run() {
     let name = recorder.finish(end).unwrap().name;
     let page = fs::read_to_string(folder.join("report.html")).unwrap();
     assert!(page.contains(&format!("rumormill replay {name}")) && page.contains("Branched from another at 10 ms"));
-    assert!(page.contains("◆ never &lt;told&gt;</span> was violated at 35 ms at peer 3") && page.contains("too late"));
-    assert_eq!(page.matches("<svg class=\"spacetime\"").count(), 1, "the end of a run has no event");
-    assert_eq!((page.matches("class=\"step\"").count(), page.matches("class=\"here\"").count()), (1, 1), "{page}");
+    assert!(page.contains("◆ never &lt;told&gt;</span> violated at 35 ms at peer 3") && page.contains("too late"));
+    assert_eq!(page.matches("<section class=\"failure\"").count(), 2);
+    assert!(page.contains(&format!("class=\"here\" data-event=\"{}\"", arrived.id.0)), "{page}");
     let opened = page.matches('<').count() - page.matches("</").count();
     let void = ["<!", "<meta"].iter().map(|tag| page.matches(tag).count()).sum::<usize>() + page.matches("/>").count();
     assert_eq!(opened - void, page.matches("</").count(), "every tag is closed");

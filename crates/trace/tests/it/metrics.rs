@@ -61,10 +61,19 @@ struct Naive {
     under_way: BTreeMap<EventId, Instant>,
     latencies: Vec<u64>,
     targets: BTreeMap<PeerId, u64>,
+    unmet: BTreeSet<(PeerId, String)>,
 }
 
 impl Naive {
+    fn done(&self) -> usize {
+        self.done.iter().filter(|&peer| self.unmet.iter().all(|(other, _)| other != peer)).count()
+    }
+
     fn take(&mut self, event: &Event) {
+        if event.kind == Kind::Progress {
+            let target = (event.peer, event.name.to_string());
+            _ = if event.value < event.goal { self.unmet.insert(target) } else { self.unmet.remove(&target) };
+        }
         match event.kind {
             Kind::Started | Kind::Restarted => {
                 self.up.insert(event.peer);
@@ -132,7 +141,7 @@ proptest! {
                     prop_assert_eq!((rate * metrics.dt).round() as u64, count(column, kind, Some("pull"), |_| 1));
                 }
             }
-            for (id, level) in [("up", naive.up.len()), ("done", naive.done.len()), ("in_flight", naive.under_way.len())] {
+            for (id, level) in [("up", naive.up.len()), ("done", naive.done()), ("in_flight", naive.under_way.len())] {
                 prop_assert_eq!(values(&metrics, id)[column], Some(level as f64), "{} in column {}", id, column);
             }
             for figure in ["min", "median", "max"] {

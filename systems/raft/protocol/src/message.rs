@@ -96,7 +96,7 @@ pub struct Message<C> {
 }
 
 /// What a message says.
-#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
 pub enum Body<C> {
     /// Join request: the sender is not a member and asks to become one.
     #[doc(alias = "JoinRequest")]
@@ -161,6 +161,41 @@ pub enum Body<C> {
     /// TimeoutNow: the leader transfers leadership to the receiver.
     #[doc(alias = "TimeoutNow")]
     TakeOver,
+}
+
+/// Traces show this text, so it has the paper's names.
+impl<C: fmt::Debug> fmt::Debug for Body<C> {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let mut write = |name, fields: &[(&str, &dyn fmt::Debug)]| {
+            fields.iter().fold(&mut f.debug_struct(name), |text, (name, value)| text.field(name, value)).finish()
+        };
+        match self {
+            Self::Hello => write("JoinRequest", &[]),
+            Self::Ask { beforehand, handed_over, last_index, last_term } => write(
+                if *beforehand { "PreVote" } else { "RequestVote" },
+                &[("last_index", last_index), ("last_term", last_term), ("transfer", handed_over)],
+            ),
+            Self::Vote { beforehand, granted } => {
+                write(if *beforehand { "PreVoteResponse" } else { "RequestVoteResponse" }, &[("granted", granted)])
+            }
+            Self::Append { round, prev_index, prev_term, commit, entries } => write(
+                "AppendEntries",
+                &[
+                    ("round", round),
+                    ("prev_index", prev_index),
+                    ("prev_term", prev_term),
+                    ("commit", commit),
+                    ("entries", entries),
+                ],
+            ),
+            Self::Appended { round, index } => write("Appended", &[("round", round), ("match_index", index)]),
+            Self::Missing { round, prev_index, hint_index, hint_term } => write(
+                "Rejected",
+                &[("round", round), ("prev_index", prev_index), ("hint_index", hint_index), ("hint_term", hint_term)],
+            ),
+            Self::TakeOver => write("TimeoutNow", &[]),
+        }
+    }
 }
 
 impl<C: Command> Wire for Message<C> {

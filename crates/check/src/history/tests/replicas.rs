@@ -159,9 +159,9 @@ fn counters_stand_where_the_increments_put_them() {
     for fine in [-2, 0, 7] {
         assert_eq!(total(fine, false), "");
     }
-    assert!(total(8, false).ends_with("makes between -2 and 7"));
+    assert!(total(8, false).ends_with("sum to between -2 and 7"));
     let early = said(Promise::ExactlyOnce, |build| _ = build.session(1).total("n", 1).add("n", 1));
-    assert!(early.ends_with("makes exactly 0"), "{early}");
+    assert!(early.ends_with("sum to exactly 0"), "{early}");
 }
 
 #[test]

@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rumormill_core::property::{Peer, Property, World};
 
 use super::load::Mine;
+use super::visualization::shown;
 use super::{Dht, Value, Versions};
 use crate::ring::{Id, Node};
 
@@ -99,14 +100,14 @@ fn judge(
     match acknowledged {
         // One of those after it may have replaced it.
         Some(Some(value)) if tried.is_empty() && !found.contains(value) => {
-            Err(format!("{value:?} was acknowledged and is lost"))
+            Err(format!("{} was acknowledged and is lost", shown(value)))
         }
         Some(Some(value)) if found.is_empty() && !tried.contains(&None) => {
-            Err(format!("{value:?} was acknowledged and is lost, as are all later writes"))
+            Err(format!("{} was acknowledged and is lost, as are all later writes", shown(value)))
         }
         _ => found
             .iter()
             .find(|value| !may_be(value))
-            .map_or(Ok(()), |old| Err(format!("the overwritten value {old:?} has reappeared"))),
+            .map_or(Ok(()), |old| Err(format!("the overwritten value {} has reappeared", shown(old)))),
     }
 }

@@ -1,5 +1,7 @@
 //! Publishes a node's operations, and the replicas of its ranges, for the lab's page.
 
+use std::fmt;
+
 use rumormill_core::{Context, PeerId};
 
 use super::coordinator::{Caller, Operation, Outcome};
@@ -28,26 +30,36 @@ fn operation_id(caller: Caller, key: Id) -> u64 {
 }
 
 pub(super) fn show_call(cx: &mut Context<'_, Dht>, caller: Caller, key: Id, operation: &Operation) {
-    let description = std::fmt::from_fn(|f| match operation {
+    let description = fmt::from_fn(|f| match operation {
         Operation::Locate => write!(f, "locate {key:?}"),
         Operation::Get => write!(f, "get {key:?}"),
         Operation::GetBlock => write!(f, "get block {key:?}"),
         Operation::Keep(_) => write!(f, "put block {key:?}"),
         Operation::Write(Some((value, _)), _) | Operation::Sign { value: Some(value), .. } => {
-            write!(f, "put {key:?} {value:?}")
+            write!(f, "put {key:?} = {}", shown(value))
         }
         Operation::Write(..) | Operation::Sign { .. } => write!(f, "delete {key:?}"),
     });
     cx.begin_lookup(operation_id(caller, key), share(key), description);
 }
 
+pub(super) fn shown(value: &super::Value) -> impl fmt::Display {
+    fmt::from_fn(move |f| match value {
+        super::Value::Bytes(bytes) => write!(f, "{bytes:?}"),
+        super::Value::Content { length, .. } => write!(f, "a file of {length} bytes"),
+    })
+}
+
 pub(super) fn show_outcome(cx: &mut Context<'_, Dht>, caller: Caller, key: Id, outcome: &Outcome) {
     let id = operation_id(caller, key);
     match outcome {
         Outcome::Got(Ok(Content::Values { values, .. })) if values.len() == 1 => {
-            cx.end_operation(id, format_args!("{:?}", values[0]))
+            cx.end_operation(id, shown(&values[0]))
         }
-        Outcome::Got(Ok(Content::Values { values, .. })) => cx.end_operation(id, format_args!("siblings {values:?}")),
+        Outcome::Got(Ok(Content::Values { values, .. })) => {
+            let siblings = fmt::from_fn(|f| values.iter().try_for_each(|value| write!(f, " {}", shown(value))));
+            cx.end_operation(id, format_args!("siblings{siblings}"))
+        }
         Outcome::Got(Ok(Content::Deleted { .. })) => cx.end_operation(id, "deleted"),
         Outcome::Got(Ok(Content::Missing)) | Outcome::Block(Ok(None)) => cx.end_operation(id, "not found"),
         Outcome::Block(Ok(Some(block))) => cx.end_operation(id, format_args!("{} bytes", block.len())),

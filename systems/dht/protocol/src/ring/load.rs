@@ -45,7 +45,9 @@ impl Ring {
     /// A member begins with its load.
     pub(super) fn start_load(&self, cx: &mut Context<'_, Self>) {
         let lookups = cx.config.lookups(self.seat.peerid);
-        cx.progress(TARGET, self.load.over.into(), lookups.into());
+        if lookups > 0 {
+            cx.progress(TARGET, self.load.over.into(), lookups.into());
+        }
         if self.load.over >= lookups {
             cx.done();
         } else {

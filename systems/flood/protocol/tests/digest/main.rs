@@ -1,6 +1,5 @@
 //! Pins the digest of a small simulated flood, so that any change of behavior is detected. The digest is the same in
-//! debug and release builds and for any number of threads. The run is the README's `rumormill run flood --peers 10
-//! --messages "100 if peerid == 1 else 0" --seed 7`.
+//! debug and release builds and for any number of threads.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 use rumormill_core::{Launch, Outcome, Parameters, Value};
