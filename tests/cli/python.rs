@@ -52,7 +52,7 @@ fn the_missing_write_back_is_found_shrunk_and_replayed() {
 #[test]
 fn an_exception_is_a_failure_with_its_traceback_and_seed() {
     let words =
-        ["seed 1 ", "no_panic", "p.py\", line 7, in on_message", "KeyError: 'pong'", "It printed: oh", "e-seed-1.star"];
+        ["seed 1: ", "no_panic", "p.py\", line 7, in on_message", "KeyError: 'pong'", "It printed: oh", "e-seed-1.star"];
     prints(explore("print('oh'); {}['pong']").expect(1), &words);
     prints(explore("cx.send(1, {1})").expect(1), &["line 7", "set is not JSON serializable"]);
     prints(explore("cx.set_timer(-1)").expect(1), &["line 7", "a timer needs"]);
@@ -61,10 +61,10 @@ fn an_exception_is_a_failure_with_its_traceback_and_seed() {
 
 #[test]
 fn a_hang_and_a_death_are_failures() {
-    prints(explore("while True: pass").expect(1), &["seed 1 ", "did not reply in time", "line 7, in on_message"]);
+    prints(explore("while True: pass").expect(1), &["seed 1: ", "did not reply in time", "line 7, in on_message"]);
     prints(
         explore("sys.stderr.write('last words'); os._exit(9)").expect(1),
-        &["seed 1 ", "exit status: 9", "last words"],
+        &["seed 1: ", "exit status: 9", "last words"],
     );
 }
 

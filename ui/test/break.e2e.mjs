@@ -4,16 +4,7 @@
 import { execFileSync } from "node:child_process";
 import { readFileSync, rmSync } from "node:fs";
 import { basename, dirname, join } from "node:path";
-import {
-  openRun,
-  press,
-  release,
-  runInAddress,
-  seekTo,
-  setDetails,
-  startEndless,
-  startHeld,
-} from "./runs.mjs";
+import { openRun, press, release, seekTo, setDetails, startEndless, startHeld } from "./runs.mjs";
 import { bin, runs } from "./sandbox.mjs";
 import { boxOf, finish, holds, id } from "./steps.mjs";
 import { eventsOf } from "./truth.mjs";
@@ -53,7 +44,7 @@ async function lasso(lab) {
   await press(page, "Escape");
   await setDetails(page, { link: "1-2" });
   await lab.click("heal");
-  await holds("until all links heal", () => lab.is("toast", /whole again/));
+  await holds("until all links heal", () => lab.is("toast", /all links are healed/));
   await press(page, "Escape");
 }
 
@@ -86,7 +77,7 @@ async function simulated(lab) {
   await lab.click("slow");
   await lab.fill("slow-by", "0");
   await lab.click("slow-apply");
-  await holds("and fast again", () => lab.is("toast", /fast again/));
+  await holds("and fast again", () => lab.is("toast", /no longer slow/));
   await lab.click("clock");
   await lab.fill("clock-offset", "-10ms");
   await lab.fill("clock-drift", "200");
@@ -100,7 +91,7 @@ async function simulated(lab) {
   await press(page, "x");
   await holds("x cuts it", () => lab.is("toast", /cut between peer 1 and peer 2/));
   await lab.click("heal");
-  await holds("all links heal", () => lab.is("toast", /whole again/));
+  await holds("all links heal", () => lab.is("toast", /all links are healed/));
   await lab.click("conditions");
   await lab.fill("conditions-delay", "3ms");
   await lab.fill("conditions-loss", "20");
@@ -186,8 +177,8 @@ async function branches(lab) {
   await page.selectOption(id("branch-speed"), "max");
   await lab.click("branch-start");
   await holds("a branch opens", async () => {
-    const at = runInAddress(page);
-    return at !== "" && at !== parent.id && (await lab.attribute("parent", "run")) !== null;
+    const run = await openRun(page);
+    return run.id !== parent.id && (await lab.attribute("parent", "run")) !== null;
   });
   await holds("it completes", async () => (await openRun(page)).outcome === "completed");
   const same = await openRun(page);
@@ -209,8 +200,7 @@ async function branches(lab) {
   await page.selectOption(id("branch-speed"), "max");
   await lab.click("branch-start");
   await holds("another branch opens", async () => {
-    const at = runInAddress(page);
-    return at !== "" && at !== parent.id && at !== same.id;
+    return ![undefined, parent.id, same.id].includes((await openRun(page)).id);
   });
   await holds("it ends", async () => (await openRun(page)).state === "ended");
   const other = await openRun(page);

@@ -382,7 +382,7 @@ async function cells(graph) {
   const run = make("flood", "--peers", "30000", "--messages", "1 if peerid == 1 else 0");
   const truth = JSON.parse(await readFile(join(runs, run, "run.json"), "utf8"));
   const sent = truth.messages.sent.toLocaleString("en-US");
-  await graph.open(run);
+  await graph.open(run, "?layout=grid");
   await graph.settled("grid", 1000);
   await holds("peers, done ones and messages in true counts", async () => {
     const words = await graph.text("graph-counts");

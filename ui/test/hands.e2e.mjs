@@ -3,7 +3,7 @@
 
 import { readdirSync, readFileSync } from "node:fs";
 import { basename, join } from "node:path";
-import { dragTo, openRun, release, runInAddress, seekTo, setDetails, startHeld } from "./runs.mjs";
+import { dragTo, openRun, release, seekTo, setDetails, startHeld } from "./runs.mjs";
 import { runs } from "./sandbox.mjs";
 import { finish, holds, id } from "./steps.mjs";
 import { byId, eventsOf } from "./truth.mjs";
@@ -60,8 +60,9 @@ async function parameters(lab) {
   await lab.picture("hands-branch-parameters");
   await lab.click("branch-start");
   await holds("a branch opens", async () => {
-    const at = runInAddress(page);
-    return at !== "" && at !== parent.id && (await lab.attribute("parent", "run")) !== null;
+    return (
+      (await openRun(page)).id !== parent.id && (await lab.attribute("parent", "run")) !== null
+    );
   });
   await holds("it completes", async () => (await openRun(page)).outcome === "completed");
   const branch = await openRun(page);
@@ -188,7 +189,6 @@ async function unrecorded(lab) {
 async function main() {
   await visit(
     async (lab) => {
-      await lab.page.waitForSelector(`${id("run")}:not([disabled])`);
       for (const part of [parameters, asks, unrecorded]) await part(lab);
     },
     { expected: BAD_REQUEST },

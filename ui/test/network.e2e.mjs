@@ -44,7 +44,7 @@ const QUIET = `experiment(
 )
 `;
 
-const CUT = "the network is cut here";
+const CUT = "partitioned";
 
 /** Loads a view of a run and waits until the cursor is at the time that the query names, if any. */
 async function open(lab, run, view, query) {

@@ -157,7 +157,7 @@ export function Help() {
           data-testid="tour-start"
           onClick={() => {
             close();
-            go({ at: "bench", experiment: "flood" });
+            go({ at: "bench", experiment: null });
             startTour();
           }}
         >
