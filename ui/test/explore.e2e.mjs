@@ -77,6 +77,9 @@ async function explained(lab) {
     const drawn = await page.locator(`${id("failure")} .message`).count();
     return drawn > 0 && drawn < (await lab.number("messages-sent", "value"));
   });
+  await holds("the side panel shows the saved experiment", async () => {
+    return (await page.inputValue(id("experiment"))).startsWith("raft-seed-");
+  });
   await lab.picture("failure");
   await lab.darkPicture("failure");
 }

@@ -1,6 +1,6 @@
 // Many seeds: how each ended, and the first that failed, made as small as it gets.
 
-import { useState } from "preact/hooks";
+import { useEffect, useState } from "preact/hooks";
 import { LabError, lab } from "../api/client";
 import {
   type Coverage,
@@ -186,6 +186,8 @@ function Shrunk({ of, found }: { of: Shrinking; found: Found | null }) {
 
 function Smallest({ of }: { of: Found }) {
   const there = of.run && runRoute(of.run);
+  // The search has added an experiment to the gallery.
+  useEffect(() => void loadExperiments(), [of.experiment]);
   return (
     <section data-testid="found" data-run={of.run ?? ""} data-event={of.event ?? ""}>
       <h2>Smallest failing case</h2>
@@ -195,10 +197,7 @@ function Smallest({ of }: { of: Found }) {
         <button
           type="button"
           class="link"
-          onClick={() => {
-            void loadExperiments();
-            go({ at: "bench", experiment: of.experiment });
-          }}
+          onClick={() => go({ at: "bench", experiment: of.experiment })}
         >
           {of.experiment}
         </button>{" "}

@@ -60,7 +60,7 @@ function Simulated({ bench, id }: { bench: Bench; id: number }) {
     );
   return (
     <div
-      class={asking ? "asking" : ""}
+      class={asking ? "outdated" : ""}
       data-testid="peer-state"
       data-t={state.t}
       data-event={state.event ?? ""}

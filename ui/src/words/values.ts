@@ -4,14 +4,20 @@
 const TOKEN = /"(?:\\.|[^"\\])*"?|[A-Za-z_]\w*(?: \{ |\(|: )?| \}|./gsu;
 
 /** Whether a text is a struct or an enum's variant, and not JSON or prose. */
-const IS_DEBUG = /^[A-Z]\w*(?: \{ |\()/;
+const IS_DEBUG = /^[A-Z]\w*(?: \{\s|\()/;
 
 export function rendered(text: string): string {
   if (!IS_DEBUG.test(text)) return text;
+  // Pretty-printed text has a field on each line, and a string never spans lines.
+  const line = text
+    .replace(/,\n *([)\]])/g, "$1")
+    .replace(/,\n *\}/g, " }")
+    .replace(/([([])\n */g, "$1")
+    .replace(/\n */g, " ");
   /** What closes each bracket that is open. */
   const closers: string[] = [];
   let out = "";
-  for (const [token] of text.matchAll(TOKEN)) {
+  for (const [token] of line.matchAll(TOKEN)) {
     const [, name, opens] = /^(\w+)( \{ |\()$/.exec(token) ?? [];
     if (name && opens) {
       // The outermost names need no brackets.

@@ -16,6 +16,7 @@ describe("values", () => {
     ],
     ['Say("Some(a: {b}) \\" Ok(")', 'Say "Some(a: {b}) \\" Ok("'],
     ['Got { call: 3, result: Ok(Some("cut o', 'Got: call 3, result "cut o'],
+    ["A(\n    B {\n        c: [\n  1,\n  2,\n ],\n    },\n)", "A B: c [1, 2]"],
     ['{"type": "read"}', '{"type": "read"}'],
     ["Leader is peer 3 (term 2)", "Leader is peer 3 (term 2)"],
   ])("render %s", (text, expected) => {

@@ -110,8 +110,10 @@ fn decide(calls: &[Call<'_>], is_from_start: bool, limit: usize) -> Found {
         (call, Access { requires: state(requires), sets: state(sets), appends: *appends })
     });
     // An optional update that no operation observes may as well not have happened.
+    let mut longest: Vec<&str> = model.observed.iter().rev().copied().collect();
+    longest.dedup_by(|shorter, longer| longer.starts_with(*shorter));
     let is_observed = |access: &Access<'_, State>| match access.appends {
-        Some(suffix) => model.observed.iter().any(|text| text.contains(suffix)),
+        Some(suffix) => longest.iter().any(|text| text.contains(suffix)),
         None => access.sets != Some(State::Unobserved),
     };
     let accesses: Vec<_> = accesses.filter(|(call, access)| call.completed.is_some() || is_observed(access)).collect();

@@ -108,7 +108,7 @@ impl<'a> Diagram<'a> {
             write!(
                 f,
                 r#"<text x="{:.1}" y="{:.1}">{}</text>"#,
-                x + 4.0,
+                (x + 4.0).min(WIDTH - LETTER * (sent.name.len() + 2) as f64),
                 y + if to_y < y { 12.0 } else { -4.0 },
                 xml(&sent.name)
             )?;
