@@ -93,3 +93,17 @@ fn the_experiments_are_listed() {
     let said = run(folder().path(), ["list"]).expect(0);
     assert!(said.out.contains("Flood"), "{}", said.out);
 }
+
+#[test]
+fn a_run_reports_prints_warnings_site_names_and_faults_that_came_too_late() {
+    let folder = folder();
+    let source = "print('hello')\nexperiment(title = 'T', protocol = 'flood', parameters = [count('peers', 2), expression('messages', '2')], \
+                  network = latency(matrix = 'rtt.csv'), faults = [at('1ms', heal()), at('50s', heal())])";
+    std::fs::write(folder.path().join("e.star"), source).unwrap();
+    std::fs::write(folder.path().join("rtt.csv"), ";Paris;Rome\nParis;0;0\nRome;12,5;0\n").unwrap();
+    let said = run(folder.path(), ["run", "e.star"]).expect(0);
+    assert!(said.out.contains("1 of 2 never happened"), "{said:#?}");
+    assert!(said.err.starts_with("hello\nwarning: ") && said.err.contains("between Paris and Rome is 0"), "{said:#?}");
+    let shown = run(folder.path(), ["show", "latest", "--json"]).expect(0).json();
+    assert_eq!(shown["run"]["plan"]["network"]["latency"]["sites"]["names"], serde_json::json!(["Paris", "Rome"]));
+}

@@ -9,15 +9,16 @@ use serde_json::Value;
 use crate::code::root;
 
 /// The workbench's crates, and which of the others each may depend on.
-const WORKBENCH: [(&str, &[&str]); 12] = [
+const WORKBENCH: [(&str, &[&str]); 13] = [
     ("core", &[]),
     ("check", &["core"]),
     ("sim", &["core"]),
     ("fs", &[]),
+    ("table", &[]),
     ("trace", &["core", "fs"]),
     ("net", &["core", "fs"]),
     ("service", &["core", "fs", "net"]),
-    ("experiment", &["core", "trace"]),
+    ("experiment", &["core", "table", "trace"]),
     ("programs", &["core", "check", "sim"]),
     ("run", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs"]),
     ("lab", &["core", "check", "sim", "fs", "trace", "net", "experiment", "programs", "run"]),

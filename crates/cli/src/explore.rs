@@ -34,6 +34,7 @@ pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command
         }
         _ => {}
     };
+    workbench.gallery.find(&order.experiment).iter().for_each(|it| super::run::print_notes(it, &order.values));
     let search = Search { seeds: first..=last, threads, folder: &args.failures, all: false };
     let mut effort = Effort::default();
     (effort.time_budget, effort.is_guided) = (args.time_budget, !args.no_guidance);

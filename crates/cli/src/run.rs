@@ -5,7 +5,7 @@ use std::time::Duration;
 
 use clap::Command;
 use rumormill_core::Outcome;
-use rumormill_experiment::{Problem, Problems, Values};
+use rumormill_experiment::{Experiment, Problem, Problems, Values};
 use rumormill_run::{Order, Resolved, RunHandle, StartError, Workbench};
 use rumormill_trace::{Messages, RunFile, Target, Violation};
 use serde::Serialize;
@@ -56,6 +56,7 @@ pub(crate) fn run(args: &RunArgs, workbench: Workbench, folders: &Folders, table
         return sweep::sweep(args, asked, order, &workbench, table);
     }
     let mut resolved = workbench.resolve(order).map_err(|problems| meant(problems, table))?;
+    print_notes(&resolved.experiment, &resolved.order.values);
     resolved.order.record = record(args, &resolved, folders);
     // One thread passes all events to the recorder, so further threads would only wait for it.
     let threads = if resolved.order.record.is_some() { 1 } else { threads_for(resolved.setup.peers) };
@@ -64,6 +65,13 @@ pub(crate) fn run(args: &RunArgs, workbench: Workbench, folders: &Folders, table
         return serve::watch(resolved.order, workbench, folders);
     }
     go(resolved, &workbench, args.json)
+}
+
+/// Prints the experiment's warnings, and what its file printed, on standard error.
+pub(crate) fn print_notes(experiment: &Experiment, values: &Values) {
+    let notes = experiment.notes(values);
+    let warnings = notes.warnings.iter().map(|warning| format!("warning: {warning}"));
+    notes.printed.into_iter().chain(warnings).for_each(|line| output::note(&line));
 }
 
 /// Starts what was asked, waits for its end, and says how it was.
@@ -219,6 +227,10 @@ pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&std::pat
     }
     if !file.checks.is_empty() {
         row("properties", properties(file));
+    }
+    let late = file.plan.faults.iter().filter(|fault| fault.at.as_secs_f64() > file.virtual_seconds).count();
+    if late > 0 {
+        row("faults", format!("{late} of {} never happened: the run ended first", file.plan.faults.len()));
     }
     let Messages { sent, delivered, dropped, bytes, .. } = file.messages;
     let (delivered, dropped) = (output::count(delivered), output::count(dropped));

@@ -27,6 +27,7 @@ pub(crate) fn sweep(
 ) -> CommandResult {
     let (parameter, points) = points(asked)?;
     let (first, last) = args.seeds.unwrap_or((order.seed, order.seed));
+    workbench.gallery.find(&order.experiment).iter().for_each(|it| super::run::print_notes(it, &order.values));
     let sweep = Sweep { order, parameter, points, seeds: first..=last };
     let total = sweep.points.len() as u64 * (last - first).saturating_add(1);
     let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));

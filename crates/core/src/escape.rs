@@ -1,4 +1,4 @@
-//! Escaping of text for the formats to which charts and runs are exported.
+//! Escaping of text for terminals, and for the formats to which charts and runs are exported.
 
 use std::fmt::{self, Display, Write};
 
@@ -33,10 +33,37 @@ pub fn dot(text: &str) -> impl Display {
 /// Escapes text for a Mermaid diagram. Punctuation that may be syntax becomes a numeric entity.
 pub fn mermaid(text: &str) -> impl Display {
     fmt::from_fn(move |f| {
-        text.chars().try_for_each(|c| match c {
-            c if c.is_alphanumeric() || " _-.,()[]*=/+".contains(c) => f.write_char(c),
+        let is_word = |c: Option<char>| c.is_some_and(char::is_alphanumeric);
+        text.char_indices().try_for_each(|(at, c)| match c {
+            // Labels are Markdown, in which an underscore is literal only inside a word.
+            '_' if is_word(text[..at].chars().next_back()) && is_word(text[at + 1..].chars().next()) => f.write_char(c),
+            c if c.is_alphanumeric() || " -.,()[]=/+".contains(c) => f.write_char(c),
             c if c.is_control() => f.write_char(' '),
             c => write!(f, "#{};", u32::from(c)),
+        })
+    })
+}
+
+/// Escapes a CSV field (RFC 4180). Text that a spreadsheet would evaluate as a formula gets a leading apostrophe.
+pub fn csv(text: &str) -> impl Display {
+    fmt::from_fn(move |f| {
+        let is_formula = text.trim_start().starts_with(['=', '+', '-', '@']) && !text.parse().is_ok_and(f64::is_finite);
+        let mark = if is_formula { "'" } else { "" };
+        // Spreadsheets may also split at semicolons and tabs.
+        if text.contains([',', ';', '\t', '"', '\n', '\r']) || text.starts_with(' ') || text.ends_with(' ') {
+            write!(f, "\"{mark}{}\"", text.replace('"', "\"\""))
+        } else {
+            write!(f, "{mark}{text}")
+        }
+    })
+}
+
+/// Makes the control characters that a terminal would obey visible, except for line feeds and tabs.
+pub fn terminal(text: &str) -> impl Display {
+    fmt::from_fn(move |f| {
+        text.chars().try_for_each(|c| match c {
+            c if c.is_control() && c != '\n' && c != '\t' => write!(f, "\\u{:04x}", u32::from(c)),
+            c => f.write_char(c),
         })
     })
 }
@@ -51,5 +78,9 @@ mod tests {
         assert_eq!(xml(wild).to_string(), "a&lt;b&gt; &amp; &quot;c&quot;, &#39;d&#39;&#10;;#{}\\ \u{fffd}é");
         assert_eq!(dot("a\"b\\c\nd").to_string(), r#"a\"b\\c d"#);
         assert_eq!(mermaid("a;b#c:d\n(e)").to_string(), "a#59;b#35;c#58;d (e)");
+        assert_eq!(mermaid("__init__ a_b *c*").to_string(), "#95;#95;init#95;#95; a_b #42;c#42;");
+        assert_eq!(terminal("a\x1b[2J\u{9b}\r\nb").to_string(), "a\\u001b[2J\\u009b\\u000d\nb");
+        let fields = ["=1+1", " @a", "-1+1", "-1.5", "a;=1", "plain", "a\"b"].map(|text| csv(text).to_string());
+        assert_eq!(fields, ["'=1+1", "\"' @a\"", "'-1+1", "-1.5", "\"a;=1\"", "plain", "\"a\"\"b\""]);
     }
 }

@@ -63,6 +63,13 @@ pub enum Latency {
     Matrix(Arc<Matrix>),
     /// A latency for each pair of regions. Peer p is in region `(p - 1) % regions`.
     Regions(Arc<Regions>),
+    /// Like [`Latency::Matrix`], with a name for each site.
+    Sites {
+        /// The sites' names, in the order of the matrix.
+        names: Arc<[String]>,
+        /// The round-trip times.
+        matrix: Arc<Matrix>,
+    },
 }
 
 impl Default for Latency {

@@ -147,7 +147,7 @@ fn read_file(path: &Path) -> Entry {
     let experiment = match path.metadata() {
         Err(error) => Err(unreadable(error.to_string())),
         Ok(about) if about.len() > 1 << 20 => Err(unreadable("it is larger than 1 MiB".into())),
-        Ok(_) => match std::fs::read_to_string(path) {
+        Ok(_) => match std::fs::File::open(path).and_then(rumormill_table::read_text) {
             Err(error) => Err(unreadable(error.to_string())),
             Ok(source) => Experiment::read(&name, source, Some(path.into())),
         },

@@ -12,6 +12,7 @@ mod expression;
 mod fault;
 mod gallery;
 mod language;
+mod matrix;
 mod mode;
 mod parameter;
 mod problem;
@@ -33,7 +34,7 @@ pub use mode::Mode;
 pub use parameter::{COUNT_MAX, Kind, Parameter};
 pub use problem::{Problem, Problems, did_you_mean};
 pub use program::{Program, ProgramKind};
-pub use resolve::{Setup, Stop, Values};
+pub use resolve::{Notes, Setup, Stop, Values};
 pub use write::Written;
 
 /// The wildcard for every property of the protocol: the value of `all_properties()` in an experiment file.
@@ -163,6 +164,7 @@ impl Experiment {
 pub fn fuzz_experiment(bytes: &[u8]) {
     let source = String::from_utf8_lossy(bytes);
     let _ = Experiment::read("fuzz", source.as_ref(), None);
+    let _ = matrix::read(bytes, None);
 }
 
 #[cfg(test)]

@@ -2,7 +2,6 @@
 
 use std::collections::BTreeMap;
 use std::path::{Component, Path};
-use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::parameters::current_name;
@@ -48,6 +47,16 @@ pub struct Stop {
     pub time_limit: Duration,
 }
 
+/// What resolving an experiment reports besides its [`Setup`].
+#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[non_exhaustive]
+pub struct Notes {
+    /// The lines that the file printed.
+    pub printed: Vec<String>,
+    /// Input that was accepted but looks wrong.
+    pub warnings: Vec<String>,
+}
+
 impl Experiment {
     /// Puts the chosen values and the defaults of the others into the experiment.
     ///
@@ -55,16 +64,29 @@ impl Experiment {
     /// Everything that is wrong with the values, or the first thing that is wrong with the world that the
     /// file makes of them.
     pub fn resolve(&self, chosen: &Values) -> Result<Setup, Problems> {
+        self.resolve_noting(chosen, &mut Notes::default())
+    }
+
+    /// The notes from resolving the experiment with these values.
+    #[must_use]
+    pub fn notes(&self, chosen: &Values) -> Notes {
+        let mut notes = Notes::default();
+        let _ = self.resolve_noting(chosen, &mut notes);
+        notes
+    }
+
+    fn resolve_noting(&self, chosen: &Values, notes: &mut Notes) -> Result<Setup, Problems> {
         let parameters = self.parameters(&self.with_current_names(chosen))?;
         let peers = parameters.peers().map_err(|error| Problem::field("peers", error.to_string()))?;
         let file = self.file();
-        let world = language::world(&file, &self.source, &parameters.0)?;
+        let mut world = language::world(&file, &self.source, &parameters.0)?;
+        notes.printed = std::mem::take(&mut world.printed);
         let stop = match world.stop {
             language::Stop::TargetsMet(time_limit) => Stop { targets_met: true, time_limit },
             language::Stop::TimeLimit(time_limit) => Stop { targets_met: false, time_limit },
         };
         let topology = world.topology.unwrap_or(Topology::Random { degree: DEGREE });
-        let mut plan = self.plan(world).map_err(|problem| problem.in_file(file.clone()))?;
+        let mut plan = self.plan(world, notes).map_err(|problem| problem.in_file(file.clone()))?;
         for timed in &mut plan.faults {
             let faults = match timed {
                 Timed { fault: Fault::When { faults, .. }, .. } => faults,
@@ -157,32 +179,33 @@ impl Experiment {
         read.collect::<Result<_, Problem>>().map(Parameters)
     }
 
-    fn plan(&self, world: Scenario) -> Result<Plan, Problem> {
-        let latency = self.latency(&world.network)?;
+    fn plan(&self, world: Scenario, notes: &mut Notes) -> Result<Plan, Problem> {
+        let latency = self.latency(&world.network, notes)?;
         let network = Network { latency, conditions: world.network.conditions() };
         Ok(Plan { network, disk: world.disk.unwrap_or_default(), faults: world.faults, churn: world.churn })
     }
 
-    fn latency(&self, network: &Parts) -> Result<Latency, Problem> {
+    fn latency(&self, network: &Parts, notes: &mut Notes) -> Result<Latency, Problem> {
         match &network.latency {
             None => Ok(Latency::default()),
             Some(LatencyPart::Given(latency)) => Ok(latency.clone()),
-            Some(LatencyPart::File(name)) => {
-                let csv = self.beside(name).map_err(|message| Problem::new(format!("matrix \"{name}\": {message}")))?;
-                let matrix = language::matrix(&csv);
-                let matrix = matrix.map_err(|message| Problem::new(format!("matrix \"{name}\": {message}")))?;
-                Ok(Latency::Matrix(Arc::new(matrix)))
+            Some(LatencyPart::File(name, unit)) => {
+                let about = |message: String| format!("matrix \"{name}\": {message}");
+                let read = self.beside(name).and_then(|bytes| crate::matrix::read(&bytes, *unit));
+                let (latency, warnings) = read.map_err(|message| Problem::new(about(message)))?;
+                notes.warnings.extend(warnings.into_iter().map(about));
+                Ok(latency)
             }
         }
     }
 
-    /// The text of a file in the experiment's own folder, and nowhere else, or of one that comes with the program.
-    fn beside(&self, name: &str) -> Result<String, String> {
-        let ours = MATRICES.iter().find(|(known, _)| *known == name).map(|(_, text)| (*text).to_string());
+    /// The bytes of a file in the experiment's own folder, and nowhere else, or of one that comes with the program.
+    fn beside(&self, name: &str) -> Result<Vec<u8>, String> {
+        let ours = MATRICES.iter().find(|(known, _)| *known == name).map(|(_, text)| text.as_bytes().to_vec());
         self.own(name).or_else(|why| ours.ok_or(why))
     }
 
-    fn own(&self, name: &str) -> Result<String, String> {
+    fn own(&self, name: &str) -> Result<Vec<u8>, String> {
         let folder = self.path.as_ref().and_then(|path| path.parent());
         let folder = folder.ok_or("a built-in experiment cannot read files")?;
         if Path::new(name).components().any(|part| !matches!(part, Component::Normal(_))) {
@@ -198,7 +221,7 @@ impl Experiment {
         if !about.is_file() || about.len() > MATRIX_BYTES_MAX {
             return Err(format!("not a file of at most {} MiB", MATRIX_BYTES_MAX >> 20));
         }
-        std::fs::read_to_string(&path).map_err(|error| error.to_string())
+        std::fs::read(&path).map_err(|error| error.to_string())
     }
 
     /// The experiment's file name, as shown in errors.

@@ -170,7 +170,6 @@ fn what_is_wrong_in_a_file_has_a_line_and_a_column() {
     assert!(wrong("modes = [\"cloud\"]").contains("cloud"));
     assert!(wrong("network = latency(matrix = \"rtt.csv\")").contains("cannot read files"));
     assert!(read("load(\"a.star\", \"b\")\n").unwrap_err().contains("load"));
-    assert!(read("print(1)").unwrap_err().contains("print"));
 }
 
 #[test]
@@ -184,9 +183,14 @@ fn files_cannot_run_away() {
         "def f():\n  l = [1]\n  for a in range(100):\n    l = l + l\nf()",
         "def f():\n  x = 9\n  for a in range(100):\n    x = x * x\nf()",
         "x = 1 << 1000000000",
-        "x = \"%s\" % \"a\"",
-        "x = \"a\".replace(\"a\", \"aa\")",
-        "x = [1]\nx += [1]",
+        "x = '%999999999d' % 1",
+        "x = f'{1.5:.999999999f}'",
+        "x = ('a' * 9999).replace('', 'a' * 9999)",
+        "x = ('a' * 9999).join(['a'] * 9999)",
+        "x = 'a'.join",
+        "x = [1]\nfor a in range(99):\n  x += x",
+        "x = [1]\nfor a in range(99):\n  x = [x, x]\nprint(x)",
+        "x = [1]\nfor a in range(9999):\n  x = [x]\nprint(x)",
         "x = getattr(\"a\", \"join\")",
     ];
     for bomb in bombs {
@@ -247,4 +251,64 @@ proptest! {
         fuzz_experiment(source.as_bytes());
         fuzz_experiment(&source.as_bytes()[..at]);
     }
+}
+
+/// What a file with these first lines prints.
+fn printed(lines: &str) -> String {
+    let experiment = read(&format!("{lines}\n{}", file(""))).unwrap_or_else(|error| panic!("{error}\n{lines}"));
+    experiment.notes(&Values::new()).printed.join("\n")
+}
+
+#[test]
+fn python_habits_give_pythons_results() {
+    for (lines, expected) in [
+        ("\u{feff}def f():\n\tif True:\n\t\treturn 'a\tb'\nprint(f(),\t1, sep = '-')", "a\tb-1"),
+        ("x = 1\nx += 2 # two\nx *= 1 + 1; x -= 1\nif x: x //= 2\nprint(x)", "2"),
+        (
+            "a = [1]\nb = a\nb += (2,\n 3)\na.extend(a)\nd = {'k': 1}\nd['k'] += 1\nprint(a, d['k'])",
+            "[1, 2, 3, 1, 2, 3] 2",
+        ),
+        ("print('%dms %s %5.1f|%-3d|%03d%%' % (100.7, 'a', 2.25, 4, -5), '%s' % [1])", "100ms a   2.2|4  |-05% [1]"),
+        ("print('{} {:.2f} {{{n:>3}}} {0:*^5}'.format('a', 0.5, n = 7))", "a 0.50 {  7} **a**"),
+        ("n = 3\nprint(f'{n + 1}s {n / 8:.0%} {{x}} {n=} { {\"k\": n}[\"k\"] != 2}')", "4s 38% {x} n=3 True"),
+        ("print(('-' + '+').join([str(n) for n in range(3)]).replace('+', '').rjust(7, '.'))", "..0-1-2"),
+        ("s = ''\ns += ','.join(['a', 'b'][:2]).upper()\nprint(s)", "A,B"),
+    ] {
+        assert_eq!(printed(lines), expected, "{lines}");
+    }
+    assert_eq!(printed("for n in range(1000):\n  print(n)").lines().count(), 101);
+}
+
+#[test]
+fn durations_have_arithmetic_and_an_order() {
+    assert_eq!(
+        printed("print('1s' + '500ms', '1s' - '250ms', 1.5 * '2s', '1s' / 4, '1m' / '15s')"),
+        "1s 500ms 750ms 3s 250ms 4.0"
+    );
+    assert_eq!(
+        printed("print('9s' < '10s', '1s' == '1000ms', max('9s', '10s'), sorted(['1m', '2s'])[0])"),
+        "True True 10s 2s"
+    );
+    assert_eq!(printed("print(str(5) + 's', 'b' < 'a', min([3, 2]), max('a', 'bb', key = len))"), "5s False 2 bb");
+    assert!(read("x = '1s' - '2s'").unwrap_err().contains("is not a duration between 0 and a year"));
+}
+
+#[test]
+fn mistakes_in_python_habits_keep_their_line() {
+    for (source, expected) in [
+        ("def f():\n    a = 1\n\tb = 2", "it.star:3:1: the indentation mixes tabs and spaces"),
+        ("x = f'''a\n{1}'''\nx += ''.join(\n[])\ny = nothing", "it.star:5:5: "),
+        ("\nx = f'{1'", "it.star:2:1: a { in this f-string"),
+        ("\nx = '%d %d' % 1", "it.star:2:5: there are too few values"),
+    ] {
+        let error = read(source).unwrap_err();
+        assert!(error.starts_with(expected), "{error}");
+    }
+}
+
+#[test]
+fn a_function_without_a_return_is_an_error() {
+    let with = |body: &str| read(&format!("def planned(p):\n  {body}\n{}", file("faults = planned")));
+    assert!(with("x = [at('1s', heal())]").unwrap_err().contains("planned(p) returned None"));
+    assert!(with("if p.peers > 99:\n    return [at('1s', heal())]").unwrap().faults.is_empty());
 }

@@ -4,7 +4,7 @@ use std::fmt::Write;
 use std::time::Duration;
 
 use rumormill_core::plan::{
-    Churn, Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Matrix, Messages, Peers, Plan, Timed, Trigger,
+    Churn, Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages, Peers, Plan, Timed, Trigger,
 };
 use rumormill_core::{Topology, Value};
 use serde_json::Value as Json;
@@ -33,13 +33,15 @@ impl Experiment {
     pub fn write_seeded(&self, head: &str, stem: &str, values: &Values, setup: &Setup, seed: Option<u64>) -> Written {
         let mut text: String = head.lines().map(|line| format!("# {line}\n")).collect();
         let mut matrix = None;
+        let mut file = |csv: String| {
+            let name = format!("{stem}.csv");
+            let call = format!("latency(matrix = {}, unit = \"ms\")", quote(&name));
+            matrix = Some((name, csv));
+            call
+        };
         let latency = match &setup.plan.network.latency {
-            Latency::Matrix(measured) => {
-                let name = format!("{stem}.csv");
-                let call = format!("latency(matrix = {})", quote(&name));
-                matrix = Some((name, csv(measured)));
-                call
-            }
+            Latency::Matrix(matrix) => file(crate::matrix::write(matrix, &[])),
+            Latency::Sites { names, matrix } => file(crate::matrix::write(matrix, names)),
             other => latency(other),
         };
         text += "\nexperiment(\n";
@@ -164,13 +166,6 @@ fn latency(latency: &Latency) -> String {
         }
         other => unreachable!("{other:?} has been written to a file or does not exist"),
     }
-}
-
-fn csv(matrix: &Matrix) -> String {
-    let row =
-        |row: &[u32]| row.iter().map(|us| format!("{:?}", f64::from(*us) / 1e3)).collect::<Vec<_>>().join(",") + "\n";
-    let rows: String = matrix.round_trip_us.chunks(matrix.sites.max(1) as usize).map(row).collect();
-    format!("# round-trip times in milliseconds, one row per site\n{rows}")
 }
 
 /// Conditions as a sum of parts; empty when there are none.

@@ -163,7 +163,7 @@ impl FaultInjector {
                 let seconds = median.as_secs_f64() * (sigma * normal).exp();
                 *min + Duration::try_from_secs_f64(seconds).unwrap_or(Duration::from_secs(3600))
             }
-            Latency::Matrix(matrix) => {
+            Latency::Matrix(matrix) | Latency::Sites { matrix, .. } => {
                 let place = cell(from, to, matrix.sites);
                 let round_trip = matrix.round_trip_us.get(place).copied().unwrap_or_default();
                 Duration::from_nanos(u64::from(round_trip) * 500)

@@ -22,21 +22,26 @@ interface Matrix {
   round_trip_us: number[];
 }
 
+interface Latency {
+  regions?: Regions;
+  matrix?: Matrix;
+  sites?: { names: string[]; matrix: Matrix };
+}
+
 const seconds = (span: Span) => span.secs + span.nanos / 1e9;
 
 /** The sites of a run's plan; null when its network has none, or too many. */
 export function sitesOf(plan: unknown): Sites | null {
-  const latency = (
-    plan as { network?: { latency?: { regions?: Regions; matrix?: Matrix } } } | null
-  )?.network?.latency;
+  const latency = (plan as { network?: { latency?: Latency } } | null)?.network?.latency;
   if (latency?.regions) {
     const { names, latency: spans } = latency.regions;
     return { names, latency: Float64Array.from(spans, seconds) };
   }
-  if (!latency?.matrix || latency.matrix.sites > SITES_MAX) return null;
-  const { sites, round_trip_us } = latency.matrix;
+  const matrix = latency?.matrix ?? latency?.sites?.matrix;
+  if (!matrix || matrix.sites > SITES_MAX) return null;
+  const { sites, round_trip_us } = matrix;
   return {
-    names: Array.from({ length: sites }, (_, i) => `Site ${i + 1}`),
+    names: Array.from({ length: sites }, (_, i) => latency?.sites?.names[i] ?? `Site ${i + 1}`),
     latency: Float64Array.from(round_trip_us, (us) => us / 2e6),
   };
 }

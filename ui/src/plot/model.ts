@@ -98,8 +98,10 @@ export function column(x: readonly number[], at: number): number {
   return near > 0 && (x[near] ?? 0) > at ? near - 1 : near;
 }
 
-function cell(text: string): string {
-  return /[",\n\r]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
+/** A CSV field. Text that a spreadsheet would evaluate as a formula gets a leading apostrophe. */
+function cell(raw: string): string {
+  const text = /^\s*[=+\-@]/.test(raw) && !Number.isFinite(Number(raw)) ? `'${raw}` : raw;
+  return /[",;\t\n\r]/.test(text) ? `"${text.replaceAll('"', '""')}"` : text;
 }
 
 /** The plot as CSV (RFC 4180): a row for each place, a column for each curve, units in the header. */

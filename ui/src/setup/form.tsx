@@ -190,6 +190,13 @@ function RunButton() {
   const general = errors.value.filter((e) => e.field === null || !fields.includes(e.field));
   return (
     <>
+      {check.value?.warnings
+        ?.filter((warning) => warning.field === null)
+        .map(({ message }, nth) => (
+          <p class="field-warning" key={nth} data-testid="warning-form">
+            {message}
+          </p>
+        ))}
       {general.map((error) => (
         <p class="field-error" key={error.message} data-testid="error-form" role="alert">
           {error.field ? `${error.field}: ` : ""}

@@ -19,6 +19,10 @@ const data: PlotData = {
 };
 
 describe("plots", () => {
+  it("keep a name from becoming a formula", () => {
+    expect(csv({ ...data, xName: "=1+1", xUnit: "" })).toMatch(/^'=1\+1,/);
+  });
+
   it("become tables that keep gaps, spreads and quotes", () => {
     expect(csv(data)).toBe(
       'time [s],"say, ""a"" [messages/s]",b [messages/s],b low [messages/s],b high [messages/s]\r\n' +

@@ -251,6 +251,8 @@ impl fmt::Display for Latency {
             Self::Uniform { min, max } => write!(f, "{} to {}", span(*min), span(*max)),
             Self::LogNormal { min, median, .. } => write!(f, "{} + lognormal around {}", span(*min), span(*median)),
             Self::Matrix(matrix) => write!(f, "measured between {} sites", matrix.sites),
+            Self::Sites { names, .. } if names.len() <= 8 => write!(f, "measured between {}", names.join(", ")),
+            Self::Sites { matrix, .. } => write!(f, "measured between {} sites", matrix.sites),
             Self::Regions(regions) => write!(f, "{} regions: {}", regions.names.len(), regions.names.join(", ")),
         }
     }

@@ -3,19 +3,34 @@
 use std::collections::HashMap;
 
 use starlark::environment::GlobalsBuilder;
+use starlark::eval::Evaluator;
 use starlark::starlark_module;
 use starlark::syntax::AstModule;
 use starlark::values::list::AllocList;
 use starlark::values::{Heap, UnpackValue, Value};
 
-use super::data;
+use super::{data, durations, text};
 
 /// The longest text or list that an operation may make.
-const LENGTH_MAX: u64 = 10_000;
+pub(super) const LENGTH_MAX: u64 = 10_000;
 
-/// Operators that are calls of the functions below.
-const OPERATORS: [(&str, &str); 5] =
-    [("+", "_plus"), ("*", "_times"), ("%", "_remainder"), ("<<", "_shift"), ("|", "_union")];
+/// Operators that become calls of the functions below, and of those in [`durations`].
+const OPERATORS: [(&str, &str); 14] = [
+    ("+", "_plus"),
+    ("*", "_times"),
+    ("%", "_remainder"),
+    ("<<", "_shift"),
+    ("|", "_union"),
+    ("-", "_minus"),
+    ("/", "_over"),
+    ("//", "_floor_over"),
+    ("<", "_lt"),
+    ("<=", "_le"),
+    (">", "_gt"),
+    (">=", "_ge"),
+    ("==", "_eq"),
+    ("!=", "_ne"),
+];
 
 /// Replaces the growing operators by bounded ones.
 pub(super) fn replace_operators(module: &mut AstModule) {
@@ -27,24 +42,34 @@ pub(super) fn replace_operators(module: &mut AstModule) {
 #[starlark_module]
 pub(super) fn operations(builder: &mut GlobalsBuilder) {
     fn _plus<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
-        if let Some(network) = data::sum(left, right, heap) {
-            return network.map_err(starlark::Error::new_native);
-        }
-        bound(length(left).saturating_add(length(right)))?;
-        small(left.add(right, heap)?)
+        plus(left, right, heap)
+    }
+
+    /// `+=`, which extends a list in place.
+    fn _add_to<'v>(left: Value<'v>, right: Value<'v>, eval: &mut Evaluator<'v, '_, '_>) -> starlark::Result<Value<'v>> {
+        if left.get_type() == "list" { extend(left, right, eval).map(|_| left) } else { plus(left, right, eval.heap()) }
+    }
+
+    fn _extend<'v>(list: Value<'v>, more: Value<'v>, eval: &mut Evaluator<'v, '_, '_>) -> starlark::Result<Value<'v>> {
+        extend(list, more, eval)
     }
 
     fn _times<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
+        if let Some(duration) = durations::apply(left, "*", right, heap) {
+            return duration;
+        }
         let times = |value: Value<'v>| value.unpack_i32().map_or(1, |times| u64::from(times.unsigned_abs()));
         bound(length(left).saturating_mul(times(right)).max(length(right).saturating_mul(times(left))))?;
         small(left.mul(right, heap)?)
     }
 
     fn _remainder<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
-        if left.unpack_str().is_some() {
-            return Err(native("string formatting with % is not supported; use + and str()"));
-        }
-        left.percent(right, heap)
+        durations::apply(left, "%", right, heap).unwrap_or_else(|| match left.unpack_str() {
+            Some(template) => {
+                text::percent(template, right).map(|text| heap.alloc(text)).map_err(starlark::Error::new_native)
+            }
+            None => left.percent(right, heap),
+        })
     }
 
     fn _shift<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
@@ -74,23 +99,25 @@ pub(super) fn operations(builder: &mut GlobalsBuilder) {
         Ok(heap.alloc(AllocList((0..len as i64).map(|place| first + step * place))))
     }
 
-    /// A number or a text as text.
-    fn str<'v>(value: Value<'v>) -> anyhow::Result<String> {
-        let plain = ["int", "float", "string", "bool"].contains(&value.get_type());
-        anyhow::ensure!(plain, "str() takes only a number or a string");
-        Ok(value.to_str())
-    }
-
-    /// Not here: what it prints can be longer than what it is given.
-    fn repr<'v>(#[allow(unused_variables)] value: Value<'v>) -> anyhow::Result<String> {
-        anyhow::bail!("repr() is not supported")
-    }
-
     /// Not here: methods are called by their names.
     fn getattr<'v>(#[starlark(args)] arguments: Value<'v>) -> anyhow::Result<String> {
         let _ = arguments;
         anyhow::bail!("getattr() is not supported")
     }
+}
+
+fn plus<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> starlark::Result<Value<'v>> {
+    if let Some(network) = data::sum(left, right, heap) {
+        return network.map_err(starlark::Error::new_native);
+    }
+    bound(length(left).saturating_add(length(right)))?;
+    durations::apply(left, "+", right, heap).unwrap_or_else(|| small(left.add(right, heap)?))
+}
+
+fn extend<'v>(list: Value<'v>, more: Value<'v>, eval: &mut Evaluator<'v, '_, '_>) -> starlark::Result<Value<'v>> {
+    let items: Vec<Value<'v>> = more.iterate(eval.heap())?.take(LENGTH_MAX as usize + 1).collect();
+    bound(length(list) + items.len() as u64)?;
+    eval.eval_function(list.get_attr_error("extend", eval.heap())?, &[eval.heap().alloc(items)], &[])
 }
 
 fn length(value: Value<'_>) -> u64 {
@@ -113,6 +140,6 @@ fn small<'v>(value: Value<'v>) -> starlark::Result<Value<'v>> {
     }
 }
 
-fn native(message: &str) -> starlark::Error {
+pub(super) fn native(message: &str) -> starlark::Error {
     starlark::Error::new_native(anyhow::anyhow!("{message}"))
 }

@@ -2,7 +2,7 @@
 
 use std::cell::RefCell;
 
-use rumormill_core::plan::{Churn, Conditions, Disk, Fault, Latency, Matrix, Messages, Peers, Timed, Trigger};
+use rumormill_core::plan::{Churn, Conditions, Disk, Fault, Latency, Messages, Peers, Timed, Trigger};
 use rumormill_core::{Duration, Topology};
 use starlark::typing::Ty;
 use starlark::values::structs::{AllocStruct, StructRef};
@@ -10,6 +10,7 @@ use starlark::values::type_repr::StarlarkTypeRepr;
 use starlark::values::{AllocValue, Heap, Value};
 
 use crate::Parameter;
+use crate::matrix::Unit;
 
 /// What a function of the language returns.
 #[derive(Clone, Debug)]
@@ -54,8 +55,8 @@ pub(crate) struct Parts {
 #[derive(Clone, Debug, PartialEq)]
 pub(crate) enum LatencyPart {
     Given(Latency),
-    /// The name of a matrix file beside the experiment.
-    File(String),
+    /// The name of a matrix file beside the experiment, and the unit of its numbers.
+    File(String, Option<Unit>),
 }
 
 impl Parts {
@@ -91,37 +92,6 @@ impl Parts {
             upload: self.upload,
         }
     }
-}
-
-/// The most sites of a latency matrix.
-const SITES_MAX: usize = 2_000;
-
-/// Reads a matrix of round-trip times in milliseconds: a line a site, numbers between commas, lines that
-/// begin with `#` passed over.
-pub(crate) fn matrix(csv: &str) -> Result<Matrix, String> {
-    let lines = csv.lines().enumerate().filter(|(_, line)| !line.trim().is_empty() && !line.starts_with('#'));
-    let (mut round_trip_us, mut sites) = (Vec::new(), 0);
-    for (index, line) in lines {
-        sites += 1;
-        if sites > SITES_MAX {
-            return Err(format!("more than {SITES_MAX} sites"));
-        }
-        for cell in line.split(',') {
-            let ms =
-                cell.trim().parse::<f64>().ok().filter(|ms| (0.0..=3_600_000.0).contains(ms)).ok_or_else(|| {
-                    let shown: String = cell.chars().take(20).collect();
-                    format!("line {}: \"{shown}\" is not a round-trip time in milliseconds", index + 1)
-                })?;
-            round_trip_us.push((ms * 1_000.0) as u32);
-            if round_trip_us.len() > SITES_MAX * SITES_MAX {
-                return Err(format!("more than {SITES_MAX} sites"));
-            }
-        }
-    }
-    if sites == 0 || round_trip_us.len() != sites * sites {
-        return Err(format!("{} numbers in {sites} rows; the matrix must be square", round_trip_us.len()));
-    }
-    Ok(Matrix { sites: sites as u32, round_trip_us })
 }
 
 impl Datum {
@@ -193,20 +163,4 @@ pub(crate) fn sum<'v>(left: Value<'v>, right: Value<'v>, heap: Heap<'v>) -> Opti
     };
     let both = left.and(right).map_err(|name| anyhow::anyhow!("{name} is given twice"));
     Some(both.map(|both| heap.alloc(Data(Datum::Network(both)))))
-}
-
-#[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn a_matrix_is_square_and_bounded() {
-        let read = matrix("# ms\n0.1, 20\n20.5,0\n").unwrap();
-        assert_eq!((read.sites, read.round_trip_us), (2, vec![100, 20_000, 20_500, 0]));
-        assert!(matrix("").unwrap_err().contains("0 numbers"));
-        assert!(matrix("1,2\n3\n").unwrap_err().contains("3 numbers in 2 rows"));
-        assert!(matrix("1,x\n").unwrap_err().contains("line 1: \"x\""));
-        assert!(matrix("-1").is_err() && matrix("NaN").is_err());
-        assert!(matrix(&"1\n".repeat(3_000)).unwrap_err().contains("more than 2000"));
-    }
 }

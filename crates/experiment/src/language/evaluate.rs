@@ -11,13 +11,14 @@ use starlark::eval::Evaluator;
 use starlark::syntax::{AstModule, Dialect};
 use starlark::values::structs::{AllocStruct, StructRef};
 use starlark::values::{Heap, Value};
+use starlark_syntax::syntax::ast::{AstStmt, StmtP};
 
 use super::data::{Parts, Stop};
-use super::{adaptive, bounded, call, functions, precheck, programs, read};
+use super::{adaptive, bounded, call, durations, functions, precheck, programs, read, text};
 use crate::{Parameter, Problem};
 
-/// Steps (function calls and loop turns) that a file may take; looked at every thousand.
-const STEPS_MAX: u64 = 100_000;
+/// The most steps of a file: operators, function calls and loop iterations. It is checked every thousand steps.
+const STEPS_MAX: u64 = 300_000;
 
 /// Bytes of memory that a file's values may take.
 const HEAP_MAX: usize = 64 << 20;
@@ -52,11 +53,12 @@ pub(crate) struct Scenario {
     pub(crate) faults: Vec<Timed>,
     pub(crate) churn: Option<Churn>,
     pub(crate) stop: Stop,
+    pub(crate) printed: Vec<String>,
 }
 
 /// Runs the file and returns what does not depend on parameters.
 pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
-    run(file, source, |_, said| {
+    run(file, source, |_, said, _| {
         let text = |name: &str| field(&said, name).and_then(Value::unpack_str).unwrap_or_default().to_string();
         let list = |name: &str| read::strings(name, field(&said, name));
         let parameters = read::parameters(field(&said, "parameters"))?;
@@ -81,13 +83,22 @@ pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
 
 /// Runs the file and returns what holds for these values of its parameters.
 pub(crate) fn world(file: &str, source: &str, values: &BTreeMap<String, Resolved>) -> Result<Scenario, Problem> {
-    run(file, source, |eval, said| {
+    run(file, source, |eval, said, procedures| {
         let heap = eval.heap();
         let values = heap.alloc(AllocStruct(values.iter().map(|(name, value)| (name.as_str(), value_of(value, heap)))));
         let mut of = |name: &str| -> starlark::Result<Option<Value<'_>>> {
             let Some(value) = field(&said, name).filter(|value| !value.is_none()) else { return Ok(None) };
-            let value = if read::is_function(value) { eval.eval_function(value, &[values], &[])? } else { value };
-            Ok(Some(value).filter(|value| !value.is_none()))
+            if !read::is_function(value) {
+                return Ok(Some(value));
+            }
+            let (result, function) = (eval.eval_function(value, &[values], &[])?, value.to_str());
+            let function = function.rsplit('.').next().unwrap_or_default();
+            if result.is_none() && procedures.iter().any(|known| known == function) {
+                return Err(bounded::native(&format!(
+                    "{name}: {function}(p) returned None; it has no return statement"
+                )));
+            }
+            Ok(Some(result).filter(|result| !result.is_none()))
         };
         Ok(Scenario {
             network: read_as("network", of("network")?, read::network)?.unwrap_or_default(),
@@ -97,15 +108,25 @@ pub(crate) fn world(file: &str, source: &str, values: &BTreeMap<String, Resolved
             churn: read_as("churn", of("churn")?, read::churn)?,
             stop: read_as("stop", of("stop")?, read::stop)?
                 .unwrap_or(Stop::TargetsMet(std::time::Duration::from_secs(60))),
+            printed: text::PRINTED.take(),
         })
     })
 }
 
-/// Runs the file on a stack of its own and hands over what `experiment(...)` was called with.
+/// Whether a statement has a `return`. Adds the names of the functions that have none to `procedures`.
+fn has_return(statement: &AstStmt, procedures: &mut Vec<String>) -> bool {
+    let mut found = matches!(statement.node, StmtP::Return(_));
+    statement.visit_stmt(|inner| found |= has_return(inner, procedures));
+    let StmtP::Def(function) = &statement.node else { return found };
+    procedures.extend((!found).then(|| function.name.ident.clone()));
+    false
+}
+
+/// Runs the file on its own stack. `take` gets the arguments of `experiment()`, and the functions without a `return`.
 fn run<R: Send>(
     file: &str,
     source: &str,
-    take: impl for<'v> FnOnce(&mut Evaluator<'v, '_, '_>, StructRef<'v>) -> starlark::Result<R> + Send,
+    take: impl for<'v> FnOnce(&mut Evaluator<'v, '_, '_>, StructRef<'v>, &[String]) -> starlark::Result<R> + Send,
 ) -> Result<R, Problem> {
     let dialect = Dialect {
         enable_load: false,
@@ -113,9 +134,11 @@ fn run<R: Send>(
         enable_top_level_stmt: true,
         ..Dialect::Standard
     };
-    precheck::check(file, source, &dialect)?;
+    let source = precheck::prepare(file, source, &dialect)?;
     let evaluate = move || -> starlark::Result<Option<R>> {
-        let mut ast = AstModule::parse(file, source.into(), &dialect)?;
+        let mut ast = AstModule::parse(file, source, &dialect)?;
+        let mut procedures = Vec::new();
+        has_return(ast.statement(), &mut procedures);
         bounded::replace_operators(&mut ast);
         Module::with_temp_heap(|module| {
             let mut eval = Evaluator::new(&module);
@@ -126,7 +149,7 @@ fn run<R: Send>(
             eval.set_max_callstack_size(CALLS_MAX).map_err(starlark::Error::new_other)?;
             eval.eval_module(ast, globals())?;
             match module.extra_value().and_then(StructRef::from_value) {
-                Some(said) => take(&mut eval, said).map(Some),
+                Some(said) => take(&mut eval, said, &procedures).map(Some),
                 None => Ok(None),
             }
         })
@@ -149,6 +172,8 @@ fn globals() -> &'static Globals {
     GLOBALS.get_or_init(|| {
         GlobalsBuilder::standard()
             .with(bounded::operations)
+            .with(durations::operations)
+            .with(text::functions)
             .with(functions::parameters)
             .with(functions::world)
             .with(functions::peers)

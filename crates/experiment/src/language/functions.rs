@@ -98,9 +98,13 @@ pub(super) fn world(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] uniform: Option<(&str, &str)>,
         #[starlark(require = named)] lognormal: Option<(&str, &str, UnpackFloat)>,
         #[starlark(require = named)] matrix: Option<&str>,
+        #[starlark(require = named)] unit: Option<&str>,
         #[starlark(require = named)] regions: Option<Value<'v>>,
         #[starlark(require = named, default = UnpackFloat(0.0))] jitter: UnpackFloat,
     ) -> anyhow::Result<Data> {
+        anyhow::ensure!(unit.is_none() || matrix.is_some(), "only a matrix has a unit");
+        let unknown = |name| anyhow::anyhow!("unknown unit {name:?}; write \"us\", \"ms\" or \"s\"");
+        let unit = unit.map(|name| crate::matrix::Unit::named(name).ok_or_else(|| unknown(name))).transpose()?;
         let part = match (constant, uniform, lognormal, matrix, regions) {
             (Some(constant), None, None, None, None) => LatencyPart::Given(Latency::Constant(time(constant)?)),
             (None, Some((min, max)), None, None, None) => {
@@ -113,7 +117,7 @@ pub(super) fn world(builder: &mut GlobalsBuilder) {
                 let (min, median) = (time(min)?, time(median)?);
                 LatencyPart::Given(Latency::LogNormal { min, median, sigma: sigma.0 })
             }
-            (None, None, None, Some(file), None) => LatencyPart::File(file.into()),
+            (None, None, None, Some(file), None) => LatencyPart::File(file.into(), unit),
             (None, None, None, None, Some(regions)) => {
                 LatencyPart::Given(Latency::Regions(read::regions(regions, jitter.0)?.into()))
             }

@@ -1,6 +1,6 @@
 //! The experiment language: sandboxed Starlark that only describes a run.
 //!
-//! There is no `load`, printing, file access or network access. Steps, depth, memory, file size and every operation
+//! There is no `load`, file access or network access. Steps, depth, memory, file size and every operation
 //! that grows a value are bounded. A field that depends on a parameter is a function of the parameters, as in
 //! `faults = lambda p: [at("3s", crash(p.peers))]`.
 
@@ -8,11 +8,15 @@ mod adaptive;
 mod bounded;
 mod call;
 mod data;
+mod durations;
 mod evaluate;
 mod functions;
 mod precheck;
 mod programs;
 mod read;
+mod rewrite;
+mod scan;
+mod text;
 
-pub(crate) use data::{LatencyPart, Parts, Stop, matrix};
+pub(crate) use data::{LatencyPart, Parts, Stop};
 pub(crate) use evaluate::{Scenario, define, world};

@@ -5,6 +5,8 @@ use starlark_syntax::codemap::CodeMap;
 use starlark_syntax::dialect::Dialect;
 use starlark_syntax::lexer::{Lexer, Token};
 
+use super::rewrite::rewrite;
+use super::scan::scan;
 use crate::Problem;
 
 /// The largest experiment file, in bytes.
@@ -18,14 +20,19 @@ const PILE_MAX: usize = 600;
 const ELIF_MAX: usize = 100;
 
 /// Methods that make much of little.
-const GROWING: [&str; 6] = ["join", "replace", "format", "extend", "rjust", "ljust"];
+pub(super) const GROWING: [&str; 6] = ["join", "replace", "format", "extend", "rjust", "ljust"];
 
-/// Refuses files that are too long, too deep, or that use what could take much memory at once.
-pub(super) fn check(file: &str, source: &str, dialect: &Dialect) -> Result<(), Problem> {
+/// Returns the text to parse. Refuses files that are too long or too deep, or that could take much memory at once.
+pub(super) fn prepare(file: &str, source: &str, dialect: &Dialect) -> Result<String, Problem> {
     if source.len() > BYTES_MAX {
         let message = format!("the file has {} bytes; an experiment has at most {BYTES_MAX}", source.len());
         return Err(Problem::new(message).in_file(file));
     }
+    let source = rewrite(&scan(source).map_err(|problem| problem.in_file(file))?, dialect);
+    check(file, &source, dialect).map(|()| source)
+}
+
+fn check(file: &str, source: &str, dialect: &Dialect) -> Result<(), Problem> {
     let codemap = CodeMap::new(file.into(), source.into());
     let mut piles = vec![0_usize];
     let (mut elifs, mut after_dot) = (0, false);
@@ -34,9 +41,9 @@ pub(super) fn check(file: &str, source: &str, dialect: &Dialect) -> Result<(), P
         let Ok((start, token, _)) = lexeme else { return Ok(()) };
         let refused = match &token {
             Token::Identifier(name) if after_dot && GROWING.contains(&name.as_str()) => {
-                Some((format!("an experiment cannot use {name}()"), "write the value as a literal"))
+                Some((format!("{name} cannot be used as a value"), "call it, on a variable"))
             }
-            _ if is_assignment(&token) => Some(("this kind of assignment is not supported".into(), "write x = x + 1")),
+            _ if is_assignment(&token) => Some(("an assignment cannot stand here".into(), "put it on its own line")),
             _ => pile(&token, &mut piles, &mut elifs).map(|message| (message, "simplify it")),
         };
         after_dot = token == Token::Dot;
@@ -72,7 +79,7 @@ fn pile(token: &Token, piles: &mut Vec<usize>, elifs: &mut usize) -> Option<Stri
 }
 
 /// Assignments with an operator would pass by the bounded operators.
-fn is_assignment(token: &Token) -> bool {
+pub(super) fn is_assignment(token: &Token) -> bool {
     use Token::{
         AmpersandEqual, CaretEqual, GreaterGreaterEqual, LessLessEqual, MinusEqual, PercentEqual, PipeEqual, PlusEqual,
         SlashEqual, SlashSlashEqual, StarEqual,

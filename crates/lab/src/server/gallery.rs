@@ -108,7 +108,10 @@ fn warnings(resolved: &Resolved) -> Vec<Warning> {
             "more than {PEERS_SHOWN_MAX} peers are shown in groups; recording and showing them slows the run"
         ),
     });
-    grouped.into_iter().collect()
+    let notes = resolved.experiment.notes(&resolved.order.values);
+    let printed = notes.printed.into_iter().map(|line| format!("printed: {line}"));
+    let notes = notes.warnings.into_iter().chain(printed).map(|message| Warning { field: None, message });
+    grouped.into_iter().chain(notes).collect()
 }
 
 /// Pages name experiments of the gallery, not files anywhere on this machine.

@@ -38,7 +38,7 @@ impl Model {
                 let mu = libm::log(nanos(*median).max(1) as f64);
                 Self::LogNormal { min: nanos(*min).max(LEAST), mu, sigma: *sigma }
             }
-            Latency::Matrix(matrix) => Self::Matrix(Arc::clone(matrix)),
+            Latency::Matrix(matrix) | Latency::Sites { matrix, .. } => Self::Matrix(Arc::clone(matrix)),
             Latency::Regions(regions) => Self::Regions {
                 count: regions.names.len() as u32,
                 latency: regions.latency.iter().map(|&latency| nanos(latency).max(LEAST)).collect(),

@@ -238,7 +238,7 @@ fn network(network: &Network) -> Result<(), SettingsError> {
             span(field, *median)?;
             if (0.0..=10.0).contains(sigma) { Ok(()) } else { wrong(format!("sigma {sigma} is not between 0 and 10")) }
         }
-        Latency::Matrix(matrix) => {
+        Latency::Matrix(matrix) | Latency::Sites { matrix, .. } => {
             let (sites, given) = (u64::from(matrix.sites), matrix.round_trip_us.len() as u64);
             if sites == 0 || sites * sites != given {
                 return wrong(format!("{given} round-trip times for {sites} sites; the matrix must be square"));
