@@ -75,3 +75,45 @@ fn overloaded_servers_are_counted() {
     // 0.2 cubed: 16 are expected, and the seed says which.
     assert!((3..=40).contains(&told["busy"].as_u64().unwrap()), "{told}");
 }
+
+/// A folder with this catalogue and these ratings.
+fn data(movies: &str, ratings: &str) -> tempfile::TempDir {
+    let folder = folder();
+    fs::write(folder.path().join("movies.csv"), format!("movieId,title\n{movies}")).unwrap();
+    fs::write(folder.path().join("ratings.csv"), format!("userId,movieId,rating\n{ratings}")).unwrap();
+    folder
+}
+
+#[test]
+fn searches_ignore_accents_and_titles_do_not_control_the_terminal() {
+    let folder = data("1,Cafe\u{301} Bru\u{302}le\u{301}\n2,\"Misérables, Les\"\n3,Evil \x1b[2J\n", "1,99,4\n");
+    let find = |title| run(folder.path(), ["movies", "--data", ".", "find", title]).expect(0);
+    for (title, found) in [("Café Brûlé", "movie 1"), ("cafe brule", "movie 1"), ("Les Miserables", "movie 2")] {
+        assert!(find(title).out.contains(found), "{title}");
+    }
+    let evil = find("evil");
+    assert!(evil.out.starts_with("Evil \\u001b[2J") && evil.err.contains("warning: 1 rating of movies"), "{evil:#?}");
+}
+
+#[test]
+fn a_choice_selects_from_the_list_shown() {
+    let folder = data("2,Jumanji (1995)\n838,Emma (1996)\n26958,Emma (1996)\n", "1,26958,3\n");
+    fs::write(folder.path().join("keys"), "average\nEmma (1996)\n3\n#2\n2\n").unwrap();
+    let mut command = crate::support::rumormill(folder.path());
+    command.args(["movies", "--data", ".", "--user", "7"]).stdin(fs::File::open(folder.path().join("keys")).unwrap());
+    let out = String::from_utf8(command.output().unwrap().stdout).unwrap();
+    assert!(
+        out.contains("2. Emma (1996), 1 rating (#26958)") && out.contains("Emma (1996): 3.00 from 1 rating"),
+        "{out}"
+    );
+    assert_eq!(out.matches("expected a number from 1 to 2").count(), 2, "{out}");
+}
+
+#[test]
+fn large_data_is_imported_on_demand_with_the_same_answers() {
+    let ratings: String = (0..30_000).map(|user| format!("{user},{},{}\n", 1 + user % 10, 2 + user / 10 % 2)).collect();
+    let folder = data(&(1..=10).map(|id| format!("{id},Part {id}\n")).collect::<String>(), &ratings);
+    let movies = |arguments: &[&str]| run(folder.path(), [&["movies", "--data", "."], arguments].concat());
+    assert_eq!(movies(&["average", "Part 3"]).expect(0).out, "Part 3: 2.50 from 3,000 ratings\n");
+    assert!(movies(&["--user", "12", "rate", "#3", "5"]).expect(0).out.contains("replacing 3"));
+}

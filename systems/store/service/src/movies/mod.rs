@@ -2,10 +2,12 @@
 
 pub mod data;
 mod embedded;
+mod on_demand;
 mod remote;
 mod servers;
 
 pub use embedded::Embedded;
+pub(crate) use on_demand::OnDemand;
 pub use remote::Remote;
 pub use servers::{Servers, ServersError};
 

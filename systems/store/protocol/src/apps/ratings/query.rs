@@ -58,7 +58,7 @@ impl Ratings {
             // Under its title alone, a movie that has a year is passed over; two with the same one count once.
             let mut whole: Vec<String> =
                 ids.iter().filter_map(|id| self.movies.get(id)).map(|known| known.row.movie.to_string()).collect();
-            whole.retain(|title| title.to_lowercase() == *key);
+            whole.retain(|title| super::titles::folded(title) == *key);
             whole.sort();
             whole.dedup();
             titles.extend(whole);

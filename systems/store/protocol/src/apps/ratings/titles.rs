@@ -2,9 +2,11 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use unicode_normalization::UnicodeNormalization;
+
 use super::{Movie, MovieId};
 
-/// Movies by their titles, in lower case.
+/// Movies by their [folded] titles.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Titles {
     /// By the whole title, with its year and without.
@@ -30,7 +32,7 @@ impl Titles {
 
     /// The movies with this title, in whatever case, with or without the year.
     pub(super) fn titled(&self, text: &str) -> impl Iterator<Item = MovieId> {
-        self.whole.get(&text.trim().to_lowercase()).into_iter().flatten().copied()
+        self.whole.get(&folded(text.trim())).into_iter().flatten().copied()
     }
 
     /// The movies in whose titles all these words occur; none when there are no words.
@@ -45,20 +47,29 @@ impl Titles {
 
     /// The titles that begin so, in order: in lower case, with and without years.
     pub(super) fn beginning(&self, prefix: &str) -> impl Iterator<Item = (&String, &BTreeSet<MovieId>)> {
-        let prefix = prefix.trim_start().to_lowercase();
+        let prefix = folded(prefix.trim_start());
         self.whole.range(prefix.clone()..).take_while(move |(title, _)| title.starts_with(&prefix))
     }
 }
 
 /// The title with its year and without, in lower case.
 fn whole(movie: &Movie) -> BTreeSet<String> {
-    [movie.to_string().to_lowercase(), movie.title.to_lowercase()].into()
+    [folded(&movie.to_string()), folded(&movie.title)].into()
 }
 
 /// The words of a text, in lower case, each once.
 fn words(text: &str) -> BTreeSet<String> {
-    let words = text.split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty());
-    words.map(str::to_lowercase).collect()
+    folded(text).split(|c: char| !c.is_alphanumeric()).filter(|word| !word.is_empty()).map(Into::into).collect()
+}
+
+/// A text in lower case and without accents, as it is typed on an English keyboard.
+pub(super) fn folded(text: &str) -> String {
+    if text.is_ascii() {
+        return text.to_ascii_lowercase();
+    }
+    let bare: String = text.nfkd().filter(|c| !('\u{300}'..='\u{36f}').contains(c)).nfc().collect();
+    let letters = [('ß', "ss"), ('æ', "ae"), ('œ', "oe"), ('ø', "o"), ('ł', "l"), ('đ', "d"), ('ı', "i"), ('’', "'")];
+    letters.into_iter().fold(bare.to_lowercase(), |text, (letter, plain)| text.replace(letter, plain))
 }
 
 fn remove(index: &mut BTreeMap<String, BTreeSet<MovieId>>, key: &str, id: MovieId) {

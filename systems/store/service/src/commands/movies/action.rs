@@ -1,5 +1,6 @@
 //! The actions of `rumormill movies`, and their outcomes.
 
+use rumormill_core::escape::terminal;
 use rumormill_store_protocol::Service;
 use rumormill_store_protocol::apps::ratings::{Answer, Average, Movie, MovieId, Query, Score, Update, UserId};
 use serde_json::{Value, json};
@@ -33,7 +34,7 @@ pub(super) enum ActionError {
     #[error("{} is not in the database", quoted(.0))]
     Unknown(String),
     /// Several movies have this title.
-    #[error("{}", which(title, found, *total))]
+    #[error("{}", which(title, found, *total, false))]
     Several { title: String, found: Vec<(Movie, Average)>, total: u32 },
     /// The servers.
     #[error(transparent)]
@@ -52,13 +53,20 @@ fn quoted(title: &str) -> String {
     format!("{shown:?}")
 }
 
-/// The movies that a title may mean, for a person to choose from.
-fn which(title: &str, found: &[(Movie, Average)], total: u32) -> String {
-    let line = |(movie, average): &(Movie, Average)| {
-        format!("\n  #{}  {movie}, {}", movie.id.0, output::plural(average.count, "rating"))
+/// Lists the movies that match a title. At a prompt they are numbered; on the command line they are chosen by id.
+pub(super) fn which(title: &str, found: &[(Movie, Average)], total: u32, is_prompt: bool) -> String {
+    let line = |((movie, average), nth): (&(Movie, Average), u32)| {
+        let (id, ratings) = (movie.id.0, output::plural(average.count, "rating"));
+        let movie = terminal(&movie.to_string()).to_string();
+        if is_prompt {
+            format!("\n  {nth}. {movie}, {ratings} (#{id})")
+        } else {
+            format!("\n  #{id}  {movie}, {ratings}")
+        }
     };
-    let lines = found.iter().map(line);
-    let mut text = format!("{} matches {total} movies; choose one by its number:", quoted(title));
+    let lines = found.iter().zip(1..).map(line);
+    let by = if is_prompt { "its number" } else { "# and its id" };
+    let mut text = format!("{} matches {total} movies; choose one by {by}:", quoted(title));
     text.extend(lines);
     if total as usize > found.len() {
         text += &format!("\n  and {} more", total as usize - found.len());
@@ -104,7 +112,7 @@ impl Action {
         if let (Some(all), Value::Object(more)) = (json.as_object_mut(), more) {
             all.extend(more);
         }
-        Ok(Outcome { text, json })
+        Ok(Outcome { text: terminal(&text).to_string(), json })
     }
 }
 

@@ -7,7 +7,7 @@ use clap::{Args, Subcommand};
 /// `rumormill movies ...`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct MoviesArgs {
-    /// A folder with movies.csv and ratings.csv in MovieLens format [default: a small synthetic sample]
+    /// A MovieLens data set: a folder or a zip archive [default: a small synthetic sample]
     #[arg(long, global = true, value_name = "DIR", conflicts_with = "server")]
     pub(crate) data: Option<PathBuf>,
     /// The front end of a running store [default: three temporary servers in this process]

@@ -4,19 +4,23 @@ mod action;
 mod args;
 mod shell;
 
+use std::mem::take;
 use std::path::Path;
 
 use rumormill_store_protocol::apps::ratings::rows::imports;
 use rumormill_store_protocol::apps::ratings::{Answer, Counts, Query, Update, UserId};
 use serde_json::json;
 
-use crate::movies::data::{Data, DataError};
-use crate::movies::{Embedded, Remote, Servers, ServersError};
+use crate::movies::data::{DataError, Spool};
+use crate::movies::{Embedded, OnDemand, Remote, Servers, ServersError};
 use action::{Action, ActionError, Outcome};
 use args::ActionArgs;
 pub(crate) use args::MoviesArgs;
 use rumormill_cli::bar::Bar;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
+
+/// The most ratings that are held in memory for an import. The embedded servers import more only on demand.
+const EAGER_RATINGS_MAX: u64 = 20_000;
 
 /// Does one thing, or asks what to do until told to quit.
 pub(super) fn movies(args: &MoviesArgs) -> CommandResult {
@@ -37,37 +41,61 @@ fn open(args: &MoviesArgs) -> Result<Box<dyn Servers>, Failure> {
     let mut servers = Embedded::start(args.overload, args.seed).map_err(Failure::input)?;
     let bar = Bar::new();
     let data = read(args.data.as_deref(), &bar).map_err(Failure::input)?;
-    fill(&mut servers, data, &bar).map_err(Failure::input)?;
+    if data.count > EAGER_RATINGS_MAX {
+        import(&mut servers, imports(data.movies.clone(), Vec::new()), |_| {}).map_err(Failure::input)?;
+        bar.clear();
+        return Ok(Box::new(OnDemand::new(servers, data)));
+    }
+    fill(&mut servers, &data, &bar).map_err(Failure::input)?;
     Ok(Box::new(servers))
 }
 
-/// Reads the data in a folder; without, the sample.
-pub(crate) fn read(folder: Option<&Path>, bar: &Bar) -> Result<Data, DataError> {
-    match folder {
-        Some(folder) => Data::read(folder, &mut |done, all| bar.set(done / 2, all, || "reading".into())),
-        None => Data::sample(),
+/// Reads the data in a folder or a zip archive; without one, the sample.
+pub(crate) fn read(path: Option<&Path>, bar: &Bar) -> Result<Spool, DataError> {
+    let data = Spool::read(path, &mut |done, all| bar.set(done / 2, all, || "reading".into()))?;
+    if data.unknown > 0 {
+        let ratings = output::plural(data.unknown, "rating");
+        output::note(&format!("warning: {ratings} of movies that are not in the catalogue will not be shown"));
     }
+    Ok(data)
 }
 
-/// Has the servers take in data, unless they have as much already: then they took it in before, and users may
-/// have rated since.
-pub(crate) fn fill(servers: &mut dyn Servers, data: Data, bar: &Bar) -> Result<(), ServersError> {
-    let has_all =
-        |counts: Counts| counts.movies >= data.movies.len() as u64 && counts.ratings >= data.ratings.len() as u64;
+/// Imports the data, unless the servers already have as much.
+pub(crate) fn fill(servers: &mut dyn Servers, data: &Spool, bar: &Bar) -> Result<(), ServersError> {
+    let has_all = |counts: Counts| counts.movies >= data.movies.len() as u64 && counts.ratings >= data.count;
     if let Answer::Counts(counts) = until_taken(|| servers.query(Query::Counts))?
         && has_all(counts)
     {
         return Ok(());
     }
-    let rows = (data.movies.len() + data.ratings.len()) as u64;
-    let mut done = 0;
-    for update in imports(data.movies, data.ratings) {
-        let count = if let Update::Import { movies, ratings } = &update { movies.len() + ratings.len() } else { 0 };
-        until_taken(|| servers.update(update.clone()))?;
-        done += count as u64;
+    let (rows, mut done) = (data.movies.len() as u64 + data.count, 0);
+    let mut progress = |count| {
+        done += count;
         bar.set(rows + done, 2 * rows, || "importing movies and ratings".into());
+    };
+    let (mut movies, mut waiting) = (data.movies.clone(), Vec::new());
+    for ratings in data.ratings(None) {
+        waiting.extend(ratings.map_err(|error| ServersError::Other(format!("a temporary file: {error}")))?);
+        if waiting.len() as u64 > EAGER_RATINGS_MAX {
+            import(servers, imports(take(&mut movies), take(&mut waiting)), &mut progress)?;
+        }
     }
+    import(servers, imports(movies, waiting), progress)?;
     bar.clear();
+    Ok(())
+}
+
+fn import(
+    servers: &mut dyn Servers,
+    updates: impl Iterator<Item = Update>,
+    mut progress: impl FnMut(u64),
+) -> Result<(), ServersError> {
+    for update in updates {
+        until_taken(|| servers.update(update.clone()))?;
+        if let Update::Import { movies, ratings } = &update {
+            progress((movies.len() + ratings.len()) as u64);
+        }
+    }
     Ok(())
 }
 

@@ -147,20 +147,25 @@ impl Shell {
 
     /// A movie, asked for until there is one; none when the servers are busy or the person chose none.
     fn movie(&mut self) -> Result<Option<Movie>, Unanswered> {
-        let mut text = self.ask("movie: ", Asked::Movie)?;
+        let text = self.ask("movie: ", Asked::Movie)?;
+        let result = action::movie(&mut **self.servers.borrow_mut(), &text);
+        let (mut found, total) = match result {
+            Ok((movie, _)) => return Ok(Some(movie)),
+            Err(ActionError::Several { found, total, .. }) => (found, total),
+            Err(error) => {
+                output::line(&error.to_string());
+                return Ok(None);
+            }
+        };
+        output::line(&action::which(&text, &found, total, true));
         loop {
-            let found = action::movie(&mut **self.servers.borrow_mut(), &text);
-            match found {
-                Ok((movie, _)) => return Ok(Some(movie)),
-                Err(several @ ActionError::Several { .. }) => {
-                    output::line(&several.to_string());
-                    let number = self.ask("number: ", Asked::Number)?;
-                    text = format!("#{}", number.trim_start_matches('#'));
-                }
-                Err(error) => {
-                    output::line(&error.to_string());
-                    return Ok(None);
-                }
+            let choice = self.ask("number: ", Asked::Number)?;
+            let by_number =
+                choice.parse::<usize>().ok().and_then(|nth| nth.checked_sub(1)).filter(|nth| *nth < found.len());
+            let by_id = || found.iter().position(|(movie, _)| choice.trim_start_matches('#').parse() == Ok(movie.id.0));
+            match by_number.or_else(by_id) {
+                Some(nth) => return Ok(Some(found.swap_remove(nth).0)),
+                None => output::line(&format!("INVALID: expected a number from 1 to {}", found.len())),
             }
         }
     }
@@ -219,7 +224,9 @@ impl Completer for Completion {
             Asked::Movie => {
                 let query = Query::Titles { prefix: typed.to_string(), most: TITLES };
                 match self.servers.borrow_mut().query(query) {
-                    Ok(Answer::Titles(titles)) => titles,
+                    Ok(Answer::Titles(titles)) => {
+                        titles.iter().map(|it| rumormill_core::escape::terminal(it).to_string()).collect()
+                    }
                     // Busy servers complete nothing.
                     _ => Vec::new(),
                 }

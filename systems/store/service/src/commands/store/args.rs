@@ -99,7 +99,7 @@ pub(crate) struct UpArgs {
     /// folder]
     #[arg(long, value_name = "DIR")]
     pub(crate) dir: Option<PathBuf>,
-    /// Import movies.csv and ratings.csv, in MovieLens format, from this folder
+    /// Import a MovieLens data set from this folder or zip archive
     #[arg(long, value_name = "MOVIES")]
     pub(crate) data: Option<PathBuf>,
     /// Import the built-in synthetic sample of movies and ratings

@@ -15,7 +15,7 @@ use super::ports::Ports;
 use super::{convergence, create};
 use crate::commands::movies;
 use crate::movies::Remote;
-use crate::movies::data::Data;
+use crate::movies::data::Spool;
 use rumormill_cli::announce::{self, Announcement};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::node::{runtime, shutdown_signal};
@@ -34,7 +34,7 @@ struct Up<'a> {
 
 /// What to fill the store with, read before anything is started.
 struct Filling {
-    data: Data,
+    data: Spool,
     bar: Bar,
 }
 
@@ -101,7 +101,7 @@ async fn fill(ready: &[Ready], Filling { data, bar }: Filling) -> anyhow::Result
     let http = ready.iter().find_map(|ready| ready.http).context("a store without a front end cannot import data")?;
     let (tell, told) = oneshot::channel::<anyhow::Result<Vec<u32>>>();
     std::thread::Builder::new().name("fill".into()).spawn(move || {
-        let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, data, &bar));
+        let filled = Remote::at(&format!("http://{http}")).and_then(|mut store| movies::fill(&mut store, &data, &bar));
         let settled =
             filled.map_err(anyhow::Error::new).and_then(|()| convergence::await_convergence(http, &Bar::new()));
         // Who was asked to end meanwhile does not listen.

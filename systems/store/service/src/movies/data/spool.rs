@@ -1,0 +1,89 @@
+//! Validated data whose ratings wait in a temporary file, so that their number does not affect memory use.
+
+use std::collections::{BTreeSet, HashMap};
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::unix::fs::FileExt;
+use std::path::Path;
+
+use rumormill_store_protocol::apps::ratings::{Movie, MovieId, Row};
+
+use super::{Data, DataError, files};
+
+/// Ratings are divided among this many buckets by their movie, so finding one movie's ratings reads little.
+const BUCKETS: usize = 256;
+
+/// A bucket's rows are written out in blocks of this many.
+const BLOCK_ROWS: usize = 1_024;
+
+#[derive(Default)]
+pub(crate) struct Spool {
+    pub(crate) movies: Vec<Movie>,
+    /// The number of ratings.
+    pub(crate) count: u64,
+    /// The number of ratings of movies that are not in the catalogue.
+    pub(crate) unknown: u64,
+    buckets: Vec<Bucket>,
+    file: Option<File>,
+    written: u64,
+}
+
+#[derive(Default)]
+struct Bucket {
+    /// The offset and length of each block in the file.
+    blocks: Vec<(u64, usize)>,
+    rest: Vec<Row>,
+}
+
+fn bucket(movie: MovieId) -> usize {
+    movie.0 as usize % BUCKETS
+}
+
+impl Spool {
+    /// Reads a folder or a zip archive; without one, the sample.
+    pub(crate) fn read(path: Option<&Path>, progress: &mut dyn FnMut(u64, u64)) -> Result<Self, DataError> {
+        let mut spool = Self { buckets: (0..BUCKETS).map(|_| Bucket::default()).collect(), ..Self::default() };
+        let Some(path) = path else {
+            let Data { movies, ratings } = Data::sample()?;
+            let count = ratings.len() as u64;
+            ratings.into_iter().for_each(|row| spool.buckets[bucket(row.movie)].rest.push(row));
+            return Ok(Self { movies, count, ..spool });
+        };
+        let mut counts: HashMap<MovieId, u64> = HashMap::new();
+        spool.movies = files::read(path, progress, &mut |row| {
+            *counts.entry(row.movie).or_default() += 1;
+            spool.push(row)
+        })?;
+        let known: BTreeSet<MovieId> = spool.movies.iter().map(|movie| movie.id).collect();
+        spool.unknown = counts.iter().filter(|(movie, _)| !known.contains(movie)).map(|(_, count)| count).sum();
+        Ok(spool)
+    }
+
+    fn push(&mut self, row: Row) -> io::Result<()> {
+        self.count += 1;
+        let bucket = &mut self.buckets[bucket(row.movie)];
+        bucket.rest.push(row);
+        if bucket.rest.len() == BLOCK_ROWS {
+            let block = postcard::to_stdvec(&bucket.rest).map_err(io::Error::other)?;
+            let file = self.file.take().map_or_else(tempfile::tempfile, Ok)?;
+            self.file.insert(file).write_all(&block)?;
+            bucket.blocks.push((self.written, block.len()));
+            bucket.rest.clear();
+            self.written += block.len() as u64;
+        }
+        Ok(())
+    }
+
+    /// The ratings of one movie, or of all, a few at a time.
+    pub(crate) fn ratings(&self, movie: Option<MovieId>) -> impl Iterator<Item = io::Result<Vec<Row>>> {
+        let read = move |&(offset, length): &(u64, usize)| {
+            let mut block = vec![0; length];
+            self.file.iter().try_for_each(|file| file.read_exact_at(&mut block, offset))?;
+            postcard::from_bytes::<Vec<Row>>(&block).map_err(io::Error::other)
+        };
+        let buckets = &self.buckets[movie.map(bucket).map_or(0..BUCKETS, |only| only..only + 1)];
+        let blocks = buckets.iter().flat_map(move |it| it.blocks.iter().map(read).chain([Ok(it.rest.clone())]));
+        blocks
+            .map(move |rows| Ok(rows?.into_iter().filter(|row| movie.is_none_or(|movie| movie == row.movie)).collect()))
+    }
+}
