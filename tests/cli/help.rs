@@ -5,7 +5,7 @@ use crate::support::{folder, run};
 const COMMANDS: &str = "lab,list,run,explore,check,maelstrom,maelstrom test,show,replay,branch,compare,reproduce,export,chart,new,completions,movies,store,\
                         store up,store add,store remove,store evict,store status,store backup,store restore,store replica,store frontend,ring,ring node,ring leave,ring backup,ring restore,\
                         ring put,ring get,ring share,ring shared,ring unshare,ring delete,ring gc,ring lookup,ring peers,ring size,ring invite,ring revoke,ring watch,tracker,overlay,overlay node,\
-                        overlay nodes,overlay explain,overlay forward,overlay forwards,overlay unforward,snoop,keygen";
+                        overlay nodes,overlay explain,overlay forward,overlay forwards,overlay unforward,snoop,lan,keygen";
 
 #[test]
 fn every_command_explains_itself_with_an_example() {

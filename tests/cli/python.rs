@@ -51,8 +51,14 @@ fn the_missing_write_back_is_found_shrunk_and_replayed() {
 
 #[test]
 fn an_exception_is_a_failure_with_its_traceback_and_seed() {
-    let words =
-        ["seed 1: ", "no_panic", "p.py\", line 7, in on_message", "KeyError: 'pong'", "It printed: oh", "e-seed-1.star"];
+    let words = [
+        "seed 1: ",
+        "no_panic",
+        "p.py\", line 7, in on_message",
+        "KeyError: 'pong'",
+        "It printed: oh",
+        "e-seed-1.star",
+    ];
     prints(explore("print('oh'); {}['pong']").expect(1), &words);
     prints(explore("cx.send(1, {1})").expect(1), &["line 7", "set is not JSON serializable"]);
     prints(explore("cx.set_timer(-1)").expect(1), &["line 7", "a timer needs"]);

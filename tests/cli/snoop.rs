@@ -21,7 +21,43 @@ fn keys_are_made_and_asked_for() {
 fn a_key_may_begin_with_a_hyphen() {
     let key = format!("-V{}", &Keys::generate()[2..]);
     let arguments = ["snoop", "trace", "--key", &key, "--broker", "amqp://guest:guest@127.0.0.1:1", "--for", "10ms"];
-    run(folder().path(), arguments).expect(0);
+    run(folder().path(), arguments).expect(1).complains(&["never connected to 127.0.0.1:1"]);
+}
+
+#[test]
+fn a_password_is_never_printed() {
+    for url in ["amqp://bob:hunter2@127.0.0.1:1?heartbeat", "amqp://bob:hunter2/x@127.0.0.1:1", "bob:hunter2@127.0.0.1"]
+    {
+        for arguments in [&["snoop", "trace", "--broker", url][..], &["snoop", "trace", url]] {
+            let said = run(folder().path(), arguments).expect(2);
+            assert!(said.err.contains("bob:***@") && !said.err.contains("hunter2"), "{said:#?}");
+        }
+    }
+}
+
+#[test]
+fn snoop_ends_when_its_reader_does() {
+    let folder = folder();
+    let mut command = crate::support::rumormill(folder.path());
+    command.args(["snoop", "trace", "--key", &Keys::generate(), "--broker", "amqp://127.0.0.1:1"]);
+    let mut child = command.stdout(std::process::Stdio::piped()).spawn().unwrap();
+    drop(child.stdout.take());
+    let status = crate::support::eventually(Duration::from_secs(30), || child.try_wait().unwrap());
+    let _ = (child.kill(), child.wait());
+    assert!(status.is_some_and(|status| status.success()), "{status:?}");
+}
+
+#[test]
+fn lan_prints_the_known_brokers_without_their_password() {
+    let folder = folder();
+    let known = r#"{"addresses": ["127.0.0.2"], "amqp_urls": [], "time_out_in_minutes": 30}"#;
+    std::fs::write(folder.path().join(".miros_rabbitmq_lan_cache.json"), known).unwrap();
+    let said = run(folder.path(), ["lan", "--broker", "amqp://bob:hunter2@127.0.0.1:1", "--json"]).expect(0);
+    assert!(
+        said.json()["others"][0]["url"].as_str().unwrap().starts_with("amqp://bob:***@127.0.0.2:1/%2F"),
+        "{said:#?}"
+    );
+    assert!(said.json()["this"]["address"].is_string() && !said.out.contains("hunter2"), "{said:#?}");
 }
 
 #[test]
@@ -29,8 +65,8 @@ fn a_broker_that_is_away_is_named_once_and_waited_for() {
     let folder = folder();
     let key = run(folder.path(), ["keygen", "--json"]).expect(0).json()["key"].as_str().unwrap().to_string();
     let nobody = "amqp://guest:guest@127.0.0.1:1";
-    let said = run(folder.path(), ["snoop", "trace", "--key", &key, "--broker", nobody, "--for", "1500ms"]).expect(0);
-    assert_eq!((said.out.as_str(), said.err.matches("127.0.0.1:1").count()), ("", 1), "{said:#?}");
+    let said = run(folder.path(), ["snoop", "trace", "--key", &key, "--broker", nobody, "--for", "1500ms"]).expect(1);
+    assert_eq!((said.out.as_str(), said.err.matches("no connection to 127.0.0.1:1").count()), ("", 1), "{said:#?}");
 }
 
 /// What a chart tells that was told to go, again and again.
@@ -71,8 +107,8 @@ fn who_has_a_broker_in_the_subnet_is_found_and_nobody_is_said_to_be_there() {
     let broker = format!("amqp://guest:guest@127.0.0.1:{}", listener.local_addr().unwrap().port());
     let key = Keys::generate();
     let asked = ["snoop", "trace", "--key", &key, "--find", "subnet", "--at", "127.0.0.1", "--broker", &broker];
-    let found = run(folder.path(), asked.into_iter().chain(["--for", "10ms"])).expect(0);
-    assert!(!found.err.contains("no broker"), "{found:#?}");
+    let found = run(folder.path(), asked.into_iter().chain(["--for", "10ms"])).expect(1);
+    found.complains(&["never connected to 127.0.0.77:"]);
     drop(listener);
     run(folder.path(), asked).expect(1).complains(&["no broker responds", "127.0.0.1", "--join"]);
 }

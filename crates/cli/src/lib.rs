@@ -52,6 +52,7 @@ pub mod temp_dir;
 use std::ffi::OsString;
 use std::process::ExitCode;
 
+use clap::error::{ContextKind, ContextValue};
 use clap::{CommandFactory, FromArgMatches};
 use rumormill_experiment::{Problem, Problems};
 
@@ -143,7 +144,14 @@ pub(crate) fn main(lab: Lab, arguments: impl IntoIterator<Item = OsString>) -> E
             _ = error.print();
             return ExitCode::from(maelstrom::BAD_ARGUMENTS);
         }
-        Err(error) => error.exit(),
+        Err(mut error) => {
+            for kind in [ContextKind::InvalidValue, ContextKind::InvalidArg, ContextKind::InvalidSubcommand] {
+                if let Some(ContextValue::String(text)) = error.get(kind) {
+                    error.insert(kind, ContextValue::String(output::without_password(text)));
+                }
+            }
+            error.exit()
+        }
     };
     let log = tracing_subscriber::EnvFilter::try_from_env("RUMORMILL_LOG");
     let log = log.unwrap_or_else(|_| tracing_subscriber::EnvFilter::new("warn"));

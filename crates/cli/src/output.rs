@@ -1,6 +1,6 @@
 //! Command output: formatted text, numbers and tables for people, and JSON for programs.
 
-use std::io::Write;
+use std::io::{IsTerminal, Write};
 
 use comfy_table::{Attribute, Cell, CellAlignment, ContentArrangement, Table, presets};
 use console::style;
@@ -12,7 +12,25 @@ const NO_TERMINAL: u16 = 4_000;
 
 /// Prints a line on standard output. A closed pipe is not an error.
 pub fn line(text: &str) {
-    raw(format!("{text}\n").as_bytes());
+    raw(terminated(text, std::io::stdout().is_terminal()).as_bytes());
+}
+
+/// Adds a line feed. For a terminal, control characters other than those of text styles are made visible.
+fn terminated(text: &str, is_terminal: bool) -> String {
+    if !is_terminal {
+        return format!("{text}\n");
+    }
+    let pieces = text.split('\x1b').enumerate().map(|(nth, piece)| {
+        let is_style =
+            |codes: &str| codes.trim_start_matches(|c: char| c.is_ascii_digit() || c == ';').starts_with('m');
+        let escape = match nth {
+            0 => "",
+            _ if piece.strip_prefix('[').is_some_and(is_style) => "\x1b",
+            _ => "\\u001b",
+        };
+        format!("{escape}{}", rumormill_core::escape::terminal(piece))
+    });
+    pieces.collect::<String>() + "\n"
 }
 
 /// Prints bytes on standard output.
@@ -40,7 +58,8 @@ pub fn json_line(document: &impl Serialize) {
 
 /// Prints a line on standard error.
 pub fn note(text: &str) {
-    let _ = writeln!(std::io::stderr().lock(), "{text}");
+    let mut out = std::io::stderr().lock();
+    let _ = out.write_all(terminated(text, out.is_terminal()).as_bytes());
 }
 
 /// Prints a command's error and its chain of causes.
@@ -54,6 +73,13 @@ pub fn error(error: &anyhow::Error) {
         }
     }
     note(&format!("{label} {text}"));
+}
+
+/// Hides the password in a URL such as `amqp://user:password@host`, also if the URL is malformed.
+pub fn without_password(url: &str) -> String {
+    let Some((credentials, host)) = url.rsplit_once('@') else { return url.into() };
+    let user = credentials.find("://").map_or(0, |scheme| scheme + 3);
+    credentials[user..].find(':').map_or(url.into(), |colon| format!("{}:***@{host}", &url[..user + colon]))
 }
 
 /// Formats an outcome, coloured on a terminal.
@@ -160,6 +186,13 @@ pub fn print(table: &Table) {
 #[cfg(test)]
 mod tests {
     use super::*;
+
+    #[test]
+    fn a_terminal_gets_styles_but_no_other_escapes() {
+        let text = "\x1b[1ma\x1b[0m \x1b]0;title\x07\x1b[2J";
+        assert_eq!(terminated(text, true), "\x1b[1ma\x1b[0m \\u001b]0;title\\u0007\\u001b[2J\n");
+        assert_eq!(terminated(text, false), format!("{text}\n"));
+    }
 
     #[test]
     fn numbers_are_easy_to_read() {

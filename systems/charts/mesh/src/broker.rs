@@ -1,28 +1,18 @@
-//! The connection to an AMQP broker, such as RabbitMQ.
+//! The address of an AMQP broker, such as RabbitMQ, and the names that miros-rabbitmq uses there.
 
 use std::fmt;
+use std::path::PathBuf;
 use std::str::FromStr;
-use std::time::Duration;
 
-use amqprs::channel::{
-    BasicConsumeArguments, BasicQosArguments, Channel, ConsumerMessage, ExchangeDeclareArguments, QueueBindArguments,
-    QueueDeclareArguments,
-};
-use amqprs::connection::{Connection, OpenConnectionArguments};
+use amqprs::connection::OpenConnectionArguments;
 use amqprs::security::SecurityCredentials;
+use amqprs::tls::TlsAdaptor;
 use amqprs::{BasicProperties, FieldTable, FieldValue};
 use percent_encoding::{NON_ALPHANUMERIC, percent_decode_str, utf8_percent_encode};
-use tokio::sync::mpsc::UnboundedReceiver;
-use tokio::time::timeout;
+use rustls::pki_types::ServerName;
 
-use crate::WAITING_MAX;
-use crate::exchange::KEY_MAX;
-
-/// Messages that nobody reads are forgotten after so many milliseconds.
-const KEPT_FOR: i32 = 50_000;
-
-/// Who has not answered for so long is away. The system itself would wait for minutes, and longer each time.
-const ANSWERS_WITHIN: Duration = Duration::from_secs(5);
+/// The shortest heartbeat timeout, in seconds. amqprs sends at half of it, rounded down.
+const HEARTBEAT_MIN: u16 = 2;
 
 /// The header in which a message's stamp travels.
 const STAMP: &str = "stamp";
@@ -96,9 +86,12 @@ pub enum BrokerError {
 /// Where a broker is, and as whom to go there.
 #[derive(Clone)]
 pub struct Broker {
-    open: OpenConnectionArguments,
+    open: Box<OpenConnectionArguments>,
     /// User and password as they stand in an address.
     who: String,
+    is_tls: bool,
+    /// The certificates to trust instead of the public authorities.
+    authorities: Option<PathBuf>,
 }
 
 impl Broker {
@@ -132,51 +125,28 @@ impl Broker {
     pub(crate) fn url(&self, host: impl fmt::Display) -> String {
         let (who, port) = (&self.who, self.port());
         let inner = utf8_percent_encode(self.open.get_virtual_host(), NON_ALPHANUMERIC);
-        format!("amqp://{who}@{host}:{port}/{inner}?connection_attempts=3&heartbeat_interval=3600")
+        let scheme = if self.is_tls { "amqps" } else { "amqp" };
+        format!("{scheme}://{who}@{host}:{port}/{inner}?connection_attempts=3&heartbeat_interval=3600")
     }
 
-    fn failed(&self) -> impl Fn(amqprs::error::Error) -> BrokerError {
-        let broker = self.to_string();
-        move |error| BrokerError::Connection { broker: broker.clone(), why: error.to_string() }
+    pub(crate) fn user(&self) -> &str {
+        self.who.split(':').next().unwrap_or_default()
     }
 
-    /// Connects to it, and sees to it that the network is there.
-    pub(crate) async fn open(&self, network: Network) -> Result<(Connection, Channel), BrokerError> {
-        let silent =
-            |_| BrokerError::Connection { broker: self.to_string(), why: "the broker does not respond".into() };
-        let connection = timeout(ANSWERS_WITHIN, Connection::open(&self.open)).await.map_err(silent)?;
-        let connection = connection.map_err(self.failed())?;
-        let channel = connection.open_channel(None).await.map_err(self.failed())?;
-        // Whoever comes first makes it; the others must say the same, or are refused.
-        let exchange = ExchangeDeclareArguments::new(network.exchange(), "topic");
-        channel.exchange_declare(exchange).await.map_err(self.failed())?;
-        Ok((connection, channel))
+    pub(crate) fn error(&self, why: impl ToString) -> BrokerError {
+        BrokerError::Connection { broker: self.to_string(), why: why.to_string() }
     }
 
-    /// Hears what is said on a network under keys like this.
-    pub(crate) async fn consume(
-        &self,
-        channel: &Channel,
-        network: Network,
-        pattern: &str,
-    ) -> Result<UnboundedReceiver<ConsumerMessage>, BrokerError> {
-        if pattern.len() > KEY_MAX {
-            let why = format!("a pattern has at most {KEY_MAX} bytes, and this one has {}", pattern.len());
-            return Err(BrokerError::Connection { broker: self.to_string(), why });
+    /// The arguments for a new connection.
+    pub(crate) fn arguments(&self) -> Result<OpenConnectionArguments, BrokerError> {
+        let mut open = (*self.open).clone();
+        if self.is_tls {
+            let host = self.host().trim_matches(['[', ']']);
+            ServerName::try_from(host).map_err(|error| self.error(error))?;
+            let tls = TlsAdaptor::without_client_auth(self.authorities.as_deref(), host.into());
+            open.tls_adaptor(tls.map_err(|error| self.error(format!("cacertfile: {error}")))?);
         }
-        let mut arguments = FieldTable::new();
-        if let Ok(name) = "x-message-ttl".try_into() {
-            arguments.insert(name, FieldValue::I(KEPT_FOR));
-        }
-        let queue = QueueDeclareArguments::exclusive_server_named().arguments(arguments).finish();
-        let declared = channel.queue_declare(queue).await.map_err(self.failed())?;
-        let (queue, ..) = declared.unwrap_or_default();
-        let bind = QueueBindArguments::new(&queue, network.exchange(), pattern);
-        channel.queue_bind(bind).await.map_err(self.failed())?;
-        // The broker keeps the rest until these were read: so there is an end to what waits here.
-        channel.basic_qos(BasicQosArguments::new(0, WAITING_MAX as u16, false)).await.map_err(self.failed())?;
-        let consume = BasicConsumeArguments::new(&queue, "").manual_ack(true).finish();
-        Ok(channel.basic_consume_rx(consume).await.map_err(self.failed())?.1)
+        Ok(open)
     }
 }
 
@@ -185,19 +155,44 @@ impl FromStr for Broker {
 
     fn from_str(text: &str) -> Result<Self, BrokerError> {
         let wrong = |why: String| BrokerError::Address(why);
-        let mut open = OpenConnectionArguments::try_from(text).map_err(|error| wrong(error.to_string()))?;
+        let authority = text.split_once("://").and_then(|(_, rest)| rest.split(['/', '?', '#']).next());
+        // Otherwise a part of the password could be taken for the port, and be printed.
+        if authority.is_some_and(|authority| authority.matches('@').count() != text.matches('@').count()) {
+            return Err(wrong("write /, ?, # and @ in a password as %2F, %3F, %23 and %40".into()));
+        }
+        let (address, query) = text.split_once('?').unwrap_or((text, ""));
+        let mut open = OpenConnectionArguments::try_from(address).map_err(|error| wrong(error.to_string()))?;
         // What stands for itself elsewhere, as in the host `/`, is written with its number here (RFC 3986, section 2.1).
         let plain = |part: &str| {
             percent_decode_str(part).decode_utf8().map(Into::into).map_err(|error| wrong(error.to_string()))
         };
         let host: String = plain(open.get_virtual_host())?;
         open.virtual_host(if host.is_empty() { "/" } else { &host });
-        let authority = text.split_once("://").and_then(|(_, rest)| rest.split(['/', '?', '#']).next());
+        if host.len() > 255 {
+            return Err(wrong("a virtual host has at most 255 bytes".into()));
+        }
+        let mut authorities = None;
+        for (name, value) in query.split('&').map(|pair| pair.split_once('=').unwrap_or((pair, ""))) {
+            match (name, value.parse::<u16>()) {
+                ("heartbeat", Ok(0)) => _ = open.heartbeat(0),
+                ("heartbeat", Ok(seconds)) => _ = open.heartbeat(seconds.max(HEARTBEAT_MIN)),
+                ("heartbeat", Err(_)) => {
+                    return Err(wrong("heartbeat needs 0 to 65535 seconds, as in ?heartbeat=60".into()));
+                }
+                ("cacertfile", _) => authorities = Some(plain(value).map(|path: String| PathBuf::from(path))?),
+                _ => {}
+            }
+        }
         let who = authority.and_then(|place| place.rsplit_once('@')).map_or("guest:guest", |(who, _)| who);
         if let Some((user, password)) = who.split_once(':') {
             open.credentials(SecurityCredentials::new_plain(&plain(user)?, &plain(password)?));
         }
-        Ok(Self { open, who: who.into() })
+        Ok(Self {
+            open: Box::new(open),
+            who: who.into(),
+            is_tls: text.get(..6).is_some_and(|it| it.eq_ignore_ascii_case("amqps:")),
+            authorities,
+        })
     }
 }
 
@@ -230,7 +225,16 @@ mod tests {
         assert_eq!(long.parse::<Broker>().unwrap().management(), "http://192.168.1.77:15672");
         assert_eq!(read("amqp://guest:guest@localhost"), ("localhost:5672".into(), "/".into()));
         assert_eq!(read("amqp://guest:guest@localhost:1/shop"), ("localhost:1".into(), "shop".into()));
-        for text in ["", "localhost", "http://localhost", "amqp://guest:guest@localhost:port"] {
+        assert_eq!(read("amqps://bob:x@localhost?a&b="), ("localhost:5671".into(), "/".into()));
+        assert_eq!("amqp://localhost?heartbeat=1".parse::<Broker>().unwrap().open.get_heartbeat(), 2);
+        for text in [
+            "",
+            "amqp://localhost?heartbeat",
+            "amqp://bob:12/ab@localhost",
+            "localhost",
+            "http://localhost",
+            "amqp://guest:guest@localhost:port",
+        ] {
             assert!(matches!(text.parse::<Broker>(), Err(BrokerError::Address(_))), "{text}");
         }
     }

@@ -43,6 +43,7 @@ mod node;
 mod pickle;
 mod printer;
 mod publisher;
+mod session;
 mod snoop;
 mod stamp;
 mod trace_adapter;

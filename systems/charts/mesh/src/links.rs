@@ -43,7 +43,7 @@ struct Inner {
 /// The local subscriptions, by id.
 #[derive(Default)]
 struct Subscriptions {
-    all: BTreeMap<u64, (Topic, mpsc::Sender<Bytes>)>,
+    all: BTreeMap<u64, (Topic, mpsc::Sender<(String, Bytes)>)>,
     next: u64,
 }
 
@@ -115,12 +115,12 @@ impl Links {
 pub(crate) struct Subscription {
     links: Links,
     number: u64,
-    heard: mpsc::Receiver<Bytes>,
+    heard: mpsc::Receiver<(String, Bytes)>,
 }
 
 impl Subscription {
-    /// What is said next; none once this end has stopped.
-    pub(crate) async fn next(&mut self) -> Option<Bytes> {
+    /// The next batch with its routing key; `None` once this end has stopped.
+    pub(crate) async fn next(&mut self) -> Option<(String, Bytes)> {
         self.heard.recv().await
     }
 }
@@ -160,7 +160,7 @@ async fn hear(
                 let body = Bytes::from(letter.body);
                 for subscription in subscriptions {
                     // Who is gone meanwhile does not mind.
-                    let _ = subscription.send(body.clone()).await;
+                    let _ = subscription.send((letter.key.clone(), body.clone())).await;
                 }
             }
             Indication::Others(count) => _ = others.send_replace(count),

@@ -8,14 +8,18 @@ use amqprs::channel::{BasicAckArguments, BasicRejectArguments, Channel, Consumer
 use amqprs::error::Error;
 use tokio::sync::mpsc::{Receiver, Sender, channel};
 use tokio::task::JoinHandle;
-use tokio::time::sleep;
+use tokio::time::{Instant, MissedTickBehavior, interval_at, sleep};
 
+use crate::session::Session;
 use crate::{
     BODY_MAX, Broker, BrokerError, Keys, Links, Message, Network, Stamp, Transport, WAITING_MAX, batch, broker,
 };
 
 /// The pause before a broker is tried again: at first, and at most.
 pub(crate) const PAUSES: [Duration; 2] = [Duration::from_millis(250), Duration::from_secs(4)];
+
+/// How often the exchange and the binding are declared again, in case they were deleted.
+const REDECLARE_EVERY: Duration = Duration::from_secs(2);
 
 /// Messages of a broker that are read before whoever listens is told, at most.
 const AT_ONCE: usize = 16;
@@ -40,11 +44,27 @@ pub enum ListenerEvent {
     Refused(&'static str),
 }
 
+/// Events that arrived together.
+#[derive(Default)]
+struct Received {
+    events: Vec<ListenerEvent>,
+    /// The routing key of each refused message.
+    refused_keys: Vec<String>,
+}
+
+impl From<ListenerEvent> for Received {
+    fn from(event: ListenerEvent) -> Self {
+        Self { events: vec![event], refused_keys: Vec::new() }
+    }
+}
+
 /// Hears a network until it is dropped.
 pub struct Listener {
     /// What came together, so that whoever listens is woken once for all of it.
-    heard: Receiver<Vec<ListenerEvent>>,
+    heard: Receiver<Received>,
     next: IntoIter<ListenerEvent>,
+    refused_keys: IntoIter<String>,
+    refused_key: String,
     task: JoinHandle<()>,
 }
 
@@ -64,17 +84,27 @@ impl Listener {
                 (heard, tokio::spawn(over(links, network, pattern, keys, tell)))
             }
         };
-        Self { heard, next: Vec::new().into_iter(), task }
+        Self { heard, next: IntoIter::default(), refused_keys: IntoIter::default(), refused_key: String::new(), task }
     }
 
     /// What comes next; none once the listener has ended, which it never does by itself.
     pub async fn next(&mut self) -> Option<ListenerEvent> {
         loop {
             if let Some(heard) = self.next.next() {
+                if matches!(heard, ListenerEvent::Refused(_)) {
+                    self.refused_key = self.refused_keys.next().unwrap_or_default();
+                }
                 return Some(heard);
             }
-            self.next = self.heard.recv().await?.into_iter();
+            let Received { events, refused_keys } = self.heard.recv().await?;
+            (self.next, self.refused_keys) = (events.into_iter(), refused_keys.into_iter());
         }
+    }
+
+    /// The routing key of the latest [refused](ListenerEvent::Refused) message.
+    #[must_use]
+    pub fn refused_key(&self) -> &str {
+        &self.refused_key
     }
 }
 
@@ -98,12 +128,12 @@ impl Drop for Listener {
 }
 
 /// Hears a network through a broker, which may come and go.
-async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, tell: Sender<Vec<ListenerEvent>>) {
+async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, tell: Sender<Received>) {
     let mut pause = PAUSES[0];
     while !tell.is_closed() {
         let (why, was_here) = consume_until_lost(&broker, network, &pattern, &keys, &tell).await;
         pause = if was_here { PAUSES[0] } else { (pause * 2).min(PAUSES[1]) };
-        if tell.send(vec![ListenerEvent::Away(why)]).await.is_err() {
+        if tell.send(ListenerEvent::Away(why).into()).await.is_err() {
             return;
         }
         sleep(pause).await;
@@ -111,14 +141,17 @@ async fn through(broker: Broker, network: Network, pattern: String, keys: Keys, 
 }
 
 /// Hears a network over links to others.
-async fn over(links: Links, network: Network, pattern: String, keys: Keys, tell: Sender<Vec<ListenerEvent>>) {
+async fn over(links: Links, network: Network, pattern: String, keys: Keys, tell: Sender<Received>) {
     let mut subscription = links.hear(network, &pattern).await;
-    let mut next = Some(vec![ListenerEvent::Here]);
+    let mut next = Some(ListenerEvent::Here.into());
     while let Some(heard) = next {
         if tell.send(heard).await.is_err() {
             return;
         }
-        next = subscription.next().await.map(|batch| batch::open(&keys, batch.into()));
+        next = subscription
+            .next()
+            .await
+            .map(|(key, batch)| Received { events: batch::open(&keys, batch.into()), refused_keys: vec![key] });
     }
 }
 
@@ -129,31 +162,36 @@ async fn consume_until_lost(
     network: Network,
     pattern: &str,
     keys: &Keys,
-    tell: &Sender<Vec<ListenerEvent>>,
+    tell: &Sender<Received>,
 ) -> (BrokerError, bool) {
-    let gone = || BrokerError::Connection { broker: broker.to_string(), why: "the connection closed".into() };
-    let (connection, channel) = match broker.open(network).await {
-        Ok(opened) => opened,
+    const CLOSED: &str = "the connection closed";
+    let subscribed = async {
+        let mut session = Session::open(broker, network).await?;
+        Ok((session.consume(pattern).await?, session))
+    };
+    let (mut messages, mut session) = match subscribed.await {
+        Ok(subscribed) => subscribed,
         Err(error) => return (error, false),
     };
-    let mut messages = match broker.consume(&channel, network, pattern).await {
-        Ok(messages) => messages,
-        Err(error) => return (error, false),
-    };
-    if tell.send(vec![ListenerEvent::Here]).await.is_err() {
-        return (gone(), true);
-    }
+    let connection = session.connection.clone();
     let (mut waiting, mut lost) = (Vec::new(), pin!(connection.listen_network_io_failure()));
-    loop {
-        let count = tokio::select! {
-            count = messages.recv_many(&mut waiting, AT_ONCE) => count,
-            _ = &mut lost => 0,
-        };
-        let Ok(heard) = take(&channel, keys, waiting.drain(..)).await else { return (gone(), true) };
-        if count == 0 || tell.send(heard).await.is_err() {
-            return (gone(), true);
+    let mut redeclare = interval_at(Instant::now() + REDECLARE_EVERY, REDECLARE_EVERY);
+    redeclare.set_missed_tick_behavior(MissedTickBehavior::Delay);
+    let mut next = Some(Received::from(ListenerEvent::Here));
+    while let Some(received) = next.take() {
+        if !received.events.is_empty() && tell.send(received).await.is_err() {
+            break;
         }
+        // The stream of messages also ends when the broker cancels the consumer or closes the channel.
+        next = tokio::select! {
+            count = messages.recv_many(&mut waiting, AT_ONCE) => {
+                take(&session.channel, keys, waiting.drain(..)).await.ok().filter(|_| count > 0)
+            }
+            _ = redeclare.tick() => session.redeclare().await.ok().map(|()| Received::default()),
+            _ = &mut lost => None,
+        };
     }
+    (session.failure(CLOSED), true)
 }
 
 /// Reads what a broker has brought, and tells it so, of all together. What cannot be understood is refused, and not put back into the
@@ -162,8 +200,8 @@ async fn take(
     channel: &Channel,
     keys: &Keys,
     messages: impl Iterator<Item = ConsumerMessage>,
-) -> Result<Vec<ListenerEvent>, Error> {
-    let (mut all, mut last) = (Vec::new(), None);
+) -> Result<Received, Error> {
+    let (mut all, mut last) = (Received::default(), None);
     for message in messages {
         let ConsumerMessage { deliver: Some(deliver), content: Some(body), basic_properties, .. } = message else {
             continue;
@@ -171,11 +209,12 @@ async fn take(
         let stamp = basic_properties.as_ref().and_then(broker::stamp);
         let heard = ListenerEvent::read(keys, &body, stamp.map(str::as_bytes));
         if matches!(heard, ListenerEvent::Refused(_)) {
+            all.refused_keys.push(deliver.routing_key().clone());
             channel.basic_reject(BasicRejectArguments::new(deliver.delivery_tag(), false)).await?;
         } else {
             last = Some(deliver.delivery_tag());
         }
-        all.push(heard);
+        all.events.push(heard);
     }
     if let Some(last) = last {
         channel.basic_ack(BasicAckArguments::new(last, true)).await?;

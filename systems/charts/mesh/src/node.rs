@@ -2,6 +2,7 @@
 
 use std::collections::BTreeMap;
 use std::net::IpAddr;
+use std::sync::Arc;
 use std::time::{Duration, SystemTime};
 
 use chrono::Local;
@@ -14,6 +15,7 @@ use tokio::task::{JoinHandle, JoinSet};
 use tokio::time::MissedTickBehavior;
 
 use crate::dedup::Deduplicator;
+use crate::printer::LiveCallback;
 use crate::stamp::Clock;
 use crate::{
     Cause, ChartDescriptor, Colors, Keys, Listener, ListenerEvent, Message, Network, Publisher, Stamp, Transport,
@@ -43,6 +45,7 @@ pub struct Settings {
     pub prints: BTreeMap<Network, Colors>,
     /// Where this program is, as it tells others; none: that of its broker's machine. Nodes in Python must know a broker there.
     pub address: Option<IpAddr>,
+    live: BTreeMap<Network, LiveCallback>,
 }
 
 impl Settings {
@@ -60,6 +63,7 @@ impl Settings {
             spy: None,
             prints: BTreeMap::new(),
             address: None,
+            live: BTreeMap::new(),
         }
     }
 
@@ -86,6 +90,32 @@ impl Settings {
     #[must_use]
     pub fn enable_snoop_spy_no_color(self) -> Self {
         self.enable(Network::Spy, Colors::Off)
+    }
+
+    /// Prints this chart's own trace immediately, whether or not a network is reachable.
+    #[must_use]
+    pub fn live_trace(self) -> Self {
+        self.register_live_trace_callback(printer::print_live)
+    }
+
+    /// Prints this chart's own spy lines immediately, whether or not a network is reachable.
+    #[must_use]
+    pub fn live_spy(self) -> Self {
+        self.register_live_spy_callback(printer::print_live)
+    }
+
+    /// Passes each line of the live trace to `callback` instead of printing it.
+    #[must_use]
+    pub fn register_live_trace_callback(mut self, callback: impl Fn(&str) + Send + Sync + 'static) -> Self {
+        self.live.insert(Network::Trace, LiveCallback(Arc::new(callback)));
+        self
+    }
+
+    /// Passes each line of the live spy to `callback` instead of printing it.
+    #[must_use]
+    pub fn register_live_spy_callback(mut self, callback: impl Fn(&str) + Send + Sync + 'static) -> Self {
+        self.live.insert(Network::Spy, LiveCallback(Arc::new(callback)));
+        self
     }
 
     fn enable(mut self, network: Network, colors: Colors) -> Self {
@@ -116,7 +146,7 @@ impl NetworkedChart {
     pub fn start<D: Send + 'static>(chart: &Chart<D, Value>, data: D, settings: Settings) -> Self {
         let (orders, next) = mpsc::channel(WAITING_MAX);
         let mut machine = Machine::named(chart, settings.name.clone(), data);
-        machine.instrument(settings.trace.is_some() || settings.spy.is_some());
+        machine.instrument(settings.trace.is_some() || settings.spy.is_some() || !settings.live.is_empty());
         let (tell, state) = watch::channel(machine.state());
         let printing = printer::print(&settings);
         let task = tokio::spawn(Running::new(machine, settings, chart.drawing()).run(next, tell));
@@ -128,7 +158,7 @@ impl NetworkedChart {
         let _ = self.orders.send(Command::Post(Event::new(signal.into(), payload))).await;
     }
 
-    /// Writes a line of one's own into the trace, or into the spy when it tells nothing there.
+    /// Writes a line to the first of these that is enabled: the trace network, the spy network, the live spy.
     pub async fn snoop_scribble(&self, line: impl Into<String>) {
         let _ = self.orders.send(Command::Scribble(line.into())).await;
     }
@@ -204,7 +234,7 @@ impl<D: Send + 'static> Running<D> {
                     None => return,
                 },
                 heard = listener.next() => match heard {
-                    Some(heard) => self.hear(heard),
+                    Some(heard) => self.hear(heard, listener.refused_key()),
                     None => return,
                 },
                 _ = show.tick() => {
@@ -230,7 +260,7 @@ impl<D: Send + 'static> Running<D> {
     }
 
     /// What comes from the mesh: maybe an event for the machine.
-    fn hear(&mut self, heard: ListenerEvent) -> Option<Taken> {
+    fn hear(&mut self, heard: ListenerEvent, routing_key: &str) -> Option<Taken> {
         if let ListenerEvent::Said(_, Some(stamp)) = &heard
             && !self.is_new(stamp)
         {
@@ -250,7 +280,7 @@ impl<D: Send + 'static> Running<D> {
                 Some((Event::new(signal, payload), Some(cause)))
             }
             ListenerEvent::Refused(why) => {
-                tracing::warn!(name, why, "refused a message");
+                tracing::warn!(name, why, network = ?Network::Mesh, routing_key, "refused a message");
                 None
             }
             ListenerEvent::Away(error) => {
@@ -298,6 +328,12 @@ impl<D: Send + 'static> Running<D> {
         let (name, machine, now) = (&self.settings.name, &mut self.machine, Local::now());
         let steps: Vec<String> = machine.trace().into_iter().map(|step| line::trace(step, now)).collect();
         let asked: Vec<String> = machine.spy().map(|line| format!("{name} {line}")).collect();
+        if let Some(LiveCallback(callback)) = self.settings.live.get(&Network::Trace) {
+            steps.iter().for_each(|line| callback(line.trim()));
+        }
+        if let Some(LiveCallback(callback)) = self.settings.live.get(&Network::Spy) {
+            asked.iter().for_each(|line| callback(&line[name.len() + 1..]));
+        }
         machine.clear();
         if steps.is_empty() && asked.is_empty() {
             return;
@@ -319,7 +355,7 @@ impl<D: Send + 'static> Running<D> {
         let (publisher, key, line) = match (&self.trace, &self.spy) {
             (Some(trace), _) => (trace, Network::Trace.key(), line),
             (None, Some(spy)) => (spy, Network::Spy.key(), format!("{name} {line}")),
-            (None, None) => return,
+            (None, None) => return self.settings.live.get(&Network::Spy).into_iter().for_each(|live| live.0(&line)),
         };
         if !publisher.try_say(key, &Message::Text(line), &stamp) {
             tracing::debug!(name = stamp.by, "cannot publish a trace line");

@@ -1,10 +1,27 @@
 //! Prints snoop messages in the format of Python's nodes.
 
+use std::fmt;
 use std::io::{Write as _, stdout};
+use std::sync::Arc;
 
 use tokio::task::JoinSet;
 
 use crate::{Network, Settings, Snoop, SnoopEvent};
+
+/// Receives a chart's own trace or spy lines.
+#[derive(Clone)]
+pub(crate) struct LiveCallback(pub(crate) Arc<dyn Fn(&str) + Send + Sync>);
+
+impl fmt::Debug for LiveCallback {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        f.write_str("LiveCallback")
+    }
+}
+
+/// Prints a line of the live trace or spy. A closed output is not an error.
+pub(crate) fn print_live(line: &str) {
+    let _ = writeln!(stdout(), "{}", rumormill_core::escape::terminal(line));
+}
 
 /// Prints what everybody tells, as the settings of a chart have it, for as long as what it returns lives.
 pub(crate) fn print(settings: &Settings) -> JoinSet<()> {

@@ -7,16 +7,14 @@ use std::sync::Arc;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
-use amqprs::callbacks::ChannelCallback;
+use amqprs::BasicProperties;
 use amqprs::channel::{BasicPublishArguments, Channel, ConfirmSelectArguments};
-use amqprs::error::Error;
-use amqprs::{Ack, BasicProperties, Cancel, CloseChannel, Nack, Return};
-use async_trait::async_trait;
-use tokio::sync::mpsc::{Receiver, Sender, UnboundedSender, channel, unbounded_channel};
-use tokio::time::sleep;
+use tokio::sync::mpsc::{Receiver, Sender, channel};
+use tokio::time::{Instant, sleep, sleep_until};
 
 use crate::exchange::KEY_MAX;
 use crate::listener::PAUSES;
+use crate::session::{Notice, Session};
 use crate::{
     BODY_MAX, Broker, BrokerError, Keys, Message, Network, Stamp, Transport, WAITING_MAX, batch, broker, brokers,
     envelope,
@@ -28,6 +26,9 @@ const STAMP_MAX: usize = 64 << 10;
 /// So long after a broker has come back, whoever was there before is there again: the longest pause before they try, and some time
 /// to join.
 const REJOINED: Duration = PAUSES[1].saturating_add(Duration::from_secs(1));
+
+/// After this long without a confirm, the broker is reported as blocking.
+const CONFIRM_TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A queued message: encrypted for a broker, or encoded as part of a [batch] for links.
 #[derive(Clone, Debug)]
@@ -133,8 +134,12 @@ pub(crate) async fn run_publisher(
     is_here: Arc<AtomicBool>,
 ) {
     let mut standing = BrokerState { is_here, was_away: false, pause: PAUSES[0], unconfirmed: BTreeMap::new() };
+    let mut reported = None;
     while let Err(error) = send(&broker, network, &mut next, &mut standing).await {
-        tracing::debug!(%error, "cannot publish");
+        if reported.as_ref() != Some(&error) {
+            tracing::warn!(%error, ?network, "cannot publish");
+        }
+        reported = Some(error);
         standing.is_here.store(false, Ordering::Relaxed);
         standing.was_away = true;
         // Nobody is left who would know whether it was said.
@@ -154,10 +159,9 @@ async fn send(
     BrokerState { is_here, was_away, pause, unconfirmed }: &mut BrokerState,
 ) -> Result<(), BrokerError> {
     let failed = |why: String| BrokerError::Connection { broker: broker.to_string(), why };
-    let (connection, channel) = broker.open(network).await?;
-    let (confirm, mut confirmed) = unbounded_channel();
-    channel.register_callback(Confirms(confirm)).await.map_err(|error| failed(error.to_string()))?;
-    channel.confirm_select(ConfirmSelectArguments::new(false)).await.map_err(|error| failed(error.to_string()))?;
+    let mut session = Session::open(broker, network).await?;
+    let (connection, channel) = (session.connection.clone(), session.channel.clone());
+    channel.confirm_select(ConfirmSelectArguments::new(false)).await.map_err(|error| session.failure(error))?;
     *pause = PAUSES[0];
     if *was_away {
         // A broker keeps nothing for those who are still on their way.
@@ -166,28 +170,41 @@ async fn send(
     is_here.store(true, Ordering::Relaxed);
     *unconfirmed = (1..).zip(std::mem::take(unconfirmed).into_values()).collect();
     for letter in unconfirmed.values() {
-        publish(&channel, network, letter).await.map_err(&failed)?;
+        publish(&channel, network, letter).await.map_err(|why| session.failure(why))?;
     }
     let mut last = unconfirmed.len() as u64;
     let mut is_over = false;
     let mut lost = pin!(connection.listen_network_io_failure());
+    let (mut progressed, mut is_blocked) = (Instant::now(), false);
     while !(is_over && unconfirmed.is_empty()) {
         tokio::select! {
-            tag = confirmed.recv() => match tag {
-                Some((tag, true)) => *unconfirmed = unconfirmed.split_off(&tag.saturating_add(1)),
-                Some((tag, false)) => _ = unconfirmed.remove(&tag),
-                None => return Err(failed("the connection closed".into())),
-            },
+            notice = session.notices.recv() => {
+                match notice {
+                    Some(Notice::Confirmed(tag, true)) => *unconfirmed = unconfirmed.split_off(&tag.saturating_add(1)),
+                    Some(Notice::Confirmed(tag, false)) => _ = unconfirmed.remove(&tag),
+                    Some(Notice::Ended(why)) => return Err(failed(why)),
+                    None => return Err(failed("the connection closed".into())),
+                }
+                (progressed, is_blocked) = (Instant::now(), false);
+            }
+            // amqprs does not ask for `connection.blocked`, so missing confirms are the only sign.
+            () = sleep_until(progressed + CONFIRM_TIMEOUT), if !is_blocked && !unconfirmed.is_empty() => {
+                is_blocked = true;
+                tracing::warn!(%broker, "no messages are confirmed: the broker hangs, or blocks publishers; check its memory and disk alarms");
+            }
             _ = &mut lost => return Err(failed("the connection closed".into())),
             letter = next.recv(), if !is_over && unconfirmed.len() < WAITING_MAX => {
                 let Some(letter) = letter else {
                     is_over = true;
                     continue;
                 };
+                if unconfirmed.is_empty() {
+                    progressed = Instant::now();
+                }
                 last += 1;
                 let sent = publish(&channel, network, &letter).await;
                 unconfirmed.insert(last, letter);
-                sent.map_err(&failed)?;
+                sent.map_err(|why| session.failure(why))?;
             }
         }
     }
@@ -203,34 +220,4 @@ async fn publish(channel: &Channel, network: Network, Outgoing { key, body, stam
     }
     let arguments = BasicPublishArguments::new(network.exchange(), key);
     channel.basic_publish(properties.finish(), body.clone(), arguments).await.map_err(|error| error.to_string())
-}
-
-/// Passes on which messages the broker has: the one of this number, or (true) all up to it.
-struct Confirms(UnboundedSender<(u64, bool)>);
-
-#[async_trait]
-impl ChannelCallback for Confirms {
-    async fn publish_ack(&mut self, _: &Channel, ack: Ack) {
-        let _ = self.0.send((ack.delivery_tag(), ack.mutiple()));
-    }
-
-    /// What it does not take it would not take a second time either.
-    async fn publish_nack(&mut self, _: &Channel, nack: Nack) {
-        tracing::warn!("the broker rejected a message");
-        let _ = self.0.send((nack.delivery_tag(), nack.multiple()));
-    }
-
-    async fn publish_return(&mut self, _: &Channel, _: Return, _: BasicProperties, _: Vec<u8>) {}
-
-    async fn close(&mut self, _: &Channel, _: CloseChannel) -> Result<(), Error> {
-        Ok(())
-    }
-
-    async fn cancel(&mut self, _: &Channel, _: Cancel) -> Result<(), Error> {
-        Ok(())
-    }
-
-    async fn flow(&mut self, _: &Channel, is_active: bool) -> Result<bool, Error> {
-        Ok(is_active)
-    }
 }

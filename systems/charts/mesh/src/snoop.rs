@@ -37,8 +37,10 @@ pub enum SnoopEvent {
 }
 
 /// An update from the listener tasks.
+#[allow(clippy::large_enum_variant, reason = "almost every update is the large one")]
 enum Update {
-    Heard(Network, ListenerEvent),
+    /// With the routing key of the latest refused message.
+    Heard(Network, ListenerEvent, String),
     /// Whether other programs have links to this one.
     Others(bool),
 }
@@ -67,8 +69,9 @@ impl Snoop {
             let tell = tell.clone();
             listeners.spawn(async move {
                 while let Some(heard) = listener.next().await
-                    && tell.send(Update::Heard(network, heard)).await.is_ok()
-                {}
+                    && tell.send(Update::Heard(network, heard, listener.refused_key().into())).await.is_ok()
+                {
+                }
             });
         }
         let is_alone = matches!(transport, Transport::Links(_));
@@ -90,8 +93,8 @@ impl Snoop {
     }
 
     fn read(&mut self, news: Update) -> Option<SnoopEvent> {
-        let (network, heard) = match news {
-            Update::Heard(network, heard) => (network, heard),
+        let (network, heard, key) = match news {
+            Update::Heard(network, heard, key) => (network, heard, key),
             Update::Others(are_there) => {
                 self.is_alone = !are_there;
                 return if are_there { self.here() } else { self.once(SnoopEvent::Alone) };
@@ -106,7 +109,10 @@ impl Snoop {
                 self.away.insert(network);
                 self.once(SnoopEvent::Away(error.to_string()))
             }
-            ListenerEvent::Refused(why) => self.refused.insert(why).then(|| SnoopEvent::Refused(why.into())),
+            ListenerEvent::Refused(why) => self
+                .refused
+                .insert(why)
+                .then(|| SnoopEvent::Refused(format!("{why} ({network:?} network, routing key {key:?})"))),
             ListenerEvent::Said(Message::Text(text), stamp) => match (ChartDescriptor::read(&text), stamp) {
                 (Some(descriptor), Some(stamp)) => Some(SnoopEvent::Portrait(Box::new(descriptor), stamp)),
                 (_, stamp) => Some(SnoopEvent::Line(Line::read(network, &text), stamp)),
@@ -153,13 +159,14 @@ mod tests {
         let nobody: crate::Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
         let mut snoop = Snoop::start(nobody, &[Network::Trace, Network::Spy], &keys);
         let gone = || ListenerEvent::Away(crate::BrokerError::Address("gone".into()));
-        let mut told = |network, heard| snoop.read(Update::Heard(network, heard));
+        let mut told = |network, heard| snoop.read(Update::Heard(network, heard, "a.b".into()));
         assert!(matches!(told(Network::Trace, gone()), Some(SnoopEvent::Away(_))));
         assert_eq!([told(Network::Spy, gone()), told(Network::Trace, gone())], [None, None]);
         assert_eq!(told(Network::Trace, ListenerEvent::Here), None, "half of it is no use");
         assert_eq!(told(Network::Spy, ListenerEvent::Here), Some(SnoopEvent::Here));
         assert!(matches!(told(Network::Spy, gone()), Some(SnoopEvent::Away(_))), "it had come back");
-        assert!(told(Network::Spy, ListenerEvent::Refused("another key")).is_some());
+        let refused = SnoopEvent::Refused("another key (Spy network, routing key \"a.b\")".into());
+        assert_eq!(told(Network::Spy, ListenerEvent::Refused("another key")), Some(refused));
         assert_eq!(told(Network::Trace, ListenerEvent::Refused("another key")), None);
     }
 }

@@ -1,8 +1,9 @@
-//! The commands for statecharts: `rumormill chart`, `snoop` and `keygen`. Linking this crate registers them, and lets the lab
+//! The commands for statecharts: `rumormill chart`, `snoop`, `lan` and `keygen`. Linking this crate registers them, and lets the lab
 //! join networks of statecharts.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod chart;
+mod lan;
 mod snoop;
 
 use clap::Parser;
@@ -59,6 +60,28 @@ register!(Command::new::<Snoop>());
 impl Run for Snoop {
     fn run(self, lab: &Context) -> CommandResult {
         if self.args.watch { lab.join(snoop::network(&self.args)?) } else { snoop::snoop(&self.args) }
+    }
+}
+
+/// Print the addresses and broker URLs of this machine and the others in a network of statecharts
+#[derive(Parser)]
+#[command(
+    name = "lan",
+    after_help = "\
+Examples:
+  rumormill lan
+  rumormill lan --find subnet --json"
+)]
+struct Lan {
+    #[command(flatten)]
+    args: lan::LanArgs,
+}
+
+register!(Command::new::<Lan>());
+
+impl Run for Lan {
+    fn run(self, _: &Context) -> CommandResult {
+        lan::lan(&self.args)
     }
 }
 

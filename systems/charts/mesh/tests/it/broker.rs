@@ -141,3 +141,19 @@ async fn a_chart_goes_on_without_a_broker_though_it_is_to_tell_everything() {
     };
     timeout(Duration::from_secs(20), stopped).await.expect("it is held up");
 }
+
+#[tokio::test]
+async fn the_live_trace_and_spy_need_no_broker() {
+    let nowhere: Broker = "amqp://guest:guest@127.0.0.1:1".parse().unwrap();
+    let (trace, mut lines) = tokio::sync::mpsc::unbounded_channel();
+    let spy = trace.clone();
+    let settings = Settings::new("till", nowhere, "till", Keys::generate().parse().unwrap())
+        .register_live_trace_callback(move |line| _ = trace.send(line.to_string()))
+        .register_live_spy_callback(move |line| _ = spy.send(line.to_string()));
+    let node = NetworkedChart::start(&counter(), 0, settings);
+    node.post("STOP", Value::Null).await;
+    node.snoop_scribble("done").await;
+    for wanted in ["START", "[till] e->STOP() counting->stopped", "STOP:counting", "[till] # done"] {
+        while !timeout(Duration::from_secs(20), lines.recv()).await.expect(wanted).unwrap().ends_with(wanted) {}
+    }
+}

@@ -6,5 +6,6 @@ mod common;
 mod examples;
 mod exchange;
 mod links;
+mod operations;
 mod python;
 mod rabbit;

@@ -224,6 +224,9 @@ async fn charts_of_ours_and_of_python_talk_and_look_at_each_other() {
     let own = ["[\x1b[34msnake_ao\x1b[0m] e->WORK() idle->busy", " [+s] \x1b[34msnake_ao\x1b[0m WORK:idle"];
     snake.prints(&[theirs, own].concat()).await;
 
+    node.snoop_scribble("a note from Rust").await;
+    snake.prints(&["crab_ao\x1b[0m] # a note from Rust"]).await;
+
     // Who has another key refuses a message once, and it does not come again.
     let mut stranger = Listener::start(broker, Network::Mesh, "rust.said", trace);
     hear(&mut stranger, is_here).await;

@@ -22,18 +22,26 @@ pub struct Rabbit {
     child: Child,
 }
 
-fn free_port() -> u16 {
+pub fn free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }
 
 impl Rabbit {
     /// Starts one; none when it is not installed, which is said.
     pub async fn start() -> Option<Self> {
+        Self::configured("").await
+    }
+
+    /// Starts one with these lines as its `rabbitmq.conf`.
+    pub async fn configured(config: &str) -> Option<Self> {
         if !Path::new(PROGRAMS).exists() {
             rumormill_test_kit::skip("there is no RabbitMQ; `cargo xtask test` installs it");
             return None;
         }
         let folder = tempfile::tempdir().unwrap();
+        if !config.is_empty() {
+            std::fs::write(folder.path().join("rabbitmq.conf"), config).unwrap();
+        }
         let (port, inner) = (free_port(), [free_port(), free_port()]);
         let mut rabbit = Self { folder, port, inner, child: Command::new("true").spawn().unwrap() };
         rabbit.begin().await;
@@ -49,7 +57,7 @@ impl Rabbit {
             ("RABBITMQ_LOG_BASE", "log"),
             ("RABBITMQ_ENABLED_PLUGINS_FILE", "plugins"),
             ("RABBITMQ_GENERATED_CONFIG_DIR", "config"),
-            ("RABBITMQ_CONFIG_FILE", "none"),
+            ("RABBITMQ_CONFIG_FILE", "rabbitmq"),
         ];
         let mut command = Command::new(Path::new(PROGRAMS).join(name));
         command.envs(paths.map(|(name, path)| (name, at.join(path))));

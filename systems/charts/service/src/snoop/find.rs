@@ -11,7 +11,7 @@ use rumormill_cli::{Failure, output};
 
 /// How charts are looked for.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, ValueEnum)]
-pub(super) enum Find {
+pub(crate) enum Find {
     /// Probe every host of the subnet for a broker
     Subnet,
     /// Discover programs and brokers by multicast DNS

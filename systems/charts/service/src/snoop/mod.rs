@@ -17,11 +17,12 @@ use rumormill_core::trace::{Event, Kind, Sink};
 use rumormill_lab_server::networks::Network as Joined;
 use rumormill_mesh::{Broker, Colors, Contact, Diagram, Keys, Line, Network, SnoopEvent, TraceAdapter};
 use rumormill_trace::{Messages, Mode, Recorder, RunFile};
+use rustix::event::{PollFd, PollFlags, poll};
 use serde_json::json;
 use tokio::runtime::Runtime;
 use tokio::sync::Notify;
 
-use find::Find;
+pub(crate) use find::Find;
 use place::Place;
 use rumormill_cli::JsonArgs;
 use rumormill_cli::interrupt::Interrupt;
@@ -141,7 +142,7 @@ pub(super) fn snoop(args: &SnoopArgs) -> CommandResult {
     runtime()?.block_on(hear(args, keys))
 }
 
-fn runtime() -> Result<Runtime, Failure> {
+pub(crate) fn runtime() -> Result<Runtime, Failure> {
     tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(Failure::run)
 }
 
@@ -248,13 +249,16 @@ async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
     let (begun, mut adapter, mut kept) = (Instant::now(), TraceAdapter::new(SystemTime::now()), Outputs::begin(args)?);
     let over = tokio::time::sleep(args.span.unwrap_or(Duration::MAX));
     tokio::pin!(over);
+    let (closed, mut was_connected) = (when_output_closes(), false);
     let (ended, outcome) = loop {
         let told = tokio::select! {
             told = snoop.next() => told,
             () = asked.notified() => break (Exit::Interrupted, Outcome::Stopped),
+            () = closed.notified() => break (Exit::Success, Outcome::Stopped),
             () = &mut over => break (Exit::Success, Outcome::Completed),
         };
         let Some(told) = told else { break (Exit::Success, Outcome::Completed) };
+        was_connected |= told == SnoopEvent::Here;
         match &told {
             SnoopEvent::Line(line, _) if !is_wanted(args, line) => continue,
             // Whoever filters wants to know of nobody else.
@@ -269,7 +273,24 @@ async fn hear(args: &SnoopArgs, keys: Keys) -> CommandResult {
         kept.take(&mut adapter, &told);
     };
     kept.end(args, adapter.charts(), begun.elapsed(), outcome)?;
+    if outcome == Outcome::Completed && !was_connected {
+        return Err(Failure::Run(anyhow!("never connected to {place}; check the address, or listen for longer")));
+    }
     Ok(ended)
+}
+
+/// Notifies when the reader of standard output has gone, as `head` does.
+fn when_output_closes() -> Arc<Notify> {
+    let closed = Arc::new(Notify::new());
+    let notify = Arc::clone(&closed);
+    std::thread::spawn(move || {
+        // Errors and hang-ups are reported without being asked for.
+        if rustix::io::retry_on_intr(|| poll(&mut [PollFd::new(&std::io::stdout(), PollFlags::empty())], None)).is_ok()
+        {
+            notify.notify_one();
+        }
+    });
+    closed
 }
 
 fn is_wanted(args: &SnoopArgs, line: &Line) -> bool {

@@ -1,0 +1,105 @@
+//! What an operator does to a real RabbitMQ: TLS, users, permissions, deletions and alarms.
+
+use std::io::{Read, Seek};
+use std::process::Command;
+use std::time::Duration;
+
+use amqprs::channel::ExchangeDeleteArguments;
+use amqprs::connection::{Connection, OpenConnectionArguments};
+use rumormill_mesh::{Broker, Keys, Listener, ListenerEvent, Message, Network, Publisher};
+use serde_json::Value;
+use tokio::time::{sleep, timeout};
+
+use crate::common::{Rabbit, hear, is_here};
+use crate::rabbit::free_port;
+
+fn control(rabbit: &Rabbit, arguments: &str) -> Vec<u8> {
+    let output = rabbit.program("rabbitmqctl").args(arguments.split(' ')).output().unwrap();
+    assert!(output.status.success(), "{output:?}");
+    output.stdout
+}
+
+async fn why_away(url: String, keys: &Keys) -> String {
+    let mut listener = Listener::start(url.parse::<Broker>().unwrap(), Network::Mesh, "#", keys.clone());
+    hear(&mut listener, |heard| if let ListenerEvent::Away(why) = heard { Some(why.to_string()) } else { None }).await
+}
+
+/// Publishes until the listener receives it.
+async fn gets_through(publisher: &Publisher, listener: &mut Listener, text: &str) {
+    let message = Message::Text(text.into());
+    let publish = async {
+        loop {
+            publisher.publish("key", &message).await;
+            sleep(Duration::from_millis(200)).await;
+        }
+    };
+    let is_it = |heard| matches!(heard, ListenerEvent::Said(said, _) if said == message).then_some(());
+    tokio::select! { () = publish => {}, () = hear(listener, is_it) => {} }
+}
+
+#[tokio::test]
+async fn clients_recover_from_an_operators_changes_or_say_what_is_wrong() {
+    let (folder, tls) = (tempfile::tempdir().unwrap(), free_port());
+    let at = folder.path().display();
+    let config = format!(
+        "listeners.ssl.1 = 127.0.0.1:{tls}\nssl_options.certfile = {at}/cert\nssl_options.keyfile = {at}/key\n"
+    );
+    let request = "req -x509 -newkey rsa:2048 -nodes -keyout key -out cert -subj /CN=localhost \
+                   -addext subjectAltName=IP:127.0.0.1 -addext basicConstraints=CA:FALSE";
+    // RabbitMQ depends on OpenSSL, so without it the test is skipped below.
+    let _ = Command::new("openssl").args(request.split_whitespace()).current_dir(folder.path()).output();
+    let Some(rabbit) = Rabbit::configured(&config).await else { return };
+    let mut log = tempfile::NamedTempFile::new().unwrap();
+    let subscriber = tracing_subscriber::fmt().with_writer(log.reopen().unwrap()).finish();
+    let _logging = tracing::subscriber::set_default(subscriber);
+
+    let (keys, port): (Keys, _) = (Keys::generate().parse().unwrap(), rabbit.port);
+    control(&rabbit, "add_user bob secret");
+    control(&rabbit, "set_permissions bob ^$ ^$ ^$");
+    let (password, permission, host, certificate) = tokio::join!(
+        why_away(format!("amqp://bob:wrong@127.0.0.1:{port}"), &keys),
+        why_away(format!("amqp://bob:secret@127.0.0.1:{port}"), &keys),
+        why_away(format!("amqp://bob:secret@127.0.0.1:{port}/shop"), &keys),
+        why_away(format!("amqps://guest:guest@127.0.0.1:{tls}"), &keys),
+    );
+    assert!(password.ends_with("check the password of the user \"bob\""), "{password}");
+    assert!(
+        permission.contains("a permission is missing") && permission.contains("miros.mesh.exchange"),
+        "{permission}"
+    );
+    assert!(host.contains("the virtual host \"shop\""), "{host}");
+    assert!(certificate.contains("certificate"), "{certificate}");
+
+    let broker: Broker =
+        format!("amqps://guest:guest@127.0.0.1:{tls}?cacertfile={at}/cert&heartbeat=30").parse().unwrap();
+    let mut listener = Listener::start(broker.clone(), Network::Mesh, "#", keys.clone());
+    hear(&mut listener, is_here).await;
+    let publisher = Publisher::start(broker, Network::Mesh, keys);
+    gets_through(&publisher, &mut listener, "over TLS").await;
+
+    let queues: Value = serde_json::from_slice(&control(&rabbit, "--formatter json list_queues name")).unwrap();
+    control(&rabbit, &format!("delete_queue {}", queues[0]["name"].as_str().unwrap()));
+    gets_through(&publisher, &mut listener, "after the queue was deleted").await;
+
+    let connection =
+        Connection::open(&OpenConnectionArguments::new("127.0.0.1", port, "guest", "guest")).await.unwrap();
+    let channel = connection.open_channel(None).await.unwrap();
+    channel.exchange_delete(ExchangeDeleteArguments::new("miros.mesh.exchange")).await.unwrap();
+    gets_through(&publisher, &mut listener, "after the exchange was deleted").await;
+
+    let stranger = Publisher::start(rabbit.broker(), Network::Mesh, Keys::generate().parse().unwrap());
+    stranger.publish("wrong.key", &Message::Text("x".into())).await;
+    hear(&mut listener, |heard| matches!(heard, ListenerEvent::Refused(_)).then_some(())).await;
+    assert_eq!(listener.refused_key(), "wrong.key");
+
+    control(&rabbit, "set_vm_memory_high_watermark 0");
+    let warned = async {
+        let mut text = String::new();
+        while !text.contains("blocks publishers") {
+            publisher.publish("key", &Message::Text("blocked".into())).await;
+            sleep(Duration::from_millis(200)).await;
+            log.rewind().and_then(|()| log.read_to_string(&mut text)).unwrap();
+        }
+    };
+    timeout(Duration::from_secs(60), warned).await.expect("there is no warning");
+}
