@@ -207,12 +207,14 @@ impl Sweep {
             runs.iter().flat_map(|run| run.measures.iter().map(|(name, ..)| name.as_str())).collect();
         names.sort_unstable();
         names.dedup();
-        let mut csv = [&[self.parameter.as_str(), "seed", "outcome"], &names[..]].concat().join(",") + "\n";
+        let field = |text: &str| rumormill_core::escape::csv(text).to_string();
+        let head = [&[self.parameter.as_str(), "seed", "outcome"], &names[..]].concat();
+        let mut csv = head.into_iter().map(field).collect::<Vec<_>>().join(",") + "\n";
         let mut runs: Vec<&RunOfSweep> = runs.iter().collect();
         runs.sort_by_key(|run| (run.point, run.seed));
         for run in runs {
             let value = self.points.get(run.point).map(shown).unwrap_or_default();
-            let mut cells = vec![quoted(&value), run.seed.to_string(), run.outcome.to_string()];
+            let mut cells = vec![field(&value), run.seed.to_string(), run.outcome.to_string()];
             cells.extend(names.iter().map(|name| {
                 let found = run.measures.iter().find(|(known, ..)| known == name);
                 found.map(|(_, _, value)| value.to_string()).unwrap_or_default()
@@ -288,11 +290,6 @@ fn measures(resolved: &Resolved, trial: &Trial) -> Vec<(String, &'static str, f6
 /// A parameter's value as a person types it.
 fn shown(value: &serde_json::Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_string)
-}
-
-/// A cell of a table (RFC 4180).
-fn quoted(cell: &str) -> String {
-    if cell.contains([',', '"', '\n', '\r']) { format!("\"{}\"", cell.replace('"', "\"\"")) } else { cell.into() }
 }
 
 #[cfg(test)]

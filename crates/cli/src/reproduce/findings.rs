@@ -24,7 +24,8 @@ impl Findings {
         for table in &self.tables {
             for (row, cells) in (1..).zip(&table.rows) {
                 for (column, cell) in table.columns.iter().zip(cells) {
-                    let [title, name, value] = [&table.title, &column.name, &cell.plain()].map(|text| quoted(text));
+                    let [title, name, value] = [&table.title, &column.name, &cell.plain()]
+                        .map(|text| rumormill_core::escape::csv(text).to_string());
                     csv += &format!("{title},{row},{name},{value}\r\n");
                 }
             }
@@ -43,10 +44,6 @@ impl Cell {
             Self::Nothing => String::new(),
         }
     }
-}
-
-fn quoted(text: &str) -> String {
-    if text.contains(['"', ',', '\n', '\r']) { format!("\"{}\"", text.replace('"', "\"\"")) } else { text.into() }
 }
 
 /// A table of results and the claims that it tests.

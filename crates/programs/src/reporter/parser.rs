@@ -72,7 +72,7 @@ impl fmt::Display for BadRecord {
         let what = match self.what {
             BadRecordKind::Unknown => "a record begins with CON, COM, CTM or END",
             BadRecordKind::Fields => "wrong number of fields",
-            BadRecordKind::Number => "expected a whole number",
+            BadRecordKind::Number => "expected a whole number below 2^63",
             BadRecordKind::TooLong => "longer than 4096 bytes, or without its `;`",
             BadRecordKind::NotText => "not text",
         };
@@ -143,12 +143,17 @@ fn fields(text: &str) -> Result<Record, BadRecordKind> {
         }
         ("CTM", [id, target, current, goal]) => {
             let (id, target) = (number(id)?, (*target).into());
-            Ok(Record::Target { id, target, current: number(current)?, goal: number(goal)? })
+            Ok(Record::Target { id, target, current: count(current)?, goal: count(goal)? })
         }
         ("END", [id]) => Ok(Record::End { id: number(id)? }),
         ("CON" | "COM" | "CTM" | "END", _) => Err(BadRecordKind::Fields),
         _ => Err(BadRecordKind::Unknown),
     }
+}
+
+/// A trace stores progress as a signed 64-bit integer.
+fn count(field: &str) -> Result<u64, BadRecordKind> {
+    number::<i64>(field)?.try_into().map_err(|_| BadRecordKind::Number)
 }
 
 fn number<N: std::str::FromStr>(field: &str) -> Result<N, BadRecordKind> {
@@ -184,14 +189,18 @@ mod tests {
                 to,
                 community
             }),
-            (any::<i64>(), name, any::<u64>(), any::<u64>()).prop_map(|(id, target, current, goal)| Record::Target {
-                id,
-                target,
-                current,
-                goal
-            }),
+            (any::<i64>(), name, 0..1_u64 << 63, 0..1_u64 << 63)
+                .prop_map(|(id, target, current, goal)| Record::Target { id, target, current, goal }),
             any::<i64>().prop_map(|id| Record::End { id }),
         ]
+    }
+
+    #[test]
+    fn progress_that_a_trace_cannot_hold_is_refused() {
+        let is_read = |value: u64| {
+            Parser::default().push(format!("CTM1,a,{value},1;").as_bytes()).into_iter().all(|it| it.is_ok())
+        };
+        assert_eq!([(1 << 63) - 1, 1 << 63].map(is_read), [true, false]);
     }
 
     proptest! {

@@ -3,7 +3,7 @@
 use std::fmt::{self, Display, Write};
 
 pub(super) use rumormill_core::escape::mermaid;
-pub(crate) use rumormill_core::escape::xml;
+pub(crate) use rumormill_core::escape::{csv, xml};
 
 /// A string in JSON, with its quotes.
 pub(super) fn json(text: &str) -> String {
@@ -13,14 +13,6 @@ pub(super) fn json(text: &str) -> String {
 /// A string in DOT, with its quotes.
 pub(super) fn dot(text: &str) -> String {
     format!("\"{}\"", rumormill_core::escape::dot(text))
-}
-
-/// A field of a table.
-pub(crate) fn csv(text: &str) -> impl Display {
-    fmt::from_fn(move |f| {
-        let needs_quotes = text.contains([',', '"', '\n', '\r']) || text.starts_with(' ') || text.ends_with(' ');
-        if needs_quotes { write!(f, "\"{}\"", text.replace('"', "\"\"")) } else { f.write_str(text) }
-    })
 }
 
 /// One line: line ends and other control characters become spaces.

@@ -352,7 +352,11 @@ proptest! {
         let table = exported(&run, Format::Csv);
         let rows: Vec<csv::StringRecord> = csv::Reader::from_reader(table.as_bytes()).records().map(Result::unwrap).collect();
         prop_assert_eq!(rows.len(), story.events.len());
-        prop_assert!(rows.iter().all(|row| row[7] == name && row[11] == text && row[3] == community));
+        let is_inert = |cell: &str, text: &str| match text.trim_start().starts_with(['=', '+', '-', '@']) {
+            true if !text.parse().is_ok_and(f64::is_finite) => cell == format!("'{text}"),
+            _ => cell == text,
+        };
+        prop_assert!(rows.iter().all(|row| is_inert(&row[7], &name) && is_inert(&row[11], &text) && is_inert(&row[3], &community)));
 
         // One line a step, and nothing in it that Mermaid would take for the end of a statement.
         let diagram = exported(&run, Format::Mermaid);

@@ -10,13 +10,16 @@ use super::outline::{Outline, Part};
 pub(super) struct Mermaid<'a>(pub(super) &'a Chart);
 
 /// Words that mean something in a diagram, or to the program that draws it.
-const KEYWORDS: [&str; 15] = [
+const KEYWORDS: [&str; 18] = [
+    "accdescr",
+    "acctitle",
     "as",
     "class",
     "classdef",
     "click",
     "constructor",
     "default",
+    "direction",
     "href",
     "note",
     "root",
@@ -83,6 +86,7 @@ impl Display for Mermaid<'_> {
 fn id(name: &str, number: usize) -> String {
     let is_plain = name.starts_with(|c: char| c.is_ascii_alphabetic())
         && name.chars().all(|c| c.is_ascii_alphanumeric() || c == '_')
+        && escape::mermaid(name).to_string() == name
         && !KEYWORDS.contains(&name.to_lowercase().as_str());
     // A plain name that looks like another one's number would be mistaken for it.
     let is_number = name.strip_prefix("state_").is_some_and(|rest| rest.parse::<usize>().is_ok());

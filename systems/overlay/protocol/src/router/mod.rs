@@ -214,7 +214,8 @@ impl Router {
         });
         let (nodes, Explanation { cost, links }) =
             explained.unwrap_or_else(|| (Vec::new(), Explanation { cost: 0.0, links: Vec::new() }));
-        let finite = |cost: f64| cost.is_finite().then_some(cost);
+        // A total includes a large penalty for each unreachable node.
+        let finite = |cost: f64| (cost < overlay::wiring::UNREACHABLE / 2.0).then_some(cost);
         let worth = |reason: Reason| LinkUtility {
             to: nodes[reason.to],
             direct: reason.direct,

@@ -99,7 +99,7 @@ impl From<Node> for String {
 pub struct Cost(pub u64);
 
 impl Cost {
-    /// The cost in this text: digits, and at most six after a point.
+    /// Parses milliseconds, such as `41.5` or `1e-05`, rounded to six decimal places.
     #[must_use]
     pub fn parse(text: &str) -> Option<Self> {
         let (whole, part) = text.split_once('.').unwrap_or((text, "0"));
@@ -107,7 +107,8 @@ impl Cost {
             (1..=most).contains(&digits.len()) && digits.bytes().all(|digit| digit.is_ascii_digit())
         };
         if !is_number(whole, 12) || !is_number(part, 6) {
-            return None;
+            let ms = text.parse::<f64>().ok().filter(|ms| (0.0..1e12).contains(ms))?;
+            return Some(Self((ms * 1e6).round() as u64));
         }
         Some(Self(whole.parse::<u64>().ok()? * 1_000_000 + format!("{part:0<6}").parse::<u64>().ok()?))
     }
@@ -440,8 +441,8 @@ mod tests {
             "UPT@a:7@b:7@1",
             "UPT@a:7@b:7@-1|",
             "UPT@a:7@b:7@nan|",
-            "UPT@a:7@b:7@1e3|",
-            "UPT@a:7@b:7@0.1234567|",
+            "UPT@a:7@b:7@1e30|",
+            "UPT@a:7@b:7@0.1.2|",
             "UPT@a:7@a:7@1|",
             "UPT@a:7@b:7@1|@b:7@a:7@1|",
             "UPT@a:7@b:7@1||",
@@ -493,6 +494,12 @@ mod tests {
             assert_eq!((read_nodes, read_links, ends), (known, links, 2));
             assert_eq!(packets.len() == 1, nodes <= 67, "{nodes} nodes take {} lines", packets.len());
         }
+    }
+
+    #[test]
+    fn costs_are_read_as_python_prints_them() {
+        let costs = ["12.3456789012", "1e-05", "1.5e+03", "-1", "nan", "inf", "1e+16"].map(Cost::parse);
+        assert_eq!(costs, [Some(Cost(12_345_679)), Some(Cost(10)), Some(Cost(1_500_000_000)), None, None, None, None]);
     }
 
     proptest! {
