@@ -39,6 +39,9 @@ fn shortened(words: &[String]) -> Vec<String> {
     }
     if words[0] == "explore" && !is_full() {
         words.push("--no-guidance".into());
+        if !words.iter().any(|word| word == "--seeds") {
+            words.push("--seeds=1..1".into());
+        }
     }
     if words[1] == "overlay" && !is_full() {
         words.push("--peers=12".into());

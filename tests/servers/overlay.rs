@@ -131,7 +131,7 @@ fn a_total_without_the_only_link_is_not_a_number() {
     let first = Node::start(folder.path(), &[]);
     let second = Node::start(folder.path(), &["--join", first.says("http")]);
     let link = || second.ask(folder.path(), &["explain"])["links"].get(0).cloned();
-    let link = crate::support::eventually(std::time::Duration::from_secs(60), link).expect("there is no link");
+    let link = eventually(LIMIT, link).expect("there is no link");
     assert!(link["without_ms"].is_null() && link["direct_ms"].is_number(), "{link}");
 }
 

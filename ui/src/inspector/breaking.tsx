@@ -11,7 +11,7 @@ import { cursor } from "../state/cursor";
 import { act, busy, hands } from "../state/hands";
 import { span } from "../words/format";
 import { type AskField, AskForm } from "./ask";
-import { asked, clockOff, linkFaults, linkHolds, slowBy, type Wished } from "./wishes";
+import { asked, clockOff, linkFaults, linkHolds, type Parsed, slowBy } from "./forms";
 
 /** The heading, which says when what is done happens. */
 function Breaking({ title, children }: { title: string; children: ComponentChildren }) {
@@ -77,7 +77,7 @@ export function Heal() {
 }
 
 /** Does what a form asks, or gives back what is wrong with it. */
-function wish(of: Wished): string | null {
+function wish(of: Parsed): string | null {
   if ("wrong" in of) return of.wrong;
   void act(...of.faults);
   return null;
@@ -205,7 +205,7 @@ interface AskProps {
 }
 
 function PeerAsk({ form, numbers, examples, close }: AskProps) {
-  const of = (values: Record<string, string>): Wished => {
+  const of = (values: Record<string, string>): Parsed => {
     const these = { numbers };
     if (form === "slow") return slowBy(these, values["by"] ?? "");
     if (form === "clock") return clockOff(these, values["offset"] ?? "", values["drift"] ?? "");

@@ -2,7 +2,7 @@
 // the newest answers.
 
 import { useState } from "preact/hooks";
-import { asked } from "../inspector/wishes";
+import { asked } from "../inspector/forms";
 import type { Bench } from "../model/run";
 import { act, busy, hands } from "../state/hands";
 import { adjust } from "../state/route";

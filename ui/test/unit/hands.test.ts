@@ -3,10 +3,10 @@
 import { describe, expect, it } from "vitest";
 import type { Tree } from "../../src/api/past";
 import type { Run } from "../../src/api/types";
+import { asked, clockOff, linkHolds, slowBy } from "../../src/inspector/forms";
 import { hexRows } from "../../src/inspector/hex";
 import { treeLines } from "../../src/inspector/lines";
 import { momentOf } from "../../src/inspector/moment";
-import { asked, clockOff, linkHolds, slowBy } from "../../src/inspector/wishes";
 import { handsOf } from "../../src/state/hands";
 import {
   faultWords,

@@ -209,6 +209,9 @@ fn all_forwards(node: &Node) -> Vec<Forward> {
 
 /// The node that is called this: by the beginning of its name or key, or by its address.
 async fn find(node: &Node, name: &str) -> Result<PeerId, Problem> {
+    if name == node.contact().key.to_string() {
+        return Ok(node.me());
+    }
     let nodes = node.nodes().await?;
     let is_called = |known: &&Known| {
         let is_key = |key: PeerKey| key.to_string().starts_with(name);

@@ -4,19 +4,19 @@ import type { Conditions, Fault, Peers } from "../api/faults";
 import { spanOf, typedSpan } from "../words/faults";
 
 /** What becomes of a form: faults, or what is wrong with it. */
-export type Wished = { faults: Fault[] } | { wrong: string };
+export type Parsed = { faults: Fault[] } | { wrong: string };
 
 const SPAN_HINT = "a number with a unit, for example 50ms or 1.5s";
 
 /** These peers take so long for each message or timer. */
-export function slowBy(peers: Peers, by: string): Wished {
+export function slowBy(peers: Peers, by: string): Parsed {
   const seconds = typedSpan(by);
   if (seconds === null || seconds < 0) return { wrong: `delay: expected ${SPAN_HINT}` };
   return { faults: [{ slow: { peers, by: spanOf(seconds) } }] };
 }
 
 /** These peers' clocks show something else from now on. */
-export function clockOff(peers: Peers, offset: string, drift: string): Wished {
+export function clockOff(peers: Peers, offset: string, drift: string): Parsed {
   const seconds = typedSpan(offset.trim().replace(/^\+/, "") || "0");
   if (seconds === null)
     return { wrong: `offset: expected ${SPAN_HINT}; a negative value sets the clock back` };
@@ -27,7 +27,7 @@ export function clockOff(peers: Peers, offset: string, drift: string): Wished {
 }
 
 /** These peers are asked something. */
-export function asked(peers: Peers, text: string): Wished {
+export function asked(peers: Peers, text: string): Parsed {
   if (!text.trim()) return { wrong: "request: enter a request that the protocol accepts" };
   return { faults: [{ request: { peers, text: text.trim() } }] };
 }
@@ -44,7 +44,7 @@ export function linkHolds(
   delay: string,
   loss: string,
   both: boolean,
-): Wished {
+): Parsed {
   const seconds = typedSpan(delay.trim() || "0");
   if (seconds === null || seconds < 0) return { wrong: `delay: expected ${SPAN_HINT}` };
   const percent = Number(loss.trim().replace(/\s*%$/, "") || "0");
