@@ -68,8 +68,12 @@ pub(super) fn read(bytes: &[u8]) -> Result<Vec<Row>, String> {
     let open = || Table::open(bytes).map_err(|error| error.to_string());
     let mut table = open()?;
     let (mut notation, mut count) = (table.notation(), 0);
+    let (mut begins_with_na, mut has_row_names) = (false, false);
     while let Some(row) = table.next_row().map_err(|error| error.to_string())? {
         if !row.is_comment {
+            begins_with_na |= row.cell(0) == "NA";
+            has_row_names |= matches!(cell(row.cell(0), notation), Ok(Cell::Text(_)))
+                && row.cells().any(|text| notation.number(text).is_ok());
             count += row.cells().len();
             if count > (SITES_MAX + 10).pow(2) {
                 return Err(format!("there are more cells than {SITES_MAX} sites need, which is the limit"));
@@ -77,10 +81,15 @@ pub(super) fn read(bytes: &[u8]) -> Result<Vec<Row>, String> {
             row.cells().for_each(|cell| notation.learn(without_unit(cell).0));
         }
     }
+    // R writes NA for a gap, but among the names of rows it is North America.
+    let cell = |text: &str| match text {
+        "NA" if begins_with_na && has_row_names => Ok(Cell::Text(text.into())),
+        _ => cell(text, notation),
+    };
     let (mut table, mut rows) = (open()?, Vec::new());
     while let Some(row) = table.next_row().map_err(|error| error.to_string())? {
         if !row.is_comment {
-            let cells = row.cells().map(|text| cell(text, notation)).collect::<Result<_, _>>();
+            let cells = row.cells().map(cell).collect::<Result<_, _>>();
             rows.push(Row { line: row.line, cells: cells.map_err(|why| format!("line {}: {why}", row.line))? });
         }
     }

@@ -49,7 +49,10 @@ fn is_list(rows: &[Row]) -> bool {
     let pairs: BTreeSet<_> = pairs.filter(|pair| pair.len() == 2).collect();
     // With two to four rows, three columns may also be a small matrix.
     let is_triangle = pairs.len() == 3 && pairs.iter().flatten().collect::<BTreeSet<_>>().len() == 3;
-    !(2..=4).contains(&rows.len()) || is_triangle || rows.iter().all(|row| row.cells[1].text().is_some())
+    let has_zero_diagonal = rows.iter().zip(0..3).all(|(row, column)| row.cells[column].integer() == Some(0));
+    !(2..=4).contains(&rows.len())
+        || is_triangle && !has_zero_diagonal
+        || rows.iter().all(|row| row.cells[1].text().is_some())
 }
 
 /// Numbers sort before names, and in numeric order.

@@ -64,6 +64,20 @@ fn sites_on_a_line_are_not_mistaken_for_labels() {
 }
 
 #[test]
+fn an_asymmetric_matrix_of_three_sites_is_not_a_list() {
+    assert_eq!(parsed("0,10,20\n11,0,30\n10,11,0\n", None).0, [0, 10, 20, 11, 0, 30, 10, 11, 0].map(|ms| ms * 1_000));
+}
+
+#[test]
+fn a_site_may_be_called_na() {
+    for text in [",NA,EU\nNA,0,80\nEU,80,0\n", "NA,EU,80\nEU,NA,80\n"] {
+        let (times, names, _) = parsed(text, None);
+        assert_eq!((times, names), (vec![0, 80_000, 80_000, 0], vec!["NA".into(), "EU".into()]), "{text}");
+    }
+    assert_eq!(parsed("a,b\nNA,80\n80,NA\n", None).0, [0, 80_000, 80_000, 0]);
+}
+
+#[test]
 fn suspicious_values_are_warned_about() {
     assert!(parsed("0,210000\n210000,0\n", None).2[0].contains("unit = \"us\""));
     assert!(parsed("0,0.21\n0.21,0\n", None).2[0].contains("unit = \"s\""));
