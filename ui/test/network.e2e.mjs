@@ -7,8 +7,8 @@ import { messages, record } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
 /** A partition from 1 s to 3 s, a cut and worse links from 3 s to 5 s. Peers compare what they have all the time. */
-const WEATHER = `experiment(
-    title = "Weather",
+const NETWORK_FAULTS = `experiment(
+    title = "NetworkState",
     about = "Drawn sides, then a cut and links that lose and delay.",
     protocol = "flood",
     parameters = [
@@ -199,17 +199,17 @@ async function signs(lab, run) {
   const worse = seen.filter((link) => link[0] === 3 && !isCut(link)).length;
   await holds(`${cut} links are cut, ${worse} worse`, async () => {
     const told = [
-      await lab.number("graph-weather", "cut"),
-      await lab.number("graph-weather", "worse"),
+      await lab.number("graph-network", "cut"),
+      await lab.number("graph-network", "worse"),
     ];
     return cut > 0 && worse > 0 && told[0] === cut && told[1] === worse;
   });
-  await holds("the words say how", () => lab.is("graph-weather", /30 % loss, 40 ms slower/));
+  await holds("the words say how", () => lab.is("graph-network", /30 % loss, 40 ms slower/));
   await lab.picture("network-signs");
   await open(lab, run, "graph", "t=5.5");
   await holds("after healing, only what holds everywhere is told", async () => {
-    const words = (await lab.text("graph-weather")) ?? "";
-    return /All links: 20 % loss/.test(words) && (await lab.number("graph-weather", "cut")) === 0;
+    const words = (await lab.text("graph-network")) ?? "";
+    return /All links: 20 % loss/.test(words) && (await lab.number("graph-network", "cut")) === 0;
   });
 }
 
@@ -297,11 +297,11 @@ async function effects(lab, run) {
 }
 
 async function main() {
-  const weather = record(WEATHER, 3);
+  const networkState = record(NETWORK_FAULTS, 3);
   const quiet = record(QUIET, 5);
   await visit(async (lab) => {
     await fades(lab, quiet);
-    for (const part of [tints, signs, panel, effects]) await part(lab, weather);
+    for (const part of [tints, signs, panel, effects]) await part(lab, networkState);
   });
 }
 

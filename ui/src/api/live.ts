@@ -1,6 +1,6 @@
 // One run's WebSocket: hands on what it hears, and comes back by itself when the line breaks.
 
-import type { Wish, Word } from "./types";
+import type { ClientMessage, Word } from "./types";
 
 export type Line = "connecting" | "open" | "lost" | "closed";
 
@@ -24,8 +24,8 @@ export class LiveLine {
   private retry_ms = RETRY_MS_MIN;
   private timer: ReturnType<typeof setTimeout> | undefined;
   private closed = false;
-  /** What was asked while there was no line; only the last of it, since each wish replaces the one before. */
-  private waiting: Wish | null = null;
+  /** What was asked while there was no line; only the last of it, since each request replaces the one before. */
+  private waiting: ClientMessage | null = null;
 
   constructor(
     private readonly run: string,
@@ -65,13 +65,13 @@ export class LiveLine {
   }
 
   /** Asks something of the run; on a line that is not open, as soon as it is. */
-  say(wish: Wish): void {
+  say(request: ClientMessage): void {
     if (this.closed) return;
     if (this.socket?.readyState === WebSocket.OPEN) {
-      this.socket.send(JSON.stringify(wish));
+      this.socket.send(JSON.stringify(request));
       return;
     }
-    this.waiting = wish;
+    this.waiting = request;
     // The lab hung up when all was told; now there is something to ask.
     if (this.socket === null && this.listener.complete()) {
       clearTimeout(this.timer);

@@ -284,7 +284,7 @@ export interface CursorRow {
 }
 
 /** What the page asks of the run's WebSocket. */
-export type Wish =
+export type ClientMessage =
   | { type: "seek"; t: number }
   | { type: "seek"; event: string }
   | { type: "step"; by: number }

@@ -103,7 +103,7 @@ export interface LinkCard {
 }
 
 /** What is wrong with the links that were seen, one way each. */
-export interface WeatherReport {
+export interface NetworkReport {
   /** Is any cut in force, or any link with conditions of its own, seen or not? */
   isBroken: boolean;
   cut: number;
@@ -135,7 +135,7 @@ export interface Report {
   forward: boolean;
   /** Peers on each side of the partition in force; empty when there is none. */
   sides: number[];
-  weather: WeatherReport;
+  networkState: NetworkReport;
   /** The groups that peers are gathered in, if any. */
   groups: GroupCard[];
   /** A moment of painting, milliseconds. */

@@ -12,7 +12,7 @@ import { readPalette } from "./colors";
 import { type Branch, wayTo } from "./layout/tree";
 import { sideColor } from "./paint/sides";
 import { goal } from "./settings";
-import type { Layout, Report, WeatherReport } from "./talk";
+import type { Layout, NetworkReport, Report } from "./talk";
 
 interface Props {
   bench: Bench;
@@ -31,7 +31,7 @@ export function Words({ bench, report, layout, branches }: Props) {
       {goal.value !== null && <PathWords bench={bench} report={report} />}
       {layout === "tree" && <TreeWords bench={bench} branches={branches} />}
       {report.sides.length > 0 && <SideWords sides={report.sides} />}
-      <WeatherWords weather={report.weather} />
+      <NetworkSummary networkState={report.networkState} />
       <OverlayWords bench={bench} report={report} />
       <Drawn bench={bench} report={report} />
     </div>
@@ -142,11 +142,11 @@ function SideWords({ sides }: { sides: readonly number[] }) {
 }
 
 /** The signs on links, and how many of the links seen so far bear them. */
-function WeatherWords({ weather }: { weather: WeatherReport }) {
-  const { isBroken, cut, worse, conditions, everywhere } = weather;
+function NetworkSummary({ networkState }: { networkState: NetworkReport }) {
+  const { isBroken, cut, worse, conditions, everywhere } = networkState;
   if (!isBroken && !everywhere) return null;
   return (
-    <p data-testid="graph-weather" data-cut={cut} data-worse={worse}>
+    <p data-testid="graph-network" data-cut={cut} data-worse={worse}>
       {isBroken && cut + worse === 0 && "Only links with no traffic so far are cut or degraded"}
       {cut > 0 && (
         <span class="side">

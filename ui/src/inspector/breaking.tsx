@@ -77,7 +77,7 @@ export function Heal() {
 }
 
 /** Does what a form asks, or gives back what is wrong with it. */
-function wish(of: Parsed): string | null {
+function injectParsed(of: Parsed): string | null {
   if ("wrong" in of) return of.wrong;
   void act(...of.faults);
   return null;
@@ -218,7 +218,7 @@ function PeerAsk({ form, numbers, examples, close }: AskProps) {
       testid={form}
       fields={PEER_FIELDS[form]}
       examples={examples}
-      apply={(values) => wish(of(values))}
+      apply={(values) => injectParsed(of(values))}
       close={close}
     />
   );
@@ -273,7 +273,7 @@ export function LinkHands({ link }: { link: [number, number] }) {
             { name: "loss", label: "loss, %", value: "0", hint: "30" },
           ]}
           apply={(values) =>
-            wish(linkHolds(link, values["delay"] ?? "", values["loss"] ?? "", both))
+            injectParsed(linkHolds(link, values["delay"] ?? "", values["loss"] ?? "", both))
           }
           close={() => setForm(false)}
         />

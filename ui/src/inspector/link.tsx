@@ -4,8 +4,8 @@ import type { ComponentChildren } from "preact";
 import { useEffect, useMemo } from "preact/hooks";
 import { followPlan } from "../graph/plan";
 import type { Edge } from "../model/edges";
+import { NetworkHistory } from "../model/networkstate";
 import type { Bench } from "../model/run";
-import { WeatherBook } from "../model/weather";
 import { watchRun } from "../state/bench";
 import { adjust } from "../state/route";
 import { bytes, exact, span } from "../words/format";
@@ -21,22 +21,22 @@ export function LinkPanel({ bench, link }: { bench: Bench; link: [number, number
   const there = bench.edges.list.filter((e) => e.from === from && e.to === to);
   const back = bench.edges.list.filter((e) => e.from === to && e.to === from);
   const times = useLinkTimes(bench, from, to);
-  const book = useMemo(() => new WeatherBook(), [bench]);
+  const book = useMemo(() => new NetworkHistory(), [bench]);
   useEffect(() => followPlan(bench), [bench]);
   book.look(bench.run.plan, bench.now, bench.size);
-  const { weather } = book;
+  const { networkState } = book;
   return (
     <div data-testid="link" data-from={from} data-to={to}>
       <p>
         <PeerName bench={bench} peer={from} /> and <PeerName bench={bench} peer={to} />
       </p>
       <Direction bench={bench} from={from} to={to} edges={there}>
-        <Now weather={weather} from={from} to={to} />
+        <Now networkState={networkState} from={from} to={to} />
         <Took times={times?.there ?? null} from={from} to={to} />
         <Why bench={bench} from={from} to={to} />
       </Direction>
       <Direction bench={bench} from={to} to={from} edges={back}>
-        <Now weather={weather} from={to} to={from} />
+        <Now networkState={networkState} from={to} to={from} />
         <Took times={times?.back ?? null} from={to} to={from} />
         <Why bench={bench} from={to} to={from} />
       </Direction>

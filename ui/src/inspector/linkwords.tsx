@@ -1,7 +1,7 @@
 // What holds on a link at the cursor, and how long its messages took, in words.
 
 import type { LinkTimes } from "../api/past";
-import { type Weather, weatherOn } from "../model/weather";
+import { linkStateOf, type NetworkState } from "../model/networkstate";
 import { conditionsWords } from "../words/faults";
 import { plural, span } from "../words/format";
 
@@ -11,9 +11,9 @@ interface Ends {
 }
 
 /** The faults in force on one direction of a link. */
-export function Now({ weather, from, to }: Ends & { weather: Weather }) {
-  const { apart, cut, own } = weatherOn(weather, from, to);
-  const { everywhere } = weather;
+export function Now({ networkState, from, to }: Ends & { networkState: NetworkState }) {
+  const { apart, cut, own } = linkStateOf(networkState, from, to);
+  const { everywhere } = networkState;
   const lost = [cut ? "cut" : "", apart ? "partitioned" : ""].filter(Boolean);
   const holds = own ?? everywhere;
   const also = holds ? conditionsWords(holds) : "good";

@@ -29,9 +29,9 @@ export function Asking({ bench, replicas }: Props) {
   const label = (id: number) => bench.peers.label(id);
   const ask = (event: Event) => {
     event.preventDefault();
-    const wish = asked({ numbers: [peer] }, text);
-    setWrong("wrong" in wish ? wish.wrong : null);
-    if (!("wrong" in wish)) void act(...wish.faults);
+    const parsed = asked({ numbers: [peer] }, text);
+    setWrong("wrong" in parsed ? parsed.wrong : null);
+    if (!("wrong" in parsed)) void act(...parsed.faults);
   };
   return (
     <section class="asking" aria-label="Send a request" data-can={now.can}>

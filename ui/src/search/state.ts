@@ -67,7 +67,7 @@ export function followSearch(): () => void {
 /** Asks for this; nothing ends the search. */
 export function find(text: string): void {
   const trimmed = text.trim();
-  // The same words again are a wish for fresh results: the run may have gone on.
+  // The same words again are a request for fresh results: the run may have gone on.
   if (trimmed && trimmed === search.peek()?.text) void begin(search.peek()?.run ?? "", trimmed);
   adjust({ find: trimmed || null });
 }

@@ -3,7 +3,7 @@
 import { batch, signal } from "@preact/signals";
 import { LabError, lab } from "../api/client";
 import { type Line, LiveLine } from "../api/live";
-import type { Wish } from "../api/types";
+import type { ClientMessage } from "../api/types";
 import { complain } from "../frame/toast";
 import { Bench } from "../model/run";
 import { adjust } from "./route";
@@ -23,8 +23,8 @@ export function watchRun(): void {
 }
 
 /** Asks something of the open run's line. */
-export function say(wish: Wish): void {
-  live?.say(wish);
+export function say(request: ClientMessage): void {
+  live?.say(request);
 }
 
 let live: LiveLine | null = null;

@@ -1,9 +1,9 @@
-// Where a hand wants the cursor, asked of the lab no faster than it answers: the last wish wins.
+// Where a hand wants the cursor, asked of the lab no faster than it answers: the last request wins.
 
-/** After so long without an answer the next wish goes out all the same. */
+/** After so long without an answer the next request goes out all the same. */
 const PATIENCE_MS = 400;
 
-/** Sends one wish at a time and keeps only the newest of those that come meanwhile. */
+/** Sends one request at a time and keeps only the newest of those that come meanwhile. */
 export class Pace<Wanted> {
   private next: Wanted | undefined;
   private asked: Wanted | undefined;
@@ -28,7 +28,7 @@ export class Pace<Wanted> {
     this.timer = setTimeout(() => this.answered(), PATIENCE_MS);
   }
 
-  /** An answer came: now the newest wish goes out, if it is another one. */
+  /** An answer came: now the newest request goes out, if it is another one. */
   answered(): void {
     if (this.asked === undefined) return;
     clearTimeout(this.timer);

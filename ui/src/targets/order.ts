@@ -10,7 +10,7 @@ export interface Order {
   down: boolean;
 }
 
-/** The peers in the wished order; equal ones by number. */
+/** The peers in the chosen order; equal ones by number. */
 export function sorted(bench: Bench, { by, down }: Order): Uint32Array {
   const { peers } = bench;
   const ids = Uint32Array.from({ length: peers.size }, (_, i) => i + 1);

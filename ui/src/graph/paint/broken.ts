@@ -2,9 +2,9 @@
 // messages has a small diamond there.
 
 import type { Conditions } from "../../api/faults";
-import { type Weather, weatherOn } from "../../model/weather";
+import { linkStateOf, type NetworkState } from "../../model/networkstate";
 import type { Palette } from "../colors";
-import type { WeatherReport } from "../talk";
+import type { NetworkReport } from "../talk";
 import type { Link } from "./links";
 import { bend, type Pen } from "./strokes";
 
@@ -26,18 +26,23 @@ export interface BrokenLink {
 /** The links on which something is wrong. */
 export interface Broken {
   marks: BrokenLink[];
-  report: Omit<WeatherReport, "everywhere">;
+  report: Omit<NetworkReport, "everywhere">;
 }
 
 /** Looks through the links of a picture with so many discs. A link between groups is cut when all of it is. */
-export function brokenOf(links: readonly Link[], count: number, weather: Weather): Broken {
-  const isBroken = weather.cuts.length > 0 || weather.links.some((link) => link.conditions);
+export function brokenOf(
+  links: readonly Link[],
+  count: number,
+  networkState: NetworkState,
+): Broken {
+  const isBroken =
+    networkState.cuts.length > 0 || networkState.links.some((link) => link.conditions);
   const out: Broken = { marks: [], report: { isBroken, cut: 0, worse: 0, conditions: null } };
   for (const link of links)
     link.isBlocked =
-      (isBroken || weather.sides !== null) &&
+      (isBroken || networkState.sides !== null) &&
       link.edges.every(({ from, to }) => {
-        const { cut, apart } = weatherOn(weather, from, to);
+        const { cut, apart } = linkStateOf(networkState, from, to);
         return cut || apart;
       });
   if (!isBroken) return out;
@@ -47,7 +52,7 @@ export function brokenOf(links: readonly Link[], count: number, weather: Weather
     const key = from * count + to;
     if (seen.has(key)) continue;
     seen.add(key);
-    const all = edges.map((edge) => weatherOn(weather, edge.from, edge.to));
+    const all = edges.map((edge) => linkStateOf(networkState, edge.from, edge.to));
     const isCut = all.every((on) => on.cut);
     const own = all.find((on) => on.own)?.own ?? null;
     if (!isCut && !own) continue;

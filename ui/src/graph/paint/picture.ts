@@ -3,9 +3,9 @@
 
 import type { EdgeRow, Word } from "../../api/types";
 import { type Grouping, grouping } from "../../model/grouping";
+import { NetworkHistory } from "../../model/networkstate";
 import type { Peers } from "../../model/peers";
 import type { Bench } from "../../model/run";
-import { WeatherBook } from "../../model/weather";
 import type { Camera, Size } from "../camera";
 import { kindColor } from "../colors";
 import { branchesOf } from "../layout/tree";
@@ -45,7 +45,7 @@ export class Picture {
   private readonly arrangement = new Arrangement(() => this.placed(false));
   private readonly easel = new Easel();
   private readonly links = new Links();
-  private readonly book = new WeatherBook();
+  private readonly book = new NetworkHistory();
   /** The links on which something is wrong. */
   private broken: Broken | null = null;
   /** While a hand moves something, pictures come as fast as screens show them. */
@@ -354,7 +354,7 @@ export class Picture {
 
   private view(chosen: Chosen) {
     const { scene, camera, size, ratio, style } = this;
-    const { sides } = this.book.weather;
+    const { sides } = this.book.networkState;
     return viewOf({
       ...{ scene, camera, size, ratio, style, sides, chosen, broken: this.wrong() },
       ...this.gaps,
@@ -364,11 +364,11 @@ export class Picture {
 
   /** The links on which something is wrong: gathered anew when the links or the faults have changed. */
   private wrong(): Broken {
-    const { weather } = this.book;
+    const { networkState } = this.book;
     this.broken ??= brokenOf(
       this.bench.aggregated ? [] : this.links.list,
       this.scene.count,
-      weather,
+      networkState,
     );
     return this.broken;
   }
@@ -376,15 +376,18 @@ export class Picture {
   private send(bitmap: ImageBitmap): void {
     this.waiting = true;
     const { links, path, paint_ms } = this;
-    const { weather } = this.book;
+    const { networkState } = this.book;
     const report = {
       ...{ units: this.scene.count, edges: this.drawn.length, paint_ms },
       ...{ related: this.easel.related, longest: this.easel.longest },
       groups: this.bench.aggregated ? [] : this.scene.cards(),
       known: links.list.length + (this.community === null ? this.bench.edges.hidden : 0),
       ...{ path: path?.peers ?? null, forward: path?.forward ?? true },
-      sides: weather.sides?.counts ?? [],
-      weather: { ...this.wrong().report, everywhere: weather.isOther ? weather.everywhere : null },
+      sides: networkState.sides?.counts ?? [],
+      networkState: {
+        ...this.wrong().report,
+        everywhere: networkState.isOther ? networkState.everywhere : null,
+      },
     };
     const { camera } = this;
     this.post({ type: "drawn", picture: this.id, bitmap, camera, report }, [bitmap]);

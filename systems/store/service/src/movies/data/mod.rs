@@ -97,10 +97,10 @@ impl Data {
         Ok(Self { movies, ratings })
     }
 
-    /// The small made-up data that comes with the program.
+    /// The built-in synthetic sample.
     ///
     /// # Errors
-    /// Never, as its tests show; it is read like any other.
+    /// Never: it is parsed like any other data, and a test checks it.
     pub fn sample() -> Result<Self, DataError> {
         let (movies, mut ratings) = (rows::movies(&include_bytes!("../sample/movies.csv")[..], MOVIES)?, Vec::new());
         rows::ratings(&include_bytes!("../sample/ratings.csv")[..], RATINGS, &mut |row| {

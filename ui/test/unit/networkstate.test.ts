@@ -5,7 +5,7 @@ import type { Fault } from "../../src/api/faults";
 import { brokenOf } from "../../src/graph/paint/broken";
 import { Links } from "../../src/graph/paint/links";
 import { Scene, unitsOf } from "../../src/graph/paint/scene";
-import { WeatherBook, weatherOn } from "../../src/model/weather";
+import { linkStateOf, NetworkHistory } from "../../src/model/networkstate";
 import { benchOf } from "./bench";
 
 const span = (ms: number) => ({ secs: Math.floor(ms / 1000), nanos: (ms % 1000) * 1e6 });
@@ -32,11 +32,11 @@ describe("the network's faults", () => {
     ],
   };
   const bookAt = (t: number) => {
-    const book = new WeatherBook();
+    const book = new NetworkHistory();
     book.look(plan, t, 6);
-    return book.weather;
+    return book.networkState;
   };
-  const on = (t: number, from: number, to: number) => weatherOn(bookAt(t), from, to);
+  const on = (t: number, from: number, to: number) => linkStateOf(bookAt(t), from, to);
 
   it("are those of the plan up to the moment, the last one for a link", () => {
     expect(on(0.9, 1, 2)).toEqual({ apart: false, cut: false, own: null });
@@ -46,12 +46,12 @@ describe("the network's faults", () => {
     expect([on(4, 5, 6).apart, on(4, 1, 6).apart]).toEqual([true, false]);
     expect([bookAt(4).isOther, bookAt(5).everywhere]).toEqual([false, slow]);
     const healed = bookAt(6);
-    expect(weatherOn(healed, 1, 2)).toEqual({ apart: false, cut: false, own: null });
+    expect(linkStateOf(healed, 1, 2)).toEqual({ apart: false, cut: false, own: null });
     expect([healed.sides, healed.everywhere]).toEqual([null, slow]);
   });
 
   it("are told when they become others, also back in time", () => {
-    const book = new WeatherBook();
+    const book = new NetworkHistory();
     expect([0, 0.5, 1, 1.5, 0.5, 0.4].map((t) => book.look(plan, t, 6))).toEqual([
       ...[true, false, true, false, true, false],
     ]);

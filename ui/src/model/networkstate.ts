@@ -9,7 +9,7 @@ import { resolve, type Sides, sidesOf } from "./partition";
 export type Among = (peer: number) => boolean;
 
 /** The network's faults in force. */
-export interface Weather {
+export interface NetworkState {
   /** The partition; null when there is none. */
   sides: Sides | null;
   /** Links on which everything is lost, one way. */
@@ -23,7 +23,7 @@ export interface Weather {
 }
 
 /** What holds on one link, one way. */
-export interface LinkWeather {
+export interface LinkState {
   /** Are its ends on different sides of a partition? */
   apart: boolean;
   cut: boolean;
@@ -31,7 +31,7 @@ export interface LinkWeather {
   own: Conditions | null;
 }
 
-const CALM: Weather = { sides: null, cuts: [], links: [], everywhere: null, isOther: false };
+const CALM: NetworkState = { sides: null, cuts: [], links: [], everywhere: null, isOther: false };
 
 /** Some peers as a question; `size` is the number of the run's peers. */
 function among(peers: Peers, size: number): Among {
@@ -40,28 +40,29 @@ function among(peers: Peers, size: number): Among {
   return (peer) => numbers.has(peer);
 }
 
-function after(weather: Weather, fault: Fault, size: number): Weather {
-  if (fault === "heal") return { ...weather, sides: null, cuts: [], links: [] };
-  if (typeof fault === "string") return weather;
+function after(networkState: NetworkState, fault: Fault, size: number): NetworkState {
+  if (fault === "heal") return { ...networkState, sides: null, cuts: [], links: [] };
+  if (typeof fault === "string") return networkState;
   if ("partition" in fault)
-    return { ...weather, sides: size > 0 ? sidesOf(fault.partition.groups, size) : null };
-  if ("conditions" in fault) return { ...weather, everywhere: fault.conditions, isOther: true };
+    return { ...networkState, sides: size > 0 ? sidesOf(fault.partition.groups, size) : null };
+  if ("conditions" in fault)
+    return { ...networkState, everywhere: fault.conditions, isOther: true };
   if ("cut" in fault) {
     const [from, to] = [among(fault.cut.from, size), among(fault.cut.to, size)];
     const back = fault.cut.both ? [{ from: to, to: from }] : [];
-    return { ...weather, cuts: [...weather.cuts, { from, to }, ...back] };
+    return { ...networkState, cuts: [...networkState.cuts, { from, to }, ...back] };
   }
   if ("link" in fault) {
     const [from, to] = [among(fault.link.from, size), among(fault.link.to, size)];
     const link = { from, to, conditions: fault.link.conditions };
-    return { ...weather, links: [...weather.links, link] };
+    return { ...networkState, links: [...networkState.links, link] };
   }
-  return weather;
+  return networkState;
 }
 
 /** What holds from one peer to another. */
-export function weatherOn(weather: Weather, from: number, to: number): LinkWeather {
-  const { sides, cuts, links } = weather;
+export function linkStateOf(networkState: NetworkState, from: number, to: number): LinkState {
+  const { sides, cuts, links } = networkState;
   const on = (link: { from: Among; to: Among }) => link.from(from) && link.to(to);
   return {
     apart: sides !== null && sides.of[from] !== sides.of[to],
@@ -70,9 +71,9 @@ export function weatherOn(weather: Weather, from: number, to: number): LinkWeath
   };
 }
 
-/** Knows the weather at the moment that is looked at. */
-export class WeatherBook {
-  weather = CALM;
+/** Knows the network state at the moment that is looked at. */
+export class NetworkHistory {
+  networkState = CALM;
   private plan: unknown;
   private size = -1;
   private faults: Timed[] = [];
@@ -92,9 +93,9 @@ export class WeatherBook {
     if (past === this.past) return false;
     this.past = past;
     const network = (plan as { network?: { conditions?: Conditions } } | null | undefined)?.network;
-    this.weather = { ...CALM, everywhere: network?.conditions ?? null };
+    this.networkState = { ...CALM, everywhere: network?.conditions ?? null };
     for (const { fault } of this.faults.slice(0, past))
-      this.weather = after(this.weather, fault, size);
+      this.networkState = after(this.networkState, fault, size);
     return true;
   }
 }
