@@ -8,7 +8,7 @@ use rumormill_check::history::Kind;
 use serde::Serialize;
 use serde::de::DeserializeOwned;
 
-use super::{HlcTimestamp, SessionId};
+use super::{HlcTimestamp, Order, SessionId};
 
 /// What travels as an operation or an answer.
 pub trait Operation: Serialize + DeserializeOwned + Clone + Debug + PartialEq + Send + Sync + 'static {}
@@ -40,6 +40,19 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
 
     /// Answers a query.
     fn query(&self, query: &Self::Query) -> Self::Answer;
+
+    /// Answers a query at the time `now`, in the nanoseconds of timestamps. Replicas call this one. It differs from
+    /// [`Application::query`] only if parts of the state expire.
+    fn query_at(&self, now: u64, query: &Self::Query) -> Self::Answer {
+        let _ = now;
+        self.query(query)
+    }
+
+    /// The weakest order in which this update converges. A front end raises a call's order to it.
+    fn least_order(update: &Self::Update) -> Order {
+        let _ = update;
+        Order::Causal
+    }
 
     /// Compaction: no update with a time before the low watermark `floor` will be executed from now on, so state that
     /// is kept only to order such updates (tombstones, individual increments) can be dropped. Records the parts that it
@@ -80,6 +93,13 @@ pub trait Application: Clone + Default + Debug + Serialize + Send + Sync + 'stat
             after = Some(key);
         }
         digest
+    }
+
+    /// A hash of the state at the time `now`, which must not be below the low watermark. It differs from
+    /// [`Application::digest`] only if parts of the state expire.
+    fn digest_at(&self, now: u64) -> u64 {
+        let _ = now;
+        self.digest()
     }
 }
 
@@ -212,7 +232,7 @@ pub trait Workload: Application {
 pub type OpOf<A> = Op<<A as Application>::Update, <A as Application>::Query>;
 
 /// An operation: what a caller asks for.
-#[derive(Clone, Debug, PartialEq, Serialize, serde::Deserialize)]
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, serde::Deserialize)]
 pub enum Op<U, Q> {
     /// Changes the state.
     Update(U),

@@ -32,7 +32,7 @@ pub(super) fn history<A: Workload>(world: &World<'_, Store<A>>) -> (History, BTr
         if let Store::Replica(replica) = peer.state {
             let number = u64::from(peer.seat.peerid);
             let is_member = peer.is_up && replica.is_member();
-            writer.write_replica(number, replica, is_member);
+            writer.write_replica(number, replica, is_member, quiet.as_nanos());
             let load = world.config.load.as_ref().filter(|_| is_member);
             let keys = load.map_or(0..0, |load| 0..load.immediate_keys().end);
             writer.survey(number, replica, A::survey(keys), quiet);
@@ -148,7 +148,7 @@ impl<'a, A: Workload> Writer<'a, A> {
     }
 
     /// What a replica executed.
-    fn write_replica(&mut self, number: u64, replica: &Replica<A>, is_member: bool) {
+    fn write_replica(&mut self, number: u64, replica: &Replica<A>, is_member: bool, now: u64) {
         let id = |HlcTimestamp { call, .. }: &HlcTimestamp| {
             // A call that nobody made has no operation: a checker will say so.
             let nobody = OperationId { session: (call.session.0 >> 64) as u64 | 1 << 63, number: call.number };
@@ -158,7 +158,7 @@ impl<'a, A: Workload> Writer<'a, A> {
             Executed::Call(update) => Step::Executed(id(update)),
             Executed::State(updates) => Step::Received(updates.iter().map(id).collect()),
         });
-        let digest = is_member.then(|| format!("{:016x}", replica.value().digest()));
+        let digest = is_member.then(|| format!("{:016x}", replica.value().digest_at(now)));
         let replica = history::Replica { replica: number, steps: steps.collect(), digest };
         self.history.replicas.push(replica);
     }

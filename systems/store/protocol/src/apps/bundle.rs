@@ -8,7 +8,7 @@ use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};
 
 use super::{KeyValue, Ratings, kv, ratings, text};
-use crate::{Application, Changed, HlcTimestamp, Op, OpOf, PartError, SessionId, Workload};
+use crate::{Application, Changed, HlcTimestamp, Op, OpOf, Order, PartError, SessionId, Workload};
 
 /// A key-value store and the ratings of movies.
 #[derive(Clone, Debug, Default, Serialize)]
@@ -95,9 +95,20 @@ impl Application for Bundle {
     }
 
     fn query(&self, query: &Query) -> Answer {
+        self.query_at(0, query)
+    }
+
+    fn query_at(&self, now: u64, query: &Query) -> Answer {
         match query {
-            Query::Kv(query) => Answer::Kv(self.kv.query(query)),
+            Query::Kv(query) => Answer::Kv(self.kv.query_at(now, query)),
             Query::Ratings(query) => Answer::Ratings(self.ratings.query(query)),
+        }
+    }
+
+    fn least_order(update: &Update) -> Order {
+        match update {
+            Update::Kv(update) => KeyValue::least_order(update),
+            Update::Ratings(update) => Ratings::least_order(update),
         }
     }
 
@@ -148,7 +159,11 @@ impl Application for Bundle {
     }
 
     fn digest(&self) -> u64 {
-        rumormill_core::rng::mix(self.kv.digest()) ^ self.ratings.digest()
+        self.digest_at(u64::MAX)
+    }
+
+    fn digest_at(&self, now: u64) -> u64 {
+        rumormill_core::rng::mix(self.kv.digest_at(now)) ^ self.ratings.digest()
     }
 }
 

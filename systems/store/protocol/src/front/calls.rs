@@ -28,6 +28,7 @@ impl<A: Application> FrontEnd<A> {
     ) -> Option<u32> {
         let admitted = self.admit(cx, &ask);
         let ClientCall { session: handle, seen, order, wait, op, patience, .. } = ask;
+        let order = if let Op::Update(update) = &op { order.max(A::least_order(update)) } else { order };
         match admitted {
             Ok((place, bytes)) => {
                 let session = self.sessions.at(place)?;

@@ -192,7 +192,7 @@ impl<A: Application> Replica<A> {
             return ChainProgress::Parked(number);
         }
         let Op::Query(query) = &call.op else { return ChainProgress::Seen(prev) };
-        let answer = self.value.query(query);
+        let answer = self.value.query_at(call.time, query);
         self.counts.queries += 1;
         self.reply(cx, front, (call.id, false), Seen::Value, Ok(Some(answer)));
         ChainProgress::Seen(self.value_timestamp.clone())

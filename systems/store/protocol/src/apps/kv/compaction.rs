@@ -7,13 +7,13 @@ use super::part::bucket;
 use crate::HlcTimestamp;
 
 /// Compacts the writes older than the low watermark `floor`: about `most` at most, or more if the key's kind changes
-/// among them. Reports the parts that changed. Returns the time of the oldest remaining write and the number compacted.
+/// among them. Reports the parts that changed. Returns the number of writes compacted.
 pub(super) fn compact(
     entry: &mut Entry,
     floor: u64,
     most: usize,
     changed: &mut impl FnMut(&Register, Option<u64>),
-) -> (Option<u64>, usize) {
+) -> usize {
     if entry.born.take_if(|born| born.time < floor).is_some() {
         // Of a string, that would write all of them twice: a stamp that stays on disk does no harm, for all
         // that comes is newer.
@@ -21,14 +21,13 @@ pub(super) fn compact(
             changed(&Register::Text, None);
         }
     }
-    let settled = if entry.sole_kind().is_some() {
+    if entry.sole_kind().is_some() {
         compact_cells(entry, floor, most, changed)
     } else {
         let all = entry.compact_all(floor);
         all.iter().for_each(|(register, old)| note(register, old, changed));
         all.iter().map(|(_, old)| old.len()).sum()
-    };
-    (oldest(entry), settled)
+    }
 }
 
 /// Compacts independent cells, starting with the one that has the oldest write.

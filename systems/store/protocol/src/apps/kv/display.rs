@@ -17,6 +17,7 @@ impl fmt::Debug for Answer {
             Self::Kind(kind) => f.write_str(kind.name()),
             Self::Page { cursor: 0, keys } => write!(f, "{keys:?}"),
             Self::Page { cursor, keys } => write!(f, "{keys:?}, next cursor {cursor}"),
+            Self::Each(answers) => f.debug_list().entries(answers).finish(),
             Self::Error(error) => fmt::Display::fmt(error, f),
         }
     }

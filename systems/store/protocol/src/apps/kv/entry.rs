@@ -113,7 +113,8 @@ impl Entry {
         self.born.is_some_and(|born| stamp <= born)
     }
 
-    fn last(&self) -> Option<HlcTimestamp> {
+    /// The timestamp of its last uncompacted write.
+    pub(super) fn last(&self) -> Option<HlcTimestamp> {
         self.later.as_ref().map_or(self.born, |later| later.last)
     }
 
@@ -122,6 +123,12 @@ impl Entry {
         let later =
             || Later { base: self.kind, last: self.born, cells: VecDeque::with_capacity(1), ..Later::default() };
         self.later.get_or_insert_with(|| Box::new(later()))
+    }
+
+    /// The cells that have uncompacted writes.
+    pub(super) fn written_cells(&self) -> impl Iterator<Item = (&Register, &Cell)> {
+        let registers = self.later.iter().flat_map(|later| &later.cells);
+        registers.filter_map(|(_, register)| Some((register, self.cell(register)?)))
     }
 
     /// The registers of all cells but the string's.

@@ -17,6 +17,12 @@
 //! another kind. An answer describes one replica at one moment: an answered update may lose its effect when an older
 //! one arrives. Clients that cannot accept this use forced or immediate calls.
 //!
+//! **Expiry.** A deadline that passes acts as a deletion at that time in the order, so `EXPIRE` and `PERSIST` converge
+//! like any other update. Queries are answered for a time ([`Application::query_at`]).
+//!
+//! **Conditional updates** and [`Update::Clear`] are decided once, on the state that they find. They converge only if
+//! every replica executes them in timestamp order, so front ends make them immediate ([`Application::least_order`]).
+//!
 //! **Cost.** A key that was not written recently holds only its value. Until compaction ([`Application::settle`])
 //! establishes that no older update can arrive, a string write keeps its timestamp, a deletion keeps a tombstone with
 //! its timestamp, and each increment or write to a hash or set keeps 48 bytes. Writes take logarithmic time in any
@@ -27,30 +33,37 @@ mod cell;
 mod compaction;
 mod display;
 mod entry;
+mod expiry;
 mod glob;
 mod hash_index;
+mod key_state;
 mod operation;
 mod ops;
+mod options;
 mod part;
 mod query;
+mod scan;
 mod table;
 #[cfg(test)]
 mod tests;
+mod transaction;
 mod update;
 mod workload;
 
-use std::collections::{BTreeMap, VecDeque};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 
 use serde::ser::SerializeMap;
 use serde::{Serialize, Serializer};
 
 use self::entry::{Entry, Register};
+use self::key_state::KeyState;
 use self::part::PartKey;
 use self::table::{Key, Table};
 use crate::apps::Bytes;
-use crate::{Application, Changed, HlcTimestamp, PartError};
+use crate::{Application, Changed, HlcTimestamp, Order, PartError};
 
 pub use operation::{Answer, Error, Kind, Pairs, Query, Update};
+pub use options::{Deadline, ExpireIf, Put};
 
 /// The most keys that one [`Query::Scan`] looks at.
 pub const MAX_SCAN: u32 = 10_000;
@@ -61,9 +74,11 @@ const MAX_COMPACTED: usize = 20_000;
 /// A key-value store.
 #[derive(Clone, Debug, Default)]
 pub struct KeyValue {
-    entries: Table<Place, Entry>,
-    /// How many keys are seen.
+    entries: Table<Place, KeyState>,
+    /// The number of keys, including expired ones that compaction has not deleted yet.
     size: usize,
+    /// The keys that have a deadline, earliest first.
+    deadlines: BTreeSet<(u64, Place)>,
     /// Keys with writes that are not settled, each once, with the time of the oldest.
     due: VecDeque<(u64, Place)>,
 }
@@ -78,7 +93,11 @@ struct Place {
 
 impl Place {
     fn of(key: Bytes) -> Self {
-        Self { hash: crate::application::fingerprint(&key) >> 11, key }
+        Self { hash: Self::hash(&key), key }
+    }
+
+    fn hash(name: &[u8]) -> u64 {
+        crate::application::fingerprint(name) >> 11
     }
 }
 
@@ -106,20 +125,38 @@ impl Application for KeyValue {
     }
 
     fn query(&self, query: &Query) -> Answer {
-        self.answer(query).unwrap_or_else(Answer::Error)
+        self.answer(0, query)
+    }
+
+    fn query_at(&self, now: u64, query: &Query) -> Answer {
+        self.answer(now, query)
+    }
+
+    fn least_order(update: &Update) -> Order {
+        if update.needs_total_order() { Order::Immediate } else { Order::Causal }
     }
 
     fn settle(&mut self, floor: u64, changed: &mut Changed) {
+        // Deleting an expired key leaves a tombstone, which the second loop drops.
+        for _ in 0..MAX_COMPACTED / 2 {
+            let expired = self.deadlines.first().filter(|(deadline, _)| expiry::has_passed(Some(*deadline), floor));
+            let Some((_, place)) = expired.cloned() else { break };
+            self.with(&place, |state| state.compact_expiry(&place, floor, changed));
+        }
         let mut left = MAX_COMPACTED;
         while left > 0
             && let Some((_, place)) = self.due.pop_front_if(|(time, _)| *time < floor)
         {
-            let entry = self.entries.or_default(&place);
-            let (next, settled) = compaction::compact(entry, floor, left, &mut |register, bucket| {
-                changed.part_with(|| part::encode(&place, register, bucket));
+            if self.entries.get(&place).is_some_and(|state| state.expiry.is_some()) {
+                self.with(&place, |state| state.compact_expiry(&place, floor, changed));
+            }
+            let state = self.entries.or_default(&place);
+            let settled = compaction::compact(&mut state.entry, floor, left, &mut |register, bucket| {
+                changed.part_with(|| part::encode(&place, Some(register), bucket));
             });
             left = left.saturating_sub(settled.max(1));
-            if entry.is_vacant() {
+            let next = state.oldest();
+            if state.is_vacant() {
                 self.entries.remove(&place);
             }
             match next {
@@ -132,19 +169,19 @@ impl Application for KeyValue {
 
     fn part(&self, key: &[u8]) -> Option<Vec<u8>> {
         let part = PartKey::decode(key)?;
-        self.entries.get(&part.place)?.part(&part.register, part.bucket)
+        self.entries.get(&part.place)?.part(part.register.as_ref(), part.bucket)
     }
 
     fn next_part(&self, after: Option<&[u8]>) -> Option<Vec<u8>> {
         match after.map(|bytes| (bytes, PartKey::decode(bytes))) {
-            None => self.first_part(self.entries.iter()),
+            None => first_part(self.entries.iter()),
             Some((_, Some(PartKey { place, register, bucket }))) => {
-                let here = self.entries.get(&place).and_then(|entry| entry.next_part(Some((&register, bucket))));
-                match here {
-                    Some((register, bucket)) => Some(part::encode(&place, &register, bucket)),
+                let after = Some((register.as_ref(), bucket));
+                match self.entries.get(&place).and_then(|state| state.next_part(after)) {
+                    Some((register, bucket)) => Some(part::encode(&place, register.as_ref(), bucket)),
                     None => {
                         use std::ops::Bound::{Excluded, Unbounded};
-                        self.first_part(self.entries.range((Excluded(place), Unbounded)))
+                        first_part(self.entries.range((Excluded(place), Unbounded)))
                     }
                 }
             }
@@ -154,7 +191,7 @@ impl Application for KeyValue {
 
     fn restore(&mut self, key: &[u8], value: &[u8]) -> Result<(), PartError> {
         let part = PartKey::decode(key).ok_or_else(|| PartError { why: "unknown part name".into() })?;
-        self.with(&part.place, |entry| entry.restore(&part.register, part.bucket, value))
+        self.with(&part.place, |state| state.restore(part.register.as_ref(), part.bucket, value))
     }
 
     fn name_of_update(update: &Update) -> &'static str {
@@ -165,48 +202,60 @@ impl Application for KeyValue {
         query.name()
     }
 
-    /// A hash of what is seen: replicas that see the same have the same, whatever each has settled.
+    /// Leaves out keys with a deadline, which replicas delete at different times.
     fn digest(&self) -> u64 {
-        self.seen().fold(0, |digest, (key, value)| {
-            let bytes = postcard::to_stdvec(&(key, value)).unwrap_or_default();
+        self.digest_at(u64::MAX)
+    }
+
+    fn digest_at(&self, now: u64) -> u64 {
+        self.seen(now).fold(0, |digest, (key, value, deadline)| {
+            let mut bytes = postcard::to_stdvec(&(key, value)).unwrap_or_default();
+            bytes.extend(deadline.iter().flat_map(|deadline| deadline.to_le_bytes()));
             rumormill_core::rng::mix(digest ^ crate::application::fingerprint(&bytes))
         })
     }
 }
 
-impl KeyValue {
-    fn first_part<'a>(&self, mut entries: impl Iterator<Item = (&'a Place, &'a Entry)>) -> Option<Vec<u8>> {
-        entries.find_map(|(place, entry)| {
-            let (register, bucket) = entry.next_part(None)?;
-            Some(part::encode(place, &register, bucket))
-        })
-    }
+fn first_part<'a>(mut states: impl Iterator<Item = (&'a Place, &'a KeyState)>) -> Option<Vec<u8>> {
+    states.find_map(|(place, state)| {
+        let (register, bucket) = state.next_part(None)?;
+        Some(part::encode(place, register.as_ref(), bucket))
+    })
+}
 
-    /// Does something with a key, and keeps the books.
-    fn with<T>(&mut self, place: &Place, work: impl FnOnce(&mut Entry) -> T) -> T {
-        let entry = self.entries.or_default(place);
-        let (was_seen, was_due) = (entry.kind != Kind::None, !entry.is_settled());
-        let result = work(entry);
-        self.size = self.size + usize::from(entry.kind != Kind::None) - usize::from(was_seen);
-        if !was_due && let Some(oldest) = compaction::oldest(entry) {
+impl KeyValue {
+    /// Changes a key, and updates the count and the indexes.
+    fn with<T>(&mut self, place: &Place, work: impl FnOnce(&mut KeyState) -> T) -> T {
+        let state = self.entries.or_default(place);
+        let (existed, was_due, deadline) = (state.visible().kind != Kind::None, !state.is_compact(), state.deadline());
+        let result = work(state);
+        self.size = self.size + usize::from(state.visible().kind != Kind::None) - usize::from(existed);
+        if !was_due && let Some(oldest) = state.oldest() {
             self.due.push_back((oldest, place.clone()));
         }
-        if entry.is_vacant() {
+        if state.deadline() != deadline {
+            if let Some(old) = deadline {
+                self.deadlines.remove(&(old, place.clone()));
+            }
+            self.deadlines.extend(state.deadline().map(|new| (new, place.clone())));
+        }
+        if state.is_vacant() {
             self.entries.remove(place);
         }
         result
     }
 
-    /// What is seen, in order.
-    fn seen(&self) -> impl Iterator<Item = (&Bytes, Seen<'_>)> {
-        self.entries.iter().filter_map(|(place, entry)| {
+    /// The keys that exist at the time `now`, in order, with their values and deadlines.
+    fn seen(&self, now: u64) -> impl Iterator<Item = (&Bytes, Seen<'_>, Option<u64>)> {
+        self.entries.iter().filter_map(move |(place, state)| {
+            let entry = state.at(now)?;
             let seen = match entry.kind {
                 Kind::None => return None,
                 Kind::String => Seen::String(entry.text.seen.as_ref()?),
                 Kind::Hash => Seen::Hash(entry.fields().collect()),
                 Kind::Set => Seen::Set(entry.members().collect()),
             };
-            Some((&place.key, seen))
+            Some((&place.key, seen, state.deadline()))
         })
     }
 }
@@ -239,7 +288,7 @@ impl Entry {
 impl Serialize for KeyValue {
     fn serialize<S: Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         let mut map = serializer.serialize_map(Some(self.size))?;
-        for (key, value) in self.seen() {
+        for (key, value, _) in self.seen(0) {
             map.serialize_key(key)?;
             match value {
                 Seen::String(text) => map.serialize_value(text)?,

@@ -5,6 +5,9 @@ use std::ops::Deref;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
+use super::transaction::not_nested;
+use super::{Deadline, ExpireIf, Put};
+use crate::Op;
 use crate::apps::Bytes;
 
 /// What changes a key-value store. The names in brackets are those of the Redis commands.
@@ -61,6 +64,25 @@ pub enum Update {
         /// The members.
         members: Vec<Bytes>,
     },
+    /// Sets a key to a string, with options (SET, SETEX, SETNX). Answer: [`Answer::Ok`], or an empty [`Answer::Value`]
+    /// if the condition does not hold. With [`Put::get`], the previous value.
+    Put(Box<Put>),
+    /// Sets a key's deadline (EXPIRE and its variants). Answer: [`Answer::Number`], 1 if it was set and otherwise 0.
+    Expire {
+        /// The key.
+        key: Bytes,
+        /// When it expires. A time that has passed deletes it.
+        deadline: Deadline,
+        /// The conditions.
+        only: ExpireIf,
+    },
+    /// Removes a key's deadline (PERSIST). Answer: [`Answer::Number`], 1 if it had one and otherwise 0.
+    Persist(Bytes),
+    /// Deletes all keys (FLUSHDB). Answer: [`Answer::Ok`].
+    Clear,
+    /// Executes operations as one update (MULTI, EXEC). One that fails does not undo the others. None may be a
+    /// transaction or a batch. Answer: [`Answer::Each`].
+    Transaction(#[serde(deserialize_with = "not_nested")] Vec<Op<Self, Query>>),
 }
 
 /// Keys or fields, and their values: a single pair without an allocation.
@@ -134,7 +156,7 @@ pub enum Query {
     MemberCount(Bytes),
     /// Some keys, from a place in their order on (SCAN). Answer: [`Answer::Page`].
     ///
-    /// The order is that of a hash of the keys, so that a place in it is a number. Whoever follows the cursors
+    /// The order is that of a hash of the keys, so that a place in it is a number. A client that follows the cursors
     /// from 0 until they are 0 again meets each key once that was there all the time, whatever else comes and
     /// goes meanwhile, and from whichever replica each page is.
     Scan {
@@ -149,6 +171,45 @@ pub enum Query {
     },
     /// How many keys there are (DBSIZE). Answer: [`Answer::Number`].
     Size,
+    /// Several fields of a hash (HMGET). Answer: [`Answer::Values`].
+    HashGetMany {
+        /// The key.
+        key: Bytes,
+        /// The fields.
+        fields: Vec<Bytes>,
+    },
+    /// Whether a hash has a field (HEXISTS). Answer: [`Answer::Number`], 1 or 0.
+    HashExists {
+        /// The key.
+        key: Bytes,
+        /// The field.
+        field: Bytes,
+    },
+    /// The names of a hash's fields, in order (HKEYS). Answer: [`Answer::Values`].
+    HashNames(Bytes),
+    /// The values of a hash's fields, in the order of their names (HVALS). Answer: [`Answer::Values`].
+    HashValues(Bytes),
+    /// Some members of a set, or fields of a hash, each followed by its value (SSCAN, HSCAN). Cursors work as in
+    /// [`Query::Scan`]. Answer: [`Answer::Page`].
+    ScanCollection {
+        /// The key.
+        key: Bytes,
+        /// [`Kind::Set`] or [`Kind::Hash`].
+        kind: Kind,
+        /// 0, or the cursor of the previous page.
+        cursor: u64,
+        /// Only names that match this pattern.
+        pattern: Option<Bytes>,
+        /// How many to look at. For a large collection it is more.
+        count: u32,
+    },
+    /// All keys that match a pattern (KEYS). Answer: [`Answer::Values`].
+    Keys(Bytes),
+    /// The milliseconds until a key expires (PTTL). Answer: [`Answer::Number`]; -1 without a deadline, and -2 without
+    /// the key.
+    TimeToLive(Bytes),
+    /// Several queries on one state. None may be a batch. Answer: [`Answer::Each`].
+    Batch(#[serde(deserialize_with = "not_nested")] Vec<Self>),
 }
 
 /// What a key-value store answers.
@@ -178,6 +239,8 @@ pub enum Answer {
     },
     /// It cannot be done; nothing has changed.
     Error(Error),
+    /// The answers of a transaction's or a batch's operations.
+    Each(#[serde(deserialize_with = "not_nested")] Vec<Self>),
 }
 
 /// The kind of a key's value.
@@ -223,4 +286,7 @@ pub enum Error {
     /// The sum is no 64-bit number.
     #[error("ERR increment or decrement would overflow")]
     Overflow,
+    /// An answer inside a transaction or a batch was left out. The transaction's writes were applied.
+    #[error("ERR the replies of a transaction exceed 1 MiB; its writes were applied, so read the rest separately")]
+    TooLarge,
 }

@@ -14,24 +14,30 @@ use crate::HlcTimestamp;
 const FEW: usize = 64;
 
 /// Writes in order.
-type List = SmallVec<[(HlcTimestamp, Action); 1]>;
+type List<A> = SmallVec<[(HlcTimestamp, A); 1]>;
 
 /// Writes by their stamps.
-#[derive(Clone, Debug, Default)]
-pub(super) struct Ops {
+#[derive(Clone, Debug)]
+pub(super) struct Ops<A = Action> {
     /// Each list has the writes up to its bound and after the bound before it. None is empty.
-    older: BTreeMap<HlcTimestamp, List>,
+    older: BTreeMap<HlcTimestamp, List<A>>,
     /// Those after all bounds.
-    newer: List,
+    newer: List<A>,
 }
 
-impl Ops {
+impl<A> Default for Ops<A> {
+    fn default() -> Self {
+        Self { older: BTreeMap::new(), newer: List::new() }
+    }
+}
+
+impl<A: Copy> Ops<A> {
     pub(super) fn is_empty(&self) -> bool {
         self.newer.is_empty() && self.older.is_empty()
     }
 
     /// Keeps a write, in place of one with the same stamp.
-    pub(super) fn insert(&mut self, stamp: HlcTimestamp, action: Action) {
+    pub(super) fn insert(&mut self, stamp: HlcTimestamp, action: A) {
         if let Some(&(last, _)) = self.newer.last()
             && last < stamp
         {
@@ -45,7 +51,7 @@ impl Ops {
             Ok(place) => list[place].1 = action,
             Err(place) if list.len() < FEW => list.insert(place, (stamp, action)),
             Err(_) => {
-                let half: List = list.drain(..FEW / 2).collect();
+                let half: List<A> = list.drain(..FEW / 2).collect();
                 self.older.insert(half[FEW / 2 - 1].0, half);
                 self.insert(stamp, action);
             }
@@ -67,7 +73,7 @@ impl Ops {
     }
 
     /// Takes the oldest one, if it is of before this time.
-    pub(super) fn pop_before(&mut self, time: u64) -> Option<(HlcTimestamp, Action)> {
+    pub(super) fn pop_before(&mut self, time: u64) -> Option<(HlcTimestamp, A)> {
         self.oldest().filter(|oldest| oldest.time < time)?;
         Some(match self.older.first_entry() {
             Some(list) if list.get().len() == 1 => list.remove()[0],
@@ -80,12 +86,12 @@ impl Ops {
         self.iter().next().map(|(stamp, _)| stamp)
     }
 
-    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (HlcTimestamp, Action)> {
+    pub(super) fn iter(&self) -> impl DoubleEndedIterator<Item = (HlcTimestamp, A)> {
         self.older.values().flatten().chain(&self.newer).copied()
     }
 
     /// This one, if it is there, and all after it.
-    pub(super) fn since(&self, first: HlcTimestamp) -> impl Iterator<Item = (HlcTimestamp, Action)> {
+    pub(super) fn since(&self, first: HlcTimestamp) -> impl Iterator<Item = (HlcTimestamp, A)> {
         // From the end: most often the newest is asked for, and the others need not be fetched.
         let start = self.newer.iter().rposition(|(stamp, _)| *stamp < first).map_or(0, |before| before + 1);
         let lists = if start == 0 { self.older.range(first..) } else { Default::default() };
@@ -94,7 +100,7 @@ impl Ops {
     }
 
     /// The list in which a write with this stamp belongs.
-    fn list_mut(&mut self, stamp: HlcTimestamp) -> &mut List {
+    fn list_mut(&mut self, stamp: HlcTimestamp) -> &mut List<A> {
         self.older.range_mut(stamp..).next().map_or(&mut self.newer, |(_, list)| list)
     }
 
@@ -107,7 +113,7 @@ impl Ops {
     }
 }
 
-fn find(list: &List, stamp: HlcTimestamp) -> Result<usize, usize> {
+fn find<A>(list: &List<A>, stamp: HlcTimestamp) -> Result<usize, usize> {
     list.binary_search_by_key(&stamp, |(stamp, _)| *stamp)
 }
 

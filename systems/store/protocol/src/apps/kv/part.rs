@@ -2,13 +2,14 @@
 //!
 //! A key has one part for its string and the time when it was last set or deleted, one for each field or member, and
 //! one for each time bucket of writes to any of these. A counter that is incremented a million times before compaction
-//! therefore rewrites little each time, and no part grows large.
+//! therefore rewrites little each time, and no part grows large. The writes of its deadline follow in the same buckets.
 
 use serde::{Deserialize, Serialize};
 
 use super::cell::{Action, beginning};
 use super::compaction::fits;
 use super::entry::{Entry, Register};
+use super::key_state::KeyState;
 use super::{Kind, Place};
 use crate::apps::{Bytes, decode_part};
 use crate::{HlcTimestamp, PartError};
@@ -21,11 +22,12 @@ pub(super) fn bucket(stamp: HlcTimestamp) -> u64 {
     stamp.time >> SPAN_BITS
 }
 
-/// The name of a part. Its bytes are in the same order as these.
-#[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
+/// The name of a part.
+#[derive(Clone, Debug)]
 pub(super) struct PartKey {
     pub(super) place: Place,
-    pub(super) register: Register,
+    /// `None` stands for the deadline, which follows all registers.
+    pub(super) register: Option<Register>,
     /// The span of time of its writes; `None`: what was before all of them.
     pub(super) bucket: Option<u64>,
 }
@@ -41,20 +43,21 @@ struct Head {
 type Write = (HlcTimestamp, Action, Option<Bytes>);
 
 /// The bytes of a part's name: the place, the register and the span, so that they sort as these do.
-pub(super) fn encode(place: &Place, register: &Register, bucket: Option<u64>) -> Vec<u8> {
+pub(super) fn encode(place: &Place, register: Option<&Register>, bucket: Option<u64>) -> Vec<u8> {
     let mut bytes = Vec::with_capacity(place.key.len() + 32);
     bytes.extend(place.hash.to_be_bytes());
     escape(&place.key, &mut bytes);
     match register {
-        Register::Text => bytes.push(0),
-        Register::Field(name) => {
+        Some(Register::Text) => bytes.push(0),
+        Some(Register::Field(name)) => {
             bytes.push(1);
             escape(name, &mut bytes);
         }
-        Register::Member(name) => {
+        Some(Register::Member(name)) => {
             bytes.push(2);
             escape(name, &mut bytes);
         }
+        None => bytes.push(3),
     }
     bytes.push(u8::from(bucket.is_some()));
     bytes.extend(bucket.iter().flat_map(|bucket| bucket.to_be_bytes()));
@@ -104,9 +107,10 @@ impl PartKey {
         let hash = u64::from_be_bytes(take(bytes)?);
         let key = unescape(bytes)?;
         let register = match take::<1>(bytes)? {
-            [0] => Register::Text,
-            [1] => Register::Field(unescape(bytes)?),
-            [2] => Register::Member(unescape(bytes)?),
+            [0] => Some(Register::Text),
+            [1] => Some(Register::Field(unescape(bytes)?)),
+            [2] => Some(Register::Member(unescape(bytes)?)),
+            [3] => None,
             _ => return None,
         };
         let bucket = match take::<1>(bytes)? {
@@ -132,9 +136,76 @@ fn span(bucket: u64) -> (u64, u64) {
     (begin, begin.saturating_add(1 << SPAN_BITS))
 }
 
+/// A write of a deadline.
+type DeadlineWrite = (HlcTimestamp, Option<u64>);
+
+impl KeyState {
+    pub(super) fn part(&self, register: Option<&Register>, bucket: Option<u64>) -> Option<Vec<u8>> {
+        match register {
+            Some(register) => self.entry.part(register, bucket),
+            None => postcard::to_stdvec(&Some(self.deadline_writes(bucket?)).filter(|it| !it.is_empty())?).ok(),
+        }
+    }
+
+    fn deadline_writes(&self, bucket: u64) -> Vec<DeadlineWrite> {
+        let (from, to) = span(bucket);
+        let writes = self.expiry.iter().flat_map(|expiry| expiry.writes.since(beginning(from)));
+        writes.take_while(|(stamp, _)| stamp.time < to).collect()
+    }
+
+    /// The part after this one, or the first.
+    pub(super) fn next_part(
+        &self,
+        after: Option<(Option<&Register>, Option<u64>)>,
+    ) -> Option<(Option<Register>, Option<u64>)> {
+        let (of_value, from) = match after {
+            None => (self.entry.next_part(None), 0),
+            Some((Some(register), bucket)) => (self.entry.next_part(Some((register, bucket))), 0),
+            Some((None, bucket)) => (None, bucket.map_or(0, |bucket| span(bucket).1)),
+        };
+        of_value.map(|(register, bucket)| (Some(register), bucket)).or_else(|| {
+            let (next, _) =
+                self.expiry.as_ref()?.writes.since(beginning(from)).find(|(next, _)| next.time < u64::MAX)?;
+            Some((None, Some(bucket(next))))
+        })
+    }
+
+    /// Replaces a part.
+    pub(super) fn restore(
+        &mut self,
+        register: Option<&Register>,
+        bucket: Option<u64>,
+        value: &[u8],
+    ) -> Result<(), PartError> {
+        let result = match (register, bucket) {
+            (Some(register), _) => self.entry.restore(register, bucket, value),
+            (None, Some(bucket)) => self.restore_deadline(bucket, value),
+            (None, None) => Err(PartError { why: "unknown part name".into() }),
+        };
+        self.rebuild();
+        result
+    }
+
+    fn restore_deadline(&mut self, bucket: u64, value: &[u8]) -> Result<(), PartError> {
+        let writes: Vec<DeadlineWrite> = decode_part(value)?;
+        let (from, to) = span(bucket);
+        let is_valid = |&(stamp, deadline): &DeadlineWrite| {
+            (from..to).contains(&stamp.time) && !super::expiry::has_passed(deadline, stamp.time)
+        };
+        if !writes.iter().all(is_valid) {
+            return Err(PartError { why: "a deadline that belongs to another time bucket".into() });
+        }
+        let old = self.deadline_writes(bucket);
+        let expiry = self.expiry.get_or_insert_default();
+        old.into_iter().for_each(|(stamp, _)| expiry.writes.remove(stamp));
+        writes.into_iter().for_each(|(stamp, deadline)| expiry.writes.insert(stamp, deadline));
+        Ok(())
+    }
+}
+
 impl Entry {
     /// A part of this key.
-    pub(super) fn part(&self, register: &Register, bucket: Option<u64>) -> Option<Vec<u8>> {
+    fn part(&self, register: &Register, bucket: Option<u64>) -> Option<Vec<u8>> {
         let cell = self.cell(register)?;
         let bytes = match (bucket, register) {
             (None, Register::Text) => {
@@ -162,7 +233,7 @@ impl Entry {
     }
 
     /// The next part after this one of a register, or the first.
-    pub(super) fn next_part(&self, after: Option<(&Register, Option<u64>)>) -> Option<(Register, Option<u64>)> {
+    fn next_part(&self, after: Option<(&Register, Option<u64>)>) -> Option<(Register, Option<u64>)> {
         let first = after.map_or(&Register::Text, |(register, _)| register);
         let text = (*first == Register::Text).then_some((&Register::Text, &self.text));
         let rest = self.rest.range(first.clone()..);
@@ -179,7 +250,7 @@ impl Entry {
     }
 
     /// Takes a part in place of what was there.
-    pub(super) fn restore(&mut self, register: &Register, bucket: Option<u64>, value: &[u8]) -> Result<(), PartError> {
+    fn restore(&mut self, register: &Register, bucket: Option<u64>, value: &[u8]) -> Result<(), PartError> {
         match bucket {
             None if *register == Register::Text => self.restore_head(value),
             None => self.restore_base(register, value),

@@ -1,7 +1,10 @@
 //! Query execution for the key-value store.
 
 use super::entry::{Entry, Register};
-use super::{Answer, Error, KeyValue, Kind, MAX_SCAN, Place, Query, glob};
+use super::expiry::{MILLISECOND, has_passed};
+use super::key_state::KeyState;
+use super::scan::scan_collection;
+use super::{Answer, Error, KeyValue, Kind, Place, Query, glob};
 use crate::apps::Bytes;
 
 impl Query {
@@ -11,88 +14,103 @@ impl Query {
             Self::Get(_) | Self::GetMany(_) => "get",
             Self::Exists(_) => "exists",
             Self::Kind(_) => "kind",
-            Self::HashGet { .. } => "hash get",
+            Self::HashGet { .. } | Self::HashGetMany { .. } => "hash get",
             Self::HashAll(_) => "hash all",
             Self::HashLen(_) => "hash length",
+            Self::HashNames(_) => "hash names",
+            Self::HashValues(_) => "hash values",
+            Self::HashExists { .. } => "hash exists",
             Self::Members(_) => "members",
             Self::IsMember { .. } => "is member",
             Self::MemberCount(_) => "member count",
-            Self::Scan { .. } => "scan",
+            Self::Scan { .. } | Self::ScanCollection { .. } => "scan",
             Self::Size => "size",
+            Self::Keys(_) => "keys",
+            Self::TimeToLive(_) => "time to live",
+            Self::Batch(_) => "batch",
         }
     }
 }
 
 impl KeyValue {
-    pub(super) fn answer(&self, query: &Query) -> Result<Answer, Error> {
+    /// Answers a query at the time `now`, which decides which keys have expired.
+    pub(super) fn answer(&self, now: u64, query: &Query) -> Answer {
+        self.try_answer(now, query).unwrap_or_else(Answer::Error)
+    }
+
+    fn try_answer(&self, now: u64, query: &Query) -> Result<Answer, Error> {
+        let fields = |key| Ok(self.entry(now, key, Kind::Hash)?.into_iter().flat_map(Entry::fields));
+        let field = |key, name: &Bytes| self.seen_in(now, key, &Register::Field(name.clone()));
+        let kind = |key| self.state(key).and_then(|state| state.at(now)).map_or(Kind::None, |entry| entry.kind);
         Ok(match query {
-            Query::Get(key) => Answer::Value(self.seen_in(key, &Register::Text)?.cloned()),
+            Query::Get(key) => Answer::Value(self.seen_in(now, key, &Register::Text)?.cloned()),
             Query::GetMany(keys) => {
-                let values = keys.iter().map(|key| self.seen_in(key, &Register::Text).ok().flatten().cloned());
+                let values = keys.iter().map(|key| self.seen_in(now, key, &Register::Text).ok().flatten().cloned());
                 Answer::Values(values.collect())
             }
-            Query::Exists(keys) => number(keys.iter().filter(|key| self.kind(key) != Kind::None).count()),
-            Query::Kind(key) => Answer::Kind(self.kind(key)),
-            Query::HashGet { key, field } => {
-                Answer::Value(self.seen_in(key, &Register::Field(field.clone()))?.cloned())
+            Query::Exists(keys) => number(keys.iter().filter(|key| kind(key) != Kind::None).count()),
+            Query::Kind(key) => Answer::Kind(kind(key)),
+            Query::HashGet { key, field: name } => Answer::Value(field(key, name)?.cloned()),
+            Query::HashGetMany { key, fields } => {
+                Answer::Values(fields.iter().map(|name| Ok(field(key, name)?.cloned())).collect::<Result<_, _>>()?)
             }
+            Query::HashExists { key, field: name } => Answer::Number(field(key, name)?.is_some().into()),
             Query::HashAll(key) => {
-                let fields = self.entry(key, Kind::Hash)?.into_iter().flat_map(Entry::fields);
-                Answer::Fields(fields.map(|(name, value)| (name.clone(), value.clone())).collect())
+                Answer::Fields(fields(key)?.map(|(name, value)| (name.clone(), value.clone())).collect())
             }
-            Query::HashLen(key) => number(self.entry(key, Kind::Hash)?.map_or(0, |entry| entry.count)),
+            Query::HashNames(key) => list(fields(key)?.map(|(name, _)| name)),
+            Query::HashValues(key) => list(fields(key)?.map(|(_, value)| value)),
+            Query::HashLen(key) => number(self.entry(now, key, Kind::Hash)?.map_or(0, |entry| entry.count)),
             Query::Members(key) => {
-                let members = self.entry(key, Kind::Set)?.into_iter().flat_map(Entry::members);
+                let members = self.entry(now, key, Kind::Set)?.into_iter().flat_map(Entry::members);
                 Answer::Members(members.cloned().collect())
             }
             Query::IsMember { key, member } => {
-                let seen = self.seen_in(key, &Register::Member(member.clone()))?;
-                Answer::Number(i64::from(seen.is_some()))
+                Answer::Number(self.seen_in(now, key, &Register::Member(member.clone()))?.is_some().into())
             }
-            Query::MemberCount(key) => number(self.entry(key, Kind::Set)?.map_or(0, |entry| entry.count)),
-            Query::Scan { cursor, pattern, count, kind } => self.scan(*cursor, pattern.as_ref(), *count, *kind),
-            Query::Size => number(self.size),
+            Query::MemberCount(key) => number(self.entry(now, key, Kind::Set)?.map_or(0, |entry| entry.count)),
+            Query::Scan { cursor, pattern, count, kind } => self.scan(now, *cursor, pattern.as_ref(), *count, *kind),
+            Query::ScanCollection { key, kind, cursor, pattern, count } => {
+                scan_collection(self.entry(now, key, *kind)?, *cursor, pattern.as_ref(), *count)
+            }
+            Query::Keys(pattern) => {
+                let keys = self.entries.iter().filter_map(|(place, state)| state.at(now).map(|_| &place.key));
+                list(keys.filter(|key| glob::matches(pattern, key)))
+            }
+            Query::Size => {
+                let expired = self.deadlines.iter().take_while(|(deadline, _)| has_passed(Some(*deadline), now));
+                number(self.size - expired.count())
+            }
+            Query::TimeToLive(key) => {
+                let left = |deadline: u64| (deadline - now / MILLISECOND).try_into().unwrap_or(i64::MAX);
+                let state = self.state(key).filter(|state| state.at(now).is_some());
+                Answer::Number(state.map_or(-2, |state| state.deadline().map_or(-1, left)))
+            }
+            Query::Batch(queries) => self.answer_batch(now, queries),
         })
     }
 
-    /// The key, if it is there and of this kind.
-    fn entry(&self, key: &Bytes, kind: Kind) -> Result<Option<&Entry>, Error> {
-        match self.entries.get(&Place::of(key.clone())) {
-            None => Ok(None),
-            Some(entry) if entry.kind == kind => Ok(Some(entry)),
-            Some(entry) if entry.kind == Kind::None => Ok(None),
-            Some(_) => Err(Error::WrongType),
+    pub(super) fn state(&self, key: &Bytes) -> Option<&KeyState> {
+        self.entries.get(&Place::of(key.clone()))
+    }
+
+    /// The key, if it exists and is of this kind.
+    fn entry(&self, now: u64, key: &Bytes, kind: Kind) -> Result<Option<&Entry>, Error> {
+        match self.state(key).and_then(|state| state.at(now)) {
+            Some(entry) if entry.kind != kind => Err(Error::WrongType),
+            entry => Ok(entry),
         }
     }
 
-    fn seen_in(&self, key: &Bytes, register: &Register) -> Result<Option<&Bytes>, Error> {
-        Ok(self.entry(key, register.kind())?.and_then(|entry| entry.seen(register)))
-    }
-
-    fn kind(&self, key: &Bytes) -> Kind {
-        self.entries.get(&Place::of(key.clone())).map_or(Kind::None, |entry| entry.kind)
-    }
-
-    fn scan(&self, cursor: u64, pattern: Option<&Bytes>, count: u32, kind: Option<Kind>) -> Answer {
-        let count = count.clamp(1, MAX_SCAN) as usize;
-        let (mut keys, mut last) = (Vec::new(), cursor);
-        for (looked, (place, entry)) in self.entries.range(Place { hash: cursor, key: Bytes::new() }..).enumerate() {
-            // A cursor is a hash: keys with the same one are on one page.
-            if looked >= count && place.hash != last {
-                return Answer::Page { cursor: place.hash, keys };
-            }
-            last = place.hash;
-            let is_asked = entry.kind != Kind::None
-                && kind.is_none_or(|kind| kind == entry.kind)
-                && pattern.is_none_or(|pattern| glob::matches(pattern, &place.key));
-            if is_asked {
-                keys.push(place.key.clone());
-            }
-        }
-        Answer::Page { cursor: 0, keys }
+    pub(super) fn seen_in(&self, now: u64, key: &Bytes, register: &Register) -> Result<Option<&Bytes>, Error> {
+        Ok(self.entry(now, key, register.kind())?.and_then(|entry| entry.seen(register)))
     }
 }
 
 fn number(count: usize) -> Answer {
     Answer::Number(count as i64)
+}
+
+fn list<'a>(items: impl Iterator<Item = &'a Bytes>) -> Answer {
+    Answer::Values(items.cloned().map(Some).collect())
 }

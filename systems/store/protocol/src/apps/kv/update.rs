@@ -2,15 +2,15 @@
 
 use super::cell::{Action, integer};
 use super::entry::{Entry, Register};
-use super::{Answer, Error, KeyValue, Kind, Place, Update, part};
+use super::{Answer, Deadline, Error, ExpireIf, KeyValue, Kind, Place, Put, Update, part};
 use crate::apps::Bytes;
-use crate::{Changed, HlcTimestamp};
+use crate::{Changed, HlcTimestamp, Op};
 
 impl Update {
     /// Its name in traces.
     pub(super) fn name(&self) -> &'static str {
         match self {
-            Self::Set(_) => "set",
+            Self::Set(_) | Self::Put(_) => "set",
             Self::Delete(_) => "delete",
             Self::Add { .. } => "add",
             Self::HashSet { .. } => "hash set",
@@ -18,6 +18,23 @@ impl Update {
             Self::HashAdd { .. } => "hash add",
             Self::SetAdd { .. } => "set add",
             Self::SetRemove { .. } => "set remove",
+            Self::Expire { .. } => "expire",
+            Self::Persist(_) => "persist",
+            Self::Clear => "clear",
+            Self::Transaction(_) => "transaction",
+        }
+    }
+
+    /// Whether its effect depends on the state in a way that cannot be corrected when an older update arrives.
+    pub(super) fn needs_total_order(&self) -> bool {
+        match self {
+            Self::Put(put) => put.is_conditional(),
+            Self::Expire { only, .. } => *only != ExpireIf::default(),
+            Self::Clear => true,
+            Self::Transaction(steps) => {
+                steps.iter().any(|step| matches!(step, Op::Update(it) if it.needs_total_order()))
+            }
+            _ => false,
         }
     }
 }
@@ -56,25 +73,80 @@ impl KeyValue {
                 let writes = members.iter().map(|name| (member(name), Action::Remove, None));
                 self.write(stamp, key, Kind::Set, writes, changed)
             }
+            Update::Put(put) => self.put(stamp, put, changed).unwrap_or_else(Answer::Error),
+            Update::Expire { key, deadline, only } => self.expire(stamp, key, *deadline, *only, changed),
+            Update::Persist(key) => {
+                let had_one = self.deadline(stamp.time, key).flatten().is_some();
+                let place = Place::of(key.clone());
+                self.with(&place, |state| state.expire(&place, stamp, None, changed));
+                Answer::Number(had_one.into())
+            }
+            Update::Clear => {
+                // No older update follows one in the total order, so no tombstones are needed.
+                self.entries.iter().for_each(|(place, state)| state.note_all_parts(place, changed));
+                *self = Self::default();
+                Answer::Ok
+            }
+            Update::Transaction(steps) => self.transact(stamp, steps, changed),
         }
+    }
+
+    /// The key's deadline, if the key exists at the time `now`.
+    fn deadline(&self, now: u64, key: &Bytes) -> Option<Option<u64>> {
+        self.state(key).filter(|state| state.at(now).is_some()).map(|state| state.deadline())
+    }
+
+    fn put(&mut self, stamp: HlcTimestamp, put: &Put, changed: &mut Changed) -> Result<Answer, Error> {
+        let previous = put.get.then(|| self.seen_in(stamp.time, &put.key, &Register::Text)).transpose()?;
+        let previous = previous.map(|value| Answer::Value(value.cloned()));
+        let old = self.deadline(stamp.time, &put.key);
+        if put.if_exists.is_some_and(|wanted| wanted != old.is_some()) {
+            return Ok(previous.unwrap_or(Answer::Value(None)));
+        }
+        let kept = old.flatten().filter(|_| put.keep_deadline);
+        let deadline = put.deadline.map(|deadline| deadline.resolve(stamp.time)).or(kept);
+        let place = Place::of(put.key.clone());
+        self.with(&place, |state| {
+            state.reset(&place, stamp, Some(&put.value), changed);
+            if deadline.is_some() {
+                state.expire(&place, stamp, deadline, changed);
+            }
+        });
+        Ok(previous.unwrap_or(Answer::Ok))
+    }
+
+    fn expire(
+        &mut self,
+        stamp: HlcTimestamp,
+        key: &Bytes,
+        new: Deadline,
+        only: ExpireIf,
+        changed: &mut Changed,
+    ) -> Answer {
+        let (old, new) = (self.deadline(stamp.time, key), new.resolve(stamp.time));
+        let is_set = old.is_some_and(|old| only.holds(old, new));
+        // An older write may still create the key.
+        if is_set || only == ExpireIf::default() {
+            let place = Place::of(key.clone());
+            self.with(&place, |state| state.expire(&place, stamp, Some(new), changed));
+        }
+        Answer::Number(is_set.into())
     }
 
     /// Sets a key to a string, or deletes it; says whether it was there and is no more.
     fn reset(&mut self, stamp: HlcTimestamp, key: &Bytes, value: Option<&Bytes>, changed: &mut Changed) -> bool {
         let place = Place::of(key.clone());
-        changed.part_with(|| part::encode(&place, &Register::Text, None));
-        self.with(&place, |entry| {
-            note_all(entry, key, changed);
-            let was_seen = entry.kind != Kind::None;
-            entry.reset(stamp, value);
-            was_seen && entry.kind == Kind::None
+        self.with(&place, |state| {
+            let existed = state.at(stamp.time).is_some();
+            state.reset(&place, stamp, value, changed);
+            existed && state.at(stamp.time).is_none()
         })
     }
 
     fn add(&mut self, stamp: HlcTimestamp, key: &Bytes, register: &Register, by: i64, changed: &mut Changed) -> Answer {
         let place = Place::of(key.clone());
-        changed.part_with(|| part::encode(&place, register, Some(part::bucket(stamp))));
-        let result = self.with(&place, |entry| {
+        changed.part_with(|| part::encode(&place, Some(register), Some(part::bucket(stamp))));
+        let result = self.write_cells(&place, stamp, false, |entry| {
             entry.write(stamp, register, Action::Add(by), None)?;
             if entry.kind != Kind::None && entry.kind != register.kind() {
                 return Err(Error::WrongType);
@@ -91,14 +163,15 @@ impl KeyValue {
         stamp: HlcTimestamp,
         key: &Bytes,
         kind: Kind,
-        writes: impl Iterator<Item = Write<'a>>,
+        writes: impl Iterator<Item = Write<'a>> + Clone,
         changed: &mut Changed,
     ) -> Answer {
         let place = Place::of(key.clone());
-        self.with(&place, |entry| {
+        let may_remove = writes.clone().next().is_some_and(|(_, action, _)| action == Action::Remove);
+        self.write_cells(&place, stamp, may_remove, |entry| {
             let mut differences = 0;
-            for (register, action, value) in writes {
-                changed.part_with(|| part::encode(&place, &register, Some(part::bucket(stamp))));
+            for (register, action, value) in writes.clone() {
+                changed.part_with(|| part::encode(&place, Some(&register), Some(part::bucket(stamp))));
                 if entry.is_void(stamp) {
                     continue;
                 }
@@ -116,6 +189,17 @@ impl KeyValue {
             }
         })
     }
+
+    #[inline]
+    fn write_cells<T>(
+        &mut self,
+        place: &Place,
+        stamp: HlcTimestamp,
+        may_remove: bool,
+        write: impl FnMut(&mut Entry) -> T,
+    ) -> T {
+        self.with(place, |state| state.write(stamp, may_remove, write))
+    }
 }
 
 fn field(name: &Bytes) -> Register {
@@ -124,17 +208,4 @@ fn field(name: &Bytes) -> Register {
 
 fn member(name: &Bytes) -> Register {
     Register::Member(name.clone())
-}
-
-/// Notes all parts of a key but the string's own: they will be gone, or mostly.
-fn note_all(entry: &Entry, key: &Bytes, changed: &mut Changed) {
-    if entry.rest.is_empty() && entry.text.tail.is_none() {
-        return;
-    }
-    let place = Place::of(key.clone());
-    let mut part = entry.next_part(None);
-    while let Some((register, bucket)) = part {
-        changed.part_with(|| part::encode(&place, &register, bucket));
-        part = entry.next_part(Some((&register, bucket)));
-    }
 }

@@ -126,6 +126,10 @@ fn written(update: &Update) -> Vec<Deed> {
         Update::SetRemove { key, members } => {
             members.iter().map(|name| Deed::Remove { key: key.to_string(), member: value(name) }).collect()
         }
+        // Neither `draw` nor `parse` makes these: the history checkers know no expiry, conditions or transactions.
+        Update::Put(_) | Update::Expire { .. } | Update::Persist(_) | Update::Clear | Update::Transaction(_) => {
+            Vec::new()
+        }
     }
 }
 

@@ -328,7 +328,7 @@ impl<A: Application> Replica<A> {
         let Some(sitting) = chair.present.take_if(|sitting| sitting.round == round) else { return };
         for (front, call) in sitting.agenda.queries {
             let Op::Query(query) = &call.op else { continue };
-            let answer = self.value.query(query);
+            let answer = self.value.query_at(call.time.max(self.heard), query);
             self.counts.queries += 1;
             self.reply(cx, front, (call.id, false), Seen::Value, Ok(Some(answer)));
         }

@@ -4,6 +4,7 @@ mod cells;
 mod durability;
 mod incarnations;
 mod injected_bug;
+mod transactions;
 mod world;
 
 use injected_bug::{LOSES, Planted};

@@ -126,7 +126,7 @@ impl World {
             .at(at + millis(100 + rng.below(400)), Fault::Restart { peers, disk: DiskFate::Lost })
     }
 
-    fn simulation<A: Workload>(&self, seed: u64) -> Simulation<Store<A>> {
+    pub fn simulation<A: Workload>(&self, seed: u64) -> Simulation<Store<A>> {
         let config = Store::<A>::config(&self.parameters).unwrap();
         let settings = Settings {
             topology: Topology::Full,

@@ -1,5 +1,6 @@
 //! Tests of the key-value store against a reference model that executes the same updates in HLC timestamp order.
 
+mod expiry;
 mod model;
 mod orders;
 mod redis;
@@ -17,6 +18,10 @@ fn stamp(time: u64) -> HlcTimestamp {
 
 /// What is seen, in the form of the model.
 fn seen(state: &KeyValue) -> BTreeMap<Bytes, Value> {
+    seen_at(state, 0)
+}
+
+fn seen_at(state: &KeyValue, now: u64) -> BTreeMap<Bytes, Value> {
     let value = |seen| match seen {
         Seen::String(text) => Value::String(text.clone()),
         Seen::Hash(fields) => {
@@ -24,7 +29,7 @@ fn seen(state: &KeyValue) -> BTreeMap<Bytes, Value> {
         }
         Seen::Set(members) => Value::Set(members.into_iter().cloned().collect()),
     };
-    state.seen().map(|(key, seen)| (key.clone(), value(seen))).collect()
+    state.seen(now).map(|(key, seen, _)| (key.clone(), value(seen))).collect()
 }
 
 fn parts(state: &KeyValue) -> BTreeMap<Vec<u8>, Vec<u8>> {

@@ -2,8 +2,9 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
+use crate::Op;
 use crate::apps::Bytes;
-use crate::apps::kv::{Answer, Error, Update};
+use crate::apps::kv::{Answer, Deadline, Error, Update};
 
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Value {
@@ -82,8 +83,55 @@ impl Model {
                 let set = self.set(key)?;
                 members.iter().filter(|name| set.remove(*name)).count()
             }
+            _ => unreachable!("`Timed` executes {update:?}"),
         };
         Ok(Answer::Number(count as i64))
+    }
+}
+
+/// The model with deadlines, in milliseconds.
+#[derive(Clone, Debug, Default)]
+pub(super) struct Timed {
+    pub(super) model: Model,
+    pub(super) deadlines: BTreeMap<Bytes, u64>,
+}
+
+impl Timed {
+    /// Deletes the keys that have expired at this time in nanoseconds.
+    pub(super) fn advance(&mut self, time: u64) {
+        self.model.0.retain(|key, _| self.deadlines.get(key).is_none_or(|deadline| *deadline > time / 1_000_000));
+        self.deadlines.retain(|key, _| self.model.0.contains_key(key));
+    }
+
+    pub(super) fn execute(&mut self, time: u64, update: &Update) -> Answer {
+        self.advance(time);
+        let resolve = |deadline: Deadline| match deadline {
+            Deadline::After(span) => (time / 1_000_000).saturating_add_signed(span),
+            Deadline::At(at) => at as u64,
+        };
+        let answer = match update {
+            Update::Put(put) => {
+                self.execute(time, &Update::Set([(put.key.clone(), put.value.clone())].into()));
+                self.deadlines.extend(put.deadline.map(|deadline| (put.key.clone(), resolve(deadline))));
+                Answer::Ok
+            }
+            Update::Expire { key, deadline, .. } => {
+                self.deadlines.insert(key.clone(), resolve(*deadline));
+                Answer::Number(self.model.0.contains_key(key).into())
+            }
+            Update::Persist(key) => Answer::Number(self.deadlines.remove(key).is_some().into()),
+            Update::Transaction(steps) => {
+                let updates = steps.iter().filter_map(|step| if let Op::Update(it) = step { Some(it) } else { None });
+                Answer::Each(updates.map(|update| self.execute(time, update)).collect())
+            }
+            Update::Set(pairs) => {
+                pairs.iter().for_each(|(key, _)| _ = self.deadlines.remove(key));
+                self.model.execute(update)
+            }
+            _ => self.model.execute(update),
+        };
+        self.advance(time);
+        answer
     }
 }
 

@@ -27,7 +27,7 @@ fn by() -> impl Strategy<Value = i64> {
 }
 
 /// Mostly on one key, so that updates meet.
-fn update() -> impl Strategy<Value = Update> {
+pub(super) fn update() -> impl Strategy<Value = Update> {
     let key = || prop_oneof![4 => Just(Bytes::from("k")), 1 => name()];
     prop_oneof![
         1 => prop::collection::vec((key(), value()), 1..3).prop_map(|pairs| Update::Set(pairs.into())),
@@ -43,7 +43,7 @@ fn update() -> impl Strategy<Value = Update> {
 }
 
 /// Only updates of counters and of one hash: no key is of two kinds.
-fn kind_update() -> impl Strategy<Value = Update> {
+pub(super) fn kind_update() -> impl Strategy<Value = Update> {
     let hash = || Just(Bytes::from("h"));
     prop_oneof![
         1 => value().prop_map(|value| Update::Set([("c".into(), value)].into())),
@@ -74,10 +74,10 @@ fn model(updates: &[(u64, Update)]) -> Model {
 
 /// A disk that is written what changed.
 #[derive(Default)]
-struct Disk(BTreeMap<Vec<u8>, Vec<u8>>);
+pub(super) struct Disk(BTreeMap<Vec<u8>, Vec<u8>>);
 
 impl Disk {
-    fn write(&mut self, state: &KeyValue, changed: &mut Changed) {
+    pub(super) fn write(&mut self, state: &KeyValue, changed: &mut Changed) {
         for key in changed.take() {
             match state.part(&key) {
                 Some(value) => drop(self.0.insert(key, value)),
@@ -86,7 +86,7 @@ impl Disk {
         }
     }
 
-    fn read(&self) -> KeyValue {
+    pub(super) fn read(&self) -> KeyValue {
         let mut state = KeyValue::default();
         for (key, value) in &self.0 {
             state.restore(key, value).unwrap();
@@ -134,7 +134,7 @@ proptest! {
             state.settle(u64::MAX, &mut Changed::default());
             prop_assert_eq!(seen(state), model.0.clone());
             prop_assert!(state.due.is_empty());
-            prop_assert!(state.entries.iter().all(|(_, entry)| entry.is_settled() && entry.kind != super::super::Kind::None));
+            prop_assert!(state.entries.iter().all(|(_, key)| key.is_compact() && key.at(0).is_some()));
         }
         prop_assert_eq!(parts(&states[0]), parts(&states[1]));
     }

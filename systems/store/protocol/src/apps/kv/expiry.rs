@@ -1,0 +1,235 @@
+//! Convergent key expiry.
+//!
+//! A deadline that passes acts as a deletion at that time. Unlike `DEL` it can be revoked: an older `PERSIST`, or an
+//! older removal that empties the key, may still arrive. The key's [`Entry`] therefore keeps all writes until the low
+//! watermark has passed the deadline, and readers use a copy without the writes before it.
+//!
+//! Whether a deadline applies depends on when the key existed. Writes in timestamp order, and late ones that cannot
+//! change that, take logarithmic time. Any other late write replays the key's uncompacted writes.
+
+use std::collections::BTreeSet;
+use std::ops::Range;
+
+use smallvec::SmallVec;
+
+use super::Kind;
+use super::cell::{Action, beginning};
+use super::entry::{Entry, Register};
+use super::ops::Ops;
+use crate::HlcTimestamp;
+
+/// In nanoseconds, the unit of timestamps. Deadlines are in milliseconds.
+pub(super) const MILLISECOND: u64 = 1_000_000;
+
+/// The end of a lifetime that has not ended.
+const OPEN: u64 = u64::MAX;
+
+/// A deadline in the unit of timestamps.
+pub(super) fn nanos(deadline: u64) -> u64 {
+    deadline.saturating_mul(MILLISECOND)
+}
+
+/// Whether there is a deadline and it has passed.
+pub(super) fn has_passed(deadline: Option<u64>, now: u64) -> bool {
+    deadline.is_some_and(|deadline| nanos(deadline) <= now)
+}
+
+/// The writes of one key's deadline, and their effect on its [`Entry`].
+#[derive(Clone, Debug, Default)]
+pub(super) struct Expiry {
+    /// The writes since the key was last set or deleted; `None` is `PERSIST`. All other fields are derived.
+    pub(super) writes: Ops<Option<u64>>,
+    /// The deadline after the key's last write.
+    pub(super) deadline: Option<u64>,
+    /// The last deadline that passed before a write, and the entry without the writes before that.
+    expired: Option<(u64, Box<Entry>)>,
+    /// Ranges of time in which the key existed, and that no removal ended.
+    lifetimes: SmallVec<[Range<u64>; 1]>,
+}
+
+/// The result of replaying a key's writes.
+#[derive(Default)]
+pub(super) struct Replayed {
+    /// The last deadline that passed.
+    pub(super) expired: Option<u64>,
+    /// The deadline at the end.
+    pub(super) deadline: Option<u64>,
+    lifetimes: SmallVec<[Range<u64>; 1]>,
+}
+
+impl Expiry {
+    /// The entry that readers see.
+    pub(super) fn visible<'a>(&'a self, entry: &'a Entry) -> &'a Entry {
+        self.expired.as_ref().map_or(entry, |(_, rest)| rest)
+    }
+
+    /// Whether one effective write is all that is left.
+    pub(super) fn is_compact(&self) -> bool {
+        self.expired.is_none() && self.deadline.is_some() && self.writes.iter().nth(1).is_none()
+    }
+
+    /// Applies a write of the key's value. `may_remove` tells whether it can leave the key empty.
+    pub(super) fn write_value<T>(
+        &mut self,
+        entry: &mut Entry,
+        stamp: HlcTimestamp,
+        may_remove: bool,
+        mut write: impl FnMut(&mut Entry) -> T,
+    ) -> T {
+        let is_last = self.advance(entry, stamp);
+        let existed = self.visible(entry).kind != Kind::None;
+        let mut result = write(entry);
+        if let Some((_, rest)) = &mut self.expired {
+            result = write(rest);
+        }
+        match (is_last, existed, self.visible(entry).kind != Kind::None) {
+            (true, false, true) => self.lifetimes.push(stamp.time.saturating_add(1)..OPEN),
+            (true, true, false) => {
+                self.lifetimes.pop();
+                self.deadline = None;
+            }
+            (false, ..) if may_remove || self.lifetime(stamp).is_none() => self.refresh(entry),
+            _ => {}
+        }
+        result
+    }
+
+    /// Applies a write of the deadline, which must lie after `stamp`.
+    pub(super) fn write_deadline(&mut self, entry: &Entry, stamp: HlcTimestamp, deadline: Option<u64>) {
+        let is_last = self.advance(entry, stamp);
+        self.writes.insert(stamp, deadline);
+        if is_last {
+            self.deadline = deadline.filter(|_| self.visible(entry).kind != Kind::None);
+            return;
+        }
+        // A late write changes no lifetime if it is replaced before it passes, or if no write follows its deadline.
+        let next = self.writes.since(stamp).nth(1).map(|(next, _)| next.time);
+        match (self.lifetime(stamp), next) {
+            (Some(lifetime), Some(next)) if lifetime.contains(&next) && !has_passed(deadline, next) => {}
+            (Some(Range { end: OPEN, .. }), None)
+                if !has_passed(deadline, entry.last().map_or(0, |last| last.time)) =>
+            {
+                self.deadline = deadline;
+            }
+            _ => self.refresh(entry),
+        }
+    }
+
+    /// Returns whether `stamp` follows all writes of the key. If so, the key first expires if its deadline has passed.
+    fn advance(&mut self, entry: &Entry, stamp: HlcTimestamp) -> bool {
+        let is_last = entry.last().max(self.writes.iter().next_back().map(|(last, _)| last)) <= Some(stamp);
+        if is_last && let Some(deadline) = self.deadline.take_if(|deadline| nanos(*deadline) <= stamp.time) {
+            self.expired = Some((deadline, after(Entry::default(), deadline)));
+            if let Some(lifetime) = self.lifetimes.last_mut() {
+                lifetime.end = nanos(deadline);
+            }
+        }
+        is_last
+    }
+
+    fn lifetime(&self, stamp: HlcTimestamp) -> Option<Range<u64>> {
+        let index = self.lifetimes.partition_point(|lifetime| lifetime.end <= stamp.time);
+        self.lifetimes.get(index).filter(|lifetime| lifetime.contains(&stamp.time)).cloned()
+    }
+
+    /// Derives everything again, after the entry was changed without [`Expiry::write_value`].
+    pub(super) fn rebuild(&mut self, entry: &Entry) {
+        self.expired = None;
+        self.refresh(entry);
+    }
+
+    fn refresh(&mut self, entry: &Entry) {
+        let Replayed { expired, deadline, lifetimes } = self.replay(entry, None);
+        let same = self.expired.take().filter(|(old, _)| Some(*old) == expired);
+        self.expired = same.or_else(|| expired.map(|expired| (expired, after(entry.clone(), expired))));
+        (self.deadline, self.lifetimes) = (deadline, lifetimes);
+    }
+
+    /// Replays the writes before the time `until`, or all of them, tracking only which cells exist.
+    pub(super) fn replay(&self, entry: &Entry, until: Option<u64>) -> Replayed {
+        let mut steps: Vec<_> = self.writes.iter().map(|(stamp, deadline)| (stamp, Step::Deadline(deadline))).collect();
+        let mut key = Existence::before_writes(entry);
+        for (register, cell) in entry.written_cells() {
+            let writes = cell.tail.iter().flat_map(|tail| tail.ops.iter());
+            steps.extend(writes.map(|(stamp, action)| (stamp, Step::Cell(register, action))));
+        }
+        steps.retain(|(stamp, _)| until.is_none_or(|until| stamp.time < until));
+        steps.sort_by_key(|(stamp, _)| *stamp);
+        let mut replayed = Replayed::default();
+        replayed.lifetimes.extend((key.kind != Kind::None).then_some(0..OPEN));
+        for (stamp, step) in steps {
+            replayed.expire(&mut key, stamp.time);
+            let existed = key.kind != Kind::None;
+            match step {
+                Step::Deadline(deadline) => replayed.deadline = deadline,
+                Step::Cell(register, action) => key.apply(register, action),
+            }
+            match (existed, key.kind != Kind::None) {
+                (false, true) => replayed.lifetimes.push(stamp.time.saturating_add(1)..OPEN),
+                (true, false) => drop(replayed.lifetimes.pop()),
+                _ => {}
+            }
+            replayed.deadline.take_if(|_| key.kind == Kind::None);
+        }
+        if let Some(until) = until {
+            replayed.expire(&mut key, until);
+        }
+        replayed
+    }
+}
+
+impl Replayed {
+    fn expire(&mut self, key: &mut Existence<'_>, now: u64) {
+        if let Some(deadline) = self.deadline.take_if(|deadline| nanos(*deadline) <= now) {
+            (self.expired, *key) = (Some(deadline), Existence::default());
+            if let Some(lifetime) = self.lifetimes.last_mut() {
+                lifetime.end = nanos(deadline);
+            }
+        }
+    }
+}
+
+/// The entry without the writes before the deadline.
+fn after(mut entry: Entry, deadline: u64) -> Box<Entry> {
+    entry.reset(beginning(nanos(deadline)), None);
+    Box::new(entry)
+}
+
+enum Step<'a> {
+    Deadline(Option<u64>),
+    Cell(&'a Register, Action),
+}
+
+/// Which cells of a key exist.
+#[derive(Default)]
+struct Existence<'a> {
+    kind: Kind,
+    /// Those that have uncompacted writes.
+    written: BTreeSet<&'a Register>,
+    /// Whether any other one does.
+    has_others: bool,
+}
+
+impl<'a> Existence<'a> {
+    fn before_writes(entry: &'a Entry) -> Self {
+        let all = if entry.kind == Kind::String { 1 } else { entry.count };
+        let has_others = all > entry.written_cells().filter(|(_, cell)| cell.seen.is_some()).count();
+        let with_base = entry.written_cells().filter(|(_, cell)| cell.base().is_some());
+        let written: BTreeSet<_> = with_base.map(|(register, _)| register).collect();
+        let kind = if has_others { entry.kind } else { written.first().map_or(Kind::None, |first| first.kind()) };
+        Self { kind, written, has_others }
+    }
+
+    fn apply(&mut self, register: &'a Register, action: Action) {
+        if self.kind != Kind::None && self.kind != register.kind() {
+            return;
+        }
+        // An increment that fails leaves a value, too.
+        if action == Action::Remove {
+            self.written.remove(register);
+        } else {
+            self.written.insert(register);
+        }
+        self.kind = if self.has_others || !self.written.is_empty() { register.kind() } else { Kind::None };
+    }
+}

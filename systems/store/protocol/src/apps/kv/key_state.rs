@@ -1,0 +1,131 @@
+//! The state of one key: its value and, if it has one, its deadline.
+
+use super::cell::beginning;
+use super::entry::Entry;
+use super::expiry::{Expiry, has_passed, nanos};
+use super::{Kind, Place, compaction, part};
+use crate::apps::Bytes;
+use crate::{Changed, HlcTimestamp};
+
+#[derive(Clone, Debug, Default)]
+pub(super) struct KeyState {
+    pub(super) entry: Entry,
+    pub(super) expiry: Option<Box<Expiry>>,
+}
+
+impl KeyState {
+    /// The value after the last write. It may have expired since.
+    pub(super) fn visible(&self) -> &Entry {
+        self.expiry.as_ref().map_or(&self.entry, |expiry| expiry.visible(&self.entry))
+    }
+
+    /// The deadline after the last write, as a Unix time in milliseconds.
+    pub(super) fn deadline(&self) -> Option<u64> {
+        self.expiry.as_ref()?.deadline
+    }
+
+    /// The value at the time `now`, if the key exists then.
+    pub(super) fn at(&self, now: u64) -> Option<&Entry> {
+        Some(self.visible()).filter(|entry| entry.kind != Kind::None && !has_passed(self.deadline(), now))
+    }
+
+    pub(super) fn is_vacant(&self) -> bool {
+        self.expiry.is_none() && self.entry.is_vacant()
+    }
+
+    pub(super) fn is_compact(&self) -> bool {
+        self.entry.is_settled() && self.expiry.as_ref().is_none_or(|expiry| expiry.is_compact())
+    }
+
+    /// The time of the oldest write that awaits compaction.
+    pub(super) fn oldest(&self) -> Option<u64> {
+        let expiry = self.expiry.as_ref().filter(|expiry| !expiry.is_compact());
+        let deadline = expiry.and_then(|expiry| expiry.writes.oldest()).map(|stamp| stamp.time);
+        compaction::oldest(&self.entry).into_iter().chain(deadline).min()
+    }
+
+    /// Applies a write to cells. `may_remove` tells whether it can leave the key empty.
+    #[inline]
+    pub(super) fn write<T>(
+        &mut self,
+        stamp: HlcTimestamp,
+        may_remove: bool,
+        mut write: impl FnMut(&mut Entry) -> T,
+    ) -> T {
+        match &mut self.expiry {
+            None => write(&mut self.entry),
+            Some(expiry) => expiry.write_value(&mut self.entry, stamp, may_remove, write),
+        }
+    }
+
+    /// Sets the key to a string without a deadline, or deletes it.
+    pub(super) fn reset(&mut self, place: &Place, stamp: HlcTimestamp, value: Option<&Bytes>, changed: &mut Changed) {
+        changed.part_with(|| part::encode(place, Some(&super::Register::Text), None));
+        if self.expiry.is_some() || !self.entry.rest.is_empty() || self.entry.text.tail.is_some() {
+            self.note_all_parts(place, changed);
+        }
+        self.entry.reset(stamp, value);
+        if let Some(expiry) = &mut self.expiry {
+            expiry.writes.remove_upto(stamp);
+            self.rebuild();
+        }
+    }
+
+    /// Sets or removes the deadline. One that has passed deletes the key.
+    pub(super) fn expire(&mut self, place: &Place, stamp: HlcTimestamp, deadline: Option<u64>, changed: &mut Changed) {
+        if has_passed(deadline, stamp.time) {
+            return self.reset(place, stamp, None, changed);
+        }
+        // `SET` with a deadline writes both with one timestamp.
+        if self.entry.born > Some(stamp) {
+            return;
+        }
+        changed.part_with(|| part::encode(place, None, Some(part::bucket(stamp))));
+        let expiry = self.expiry.get_or_insert_with(|| {
+            let mut expiry = Box::<Expiry>::default();
+            expiry.rebuild(&self.entry);
+            expiry
+        });
+        expiry.write_deadline(&self.entry, stamp, deadline);
+    }
+
+    /// Compacts the writes of the deadline before the low watermark `floor`, and deletes what expired before it.
+    pub(super) fn compact_expiry(&mut self, place: &Place, floor: u64, changed: &mut Changed) {
+        let Some(expiry) = &mut self.expiry else { return };
+        if expiry.is_compact() && self.entry.later.is_none() && !has_passed(expiry.deadline, floor) {
+            return;
+        }
+        let replayed = expiry.replay(&self.entry, Some(floor));
+        let mut note = |stamp| changed.part_with(|| part::encode(place, None, Some(part::bucket(stamp))));
+        while let Some((stamp, _)) = expiry.writes.pop_before(floor) {
+            note(stamp);
+        }
+        // Cells are compacted one by one, so their state before `floor` cannot be replayed. The deadline applies after it.
+        if replayed.deadline.is_some() {
+            expiry.writes.insert(beginning(floor), replayed.deadline);
+            note(beginning(floor));
+        }
+        if let Some(expired) = replayed.expired {
+            self.note_all_parts(place, changed);
+            self.entry.reset(beginning(nanos(expired)), None);
+            changed.part_with(|| part::encode(place, Some(&super::Register::Text), None));
+        }
+        self.rebuild();
+    }
+
+    /// Derives the deadline and the visible value again.
+    pub(super) fn rebuild(&mut self) {
+        self.expiry.take_if(|expiry| expiry.writes.is_empty());
+        if let Some(expiry) = &mut self.expiry {
+            expiry.rebuild(&self.entry);
+        }
+    }
+
+    pub(super) fn note_all_parts(&self, place: &Place, changed: &mut Changed) {
+        let mut next = self.next_part(None);
+        while let Some((register, bucket)) = next {
+            changed.part_with(|| part::encode(place, register.as_ref(), bucket));
+            next = self.next_part(Some((register.as_ref(), bucket)));
+        }
+    }
+}

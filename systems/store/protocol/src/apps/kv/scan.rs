@@ -1,0 +1,66 @@
+//! Cursor-based scans of the keys, of a hash and of a set.
+//!
+//! A cursor is a position in the order of a hash of the names, so it is valid at every replica.
+
+use std::collections::BinaryHeap;
+
+use super::entry::{Entry, Register};
+use super::{Answer, KeyValue, Kind, MAX_SCAN, Place, glob};
+use crate::apps::Bytes;
+
+/// A page ends before the item that would take it past this many bytes.
+const PAGE_BYTES: usize = 1 << 20;
+
+/// Fields and members are stored in the order of their names, so a page costs a pass over all of them. A scan therefore
+/// takes about this many pages, unless they would exceed [`PAGE_BYTES`].
+const PAGES: usize = 32;
+
+/// An item that a scan visits: its position, and the name and value to return if it is selected.
+type Item<'a> = (u64, Option<(&'a Bytes, Option<&'a Bytes>)>);
+
+impl KeyValue {
+    pub(super) fn scan(
+        &self,
+        now: u64,
+        cursor: u64,
+        pattern: Option<&Bytes>,
+        count: u32,
+        kind: Option<Kind>,
+    ) -> Answer {
+        let items = self.entries.range(Place { hash: cursor, key: Bytes::new() }..).map(|(place, state)| {
+            let is_selected = state.at(now).is_some_and(|entry| kind.is_none_or(|kind| kind == entry.kind));
+            (place.hash, is_selected.then_some((&place.key, None)))
+        });
+        page(items, pattern, count.clamp(1, MAX_SCAN) as usize)
+    }
+}
+
+/// A page of a hash's fields with their values, or of a set's members.
+pub(super) fn scan_collection(entry: Option<&Entry>, cursor: u64, pattern: Option<&Bytes>, count: u32) -> Answer {
+    let count = (count.clamp(1, MAX_SCAN) as usize).max(entry.map_or(0, |entry| entry.count / PAGES));
+    let cells = entry.into_iter().flat_map(|entry| entry.rest.iter());
+    let items = cells.filter_map(|(register, cell)| match (register, cell.seen.as_ref()?) {
+        (Register::Field(name), value) => Some((Place::hash(name), Some((name, Some(value))))),
+        (Register::Member(name), _) => Some((Place::hash(name), Some((name, None)))),
+        (Register::Text, _) => None,
+    });
+    let mut rest: BinaryHeap<_> = items.filter(|(hash, _)| *hash >= cursor).map(std::cmp::Reverse).collect();
+    page(std::iter::from_fn(|| rest.pop().map(|item| item.0)), pattern, count)
+}
+
+/// The first `count` of these items, which are in the order of their positions.
+fn page<'a>(items: impl Iterator<Item = Item<'a>>, pattern: Option<&Bytes>, count: usize) -> Answer {
+    let (mut keys, mut last, mut bytes) = (Vec::new(), None, 0);
+    for (visited, (position, item)) in items.enumerate() {
+        let item = item.filter(|(name, _)| pattern.is_none_or(|pattern| glob::matches(pattern, name)));
+        let item = item.into_iter().flat_map(|(name, value)| std::iter::once(name).chain(value));
+        bytes += item.clone().map(|bytes| bytes.len() + 4).sum::<usize>();
+        // Items with the same position are on one page.
+        if (visited >= count || bytes > PAGE_BYTES) && last.is_some_and(|last| last != position) {
+            return Answer::Page { cursor: position, keys };
+        }
+        last = Some(position);
+        keys.extend(item.cloned());
+    }
+    Answer::Page { cursor: 0, keys }
+}
