@@ -39,13 +39,36 @@ fn replace_addresses(value: &mut Value, reserved: &mut Vec<(TcpListener, UdpSock
     }
 }
 
-#[test]
-fn a_store_directory_serves_its_data_and_accepts_its_session_token() {
-    let directory = fixture::unpack("store.tar.gz");
+fn unpack_store(name: &str) -> tempfile::TempDir {
+    let directory = fixture::unpack(name);
     let file = directory.path().join("store/cluster.json");
     let mut cluster = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
     replace_addresses(&mut cluster, &mut Vec::new());
     fs::write(&file, cluster.to_string()).unwrap();
+    directory
+}
+
+#[test]
+fn a_store_directory_and_a_backup_of_format_2_keep_their_deadlines() {
+    let directory = unpack_store("store-2.tar.gz");
+    fs::copy(fixture::path("store-2.backup"), directory.path().join("backup")).unwrap();
+    run(directory.path(), ["store", "restore", "backup", "--dir", "restored"]).expect(0);
+    for dir in ["store", "restored"] {
+        let store = Server::start(directory.path(), &format!("store up --dir {dir} --json"));
+        let mut stream = TcpStream::connect(store.ready["front_ends"][0]["redis"].as_str().unwrap()).unwrap();
+        // The first command succeeds only if the key has a deadline, and an earlier one.
+        let commands =
+            "PEXPIREAT session 4102444800001 GT\r\nMGET count lock gone session\r\nTTL lock\r\nDBSIZE\r\nQUIT\r\n";
+        stream.write_all(commands.as_bytes()).unwrap();
+        let mut replies = String::new();
+        stream.read_to_string(&mut replies).unwrap();
+        assert_eq!(replies.replace("\r\n", " "), ":1 *4 $1 2 $2 me $-1 $3 abc :-1 :3 +OK ", "{dir}");
+    }
+}
+
+#[test]
+fn a_store_directory_serves_its_data_and_accepts_its_session_token() {
+    let directory = unpack_store("store.tar.gz");
     let store = Server::start(directory.path(), "store up --dir store --json");
 
     // The token names every write, so this read waits until a replica has all of them.

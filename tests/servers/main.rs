@@ -13,10 +13,12 @@ mod ordering;
 mod overlay;
 mod ratings_client;
 mod redis;
+mod redis_differential;
 mod resp;
 mod ring;
 mod store;
 #[path = "../support/mod.rs"]
 mod support;
+mod tokens;
 mod tracker;
 mod up;

@@ -2,13 +2,14 @@
 
 use std::io::{Read, Write};
 use std::net::TcpStream;
+use std::path::{Path, PathBuf};
 use std::process::{Command, Stdio};
 use std::time::Duration;
 
 use crate::http::send;
 use crate::resp::Client;
 use crate::store::Store;
-use crate::support::{finish, folder};
+use crate::support::{finish, folder, root};
 
 /// What `redis-cli` prints for a command, as it does when it talks to a program.
 #[track_caller]
@@ -59,6 +60,59 @@ fn the_session_checks_of_the_guide() {
     assert!(ask("GET film").starts_with("WRONGTYPE"), "{}", ask("GET film"));
     assert!(ask("INCR fruit").contains("not an integer"), "{}", ask("INCR fruit"));
     assert!(ask("GET").contains("wrong number of arguments"), "{}", ask("GET"));
+}
+
+/// Runs a script in `clients` against a store with a password, and returns the lines that it prints.
+fn libraries(script: &str, interpreter: impl Fn(&Path) -> PathBuf) -> Option<String> {
+    let Some(installed) = std::env::var_os("RUMORMILL_REDIS_CLIENTS").map(PathBuf::from) else {
+        rumormill_test_kit::skip("RUMORMILL_REDIS_CLIENTS is not set; `cargo xtask test` installs the libraries");
+        return None;
+    };
+    let folder = folder();
+    let store = Store::up(folder.path(), &["--token", "pw"]);
+    let mut command = Command::new(interpreter(&installed));
+    command.arg(root().join("tests/servers/clients").join(script)).arg(format!("redis://:pw@{}", store.redis(0)));
+    command.env("NODE_PATH", installed.join("node_modules")).stdout(Stdio::piped()).stderr(Stdio::piped());
+    Some(finish(command.spawn().unwrap()).expect(0).out)
+}
+
+#[test]
+fn python_cache_and_session_libraries_work_with_their_defaults() {
+    let Some(passed) = libraries("libraries.py", |installed| installed.join("bin/python")) else { return };
+    assert_eq!(passed, "pipelines\nflask_caching\nflask_session\ndjango_cache\n");
+}
+
+#[test]
+fn node_clients_and_connect_redis_work_with_their_defaults() {
+    let Some(passed) = libraries("libraries.mjs", |_| "node".into()) else { return };
+    assert_eq!(passed, "node-redis\nioredis\nconnect-redis\n");
+}
+
+#[test]
+fn one_client_of_many_gets_a_lock() {
+    let folder = folder();
+    let store = Store::up(folder.path(), &["--front-ends", "3", "--gossip-every", "5s"]);
+    let mut clients = [0, 1, 2].map(|place| Client::to(&store.redis(place)));
+    for round in 0..20 {
+        clients.iter_mut().for_each(|client| client.send(&["SET", "lock", "mine", "NX", "EX", "1000"]).unwrap());
+        let mut replies = clients.each_mut().map(|client| client.read().unwrap());
+        replies.sort();
+        assert_eq!(replies, ["(nil)", "(nil)", "+OK"], "round {round}");
+        assert_eq!(clients[round % 3].ask(&["DEL", "lock"]), ":1");
+    }
+}
+
+#[test]
+fn a_transaction_that_is_too_large_or_is_cut_off_writes_nothing() {
+    let folder = folder();
+    let store = Store::up(folder.path(), &[]);
+    let (mut client, half) = (Client::to(&store.redis(0)), "x".repeat(600_000));
+    assert_eq!((client.ask(&["MULTI"]), client.ask(&["SET", "a", &half])), ("+OK".into(), "+QUEUED".into()));
+    assert!(client.ask(&["SET", "b", &half]).starts_with("-ERR a transaction has at most 1 MiB"));
+    assert!(client.ask(&["EXEC"]).starts_with("-EXECABORT"));
+    assert_eq!((client.ask(&["MULTI"]), client.ask(&["INCR", "c"])), ("+OK".into(), "+QUEUED".into()));
+    drop(client);
+    assert_eq!(Client::to(&store.redis(0)).ask(&["DBSIZE"]), ":0");
 }
 
 #[test]
@@ -240,6 +294,12 @@ fn an_answer_that_no_message_carries_is_refused() {
     client.send(&["SCARD", "crowd"]).unwrap();
     assert_eq!(client.read().unwrap(), "-ERR refused: the response exceeds 2 MiB; request less at once");
     assert_eq!(client.read().unwrap(), format!(":{MEMBERS}"), "what comes after it goes on");
+    let (mut cursor, mut scanned) = ("0".to_string(), 0);
+    while scanned == 0 || cursor != "0" {
+        let page = client.ask(&["SSCAN", "crowd", &cursor, "COUNT", "1000"]);
+        (cursor, scanned) = (page.split(',').next().unwrap().into(), scanned + page.matches(',').count());
+    }
+    assert_eq!(scanned, MEMBERS);
     let answer = send(&store.http(0), "GET", "/v1/keys/crowd/members", &[], "");
     assert_eq!(answer.status, 422, "{answer:?}");
     assert!(answer.body.contains("request less at once"), "{answer:?}");

@@ -2,6 +2,7 @@
 #![allow(dead_code, reason = "each test binary uses a part of this")]
 
 pub mod disk;
+pub mod hosts;
 pub mod http;
 pub mod lab;
 pub mod processes;
@@ -62,6 +63,7 @@ pub fn root() -> &'static Path {
 pub fn rumormill(folder: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_rumormill"));
     command.current_dir(folder).env("NO_COLOR", "1").env_remove("RUST_LOG").env_remove("RUST_BACKTRACE");
+    command.env_remove("RUMORMILL_TOKEN");
     command.stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
     command
 }

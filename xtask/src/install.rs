@@ -16,6 +16,9 @@ const MIROS: [(&str, &[&str]); 2] =
 /// Succeeds if Python has the headers for C extensions; a dependency of miros-rabbitmq is one.
 const HAS_HEADERS: &str = "import os, sysconfig; os.stat(sysconfig.get_path('include') + '/Python.h')";
 
+/// Debian packages that enable a service, and its name.
+const SERVICES: [(&str, &str); 2] = [("rabbitmq-server", "rabbitmq-server"), ("redis-server", "redis-server")];
+
 /// The kinds of tests that will run.
 #[derive(Clone, Copy)]
 pub struct Needs {
@@ -34,6 +37,7 @@ pub fn all(runner: &mut Runner, needs: Needs) -> bool {
     let mut results = vec![debian(runner, &missing_packages(needs))];
     if needs.rust {
         results.push(cargo_tool(runner, "cargo-nextest"));
+        results.push(redis_clients(runner));
         if let Err(error) = miros(runner) {
             runner.print(&format!("warning: tests that need miros will be skipped: {error:#}"));
         }
@@ -105,6 +109,22 @@ fn miros(runner: &mut Runner) -> Result<()> {
     Ok(())
 }
 
+/// The folder of the Redis libraries for Python and Node.js that the store is tested with.
+pub fn redis_clients_folder() -> PathBuf {
+    target().join("redis-clients")
+}
+
+fn redis_clients(runner: &mut Runner) -> Result<()> {
+    let (source, folder) = (root().join("tests/servers/clients"), redis_clients_folder());
+    let python = virtual_environment(runner, "redis-clients")?;
+    let pip = ["-m", "pip", "install", "--quiet", "--disable-pip-version-check", "--requirement"];
+    runner.run(Command::new(python).args(pip).arg(source.join("requirements.txt")))?;
+    for name in ["package.json", "package-lock.json"] {
+        fs::copy(source.join(name), folder.join(name)).with_context(|| format!("cannot copy {name}"))?;
+    }
+    runner.run(npm().args(["ci", "--silent", "--no-audit", "--no-fund"]).current_dir(folder))
+}
+
 fn python_runs(python: impl AsRef<Path>, code: &str) -> bool {
     let status = Command::new(python.as_ref()).args(["-c", code]).stderr(Stdio::null()).status();
     status.is_ok_and(|status| status.success())
@@ -126,10 +146,11 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
     let lacks = |program| find(program).is_none();
     let lacks_browser = std::env::var_os("CHROMIUM").is_none() && lacks("chromium-headless-shell") && lacks("chromium");
     [
-        ("nodejs", needs.node && lacks("node")),
-        ("npm", needs.node && lacks("npm")),
+        ("nodejs", (needs.node || needs.rust) && lacks("node")),
+        ("npm", (needs.node || needs.rust) && lacks("npm")),
         ("chromium-headless-shell", needs.browser && lacks_browser),
         ("redis-tools", needs.rust && (lacks("redis-cli") || lacks("redis-benchmark"))),
+        ("redis-server", needs.rust && lacks("redis-server")),
         ("rabbitmq-server", needs.rust && !Path::new("/usr/lib/rabbitmq/bin/rabbitmq-server").exists()),
         ("iproute2", needs.rust && cfg!(target_os = "linux") && lacks("ip")),
         ("python3-venv", (needs.rust || needs.python || needs.browser) && !python_runs("python3", "import ensurepip")),
@@ -146,9 +167,10 @@ fn debian(runner: &mut Runner, packages: &[&str]) -> Result<()> {
     }
     let advice = || format!("cannot install {}; install them yourself, then try again", packages.join(", "));
     apt(runner, packages).with_context(advice)?;
-    // Tests start their own brokers on loopback. Debian's service would listen on all interfaces.
-    if packages.contains(&"rabbitmq-server") && find("systemctl").is_some() {
-        runner.read(as_root("systemctl")?.args(["disable", "--now", "rabbitmq-server"]), |_| {})?;
+    // Tests start their own servers. Debian's services would run for good, some of them on all interfaces.
+    for (_, service) in SERVICES.iter().filter(|(package, _)| packages.contains(package) && find("systemctl").is_some())
+    {
+        runner.read(as_root("systemctl")?.args(["disable", "--now", service]), |_| {})?;
     }
     Ok(())
 }

@@ -24,7 +24,7 @@ Usage: cargo xtask test [OPTIONS]
        cargo xtask package [git | registry]
 
 test   Runs every test, prints the time of each step, and ends with `N passed, N failed, N skipped`.
-       Missing dependencies (cargo-nextest, Node.js, Chromium, Redis tools, RabbitMQ, iproute2, miros,
+       Missing dependencies (cargo-nextest, Node.js, Chromium, Redis and its clients, RabbitMQ, iproute2, miros,
        npm packages, ruff, mypy, pytest) are installed while Rust compiles.
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
 package

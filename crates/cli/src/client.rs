@@ -81,7 +81,7 @@ impl Server {
         let config = Agent::config_builder().http_status_as_error(false).proxy(None);
         let config = config.timeout_connect(Some(CONNECT_WITHIN)).timeout_recv_response(Some(within));
         let config = config.timeout_per_read(Some(SILENCE_MAX)).timeout_per_write(Some(SILENCE_MAX));
-        Ok(Self { url, agent: config.build().into() })
+        Ok(Self { url, agent: config.middleware(crate::token::send).build().into() })
     }
 
     /// Creates a client for the `named` server or, without a name, for the first loopback port in `ports` whose server

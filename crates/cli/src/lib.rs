@@ -48,6 +48,7 @@ mod serve;
 pub mod size;
 mod sweep;
 pub mod temp_dir;
+pub mod token;
 
 use std::ffi::OsString;
 use std::process::ExitCode;

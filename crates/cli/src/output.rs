@@ -62,6 +62,11 @@ pub fn note(text: &str) {
     let _ = out.write_all(terminated(text, out.is_terminal()).as_bytes());
 }
 
+/// Prints a warning on standard error, also under `--json`.
+pub fn warning(text: &str) {
+    note(&format!("{} {text}", console::Style::new().yellow().bold().for_stderr().apply_to("warning:")));
+}
+
 /// Prints a command's error and its chain of causes.
 pub fn error(error: &anyhow::Error) {
     let label = console::Style::new().red().bold().for_stderr().apply_to("error:");

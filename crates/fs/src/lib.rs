@@ -3,6 +3,8 @@
 //! A reader, and a crash at any moment, sees the old content or the new. A failed write leaves no temporary file.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod token;
+
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;

@@ -73,6 +73,19 @@ impl AdmissionPolicy {
         self.state().check(chain, holder, needs)
     }
 
+    /// Whether this node's own chain, whose signatures are not verified again, has neither expired nor been revoked.
+    ///
+    /// # Errors
+    /// When it has: why.
+    pub fn check_own(&self) -> Result<(), CapabilityError> {
+        let (state, keys) = (self.state(), self.own.keys().collect::<Vec<_>>());
+        let is_revoked = |index: usize| keys[..index].iter().any(|by| state.revoked.contains(&(*by, keys[index])));
+        if (0..keys.len()).any(is_revoked) {
+            return Err(CapabilityError::Revoked);
+        }
+        if now() >= self.own.until() { Err(CapabilityError::Expired) } else { Ok(()) }
+    }
+
     /// Lets a node in that has proved this key and shows this chain; returns for how long.
     pub(crate) fn admit(&self, holder: PeerKey, chain: &[u8]) -> Result<Duration, CapabilityError> {
         let chain = CapabilityChain::decode(chain)?;

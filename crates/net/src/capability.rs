@@ -145,6 +145,11 @@ impl CapabilityChain {
         std::iter::once(self.network).chain(self.grants.iter().map(|grant| grant.to))
     }
 
+    /// When it expires, in seconds since the Unix epoch.
+    pub(crate) fn until(&self) -> u64 {
+        self.grants.iter().map(|grant| grant.until).min().unwrap_or(u64::MAX)
+    }
+
     /// The chain with one grant more.
     fn and(&self, by: &Identity, to: PeerKey, given: Granted, is_open: bool) -> Result<Self, CapabilityError> {
         if self.grants.len() >= MAX_GRANTS {

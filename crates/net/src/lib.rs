@@ -54,6 +54,7 @@ pub use capability::{CapabilityChain, CapabilityError, Granted, Invitation, Righ
 pub use contact::{Contact, ContactError};
 pub use frame::fuzz_frame;
 pub use identity::{Identity, IdentityError, KEY_FILE, KeyError, PeerKey};
+pub use link::refusal::Refusal;
 pub use loopback::Loopback;
 pub use node::{
     Call, DiskReader, Indications, Member, Node, NodeError, NodeHandle, NodeSettings, NodeStatus, OfflineDisk,

@@ -131,9 +131,8 @@ impl ServerCertVerifier for Verifier {
         _ocsp_response: &[u8],
         _now: UnixTime,
     ) -> Result<ServerCertVerified, Error> {
-        let key = self.known(end_entity)?;
-        if name.to_str() == server_name(&key) {
-            Ok(ServerCertVerified::assertion())
+        if key_of(end_entity).is_some_and(|key| name.to_str() == server_name(&key)) {
+            self.known(end_entity).map(|_| ServerCertVerified::assertion())
         } else {
             Err(Error::InvalidCertificate(CertificateError::NotValidForName))
         }

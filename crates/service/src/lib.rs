@@ -2,6 +2,7 @@
 //! document, and the parts that every node with open membership needs.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
+pub mod auth;
 pub mod backup;
 pub mod connections;
 pub mod descriptors;

@@ -4,6 +4,7 @@ mod durability;
 mod files;
 mod netns;
 mod prompt;
+mod refusals;
 mod sharing;
 mod space;
 
@@ -17,7 +18,7 @@ use rumormill_core::Rng;
 use rumormill_dht_protocol::content::Kind;
 use rumormill_dht_protocol::ring::Id;
 use rumormill_dht_service::ring::{self, Access, Contact, Content, RingError, Settings, key_of};
-use rumormill_net::Identity;
+use rumormill_net::{Identity, Refusal};
 use serde_json::Value;
 
 use crate::support::http::request;
@@ -260,9 +261,6 @@ fn a_closed_ring() {
     let ring = |server: &Node, arguments: &[&str]| {
         run(folder.path(), [&["ring"], arguments, &["--json", "--server", server.http()]].concat())
     };
-    let contact = one.line["contact"].as_str().unwrap();
-    let stranger = Joining::start(folder.path(), contact);
-
     let invited = ring(&one, &["invite", "--for", "1h"]).expect(0).json();
     let two = Node::start(folder.path(), &["--dir", "two", "--join", invited["invitation"].as_str().unwrap()]);
     let size = |server: &Node| ring(server, &["size"]).json()["nodes"].clone();
@@ -285,7 +283,6 @@ fn a_closed_ring() {
     assert!(eventually(Duration::from_secs(20), || (size(&two) == 2).then_some(())).is_some());
     ring(&one, &["revoke", invited["key"].as_str().unwrap()]).expect(0);
     assert!(eventually(Duration::from_secs(30), || (size(&one) == 1).then_some(())).is_some(), "it is still there");
-    stranger.retries_because(&["A closed ring needs an invitation"]);
 }
 
 /// Nodes on a list talk to each other, and to nobody else.
@@ -310,7 +307,7 @@ fn a_ring_that_goes_by_a_list() {
             two
         };
         let (stranger, _two) = tokio::join!(stranger, two);
-        assert!(matches!(stranger, Err(RingError::NoRing { .. })));
+        assert!(matches!(stranger, Err(RingError::JoinRefused { why: Refusal::NotListed, .. })));
     });
 }
 

@@ -9,6 +9,7 @@
 mod endpoint;
 mod frames;
 mod reader;
+pub(crate) mod refusal;
 mod slot;
 mod socket;
 #[cfg(test)]
@@ -40,6 +41,7 @@ use crate::{Call, Identity, PeerRecord};
 use endpoint::Socket;
 pub(crate) use endpoint::{Transport, open as open_endpoint};
 pub(crate) use frames::fuzz_stream;
+use refusal::{Refusal, RefusalLog};
 use slot::Slot;
 
 /// Messages that wait for one link, at most.
@@ -69,7 +71,7 @@ pub(crate) const HANDSHAKE: Duration = Duration::from_secs(3);
 /// Records that this side remembers to have sent over one link; beyond that it forgets them all.
 const MAX_TOLD: usize = 4_096;
 
-/// Why a connection is closed, as the other side sees it.
+/// Why a connection is closed, as the other side sees it. [`Refusal`] has further codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goodbye {
     /// The peer stops.
@@ -146,6 +148,7 @@ struct Inner {
     waiting: Cell<usize>,
     /// When a peer of another version was last reported.
     warned_at: Cell<Option<tokio::time::Instant>>,
+    refused: RefusalLog,
     /// Where calls go, if the application takes any.
     calls: RefCell<Option<mpsc::Sender<Call>>>,
 }
@@ -211,6 +214,7 @@ impl Links {
             introduces: Cell::new(false),
             waiting: Cell::new(0),
             warned_at: Cell::new(None),
+            refused: RefusalLog::default(),
             calls: RefCell::default(),
         })))
     }
@@ -267,9 +271,21 @@ impl Links {
         self.0.book.forget(peer);
         let Some(entry) = self.0.links.borrow_mut().remove(&peer) else { return };
         entry.writer.abort();
-        if let Some(current) = entry.slot.current() {
-            Goodbye::Expelled.close(&current.connection, "no longer a member");
+        match (entry.slot.current(), self.0.trust.admission_policy()) {
+            (Some(current), Some(_)) => Refusal::Revoked.close(&current.connection),
+            (Some(current), None) => Goodbye::Expelled.close(&current.connection, "no longer a member"),
+            (None, _) => {}
         }
+    }
+
+    /// Why the last connection with `peer` was refused, if no message has come from it since.
+    pub fn refusal(&self, peer: PeerId) -> Option<Refusal> {
+        self.0.slot(peer)?.refusal.get()
+    }
+
+    /// The refused connection attempts of other peers, by reason.
+    pub fn refused(&self) -> BTreeMap<Refusal, u64> {
+        self.0.refused.counts()
     }
 
     /// The frame of a message to `to`, with the records of those whom it mentions that `to` may lack.
@@ -392,6 +408,13 @@ impl Inner {
             links.insert(remote, Self::entry(inner, remote));
         }
         links.get(&remote).map(|entry| Rc::clone(&entry.slot))
+    }
+
+    /// Notes that a connection with `remote` was refused, and logs it unless that is known.
+    fn note_refusal(&self, remote: PeerId, address: SocketAddr, refusal: Refusal) {
+        if self.slot(remote).is_some_and(|slot| slot.refusal.replace(Some(refusal)) != Some(refusal)) {
+            tracing::info!("cannot connect to {address}: {refusal}");
+        }
     }
 
     /// A new connection: what it was told before may be lost with the one before.

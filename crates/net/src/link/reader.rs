@@ -11,8 +11,8 @@ use rumormill_core::{Link, PeerId};
 use tokio::time::{sleep, timeout};
 
 use super::frames::Frames;
-use super::slot::Established;
-use super::{Goodbye, HANDSHAKE, INBOX_FULL, Inner, Input, MAX_LINKS, REST};
+use super::slot::{Established, Slot};
+use super::{Goodbye, HANDSHAKE, INBOX_FULL, Inner, Input, MAX_LINKS, REST, Refusal};
 use crate::capability::{CapabilityError, MAX_CHAIN_BYTES};
 use crate::frame::{Frame, FrameError, Hello, PROTOCOL_VERSIONS, VERSION, encode_chain, limit};
 use crate::tls::remote_key;
@@ -49,6 +49,24 @@ pub(super) enum EstablishError {
     TooMany,
     #[error("this network is closed: {0}")]
     Pass(#[from] CapabilityError),
+    #[error("the remote peer has no capability chain")]
+    NoPass,
+}
+
+impl EstablishError {
+    /// The refusal that the TLS handshake or the other side ended the connection with.
+    pub(super) fn refusal(&self) -> Option<Refusal> {
+        if let Self::Lost(error) = self { Refusal::of(error) } else { None }
+    }
+
+    /// This side's refusal of the other's capability chain.
+    fn own_refusal(&self) -> Option<Refusal> {
+        match self {
+            Self::Pass(error) => Some(error.into()),
+            Self::NoPass => Some(Refusal::NotInvited),
+            _ => None,
+        }
+    }
 }
 
 /// Why reading a stream ended.
@@ -57,6 +75,8 @@ enum End {
     Finished,
     /// The connection is gone.
     Lost,
+    /// The other side is in a closed network, and this one has no capability chain.
+    NotInvited,
     /// What came is no frame.
     Bad(FrameError),
 }
@@ -68,13 +88,17 @@ pub(super) async fn accept(inner: Rc<Inner>) {
             incoming.refuse();
             continue;
         }
-        let (inner, limits) = (Rc::clone(&inner), inner.transport.server(incoming.remote_address()));
+        let from = incoming.remote_address();
+        let (inner, limits) = (Rc::clone(&inner), inner.transport.server(from));
         tokio::task::spawn_local(async move {
             // Who fails here has proved nothing: no more than a note for whoever looks for it.
             let connected = async { Ok::<_, EstablishError>(incoming.accept_with(limits)?.await?) };
             let established = match timeout(HANDSHAKE, connected).await {
                 Ok(Ok(connection)) => establish(&inner, connection, None).await,
-                Ok(Err(error)) => Err(error),
+                Ok(Err(error)) => {
+                    error.refusal().into_iter().for_each(|refusal| inner.refused.record(refusal, from, None));
+                    Err(error)
+                }
                 Err(_) => Err(EstablishError::Silent),
             };
             if let Err(error) = established {
@@ -95,9 +119,24 @@ pub(super) async fn establish(
     let remote = key.id();
     debug_assert!(dialled.is_none_or(|wanted| wanted == remote), "the handshake let another key pass");
     let exchanged = timeout(HANDSHAKE, exchange(inner, &connection, key)).await.map_err(|_| EstablishError::Silent);
+    // A peer without a capability chain finds that out from this side's, and closes the connection with that reason.
+    let is_not_invited = connection.close_reason().and_then(|it| Refusal::of(&it)) == Some(Refusal::NotInvited);
+    let exchanged = if is_not_invited && inner.trust.admission_policy().is_some() {
+        Err(EstablishError::NoPass)
+    } else {
+        exchanged
+    };
     let (sender, receiver, hello, stay) = match exchanged.flatten() {
         Ok(exchanged) => exchanged,
         Err(error) => {
+            if let Some(refusal) = error.own_refusal() {
+                inner.refused.record(refusal, connection.remote_address(), Some(key));
+                refusal.close(&connection);
+                return Err(error);
+            }
+            if let Some(reason) = connection.close_reason().filter(|reason| Refusal::of(reason).is_some()) {
+                return Err(reason.into());
+            }
             // Dials repeat, so the warning is rate-limited.
             let is_due = inner.warned_at.get().is_none_or(|at| at.elapsed() > WARN_EVERY);
             if matches!(error, EstablishError::Version(_)) && is_due {
@@ -163,8 +202,12 @@ async fn exchange(
         _ => return Err(EstablishError::NoHello),
     };
     let Some(gate) = gate else { return Ok((sender, receiver, hello, None)) };
-    let bytes = read_frame(&mut receiver, MAX_CHAIN_BYTES + 2).await.ok().flatten().unwrap_or_default();
-    let Ok(Frame::Pass(pass)) = Frame::decode(&bytes, 0) else { return Err(CapabilityError::Malformed.into()) };
+    let bytes = match (read_frame(&mut receiver, MAX_CHAIN_BYTES + 2).await, connection.close_reason()) {
+        (Ok(Some(bytes)), _) => bytes,
+        (_, Some(reason)) => return Err(reason.into()),
+        _ => Vec::new(),
+    };
+    let Ok(Frame::Pass(pass)) = Frame::decode(&bytes, 0) else { return Err(EstablishError::NoPass) };
     let stay = gate.admit(key, pass)?;
     Ok((sender, receiver, hello, Some(stay)))
 }
@@ -175,7 +218,11 @@ async fn expire(link: &Established, stay: Option<Duration>) -> End {
         Some(stay) => sleep(stay.min(LONGEST_SLEEP)).await,
         None => std::future::pending().await,
     }
-    Goodbye::Expelled.close(&link.connection, "the capability chain has expired");
+    if stay.is_some_and(|stay| stay <= LONGEST_SLEEP) {
+        Refusal::Expired.close(&link.connection);
+    } else {
+        Goodbye::Expelled.close(&link.connection, "the capability chain must be shown again");
+    }
     End::Lost
 }
 
@@ -186,8 +233,8 @@ async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: R
         inner.inbox.put(Input::Link { peer: remote, link: Link::Up }).await;
     }
     let end = tokio::select! {
-        end = read_stream(&inner, remote, &link, stream) => end,
-        end = read_datagrams(&inner, remote, &link) => end,
+        end = read_stream(&inner, remote, &slot, &link, stream) => end,
+        end = read_datagrams(&inner, remote, &slot, &link) => end,
         end = expire(&link, stay) => end,
         end = accept_calls(&inner, remote, &link) => end,
     };
@@ -199,7 +246,15 @@ async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: R
             let _ = timeout(GRACE, link.connection.closed()).await;
             Goodbye::Replaced.close(&link.connection, "stream finished");
         }
-        End::Lost => {}
+        End::NotInvited => {
+            inner.note_refusal(remote, link.connection.remote_address(), Refusal::NotInvited);
+            Refusal::NotInvited.close(&link.connection);
+        }
+        End::Lost => {
+            if let Some(refusal) = link.connection.close_reason().and_then(|reason| Refusal::of(&reason)) {
+                inner.note_refusal(remote, link.connection.remote_address(), refusal);
+            }
+        }
     }
     let resting = matches!(
         link.connection.close_reason(),
@@ -212,7 +267,7 @@ async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: R
     }
 }
 
-async fn read_stream(inner: &Inner, remote: PeerId, link: &Established, mut stream: RecvStream) -> End {
+async fn read_stream(inner: &Inner, remote: PeerId, slot: &Slot, link: &Established, mut stream: RecvStream) -> End {
     let mut frames = Frames::new(limit(inner.body_limit));
     let mut chunks = [const { Bytes::new() }; CHUNKS];
     loop {
@@ -226,20 +281,31 @@ async fn read_stream(inner: &Inner, remote: PeerId, link: &Established, mut stre
         frames.push(&mut chunks[..count]);
         loop {
             let message = match frames.next() {
-                Ok(Some(bytes)) => open_frame(inner, remote, &bytes),
+                Ok(Some(bytes)) => match open_frame(inner, remote, &bytes) {
+                    Err(_) if is_unexpected_chain(inner, &bytes) => return End::NotInvited,
+                    opened => opened,
+                },
                 Ok(None) => break,
                 Err(error) => Err(error),
             };
             match message {
                 // Waiting here is the back-pressure: what is not read, the other side may not send.
-                Ok(message) => inner.inbox.put(message).await,
+                Ok(message) => {
+                    slot.refusal.set(None);
+                    inner.inbox.put(message).await;
+                }
                 Err(error) => return End::Bad(error),
             }
         }
     }
 }
 
-async fn read_datagrams(inner: &Inner, remote: PeerId, link: &Established) -> End {
+/// Whether a frame is a capability chain, although this side is in no closed network.
+fn is_unexpected_chain(inner: &Inner, bytes: &[u8]) -> bool {
+    inner.trust.admission_policy().is_none() && matches!(Frame::decode(bytes, 0), Ok(Frame::Pass(_)))
+}
+
+async fn read_datagrams(inner: &Inner, remote: PeerId, slot: &Slot, link: &Established) -> End {
     loop {
         let Ok(bytes) = link.connection.read_datagram().await else {
             return End::Lost;
@@ -247,6 +313,7 @@ async fn read_datagrams(inner: &Inner, remote: PeerId, link: &Established) -> En
         link.touch();
         match open_frame(inner, remote, &bytes) {
             Ok(message) => {
+                slot.refusal.set(None);
                 if let Err(message) = inner.inbox.try_put(message) {
                     inner.dropped_at_arrival(remote, &message);
                 }

@@ -34,6 +34,8 @@ pub(super) struct Slot {
     pub changed: Notify,
     /// Shall there always be a connection?
     pub kept: Cell<bool>,
+    /// Why the last connection was refused, if no message has come since.
+    pub refusal: Cell<Option<super::Refusal>>,
     hinted: Cell<Option<Link>>,
 }
 

@@ -198,6 +198,10 @@ impl Writer {
 
 /// Dials the addresses of a peer until one answers, when it is this dial's turn.
 async fn dial(inner: Rc<Inner>, contact: Contact) {
+    // A refusal arrives after the handshake has succeeded, so it does not count as a failed dial.
+    if inner.slot(contact.key.id()).is_some_and(|slot| slot.refusal.get().is_some()) {
+        sleep(BACK_OFF_MAX).await;
+    }
     let Ok(_turn) = Arc::clone(&inner.dials).acquire_owned().await else { return };
     let (id, name) = (contact.key.id(), server_name(&contact.key));
     for address in contact.addresses {
@@ -208,7 +212,10 @@ async fn dial(inner: Rc<Inner>, contact: Contact) {
         };
         match attempt.await {
             Ok(()) => return,
-            Err(error) => tracing::debug!(me = %inner.me, to = %id, %address, %error, "cannot connect"),
+            Err(error) => match error.refusal() {
+                Some(refusal) => inner.note_refusal(id, address, refusal),
+                None => tracing::debug!(me = %inner.me, to = %id, %address, %error, "cannot connect"),
+            },
         }
     }
 }

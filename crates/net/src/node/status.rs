@@ -1,6 +1,10 @@
 //! The status of a node, for monitoring.
 
+use std::collections::BTreeMap;
+
 use rumormill_core::PeerId;
+
+use crate::Refusal;
 
 /// How a node is. All counts are since it started.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
@@ -22,6 +26,8 @@ pub struct NodeStatus {
     pub commits: u64,
     /// Writes in these commits.
     pub writes: u64,
+    /// Connection attempts of other peers that were refused, by reason.
+    pub refused: BTreeMap<Refusal, u64>,
     /// The links, in the order of their peers' ids.
     pub links: Vec<LinkStatus>,
 }
@@ -38,4 +44,6 @@ pub struct LinkStatus {
     pub connected: bool,
     /// Messages that wait for it.
     pub waiting: usize,
+    /// Why the last connection was refused, if no message has come from the peer since.
+    pub refusal: Option<Refusal>,
 }

@@ -362,6 +362,7 @@ impl<P: Hosted + 'static> Driver<P> {
             number: parts.world.members.number(peer),
             connected,
             waiting,
+            refusal: parts.links.refusal(peer),
         };
         let counts = parts.emitter.counts();
         let (commits, writes) = parts.disk.counts();
@@ -374,6 +375,7 @@ impl<P: Hosted + 'static> Driver<P> {
             activations: counts.activations,
             commits,
             writes,
+            refused: parts.links.refused(),
             links: parts.links.states().into_iter().map(link).collect(),
         }
     }

@@ -12,7 +12,7 @@ use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWriteExt as _};
 use tokio::time::{sleep, timeout};
 
-use crate::cluster::{Cluster, Settings};
+use crate::cluster::{Cluster, DISK_FORMAT, Settings};
 
 /// The kind of a store's backup files.
 pub(crate) const BACKUP_KIND: &str = "store";
@@ -27,8 +27,8 @@ type Node = NodeHandle<Store<Bundle>>;
 
 #[derive(Serialize, Deserialize)]
 enum Request {
-    /// Respond with [`Contents`].
-    Contents { with_digest: bool },
+    /// Respond with [`Contents`], and with the digest for this time in Unix nanoseconds, if one is given.
+    Contents { digest_at: Option<u64> },
     /// Respond with a backup that includes these updates.
     Backup { including: Timestamp },
 }
@@ -50,6 +50,9 @@ pub(crate) struct BackupHeader {
     pub settings: Settings,
     /// See [`Replica::latest_time`].
     pub time: u64,
+    /// The format of the parts; absent in format 1.
+    #[serde(default)]
+    pub disk_format: u32,
 }
 
 /// Answers the calls to a replica for as long as it runs.
@@ -80,10 +83,10 @@ async fn read<T: Send + 'static>(
 async fn answer(node: &Node, cluster: &Cluster, mut call: Call) -> io::Result<()> {
     let including = match serde_json::from_slice(&call.request)? {
         Request::Backup { including } => including,
-        Request::Contents { with_digest } => {
+        Request::Contents { digest_at } => {
             let contents = read(node, move |replica| {
                 let (held, digest) =
-                    (replica.replica_timestamp().clone(), with_digest.then(|| replica.value().digest()));
+                    (replica.replica_timestamp().clone(), digest_at.map(|now| replica.value().digest_at(now)));
                 Some(Contents { held, executed: replica.executed_set(), digest })
             });
             return call.response.write_all(&serde_json::to_vec(&contents.await)?).await;
@@ -103,7 +106,8 @@ async fn answer(node: &Node, cluster: &Cluster, mut call: Call) -> io::Result<()
     });
     let (value, time) = state.await?;
     let (replicas, front_ends) = (cluster.replicas.len() as u32, cluster.front_ends.len() as u32);
-    let header = BackupHeader { replicas, front_ends, settings: cluster.settings.clone(), time };
+    let header =
+        BackupHeader { replicas, front_ends, settings: cluster.settings.clone(), time, disk_format: DISK_FORMAT };
     let mut writer = backup::Writer::new(BACKUP_KIND, Vec::new())?;
     writer.record(b"", &serde_json::to_vec(&header)?)?;
     let mut last = None;
@@ -121,9 +125,9 @@ async fn answer(node: &Node, cluster: &Cluster, mut call: Call) -> io::Result<()
 }
 
 /// Asks a replica for its contents. `None` if it does not answer, is no member or has no state.
-pub(crate) async fn contents(node: &Node, replica: PeerId, with_digest: bool) -> Option<Contents> {
+pub(crate) async fn contents(node: &Node, replica: PeerId, digest_at: Option<u64>) -> Option<Contents> {
     let asked = async {
-        let request = serde_json::to_vec(&Request::Contents { with_digest })?;
+        let request = serde_json::to_vec(&Request::Contents { digest_at })?;
         let mut response = Vec::new();
         node.call(replica, &request).await?.take(1 << 20).read_to_end(&mut response).await?;
         io::Result::Ok(serde_json::from_slice(&response)?)

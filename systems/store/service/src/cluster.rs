@@ -31,9 +31,9 @@ const GOSSIP_AFTER: usize = 512;
 /// Bytes of updates after which a replica writes its state: as many as Redis has by default, and read in a second.
 const CHECKPOINT_AFTER: u64 = 64 << 20;
 
-/// What the disks of replicas are written in. To be raised whenever an older disk could not be read any more: a replica
-/// would take it for lost.
-pub const DISK_FORMAT: u32 = 1;
+/// The format of the replicas' disks. Format 2 adds transactions and deadlines to format 1, whose disks it reads
+/// unchanged.
+pub const DISK_FORMAT: u32 = 2;
 
 /// Who the replicas and front ends of a store are, and how they work.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -181,7 +181,7 @@ impl Cluster {
             ));
         }
         let mut cluster: Self = serde_json::from_str(text).map_err(|error| error.to_string())?;
-        if !cluster.founded {
+        if !cluster.founded || cluster.disk_format == 1 {
             cluster.disk_format = DISK_FORMAT;
         }
         cluster.check()?;

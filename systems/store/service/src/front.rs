@@ -6,6 +6,7 @@ use std::rc::Rc;
 use std::time::Duration;
 
 use rumormill_net::{Node, NodeHandle};
+use rumormill_service::auth::AccessToken;
 use rumormill_store_protocol::Store;
 use rumormill_store_protocol::apps::Bundle;
 use tokio::net::TcpListener;
@@ -29,6 +30,7 @@ impl FrontEnd {
     /// Starts the front end of this number: must run within a [`LocalSet`](tokio::task::LocalSet). `folder` is
     /// that of the cluster file. Without an address in the cluster file, it takes any free port of this machine.
     /// A replica among its `neighbors` it asks without a link, which is up to six times as fast.
+    /// If `folder` has a file `token`, clients must send its contents.
     ///
     /// # Errors
     /// When the cluster has no such front end, its node cannot be started, or an address is taken.
@@ -39,6 +41,7 @@ impl FrontEnd {
         neighbors: &Neighbors,
     ) -> Result<Self, ServeError> {
         let place = cluster.front_end(number)?;
+        let token = AccessToken::load(folder).map_err(ServeError::Token)?;
         let (http_listener, http) = bind(place.http).await?;
         let (redis_listener, redis) = bind(place.redis).await?;
         let settings = settings(cluster, folder, place);
@@ -46,7 +49,7 @@ impl FrontEnd {
         let (node, mut indications) = Node::start_beside(neighbors, settings, cluster.config(false)).await?;
         let pending = Rc::new(PendingCalls::new(node.clone(), is_alone));
         let (hands_in, hands_out) = (Rc::clone(&pending), Rc::clone(&pending));
-        let redis_desk = Rc::clone(&pending);
+        let redis_calls = Rc::clone(&pending);
         let mut busy_poll = BusyPoll::new(Duration::from_micros(cluster.settings.busy_poll_us));
         let tasks = vec![
             spawn_local(async move { hands_in.submit_batches().await }),
@@ -59,11 +62,11 @@ impl FrontEnd {
                 }
             }),
             spawn_local(async move {
-                if let Err(error) = resp::listen(redis_listener, redis_desk).await {
+                if let Err(error) = resp::listen(redis_listener, redis_calls, token).await {
                     tracing::error!(%error, "the Redis listener has stopped");
                 }
             }),
-            spawn_local(http::listen(http_listener, pending, cluster.clone())),
+            spawn_local(http::listen(http_listener, pending, cluster.clone(), token)),
         ];
         Ok(Self { node, http, redis, tasks })
     }

@@ -14,6 +14,9 @@ use crate::cluster::{Cluster, ClusterError, DISK_FORMAT, Place};
 /// The name by which replicas and front ends know each other's protocol.
 pub(crate) const PROTOCOL: &str = "store";
 
+/// The version of the messages. Version 1 had no transactions, conditional writes or expiry.
+const VERSION: u8 = 2;
+
 /// Why a replica or a front end does not start.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -35,6 +38,9 @@ pub enum ServeError {
     /// It cannot go on.
     #[error("{0}")]
     Stopped(String),
+    /// The store's access token cannot be read.
+    #[error("{0}")]
+    Token(std::io::Error),
 }
 
 /// The replicas and front ends of one thread, which need no links between them.
@@ -157,7 +163,7 @@ async fn boot(
 pub(crate) fn settings(cluster: &Cluster, folder: &Path, place: &Place) -> NodeSettings {
     let mut settings = NodeSettings::new(PROTOCOL, folder.join(&place.folder), place.number, place.address);
     settings.members = cluster.members();
-    settings.format = DISK_FORMAT;
+    (settings.format, settings.version) = (DISK_FORMAT, VERSION);
     settings
 }
 

@@ -6,6 +6,7 @@ use std::time::Duration;
 use axum::http::StatusCode;
 use axum::{Json, Router};
 use rumormill_experiment::Problem;
+use rumormill_fs::token;
 use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use serde_json::{Value, json};
@@ -15,6 +16,7 @@ use ureq::http::{Method, Request};
 
 use super::address::{ServiceAddress, ServiceAddressError};
 pub use crate::server::error::ApiError;
+use crate::server::{announcements, running_services};
 
 /// A system's routes below `/api`. A system submits one value of this type with [`inventory::submit!`].
 pub struct StatusView(pub fn() -> Router<Arc<Client>>);
@@ -50,9 +52,19 @@ pub struct Call {
 
 impl Call {
     fn request(self, at: ServiceAddress) -> Result<Request<String>, ureq::http::Error> {
-        let request = Request::builder().method(self.method).uri(format!("http://{at}{}", self.path));
+        let mut request = Request::builder().method(self.method).uri(format!("http://{at}{}", self.path));
+        if let Some(token) = token_of(at) {
+            request = request.header("authorization", format!("Bearer {token}"));
+        }
         request.header("content-type", "application/json").body(self.body)
     }
+}
+
+/// The token in the folder of this user's service at that address, or else the one in the environment.
+fn token_of(at: ServiceAddress) -> Option<String> {
+    let service = running_services(&announcements()).into_iter().find(|service| service.addresses.contains(&at));
+    let saved = service.and_then(|service| token::load(&service.folder?).ok()?);
+    saved.or_else(|| token::parse(&std::env::var(token::VARIABLE).ok()?).ok().map(String::from))
 }
 
 /// Why a service gave no answer that can be used.

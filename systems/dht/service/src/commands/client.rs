@@ -85,8 +85,8 @@ impl Client {
 
     /// The node that is named; without a name, the first one on this machine that listens where nodes usually do.
     pub(super) fn find(server: Option<&str>) -> Result<Self, Failure> {
-        Server::find(server, PORTS, ANSWER_WITHIN, "rumormill ring node", |server| Self(server).about().is_ok())
-            .map(Self)
+        let is_node = |server| matches!(Self(server).about(), Ok(_) | Err(ClientError::Refused(_)));
+        Server::find(server, PORTS, ANSWER_WITHIN, "rumormill ring node", is_node).map(Self)
     }
 
     /// The node, and those next to it.
@@ -112,14 +112,15 @@ impl Client {
     /// Writes a value.
     pub(super) fn write(&self, under: Under<'_>, kind: Kind, value: &mut dyn Read) -> Result<Written, ClientError> {
         let kind = if kind == Kind::Directory { "?kind=directory" } else { "" };
-        let body = SendBody::from_reader(value);
-        let answer = match under {
-            Under::Hash => self.0.agent.post(format!("{}/v1/keys{kind}", self.0.url)).send(body),
-            Under::Key(key) => self.0.agent.put(format!("{}/v1/keys/{}{kind}", self.0.url, escaped(key))).send(body),
-            Under::Nothing => self.0.agent.post(format!("{}/v1/content{kind}", self.0.url)).send(body),
-            Under::Here => self.0.agent.post(format!("{}/v1/shared{kind}", self.0.url)).send(body),
-            Under::Name(name) => self.0.agent.put(format!("{}/v1/own/{}{kind}", self.0.url, escaped(name))).send(body),
+        let request = match under {
+            Under::Hash => self.0.agent.post(format!("{}/v1/keys{kind}", self.0.url)),
+            Under::Key(key) => self.0.agent.put(format!("{}/v1/keys/{}{kind}", self.0.url, escaped(key))),
+            Under::Nothing => self.0.agent.post(format!("{}/v1/content{kind}", self.0.url)),
+            Under::Here => self.0.agent.post(format!("{}/v1/shared{kind}", self.0.url)),
+            Under::Name(name) => self.0.agent.put(format!("{}/v1/own/{}{kind}", self.0.url, escaped(name))),
         };
+        // A node that refuses the request says why before the upload, which it would otherwise cut off.
+        let answer = request.header("expect", "100-continue").send(SendBody::from_reader(value));
         self.0.parsed(self.0.answered(answer)?)
     }
 

@@ -37,6 +37,10 @@ async fn run(args: &NodeArgs) -> CommandResult {
                    peer that reaches a node can join";
         return Err(Failure::Input(anyhow!(why)));
     }
+    if rumormill_cli::token::current().is_some() {
+        let why = "--wire bitdrizzle has no authentication, so it cannot require a token; unset the token";
+        return Err(Failure::Input(anyhow!(why)));
+    }
     if args.quota.is_some() {
         return Err(Failure::Input(anyhow!(
             "--wire bitdrizzle does not support --quota: a node keeps up to 256 MiB in memory"
@@ -49,11 +53,10 @@ async fn run(args: &NodeArgs) -> CommandResult {
     };
     let shutdown = shutdown_signal();
     let node = start(args).await.map_err(Failure::input)?;
-    if !node.address().ip().is_loopback() {
-        output::note(&format!(
-            "warning: this wire protocol has no authentication: any client that reaches {} can read and write \
-             everything, and break the ring",
-            node.address()
+    for address in [node.address(), node.local()].into_iter().filter(|address| !address.ip().is_loopback()) {
+        output::warning(&format!(
+            "this wire protocol has no authentication: any client that reaches {address} can read and write \
+             everything, and break the ring"
         ));
     }
     let ready = async {

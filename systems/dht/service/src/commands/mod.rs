@@ -17,6 +17,7 @@ use args::RingCommand;
 use args::Wire;
 
 use clap::Parser;
+use rumormill_cli::token::TokenArgs;
 use rumormill_cli::{Command, CommandResult, Context, Run, register};
 
 /// A distributed hash table for files and values; without a command, an interactive prompt
@@ -34,12 +35,15 @@ Examples:
 struct Ring {
     #[command(subcommand)]
     command: Option<RingCommand>,
+    #[command(flatten)]
+    token: TokenArgs,
 }
 
 register!(Command::new::<Ring>());
 
 impl Run for Ring {
     fn run(self, _: &Context) -> CommandResult {
+        self.token.install()?;
         ring(self.command.as_ref())
     }
 }

@@ -6,7 +6,7 @@ use std::num::NonZeroU64;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::ring::{Access, Api, Contact, KNOWN, Node, RingError, Settings, lan};
+use crate::ring::{Access, Api, Contact, Id, Invitation, KNOWN, Node, RingError, Settings, has_capability_chain, lan};
 use anyhow::{Context as _, anyhow};
 use rumormill_net::NodeError;
 use rumormill_service::known;
@@ -17,7 +17,7 @@ use super::args::{JoinTarget, NodeArgs};
 use super::client::PORTS;
 use super::seeds::Seeds;
 use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
-use rumormill_cli::{CommandResult, Exit, Failure, output};
+use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 
 /// What `--json` says, on one line, when the node is ready.
 #[derive(Serialize)]
@@ -56,6 +56,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let folder = prepare(args.parent, args.dir.as_deref(), "ring")?;
     let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
     settings.access = access(args)?;
+    protect(args, &settings)?;
     settings.advertise = args.advertise;
     settings.found = args.found;
     let before = LastStart::read(folder.path());
@@ -63,6 +64,27 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     settings.quota = args.quota.map_or(before.and_then(|before| before.quota), |size| NonZeroU64::new(size.as_u64()));
     settings.upload_limit = args.upload_limit.and_then(|kib| NonZeroU64::new(u64::from(kib.get()) << 10));
     runtime()?.block_on(run(args, settings))
+}
+
+/// Sets the token of the node's HTTP API. A ring that restricts its nodes gets one before it serves other machines.
+fn protect(args: &NodeArgs, settings: &Settings) -> Result<(), Failure> {
+    // An invitation is a client's token. As the node's own it would grant everything.
+    if token::current().is_some_and(Invitation::is_meant) {
+        return Err(Failure::Input(anyhow!("the token is an invitation; pass it with --join, and unset the token")));
+    }
+    token::protect(&settings.folder)?;
+    let is_restricted = settings.access != Access::Open || has_capability_chain(&settings.folder);
+    if token::current().is_none() && is_restricted && args.local.is_some_and(|local| !local.ip().is_loopback()) {
+        let mut bytes = [0; 32];
+        getrandom::fill(&mut bytes).map_err(|error| Failure::Run(anyhow!("cannot generate a token: {error}")))?;
+        rumormill_fs::token::save(&settings.folder, &Id::of(&bytes).to_string()).map_err(Failure::input)?;
+        token::adopt(&settings.folder)?;
+    }
+    if token::current().is_some() {
+        let file = settings.folder.join(rumormill_fs::token::FILE);
+        output::note(&format!("HTTP clients must send the node's token: --token-file {}", file.display()));
+    }
+    Ok(())
 }
 
 async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
@@ -200,6 +222,13 @@ fn access(args: &NodeArgs) -> Result<Access, Failure> {
 
 fn tell(args: &NodeArgs, node: &Node, api: &Api) {
     let (contact, http) = (node.contact(), format!("http://{}", api.address()));
+    token::warn_if_exposed(api.address(), "read and write everything");
+    let listen = args.listen.unwrap_or(contact.address);
+    if !listen.ip().is_loopback() && !node.is_closed() && args.allow.is_none() {
+        output::warning(&format!(
+            "any peer that reaches {listen} can join, and read and write everything; use --closed or --allow"
+        ));
+    }
     if args.json.json {
         output::json_line(&Ready { wire: "native", pid: std::process::id(), contact, http });
         return;
@@ -212,13 +241,8 @@ fn tell(args: &NodeArgs, node: &Node, api: &Api) {
         let join = format!("rumormill ring node --join {}", api.address());
         output::line(&format!("to join from this machine: {}", output::strong(&join)));
     }
-    if !contact.address.ip().is_loopback() {
-        if !node.is_closed() {
-            output::line(&format!("to join from elsewhere: rumormill ring node --join {contact}"));
-        }
-        if !node.is_closed() && args.allow.is_none() {
-            output::note("warning: any peer that reaches this node can join, and read and write everything");
-        }
+    if !contact.address.ip().is_loopback() && !node.is_closed() {
+        output::line(&format!("to join from elsewhere: rumormill ring node --join {contact}"));
     }
     output::line(&output::quiet(match args.dir {
         Some(_) => "Ctrl-C stops it and keeps its data; `rumormill ring leave` removes it from the ring permanently",

@@ -8,7 +8,7 @@ use std::str::FromStr;
 
 use base64::Engine as _;
 use base64::prelude::BASE64_URL_SAFE_NO_PAD;
-use rumormill_net::{AdmissionPolicy, CapabilityChain, Identity, PassError, PeerKey};
+use rumormill_net::{AdmissionPolicy, CapabilityChain, Identity, PassError, PeerKey, Refusal, Right};
 use serde::{Deserialize, Serialize};
 
 use super::{Contact, RingError};
@@ -97,9 +97,17 @@ pub(super) fn admission(
         }
     };
     if let Some(pass) = &pass {
+        // An unusable invitation must not replace the chain in the folder.
+        let usable = AdmissionPolicy::new(pass.clone()).check(pass, &identity.key(), Right::Write);
+        usable.map_err(|error| RingError::Pass(format!("cannot join: {}", Refusal::from(&error))))?;
         store(folder, pass).map_err(|error| RingError::Pass(format!("cannot save the capability chain: {error}")))?;
     }
     Ok(pass.map(AdmissionPolicy::new))
+}
+
+/// Whether the node with this folder is on a closed ring.
+pub(crate) fn has_capability_chain(folder: &Path) -> bool {
+    folder.join(FILE).exists()
 }
 
 fn stored(folder: &Path) -> Result<Option<CapabilityChain>, RingError> {
@@ -123,7 +131,7 @@ impl From<PassError> for RingError {
 
 #[cfg(test)]
 mod tests {
-    use rumormill_net::{Granted, Right};
+    use rumormill_net::Granted;
 
     use super::*;
 

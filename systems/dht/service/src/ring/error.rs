@@ -7,7 +7,7 @@ use rumormill_core::ParameterError;
 use rumormill_dht_protocol::content::Refused;
 use rumormill_dht_protocol::dht::Failure;
 use rumormill_dht_protocol::ring::Id;
-use rumormill_net::{NodeError, Stopped};
+use rumormill_net::{NodeError, Refusal, Stopped};
 
 /// Why a node does not do what it was asked.
 #[derive(Debug, thiserror::Error)]
@@ -31,6 +31,17 @@ pub enum RingError {
         /// For how long.
         within: Duration,
     },
+    /// A node by which it was to join refused it.
+    #[error("cannot join through {by}: {why}")]
+    JoinRefused {
+        /// That node's address.
+        by: std::net::SocketAddr,
+        /// The reason.
+        why: Refusal,
+    },
+    /// The node is no longer admitted to its closed ring.
+    #[error("this node is no longer part of its ring, and serves no requests: {0}")]
+    Expelled(Refusal),
     /// The ring could not do it.
     #[error(transparent)]
     Failed(#[from] Failure),

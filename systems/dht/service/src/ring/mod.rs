@@ -29,11 +29,13 @@ mod error;
 mod gc;
 pub mod lan;
 mod node;
+mod refused;
 mod revoked;
 mod settings;
 mod sharing;
 mod uploads;
 
+pub(crate) use access::has_capability_chain;
 pub use access::{Access, Invitation, InvitationError};
 pub use api::{
     About, AllShared, Api, HASH, Held, HeldKey, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation,

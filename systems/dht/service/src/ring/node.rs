@@ -90,6 +90,8 @@ struct Inner {
     advertise: Option<SocketAddr>,
     /// Of a closed ring.
     admission: Option<AdmissionPolicy>,
+    /// Whether the ring is closed or has an allow list.
+    is_restricted: bool,
     /// Whom it has written down.
     known: Mutex<Vec<Contact>>,
 }
@@ -107,18 +109,21 @@ impl Node {
             contacts.extend(&invitation.contacts);
         }
         let known = if settings.found { Vec::new() } else { known::load(&settings.folder, KNOWN) };
+        // A former member goes on without its contacts, which may have been replaced.
+        let required = if known.is_empty() { contacts.clone() } else { Vec::new() };
         // A contact that was given may have a newer address.
         let remembered = known.iter().filter(|known| contacts.iter().all(|given| given.key != known.key));
         contacts.extend(remembered.copied().collect::<Vec<_>>());
         let identity = Identity::load_or_create(&settings.folder).map_err(NodeError::from)?;
         let admission = access::admission(&settings.access, &settings.folder, &identity)?;
-        let mut node = node::settings(PROTOCOL, &settings.folder, settings.listen, settings.advertise, contacts);
+        let mut node =
+            node::settings(PROTOCOL, &settings.folder, settings.listen, settings.advertise, contacts.clone());
         node.gate.clone_from(&admission);
         if let Access::Listed(keys) = &settings.access {
             node.allow = Some(keys.iter().copied().collect());
         }
-        let contacts = node.members.len();
-        let has_replicas = contacts > 0 && settings.copies > 1;
+        let is_restricted = node.allow.is_some() || admission.is_some();
+        let has_replicas = !contacts.is_empty() && settings.copies > 1;
         (node.version, node.format, node.accepts_lost_commits) = (VERSION, FORMAT, has_replicas);
         (node.cache_bytes, node.has_large_values) = (CACHE_BYTES, true);
         let start = || rumormill_net::Node::<StorageNode>::start_on_thread(node.clone(), config.clone());
@@ -134,8 +139,18 @@ impl Node {
         let (copies, advertise, folder, known) =
             (settings.copies, settings.advertise, settings.folder, Mutex::new(known));
         let (calls, shares) = (Arc::new(Calls::new()), Arc::new(Shares::default()));
-        let inner =
-            Inner { net, calls, shares, uploads: Uploads::default(), folder, copies, advertise, admission, known };
+        let inner = Inner {
+            net,
+            calls,
+            shares,
+            uploads: Uploads::default(),
+            folder,
+            copies,
+            advertise,
+            admission,
+            is_restricted,
+            known,
+        };
         let node = Self(Arc::new(inner));
         tokio::spawn(hear(Arc::downgrade(&node.0), (node.0.calls.clone(), node.0.shares.clone()), indications));
         // This returns once the node has read its disk, which must not count against the time to join.
@@ -144,13 +159,20 @@ impl Node {
         }
         let mut phase = node.0.calls.phase();
         let joined = tokio::select! {
-            joined = timeout(JOIN_WITHIN, phase.wait_for(|phase| *phase == Phase::Member)) => joined.is_ok(),
+            joined = timeout(JOIN_WITHIN, phase.wait_for(|phase| *phase == Phase::Member)) => match joined {
+                Ok(_) => Ok(()),
+                Err(_) => Err(RingError::NoRing { known: contacts.len(), within: JOIN_WITHIN }),
+            },
+            refused = node.refused_by_all(&required) => Err(refused),
             ended = node.ended() => return Err(ended.err().unwrap_or(RingError::Stopped)),
         };
-        if !joined {
+        if let Err(error) = joined.and(node.check_admitted().await) {
+            let refused = node.join_refusal(&contacts).await.map(|(refused, _)| refused);
             let _ = node.0.net.stop().await;
-            return Err(RingError::NoRing { known: contacts, within: JOIN_WITHIN });
+            return Err(refused.unwrap_or(error));
         }
+        // Killed before this, it would found a ring of its own at its next start.
+        node.remember().await;
         if node.admission().is_some() {
             tokio::spawn(revoked::watch(WeakNode(Arc::downgrade(&node.0))));
         }
@@ -201,6 +223,14 @@ impl Node {
     #[must_use]
     pub fn is_closed(&self) -> bool {
         self.admission().is_some()
+    }
+
+    pub(super) fn is_restricted(&self) -> bool {
+        self.0.is_restricted
+    }
+
+    pub(super) fn folder(&self) -> &std::path::Path {
+        &self.0.folder
     }
 
     /// The admission policy, on a closed ring.
@@ -459,9 +489,11 @@ impl Node {
         request: impl FnOnce(u64) -> Request,
         read: impl FnOnce(Indication) -> Option<Result<T, Failure>>,
     ) -> Result<T, RingError> {
+        self.check_admitted().await?;
         let call = self.0.calls.requests.begin();
         self.tell_table(request(call.id)).await?;
         let answer = call.response(ANSWER_WITHIN).await.ok_or(RingError::Late(ANSWER_WITHIN))?;
+        self.check_admitted().await?;
         Ok(read(answer).ok_or(RingError::Stopped)??)
     }
 }

@@ -68,8 +68,14 @@ impl Node {
 
 /// Reads the lists again and again, for as long as the node lives.
 pub(super) async fn watch(node: super::node::WeakNode) {
+    let mut was_admitted = true;
     while let Some(node) = node.get() {
         let Some(admission) = node.admission() else { return };
+        let admitted = node.check_admitted().await;
+        if let (true, Err(error @ RingError::Expelled(_))) = (was_admitted, &admitted) {
+            tracing::error!("{error}");
+        }
+        was_admitted = admitted.is_ok();
         for who in admission.inviters() {
             match node.revoked_by(who).await {
                 Ok(keys) => drop(node.disconnect(admission.revoke(who, keys)).await),

@@ -4,6 +4,7 @@ mod overlay;
 mod tracker;
 
 use clap::Parser;
+use rumormill_cli::token::TokenArgs;
 use rumormill_cli::{Command, CommandResult, Context, Run, register};
 
 /// An overlay network whose nodes choose their own links and forward TCP connections
@@ -20,12 +21,15 @@ Examples:
 struct Overlay {
     #[command(subcommand)]
     command: overlay::OverlayCommand,
+    #[command(flatten)]
+    token: TokenArgs,
 }
 
 register!(Command::new::<Overlay>());
 
 impl Run for Overlay {
     fn run(self, _: &Context) -> CommandResult {
+        self.token.install()?;
         overlay::overlay(&self.command)
     }
 }
@@ -44,12 +48,15 @@ Examples:
 struct Tracker {
     #[command(flatten)]
     args: tracker::TrackerArgs,
+    #[command(flatten)]
+    token: TokenArgs,
 }
 
 register!(Command::new::<Tracker>());
 
 impl Run for Tracker {
     fn run(self, _: &Context) -> CommandResult {
+        self.token.install()?;
         tracker::tracker(&self.args)
     }
 }

@@ -15,7 +15,8 @@ use serde::Serialize;
 use rumormill_cli::JsonArgs;
 use rumormill_cli::announce::{Announcement, announce};
 use rumormill_cli::node::{runtime, shutdown_signal};
-use rumormill_cli::{CommandResult, Exit, Failure, output};
+use rumormill_cli::{CommandResult, Exit, Failure, output, token};
+use rumormill_service::auth::AccessToken;
 
 /// `rumormill tracker`.
 #[derive(Args, Clone, Debug)]
@@ -68,6 +69,7 @@ pub(super) fn tracker(args: &TrackerArgs) -> CommandResult {
         return show(args, folder, config);
     }
     let folder = args.dir.clone();
+    folder.as_deref().map(token::protect).transpose()?;
     let settings = Settings { listen: args.listen, http: args.http, folder, config };
     runtime()?.block_on(run(args, settings))
 }
@@ -89,19 +91,16 @@ fn config(args: &TrackerArgs) -> Config {
 
 async fn run(args: &TrackerArgs, settings: Settings) -> CommandResult {
     let shutdown = shutdown_signal();
-    let server = Server::start(settings).await.map_err(Failure::input)?;
+    let server =
+        Server::start_with_token(settings, token::current().map(AccessToken::new)).await.map_err(Failure::input)?;
+    token::warn_if_exposed(server.address(), "register nodes, and announce links in any node's name");
+    token::warn_if_exposed(server.http(), "read the addresses and links of all nodes");
     let http = format!("http://{}", server.http());
     let announcement = announced(args, &server);
     if args.json.json {
         let ready = Ready { pid: std::process::id(), address: server.address(), http };
         output::json_line(&ready);
     } else {
-        if !server.address().ip().is_loopback() {
-            output::note(
-                "warning: nodes are not authenticated: any client that reaches this tracker can announce links in \
-                 their names",
-            );
-        }
         output::line(&format!("nodes register at {}", output::strong(&server.address().to_string())));
         let lab =
             if announcement.is_some() { format!(" or {}", output::strong("rumormill lab")) } else { String::new() };

@@ -15,6 +15,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::{Contact, Known, Node, OverlayError};
+use rumormill_service::auth::{self, AccessToken};
 use rumormill_service::problem::Problem;
 use rumormill_service::{http, openapi};
 
@@ -105,12 +106,13 @@ pub struct Reason {
 }
 
 impl Api {
-    /// Serves whoever connects to this listener.
+    /// Serves the clients of this listener. If the node's folder has a file `token`, they must send its contents.
     ///
     /// # Errors
-    /// When the listener has no address.
+    /// When the listener has no address, or the token cannot be read.
     pub fn open(node: Node, listener: TcpListener) -> std::io::Result<Self> {
-        http::Server::spawn(listener, |_| http::router(routes(), node, None)).map(Self)
+        let token = AccessToken::load(&node.settings().folder)?;
+        http::Server::spawn(listener, |_| auth::require(http::router(routes(), node, None), token)).map(Self)
     }
 
     /// Where it speaks HTTP.

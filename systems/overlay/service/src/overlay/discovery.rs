@@ -17,7 +17,9 @@ use tokio::task::JoinSet;
 use tokio::time::{sleep, timeout};
 
 use super::Contact;
+use super::Settings;
 use super::node::{Node, WeakNode};
+use crate::tracker::{AUTH, UNAUTHORIZED};
 use rumormill_service::connections::USUAL;
 use rumormill_service::tcp;
 
@@ -36,9 +38,24 @@ const OTHERS_MAX: usize = 1_024;
 /// Asks a node which key it has. Every other line it sends back.
 const QUESTION: &str = "WHO";
 
+/// A tracker's address, and the token that is sent to it.
+pub(super) struct TrackerClient {
+    address: String,
+    token: Option<String>,
+}
+
+impl TrackerClient {
+    /// The tracker in a node's settings, if there is one, with the token in the node's folder.
+    pub(super) fn of(settings: &Settings) -> Option<Self> {
+        let address = settings.tracker.clone()?;
+        let token = rumormill_fs::token::load(&settings.folder).inspect_err(|error| tracing::warn!("{error}"));
+        Some(Self { address, token: token.ok().flatten() })
+    }
+}
+
 /// The state of peer discovery through a tracker.
 struct Discovery {
-    tracker: String,
+    tracker: TrackerClient,
     me: Name,
     /// Those that it has met, and itself.
     known: BTreeSet<Name>,
@@ -47,7 +64,7 @@ struct Discovery {
 }
 
 /// Looks for others, and is found by them, for as long as the node lives.
-pub(super) async fn others(weak: WeakNode, tracker: String, number: u32) {
+pub(super) async fn others(weak: WeakNode, tracker: TrackerClient, number: u32) {
     let Some(node) = weak.get() else { return };
     let (Contact { key, address }, epoch) = (node.contact(), node.settings().epoch);
     drop(node);
@@ -62,8 +79,8 @@ pub(super) async fn others(weak: WeakNode, tracker: String, number: u32) {
         if let Err(error) = &done
             && !was_away
         {
-            let tracker = &discovery.tracker;
-            tracing::warn!(%error, tracker, "the tracker does not respond; retrying");
+            let tracker = &discovery.tracker.address;
+            tracing::warn!(%error, tracker, "cannot register at the tracker; retrying");
         }
         was_away = done.is_err();
         // Otherwise it does not know the node, or not any more.
@@ -98,7 +115,7 @@ impl Discovery {
 }
 
 /// Says goodbye, so that the tracker need not find out.
-pub(super) async fn leave(tracker: &str, me: SocketAddr) {
+pub(super) async fn leave(tracker: &TrackerClient, me: SocketAddr) {
     if let Some(node) = Name::parse(&me.to_string()) {
         // It finds out by itself otherwise.
         let _ = ask(tracker, &Packet::Remove { node: node.clone(), by: Some(node) }).await;
@@ -106,7 +123,7 @@ pub(super) async fn leave(tracker: &str, me: SocketAddr) {
 }
 
 /// Registers, and hears who else is there.
-async fn register(tracker: &str, me: &Name) -> io::Result<Vec<Name>> {
+async fn register(tracker: &TrackerClient, me: &Name) -> io::Result<Vec<Name>> {
     let mut found = Vec::new();
     for packet in ask(tracker, &Packet::Register(me.clone())).await? {
         match packet {
@@ -121,7 +138,7 @@ async fn register(tracker: &str, me: &Name) -> io::Result<Vec<Name>> {
 }
 
 /// Tells the tracker its links. False when it wants the node to register again.
-async fn announce(tracker: &str, me: &Name, node: &Node) -> io::Result<bool> {
+async fn announce(tracker: &TrackerClient, me: &Name, node: &Node) -> io::Result<bool> {
     let nodes = node.nodes().await.map_err(io::Error::other)?;
     let address = |peer| {
         let known = nodes.iter().find(|known| known.neighbor.node == peer)?;
@@ -145,14 +162,18 @@ async fn announce(tracker: &str, me: &Name, node: &Node) -> io::Result<bool> {
 }
 
 /// Says a line to the tracker, and reads its answer to the end.
-async fn ask(tracker: &str, packet: &Packet) -> io::Result<Vec<Packet>> {
+async fn ask(tracker: &TrackerClient, packet: &Packet) -> io::Result<Vec<Packet>> {
     let talk = async {
-        let mut stream = BufReader::new(TcpStream::connect(tracker).await?);
-        stream.write_all(format!("{packet}\r\n").as_bytes()).await?;
+        let mut stream = BufReader::new(TcpStream::connect(&tracker.address).await?);
+        let auth = tracker.token.as_ref().map(|token| format!("{AUTH}{token}\r\n")).unwrap_or_default();
+        stream.write_all(format!("{auth}{packet}\r\n").as_bytes()).await?;
         let mut answer = Vec::new();
         while answer.len() < LINES_MAX
             && let Some(line) = line(&mut stream, LINE_BYTES).await?
         {
+            if line == UNAUTHORIZED {
+                return Err(io::Error::other("the tracker requires its token; pass it with --token-file"));
+            }
             let packet = Packet::parse(&line).ok_or_else(|| io::Error::other("unexpected response"))?;
             let is_last = match &packet {
                 Packet::Nodes { .. } => false,

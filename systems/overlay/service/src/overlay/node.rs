@@ -72,8 +72,8 @@ impl Node {
         };
         let node = Self(Arc::new(inner));
         tokio::spawn(hear(Arc::downgrade(&node.0), indications));
-        if let Some(tracker) = &node.0.settings.tracker {
-            let discovery = tokio::spawn(discovery::others(node.weak(), tracker.clone(), next_member));
+        if let Some(tracker) = discovery::TrackerClient::of(&node.0.settings) {
+            let discovery = tokio::spawn(discovery::others(node.weak(), tracker, next_member));
             *node.0.discovery.lock().unwrap_or_else(PoisonError::into_inner) = Some(discovery);
         }
         Ok(node)
@@ -180,8 +180,8 @@ impl Node {
         if let Some(discovery) = self.0.discovery.lock().unwrap_or_else(PoisonError::into_inner).take() {
             discovery.abort();
         }
-        if let Some(tracker) = &self.0.settings.tracker {
-            discovery::leave(tracker, self.contact().address).await;
+        if let Some(tracker) = discovery::TrackerClient::of(&self.0.settings) {
+            discovery::leave(&tracker, self.contact().address).await;
         }
         self.0.net.stop().await.map_err(OverlayError::Ended)
     }

@@ -12,8 +12,8 @@ use tokio::net::{TcpListener, TcpStream};
 use tokio::task::AbortHandle;
 use tokio::time::timeout;
 
-use super::Shared;
 use super::journal::What;
+use super::{AUTH, Shared, UNAUTHORIZED};
 use rumormill_service::tcp;
 
 /// Connections at once, at most: for a further one, the oldest is closed.
@@ -53,6 +53,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
 async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
     let from = stream.peer_addr()?.ip().to_canonical().to_string();
     let mut stream = BufReader::new(stream);
+    let mut is_authorized = shared.token.is_none();
     loop {
         let mut line = Vec::new();
         // Its end, and one byte more that shows that it is too long.
@@ -60,7 +61,17 @@ async fn talk(stream: TcpStream, shared: &Shared) -> io::Result<()> {
         if timeout(IO_TIMEOUT, limited.read_until(b'\n', &mut line)).await?? == 0 {
             return Ok(());
         }
-        let reply = match read(&line) {
+        let line = read(&line);
+        // The token must not reach the journal.
+        if let Some(sent) = line.as_ref().ok().and_then(|line| line.strip_prefix(AUTH)) {
+            is_authorized = shared.token.is_none_or(|token| token.matches(sent.as_bytes()));
+            continue;
+        }
+        if !is_authorized {
+            timeout(IO_TIMEOUT, stream.write_all(format!("{UNAUTHORIZED}\r\n").as_bytes())).await??;
+            return timeout(IO_TIMEOUT, stream.shutdown()).await?;
+        }
+        let reply = match line {
             Ok(line) => shared.happened(What::Line { from: from.clone(), line }),
             Err(reason) => Reply { lines: vec![Packet::Refused(reason)], close: true },
         };

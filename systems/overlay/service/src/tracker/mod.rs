@@ -16,11 +16,18 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 
 use rumormill_core::Instant;
 use rumormill_overlay_protocol::tracker::{Config, Node, Reply, Tracker};
+use rumormill_service::auth::AccessToken;
 use tokio::net::TcpListener;
 use tokio::task::JoinHandle;
 
 use clock::Clock;
 use journal::{Entry, Journal, What};
+
+/// Begins the line with which a node sends the token. It has no reply if the token is right.
+pub(crate) const AUTH: &str = "AUTH@";
+
+/// The reply to a node that has not sent the token.
+pub(crate) const UNAUTHORIZED: &str = "NACK@AUTH";
 
 /// How a tracker is started.
 #[derive(Clone, Debug)]
@@ -63,6 +70,7 @@ pub struct Server {
 struct Shared {
     tracker: Mutex<(Tracker, Option<Journal>)>,
     clock: Clock,
+    token: Option<AccessToken>,
 }
 
 impl Server {
@@ -71,6 +79,14 @@ impl Server {
     /// # Errors
     /// When an address is taken, or the folder cannot be used.
     pub async fn start(settings: Settings) -> Result<Self, TrackerError> {
+        Self::start_with_token(settings, None).await
+    }
+
+    /// Like [`Server::start`]. With a token, nodes and HTTP clients must send it.
+    ///
+    /// # Errors
+    /// As [`Server::start`].
+    pub async fn start_with_token(settings: Settings, token: Option<AccessToken>) -> Result<Self, TrackerError> {
         let clock = Clock::start();
         // First of all, so that who cannot start has touched nothing.
         let (nodes, address) = bind(settings.listen).await?;
@@ -82,7 +98,7 @@ impl Server {
             }
             None => (Tracker::new(settings.config), None),
         };
-        let shared = Arc::new(Shared { tracker: Mutex::new((tracker, journal)), clock });
+        let shared = Arc::new(Shared { tracker: Mutex::new((tracker, journal)), clock, token });
         let tasks = vec![
             tokio::spawn(lines::serve(nodes, Arc::clone(&shared))),
             tokio::spawn(probe::sweep(Arc::clone(&shared))),

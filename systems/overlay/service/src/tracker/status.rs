@@ -16,9 +16,9 @@ use serde::Serialize;
 use tokio::net::TcpListener;
 
 use super::Shared;
-use rumormill_service::connections;
 use rumormill_service::middleware::same_site;
 use rumormill_service::problem::Problem;
+use rumormill_service::{auth, connections};
 
 /// The page: it asks for [`Overlay`] again and again.
 const PAGE: &str = include_str!("page.html");
@@ -68,6 +68,7 @@ struct Cost {
 
 /// Answers for as long as it is polled.
 pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
+    let token = shared.token;
     let router = Router::new()
         .route("/", get(async || ([(CONTENT_SECURITY_POLICY, POLICY)], Html(PAGE))))
         .route("/v1/overlay", get(overlay))
@@ -76,7 +77,7 @@ pub(super) async fn serve(listener: TcpListener, shared: Arc<Shared>) {
         .method_not_allowed_fallback(async || Problem::method())
         .layer(middleware::from_fn(same_site))
         .with_state(shared);
-    connections::serve(listener, router, connections::USUAL).await;
+    connections::serve(listener, auth::require(router, token), connections::USUAL).await;
 }
 
 /// `GET /v1/overlay`.

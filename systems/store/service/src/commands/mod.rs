@@ -4,6 +4,7 @@ mod movies;
 pub(crate) mod store;
 
 use clap::Parser;
+use rumormill_cli::token::TokenArgs;
 use rumormill_cli::{Command, CommandResult, Context, Run, register};
 
 /// A lazily replicated store: replicas and front ends as real servers
@@ -18,12 +19,15 @@ Examples:
 struct Store {
     #[command(subcommand)]
     command: store::StoreCommand,
+    #[command(flatten)]
+    token: TokenArgs,
 }
 
 register!(Command::new::<Store>());
 
 impl Run for Store {
     fn run(self, _: &Context) -> CommandResult {
+        self.token.install()?;
         store::store(&self.command)
     }
 }
@@ -45,12 +49,15 @@ Examples:
 struct Movies {
     #[command(flatten)]
     args: movies::MoviesArgs,
+    #[command(flatten)]
+    token: TokenArgs,
 }
 
 register!(Command::new::<Movies>());
 
 impl Run for Movies {
     fn run(self, _: &Context) -> CommandResult {
+        self.token.install()?;
         movies::movies(&self.args)
     }
 }

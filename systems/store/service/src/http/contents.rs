@@ -1,5 +1,7 @@
 //! HTTP handlers for the contents of the whole store: a comparison of the replicas, and a backup.
 
+use std::time::{SystemTime, UNIX_EPOCH};
+
 use axum::Json;
 use axum::body::{Body, Bytes};
 use axum::extract::State;
@@ -47,8 +49,10 @@ struct Digest {
 }
 
 async fn ask_all(channel: &RequestChannel, with_digest: bool) -> Vec<(u32, PeerId, Contents)> {
+    // All replicas leave out the keys that have expired by this time.
+    let now = SystemTime::now().duration_since(UNIX_EPOCH).map_or(0, rumormill_core::time::nanos);
     let ask = async |&(number, peer): &(u32, PeerId)| {
-        Some((number, peer, admin::contents(&channel.node, peer, with_digest).await?))
+        Some((number, peer, admin::contents(&channel.node, peer, with_digest.then_some(now)).await?))
     };
     join_all(channel.replicas.iter().map(ask)).await.into_iter().flatten().collect()
 }

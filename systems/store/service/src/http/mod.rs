@@ -23,20 +23,27 @@ use crate::cluster::Cluster;
 use crate::pending::PendingCalls;
 use channel::RequestChannel;
 pub(crate) use contents::INCLUDED;
+use rumormill_service::auth::{self, AccessToken};
 use rumormill_service::{connections, http, openapi};
 
 /// Serves clients for as long as the front end lives.
-pub(crate) async fn listen(listener: TcpListener, pending: Rc<PendingCalls<Bundle>>, cluster: Cluster) {
+pub(crate) async fn listen(
+    listener: TcpListener,
+    pending: Rc<PendingCalls<Bundle>>,
+    cluster: Cluster,
+    token: Option<AccessToken>,
+) {
     let replicas: Vec<u32> = cluster.holders().map(|place| place.number).collect();
     let channel = RequestChannel::open(pending, &replicas, members::timeout(&cluster.settings));
     let router = http::router(routes(), channel, Some(MAX_OPERATION_BYTES));
-    connections::serve(listener, router, connections::USUAL).await;
+    connections::serve(listener, auth::require(router, token), connections::USUAL).await;
 }
 
 fn routes() -> OpenApiRouter<RequestChannel> {
     let description = "A front end of the replicated store. Send each response's Rumormill-Session header with the \
         next request, to any front end, to get read-your-writes, monotonic reads and causal consistency. \
-        Without it, each request is a session of its own. A request whose body takes longer than 30 s gets 408.";
+        Without it, each request is a session of its own. A request whose body takes longer than 30 s gets 408. \
+        If the store has an access token, every request must send it as a bearer token, or gets 401.";
     let tags = [
         ("keys", "Strings, counters, hashes and sets: the same keys as over the Redis protocol."),
         ("movies", "Movies by id, and users' ratings of them."),

@@ -39,7 +39,7 @@ impl Remote {
         let config = ureq::Agent::config_builder().http_status_as_error(false).timeout_global(Some(TIMEOUT));
         // A proxy of the environment is for what lies elsewhere: there, this machine is another one.
         let config = if is_local(&base) { config.proxy(None) } else { config };
-        Ok(Self { agent: config.build().into(), base, token: None })
+        Ok(Self { agent: config.middleware(rumormill_cli::token::send).build().into(), base, token: None })
     }
 
     fn ask(&mut self, method: Method, path: &str, body: Option<Value>) -> Result<(u16, Value), ServersError> {

@@ -8,6 +8,7 @@ use rumormill_store_protocol::{MAX_SLOTS, Order, SessionId, Token};
 use super::commands::Command;
 use super::reply::Version;
 use super::server::Server;
+use super::transaction::Transaction;
 use crate::pending::CallOptions;
 
 /// The timeout of a command, retries included; after it, the outcome is unknown.
@@ -22,6 +23,10 @@ pub(super) struct Client {
     pub version: Version,
     /// What it said last.
     pub command: Option<&'static Command>,
+    /// Whether it has sent the token, or needs none.
+    pub is_authenticated: bool,
+    /// The commands since MULTI.
+    pub transaction: Option<Box<Transaction>>,
     pub session: SessionId,
     /// How its next commands are ordered.
     pub order: Order,
@@ -36,7 +41,20 @@ impl Client {
     pub fn new(server: Rc<Server>, session: SessionId) -> Self {
         let (id, seen, token) = (server.came(), Token::default(), Token::default());
         let (version, order) = (Version::default(), Order::Causal);
-        Self { server, id, name: Vec::new(), version, command: None, session, order, seen, token }
+        let (is_authenticated, transaction) = (server.token.is_none(), None);
+        Self {
+            server,
+            id,
+            name: Vec::new(),
+            version,
+            command: None,
+            is_authenticated,
+            transaction,
+            session,
+            order,
+            seen,
+            token,
+        }
     }
 
     /// How the next command is to be carried out; `wait` for what it returns? Forced order is for updates: a query

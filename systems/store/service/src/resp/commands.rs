@@ -1,14 +1,17 @@
-//! The command table: maps each command to a store operation, and the operation's result to a reply.
+//! The command table: maps each command to a reply or a store operation.
 
 use bytes::Bytes as Word;
-use rumormill_store_protocol::apps::bundle::{Answer as BundleAnswer, Query as BundleQuery, Update as BundleUpdate};
-use rumormill_store_protocol::apps::kv::{Answer, Query, Update};
+use rumormill_store_protocol::Op;
+use rumormill_store_protocol::apps::kv::{Kind, Query, Update};
 use rumormill_store_protocol::apps::{self, Bytes};
-use rumormill_store_protocol::{Failure, Op};
 
+use super::answer::Format;
 use super::client::Client;
+use super::expiry::{self, EX, EXAT, PX, PXAT};
 use super::reply::Reply;
-use super::{about, connected, scan};
+use super::{about, connected, scan, transaction};
+
+pub(super) const SYNTAX_ERROR: &str = "ERR syntax error";
 
 /// The effect of a command.
 pub(super) enum Effect {
@@ -17,9 +20,9 @@ pub(super) enum Effect {
     /// The store is asked.
     Ask {
         /// What for.
-        op: Op<BundleUpdate, BundleQuery>,
-        /// Does the reply need what an update returned?
-        wait: bool,
+        op: Op<Update, Query>,
+        /// How the answer becomes the reply.
+        format: Format,
     },
     /// The reply depends on the answers to the commands before.
     Turn(fn(&mut Client) -> Reply),
@@ -50,6 +53,7 @@ const NONE: (i64, i64, i64) = (0, 0, 0);
 
 /// All commands, in the order of their names.
 pub(super) const COMMANDS: &[Command] = &[
+    command("auth", -2, NONE, SERVER, connected::auth),
     command("client", -2, NONE, SERVER, connected::client),
     command("command", -1, NONE, SERVER, about::command),
     command("config", -2, NONE, SERVER, about::config),
@@ -60,29 +64,55 @@ pub(super) const COMMANDS: &[Command] = &[
         add(words[1], by)
     }),
     command("del", -2, ALL, WRITE, |words, _| update(Update::Delete(all(&words[1..])))),
+    command("discard", 1, NONE, SERVER, transaction::discard),
     command("echo", 2, NONE, SERVER, |words, _| Ok(Effect::Reply(Reply::Bulk(Word::copy_from_slice(words[1]))))),
+    command("exec", 1, NONE, SERVER, transaction::exec),
     command("exists", -2, ALL, READ, |words, _| query(Query::Exists(all(&words[1..])))),
+    command("expire", -3, ONE, WRITE, |words, _| expiry::expire(words, EX)),
+    command("expireat", -3, ONE, WRITE, |words, _| expiry::expire(words, EXAT)),
+    command("flushall", -1, NONE, WRITE, flush),
+    command("flushdb", -1, NONE, WRITE, flush),
     command("get", 2, ONE, READ, |words, _| query(Query::Get(own(words[1])))),
     command("hdel", -3, ONE, WRITE, |words, _| {
         update(Update::HashDelete { key: own(words[1]), fields: all(&words[2..]) })
     }),
     command("hello", -1, NONE, SERVER, connected::hello),
+    command("hexists", 3, ONE, READ, |words, _| query(Query::HashExists { key: own(words[1]), field: own(words[2]) })),
     command("hget", 3, ONE, READ, |words, _| query(Query::HashGet { key: own(words[1]), field: own(words[2]) })),
     command("hgetall", 2, ONE, READ, |words, _| query(Query::HashAll(own(words[1])))),
     command("hincrby", 4, ONE, WRITE, |words, _| {
         let (key, field, by) = (own(words[1]), own(words[2]), integer(words[3])?);
         update(Update::HashAdd { key, field, by })
     }),
+    command("hkeys", 2, ONE, READ, |words, _| query(Query::HashNames(own(words[1])))),
     command("hlen", 2, ONE, READ, |words, _| query(Query::HashLen(own(words[1])))),
+    command("hmget", -3, ONE, READ, |words, _| {
+        query(Query::HashGetMany { key: own(words[1]), fields: all(&words[2..]) })
+    }),
+    command("hmset", -4, ONE, WRITE, |words, _| {
+        let update = Update::HashSet { key: own(words[1]), fields: pairs("hmset", &words[2..])? };
+        Ok(Effect::Ask { op: Op::Update(update), format: Format::Ok })
+    }),
+    command("hscan", -3, ONE, READ, |words, _| scan::collection(words, Kind::Hash)),
     command("hset", -4, ONE, WRITE, |words, _| {
         update(Update::HashSet { key: own(words[1]), fields: pairs("hset", &words[2..])? })
     }),
+    command("hvals", 2, ONE, READ, |words, _| query(Query::HashValues(own(words[1])))),
     command("incr", 2, ONE, WRITE, |words, _| add(words[1], 1)),
     command("incrby", 3, ONE, WRITE, |words, _| add(words[1], integer(words[2])?)),
     command("info", -1, NONE, SERVER, about::info),
+    command("keys", 2, NONE, READ, |words, _| query(Query::Keys(own(words[1])))),
     command("mget", -2, ALL, READ, |words, _| query(Query::GetMany(all(&words[1..])))),
-    command("mset", -3, (1, -1, 2), WRITE, |words, _| update(Update::Set(pairs("mset", &words[1..])?.into()))),
+    command("mset", -3, (1, -1, 2), WRITE, |words, _| {
+        Ok(Effect::Ask { op: Op::Update(Update::Set(pairs("mset", &words[1..])?.into())), format: Format::Logged })
+    }),
+    command("multi", 1, NONE, SERVER, transaction::multi),
+    command("persist", 2, ONE, WRITE, |words, _| update(Update::Persist(own(words[1])))),
+    command("pexpire", -3, ONE, WRITE, |words, _| expiry::expire(words, PX)),
+    command("pexpireat", -3, ONE, WRITE, |words, _| expiry::expire(words, PXAT)),
     command("ping", -1, NONE, SERVER, about::ping),
+    command("psetex", 4, ONE, WRITE, |words, _| expiry::setex(words, PX)),
+    command("pttl", 2, ONE, READ, |words, _| query(Query::TimeToLive(own(words[1])))),
     command("quit", -1, NONE, SERVER, |_, _| Ok(Effect::Quit)),
     command("sadd", -3, ONE, WRITE, |words, _| {
         update(Update::SetAdd { key: own(words[1]), members: all(&words[2..]) })
@@ -91,13 +121,20 @@ pub(super) const COMMANDS: &[Command] = &[
     command("scard", 2, ONE, READ, |words, _| query(Query::MemberCount(own(words[1])))),
     command("select", 2, NONE, SERVER, connected::select),
     command("session", -2, NONE, SERVER, connected::session),
-    command("set", -3, ONE, WRITE, set),
+    command("set", -3, ONE, WRITE, expiry::set),
+    command("setex", 4, ONE, WRITE, |words, _| expiry::setex(words, EX)),
+    command("setnx", 3, ONE, WRITE, expiry::setnx),
     command("sismember", 3, ONE, READ, |words, _| query(Query::IsMember { key: own(words[1]), member: own(words[2]) })),
     command("smembers", 2, ONE, READ, |words, _| query(Query::Members(own(words[1])))),
     command("srem", -3, ONE, WRITE, |words, _| {
         update(Update::SetRemove { key: own(words[1]), members: all(&words[2..]) })
     }),
+    command("sscan", -3, ONE, READ, |words, _| scan::collection(words, Kind::Set)),
+    command("ttl", 2, ONE, READ, |words, _| {
+        Ok(Effect::Ask { op: Op::Query(Query::TimeToLive(own(words[1]))), format: Format::Seconds })
+    }),
     command("type", 2, ONE, READ, |words, _| query(Query::Kind(own(words[1])))),
+    command("unlink", -2, ALL, WRITE, |words, _| update(Update::Delete(all(&words[1..])))),
 ];
 
 const fn command(
@@ -124,15 +161,35 @@ pub(super) fn find(name: &[u8]) -> Option<&'static Command> {
 /// What a command comes to; `words` are not empty.
 pub(super) fn effect(words: &[&[u8]], client: &mut Client) -> Effect {
     client.server.commands.set(client.server.commands.get() + 1);
+    // A command that is rejected here, rather than when it is executed, aborts its transaction.
+    try_effect(words, client).unwrap_or_else(|why| {
+        client.transaction.iter_mut().for_each(|transaction| transaction.is_aborted = true);
+        Effect::Reply(Reply::Error(why))
+    })
+}
+
+fn try_effect(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     // Most clients say the same again and again.
     let same = client.command.filter(|last| words[0].eq_ignore_ascii_case(last.name.as_bytes()));
-    let Some(command) = same.or_else(|| find(words[0])) else { return Effect::Reply(Reply::Error(unknown(words))) };
+    let command = same.or_else(|| find(words[0])).ok_or_else(|| unknown(words))?;
     client.command = Some(command);
     let count = words.len() as i64;
     if count < command.arity.abs() || (command.arity > 0 && count != command.arity) {
-        return Effect::Reply(Reply::Error(wrong_count(command.name)));
+        return Err(wrong_count(command.name));
     }
-    (command.effect)(words, client).unwrap_or_else(|why| Effect::Reply(Reply::Error(why)))
+    if !client.is_authenticated && !matches!(command.name, "auth" | "hello" | "quit") {
+        return Err("NOAUTH Authentication required.".into());
+    }
+    let is_queued = client.transaction.is_some() && !matches!(command.name, "multi" | "exec" | "discard" | "quit");
+    // The other commands of this kind change the connection, which DISCARD could not undo.
+    if is_queued && command.flags == SERVER && !matches!(command.name, "ping" | "echo" | "select") {
+        return Err(transaction::NOT_ALLOWED.into());
+    }
+    let effect = (command.effect)(words, client).unwrap_or_else(|why| Effect::Reply(Reply::Error(why)));
+    match &mut client.transaction {
+        Some(transaction) if is_queued => transaction.queue(words, effect),
+        _ => Ok(effect),
+    }
 }
 
 /// The most bytes of a word that are repeated in an error.
@@ -159,68 +216,27 @@ pub(super) fn wrong_count(name: &str) -> String {
     format!("ERR wrong number of arguments for '{name}' command")
 }
 
-fn set(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
-    if words.len() > 3 {
-        return Err("ERR syntax error: SET takes a key and a value here, without options".into());
+/// `FLUSHDB [ASYNC | SYNC]` and `FLUSHALL`.
+fn flush(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
+    match words {
+        [_] => update(Update::Clear),
+        [_, mode] if mode.eq_ignore_ascii_case(b"async") || mode.eq_ignore_ascii_case(b"sync") => update(Update::Clear),
+        _ => Err(SYNTAX_ERROR.into()),
     }
-    update(Update::Set([(own(words[1]), own(words[2]))].into()))
 }
 
 fn add(key: &[u8], by: i64) -> Result<Effect, String> {
     update(Update::Add { key: own(key), by })
 }
 
-fn update(update: Update) -> Result<Effect, String> {
-    // That a key is set needs no answer of the state.
-    let wait = !matches!(update, Update::Set(_));
-    Ok(Effect::Ask { op: Op::Update(BundleUpdate::Kv(update)), wait })
+/// An update of the store, with its answer as the reply.
+pub(super) fn update(update: Update) -> Result<Effect, String> {
+    Ok(Effect::Ask { op: Op::Update(update), format: Format::Plain })
 }
 
 /// A query of the store.
 pub(super) fn query(query: Query) -> Result<Effect, String> {
-    Ok(Effect::Ask { op: Op::Query(BundleQuery::Kv(query)), wait: true })
-}
-
-/// The reply to what the store was asked: what it answered, or how it failed; without an answer that nobody waited for, OK.
-pub(super) fn reply(result: Result<Option<BundleAnswer>, Failure>, wait: bool) -> Reply {
-    match result {
-        Ok(Some(BundleAnswer::Kv(answer))) => plain(answer),
-        Ok(None) if !wait => Reply::OK,
-        // Nothing that a client may take for an invitation to do it twice.
-        Ok(None) => {
-            Reply::Error("ERR an earlier attempt executed the command, and its result is no longer known".into())
-        }
-        Ok(Some(_)) => Reply::Error("ERR response of the wrong type".into()),
-        Err(failure) => Reply::Error(failed(failure)),
-    }
-}
-
-/// A failure in words. TRYAGAIN, which some clients follow by themselves, only where nothing was done.
-fn failed(failure: Failure) -> String {
-    match failure {
-        Failure::Busy | Failure::Full => format!("TRYAGAIN {failure}"),
-        _ => format!("ERR {failure}"),
-    }
-}
-
-/// The reply that says what the answer says.
-fn plain(answer: Answer) -> Reply {
-    let bulk = |bytes: Bytes| Reply::Bulk(Word::copy_from_slice(&bytes));
-    let value = |value: Option<Bytes>| value.map_or(Reply::Null, bulk);
-    match answer {
-        Answer::Ok => Reply::OK,
-        Answer::Number(number) => Reply::Integer(number),
-        Answer::Value(found) => value(found),
-        Answer::Values(values) => Reply::Array(values.into_iter().map(value).collect()),
-        Answer::Fields(fields) => Reply::Map(fields.into_iter().map(|(key, value)| (bulk(key), bulk(value))).collect()),
-        Answer::Members(members) => Reply::Set(members.into_iter().map(bulk).collect()),
-        Answer::Kind(kind) => Reply::Simple(kind.name()),
-        Answer::Page { cursor, keys } => {
-            Reply::Array(vec![Reply::text(cursor.to_string()), Reply::Array(keys.into_iter().map(bulk).collect())])
-        }
-        Answer::Error(error) => Reply::Error(error.to_string()),
-        _ => Reply::Error("ERR response that this front end does not support".into()),
-    }
+    Ok(Effect::Ask { op: Op::Query(query), format: Format::Plain })
 }
 
 /// A word as the store keeps it.
@@ -250,8 +266,6 @@ pub(super) fn integer(word: &[u8]) -> Result<i64, String> {
 
 #[cfg(test)]
 mod tests {
-    use rumormill_store_protocol::Refusal;
-
     use super::*;
 
     #[test]
@@ -261,13 +275,6 @@ mod tests {
             assert_eq!(find(command.name.to_uppercase().as_bytes()).unwrap().name, command.name);
         }
         assert!(find(b"").is_none() && find(b"getx").is_none() && find(&[b'a'; 99]).is_none());
-    }
-
-    #[test]
-    fn only_what_was_not_done_is_to_be_tried_again() {
-        let large = failed(Failure::Refused(Refusal::Large));
-        assert_eq!(large, "ERR refused: the response exceeds 2 MiB; request less at once");
-        assert!(failed(Failure::Busy).starts_with("TRYAGAIN ") && failed(Failure::Unknown).starts_with("ERR "));
     }
 
     #[test]

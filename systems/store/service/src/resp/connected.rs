@@ -1,13 +1,36 @@
-//! Connection commands: HELLO, CLIENT, SELECT, and SESSION, which is Rumormill's extension.
+//! Connection commands: AUTH, HELLO, CLIENT, SELECT, and SESSION, which is Rumormill's extension.
 
 use rumormill_store_protocol::{Order, Token};
 
 use super::client::Client;
-use super::commands::{Effect, integer, shown, wrong_count};
+use super::commands::{Effect, SYNTAX_ERROR, integer, shown, wrong_count};
 use super::reply::{Reply, Version};
 use super::server::REDIS_VERSION;
 
-/// `HELLO [version [SETNAME name]]`: which version of the protocol to speak. There are no passwords here.
+/// `AUTH [default] password`. The password is the store's token.
+pub(super) fn auth(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
+    match words {
+        [_, _] if client.server.token.is_none() => {
+            return Err("ERR AUTH <password> called without any password configured for the default user. Are you \
+                        sure your configuration is correct?"
+                .into());
+        }
+        [_, password] => authenticate(b"default", password, client)?,
+        [_, user, password] => authenticate(user, password, client)?,
+        _ => return Err(SYNTAX_ERROR.into()),
+    }
+    Ok(Effect::Reply(Reply::OK))
+}
+
+fn authenticate(user: &[u8], password: &[u8], client: &mut Client) -> Result<(), String> {
+    if user != b"default" || client.server.token.is_some_and(|token| !token.matches(password)) {
+        return Err("WRONGPASS invalid username-password pair or user is disabled.".into());
+    }
+    client.is_authenticated = true;
+    Ok(())
+}
+
+/// `HELLO [version [AUTH default password] [SETNAME name]]`: which version of the protocol to speak.
 pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Effect, String> {
     let mut version = client.version;
     if let Some(wanted) = words.get(1) {
@@ -25,11 +48,15 @@ pub(super) fn hello(words: &[&[u8]], client: &mut Client) -> Result<Effect, Stri
                 name = Some(named(wanted)?);
                 rest
             }
-            (b"auth", [_, _, ..]) => {
-                return Err("ERR authentication is not supported; restrict access with the listen address".into());
+            (b"auth", [user, password, rest @ ..]) => {
+                authenticate(user, password, client)?;
+                rest
             }
             _ => return Err(format!("ERR syntax error in HELLO option '{}'", shown(option))),
         };
+    }
+    if !client.is_authenticated {
+        return Err("NOAUTH HELLO must be called after AUTH, or as HELLO <proto> AUTH default <password>".into());
     }
     client.version = version;
     if let Some(name) = name {
@@ -93,10 +120,10 @@ fn named(name: &[u8]) -> Result<Vec<u8>, String> {
 
 /// SELECT 0: there is one database.
 pub(super) fn select(words: &[&[u8]], _: &mut Client) -> Result<Effect, String> {
-    match integer(words[1]) {
+    match i32::try_from(integer(words[1])?) {
         Ok(0) => Ok(Effect::Reply(Reply::OK)),
         Ok(_) => Err("ERR DB index is out of range".into()),
-        Err(_) => Err("ERR invalid DB index".into()),
+        Err(_) => Err(format!("ERR value is out of range, value must between {} and {}", i32::MIN, i32::MAX)),
     }
 }
 

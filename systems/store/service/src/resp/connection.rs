@@ -6,7 +6,7 @@ use std::time::Duration;
 
 use bytes::{Buf as _, BytesMut};
 use rumormill_store_protocol::Op;
-use rumormill_store_protocol::apps::Bundle;
+use rumormill_store_protocol::apps::{Bundle, bundle};
 use tokio::io::AsyncReadExt as _;
 use tokio::net::TcpStream;
 use tokio::net::tcp::OwnedReadHalf;
@@ -121,13 +121,19 @@ fn execute(words: &[&[u8]], length: usize, writer: &Rc<Writer>, pending: &Pendin
         return Some(Taken::Attack);
     }
     let (replies, mut client) = (&writer.replies, writer.client.borrow_mut());
+    let queued = client.transaction.as_ref().map_or(0, |transaction| transaction.weight());
     let effect = commands::effect(words, &mut client);
     let version = client.version;
     match effect {
         Effect::Reply(reply) => replies.ready(version, reply),
         Effect::Turn(reply) => replies.turn(version, reply, &mut client),
-        Effect::Ask { op, wait } => {
-            let number = replies.open(version, wait, length);
+        Effect::Ask { op, format } => {
+            let wait = format.needs_result();
+            let op = match op {
+                Op::Update(update) => Op::Update(bundle::Update::Kv(update)),
+                Op::Query(query) => Op::Query(bundle::Query::Kv(query)),
+            };
+            let number = replies.open(version, format, length + queued);
             let waiter = Waiter::Connection(Rc::downgrade(writer) as Weak<dyn Connection<Bundle>>, number);
             let options = client.options(matches!(op, Op::Update(_)), wait);
             // When too many wait, the answer comes at once.

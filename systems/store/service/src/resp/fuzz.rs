@@ -49,13 +49,13 @@ pub fn fuzz(bytes: &[u8]) {
             Effect::Reply(reply) => reply,
             Effect::Turn(reply) => reply(&mut client),
             Effect::Quit => Reply::OK,
-            Effect::Ask { wait, .. } => {
-                let token = client.options(true, wait).seen.map_or_else(Token::default, |seen| *seen);
+            Effect::Ask { format, .. } => {
+                let token = client.options(true, format.needs_result()).seen.map_or_else(Token::default, |seen| *seen);
                 let value = Answer::Values(words.iter().map(|word| Some(commands::own(word))).collect());
                 let results = [Ok(Some(bundle::Answer::Kv(value))), Ok(None), Err(Failure::Unknown)];
                 let result = results.into_iter().nth(words.len() % 3).unwrap_or(Ok(None));
                 client.saw(&Token { time: 1, ..token });
-                commands::reply(result, wait)
+                format.reply(result)
             }
         };
         reply.write(version, &mut out);

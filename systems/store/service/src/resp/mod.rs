@@ -1,16 +1,19 @@
-//! The Redis protocol (RESP), for any Redis client: translates commands to store operations and results to replies.
+//! The Redis protocol (RESP), for a subset of its commands: translates them to store operations and results to replies.
 
 mod about;
+mod answer;
 mod client;
 mod command_line;
 mod commands;
 mod connected;
 mod connection;
+mod expiry;
 mod fuzz;
 mod replies;
 mod reply;
 mod scan;
 mod server;
+mod transaction;
 mod weight;
 mod writer;
 
@@ -26,6 +29,7 @@ use crate::random;
 use client::Client;
 pub use fuzz::fuzz;
 use reply::{Reply, Version};
+use rumormill_service::auth::AccessToken;
 use rumormill_service::{descriptors, tcp};
 use server::Server;
 
@@ -33,9 +37,15 @@ use server::Server;
 const MAX_CLIENTS: u64 = 10_000;
 
 /// Serves clients for as long as the listener lives.
-pub(crate) async fn listen(listener: TcpListener, pending: Rc<PendingCalls<Bundle>>) -> io::Result<()> {
+pub(crate) async fn listen(
+    listener: TcpListener,
+    pending: Rc<PendingCalls<Bundle>>,
+    token: Option<AccessToken>,
+) -> io::Result<()> {
     let waiting = Rc::clone(&pending);
-    let server = Rc::new(Server::new(listener.local_addr()?, move || waiting.waiting()));
+    let mut server = Server::new(listener.local_addr()?, move || waiting.waiting());
+    server.token = token;
+    let server = Rc::new(server);
     let mut has_warned = false;
     loop {
         let stream = tcp::accept(&listener).await;

@@ -11,8 +11,8 @@ use bytes::BytesMut;
 use rumormill_store_protocol::Answered;
 use rumormill_store_protocol::apps::Bundle;
 
+use super::answer::Format;
 use super::client::Client;
-use super::commands;
 use super::reply::{Reply, Version};
 use super::weight;
 use crate::pending::Answer;
@@ -50,10 +50,10 @@ struct Place {
 
 /// What a reply waits for.
 enum Waits {
-    /// The store has not answered. Does the reply need what an update returned?
-    Open(bool),
+    /// The store has not answered.
+    Open(Format),
     /// It has, and an earlier command is open.
-    Answered(bool, Box<Answer<Bundle>>),
+    Answered(Format, Box<Answer<Bundle>>),
     /// Its turn: it depends on the answers before.
     Turn(fn(&mut Client) -> Reply),
     /// Nothing: to be written.
@@ -71,20 +71,21 @@ impl Replies {
         let index = number.wrapping_sub(self.first.get()) as usize;
         let mut waiting = self.waiting.borrow_mut();
         let Some(place) = waiting.get_mut(index) else { return false };
-        let Waits::Open(wait) = place.waits else { return false };
-        let weight = weight::of_answer(&answer.result);
+        let Waits::Open(format) = &mut place.waits else { return false };
+        let format = std::mem::replace(format, Format::Plain);
+        let weight = weight::of_answer(&answer.result) + weight::of_format(&format);
         self.bytes.set(self.bytes.get() - place.weight + weight);
         let guess = self.guess.get();
         self.guess.set(weight.max(guess - guess / 8));
         place.weight = weight;
         if index > self.known.get() {
-            place.waits = Waits::Answered(wait, Box::new(Answer::take(answer)));
+            place.waits = Waits::Answered(format, Box::new(Answer::take(answer)));
             return false;
         }
         if answer.result.is_ok() {
             client.saw(&answer.token);
         }
-        place.waits = Waits::Known(commands::reply(std::mem::replace(&mut answer.result, Ok(None)), wait));
+        place.waits = Waits::Known(format.reply(std::mem::replace(&mut answer.result, Ok(None))));
         self.known.set(index + 1);
         self.go_on(&mut waiting, client);
         index == 0
@@ -93,16 +94,16 @@ impl Replies {
     /// What only waited for the commands before it is known, too.
     fn go_on(&self, waiting: &mut VecDeque<Place>, client: &mut Client) {
         while let Some(place) = waiting.get_mut(self.known.get()) {
-            let reply = match std::mem::replace(&mut place.waits, Waits::Open(false)) {
-                Waits::Open(wait) => {
-                    place.waits = Waits::Open(wait);
+            let reply = match std::mem::replace(&mut place.waits, Waits::Open(Format::Plain)) {
+                Waits::Open(format) => {
+                    place.waits = Waits::Open(format);
                     return;
                 }
-                Waits::Answered(wait, answer) => {
+                Waits::Answered(format, answer) => {
                     if answer.result.is_ok() {
                         client.saw(&answer.token);
                     }
-                    commands::reply(answer.result, wait)
+                    format.reply(answer.result)
                 }
                 Waits::Turn(reply) => reply(client),
                 Waits::Known(reply) => reply,
@@ -156,9 +157,8 @@ impl Replies {
     }
 
     /// The reply to a command of so many bytes which the store is asked to carry out, behind the others: its number.
-    /// `wait` for what an update returned?
-    pub fn open(&self, version: Version, wait: bool, command: usize) -> u64 {
-        self.push(version, Waits::Open(wait), weight::PLACE + command + self.guess.get())
+    pub fn open(&self, version: Version, format: Format, command: usize) -> u64 {
+        self.push(version, Waits::Open(format), weight::PLACE + command + self.guess.get())
     }
 
     fn push(&self, version: Version, waits: Waits, weight: usize) -> u64 {
@@ -198,7 +198,7 @@ mod tests {
 
     /// Asks for as many as may be: how many.
     fn fill(replies: &Replies) -> Vec<u64> {
-        let ask = |_| replies.has_room().then(|| replies.open(V2, true, 20));
+        let ask = |_| replies.has_room().then(|| replies.open(V2, Format::Plain, 20));
         (0..100_000).map_while(ask).collect()
     }
 
@@ -213,7 +213,7 @@ mod tests {
         assert_eq!(first.len() + fill(&replies).len(), MAX_WAITING);
 
         let replies = Replies::new();
-        answer(&replies, replies.open(V2, true, 20), 1 << 20, &mut client);
+        answer(&replies, replies.open(V2, Format::Plain, 20), 1 << 20, &mut client);
         assert!((5..=8).contains(&fill(&replies).len()), "each may be as long as the last");
     }
 
@@ -230,7 +230,7 @@ mod tests {
     fn replies_go_out_in_the_order_of_the_commands_whatever_is_answered_first() {
         let (replies, mut client, mut out) = (Replies::new(), client(), BytesMut::new());
         let newest = |client: &mut Client| Reply::Integer(client.token.time as i64);
-        let numbers: Vec<u64> = (0..3).map(|_| replies.open(V2, true, 20)).collect();
+        let numbers: Vec<u64> = (0..3).map(|_| replies.open(V2, Format::Plain, 20)).collect();
         replies.turn(V2, newest, &mut client);
         replies.ready(V2, Reply::OK);
         assert!(!answer(&replies, numbers[2], 3, &mut client) && !answer(&replies, numbers[1], 2, &mut client));
@@ -241,7 +241,7 @@ mod tests {
         replies.turn(V2, newest, &mut client);
         assert!(replies.write(&mut out, 1_000) && out.ends_with(b"+OK\r\n:2\r\n"), "nothing was before it");
         assert!(!answer(&replies, numbers[1], 9, &mut client), "it was answered before");
-        let last = replies.open(V2, true, 20);
+        let last = replies.open(V2, Format::Plain, 20);
         assert_eq!((last, answer(&replies, last, 0, &mut client)), (6, true));
     }
 

@@ -5,6 +5,8 @@ use std::fmt::Write as _;
 use std::net::SocketAddr;
 use std::time::Instant;
 
+use rumormill_service::auth::AccessToken;
+
 /// The Redis version whose replies ours are like, for clients that look.
 pub(super) const REDIS_VERSION: &str = "7.0.15";
 
@@ -15,6 +17,8 @@ pub(crate) struct Server {
     clients: Cell<u64>,
     accepted: Cell<u64>,
     pub commands: Cell<u64>,
+    /// The password of AUTH.
+    pub token: Option<AccessToken>,
     /// Tells how many commands wait for replies.
     waiting: Box<dyn Fn() -> usize>,
 }
@@ -23,7 +27,7 @@ impl Server {
     /// `waiting` tells how many commands wait for replies.
     pub fn new(address: SocketAddr, waiting: impl Fn() -> usize + 'static) -> Self {
         let (clients, accepted, commands) = (Cell::new(0), Cell::new(0), Cell::new(0));
-        Self { started: Instant::now(), address, clients, accepted, commands, waiting: Box::new(waiting) }
+        Self { started: Instant::now(), address, clients, accepted, commands, token: None, waiting: Box::new(waiting) }
     }
 
     /// A client came: its number.

@@ -5,6 +5,7 @@ use rumormill_store_protocol::apps::Bytes;
 use rumormill_store_protocol::apps::bundle::Answer as BundleAnswer;
 use rumormill_store_protocol::apps::kv::Answer as KvAnswer;
 
+use super::answer::{Format, Queued};
 use super::reply::Reply;
 
 /// What each takes at least.
@@ -29,8 +30,15 @@ fn of_kv(answer: &KvAnswer) -> usize {
         KvAnswer::Values(values) => values.iter().map(|value| value.as_ref().map_or(ITEM, item)).sum(),
         KvAnswer::Fields(fields) => fields.iter().map(|(name, value)| item(name) + item(value)).sum(),
         KvAnswer::Members(all) | KvAnswer::Page { keys: all, .. } => all.iter().map(item).sum(),
+        KvAnswer::Each(answers) => answers.iter().map(|answer| ITEM + of_kv(answer)).sum(),
         _ => 0,
     }
+}
+
+/// The bytes of the replies in a transaction that need no answer.
+pub(super) fn of_format(format: &Format) -> usize {
+    let Format::Each(commands) = format else { return 0 };
+    commands.iter().map(|command| if let Queued::Known(reply) = command { of_reply(reply) } else { 0 }).sum()
 }
 
 /// The bytes of a reply.

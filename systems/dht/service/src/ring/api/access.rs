@@ -1,11 +1,11 @@
-//! HTTP handlers for invitations and revocations, and the auth middleware for other machines on a closed ring.
+//! HTTP handlers for invitations and revocations, and the auth middleware.
 
+use std::collections::BTreeMap;
 use std::time::Duration;
 
 use axum::Json;
 use axum::extract::rejection::JsonRejection;
 use axum::extract::{Request, State};
-use axum::http::header::AUTHORIZATION;
 use axum::http::{Method, StatusCode};
 use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
@@ -17,6 +17,7 @@ use utoipa::openapi::ObjectBuilder;
 use super::ApiState;
 use super::errors::{NotInvited, NotRevoked, Unavailable};
 use crate::ring::{Invitation, Node};
+use rumormill_service::auth::{self, AccessToken};
 use rumormill_service::problem::Problem;
 
 /// A request for an invitation: `POST /v1/invitations`.
@@ -86,8 +87,28 @@ pub(super) async fn revoke(
     Ok(StatusCode::NO_CONTENT)
 }
 
-/// Auth middleware: on a closed ring, a client on another machine must send an invitation as a bearer token (RFC 6750).
-pub(super) async fn authorize(State(ApiState { node, .. }): State<ApiState>, request: Request, next: Next) -> Response {
+/// Count the connection attempts of other nodes that this node has refused since it started.
+#[utoipa::path(
+    get, path = "/v1/refusals", tag = "access",
+    responses((status = 200, description = "A count for each reason that occurred.", body = BTreeMap<String, u64>)),
+)]
+pub(super) async fn refusals(
+    State(ApiState { node, .. }): State<ApiState>,
+) -> Result<Json<BTreeMap<&'static str, u64>>, Problem> {
+    Ok(Json(node.refusals().await?.into_iter().map(|(refusal, count)| (refusal.name(), count)).collect()))
+}
+
+/// Auth middleware: a client must send the node's token or, on a closed ring, an invitation that grants the request.
+pub(super) async fn authorize(
+    State((node, token)): State<(Node, Option<AccessToken>)>,
+    request: Request,
+    next: Next,
+) -> Response {
+    let sent = auth::sent_token(request.headers());
+    if token.zip(sent.as_ref()).is_some_and(|(token, sent)| token.matches(sent.as_bytes())) {
+        return next.run(request).await;
+    }
+    let Some(admission) = node.admission() else { return auth::unauthorized(request.headers(), "its token") };
     let needs = match *request.method() {
         _ if matches!(
             request.uri().path(),
@@ -99,20 +120,11 @@ pub(super) async fn authorize(State(ApiState { node, .. }): State<ApiState>, req
         Method::GET | Method::HEAD => Right::Read,
         _ => Right::Write,
     };
-    let header = request.headers().get(AUTHORIZATION).and_then(|header| header.to_str().ok());
-    let shown = header.and_then(|header| header.strip_prefix("Bearer ")).and_then(|text| text.parse().ok());
-    match shown.map(|invitation| check(&node, &invitation, needs)) {
-        Some(Ok(())) => next.run(request).await,
-        Some(Err(why)) => Problem::new(StatusCode::FORBIDDEN, why).into_response(),
-        None => {
-            let why = "this ring is closed: send an invitation, in the header \"Authorization: Bearer\"";
-            Problem::new(StatusCode::UNAUTHORIZED, why).into_response()
-        }
+    let Some(Invitation { right, .. }) = sent.and_then(|text| text.parse().ok()) else {
+        return auth::unauthorized(request.headers(), "its token, or an invitation to its closed ring");
+    };
+    match admission.check(right.chain(), &right.key(), needs) {
+        Ok(_) => next.run(request).await,
+        Err(error) => Problem::new(StatusCode::FORBIDDEN, error.to_string()).into_response(),
     }
-}
-
-fn check(node: &Node, invitation: &Invitation, needs: Right) -> Result<(), String> {
-    let Some(admission) = node.admission() else { return Ok(()) };
-    let (pass, key) = (invitation.right.chain(), invitation.right.key());
-    admission.check(pass, &key, needs).map(drop).map_err(|error| error.to_string())
 }

@@ -8,6 +8,7 @@ use rumormill_service::problem::Problem;
 
 rumormill_service::error_responses! {
     pub(super) Unavailable {
+        403: "The node was revoked, or its invitation has expired.",
         503: "The node is not a member of a ring, is overloaded, or cannot reach the nodes that store the key.",
         504: "Too few nodes responded in time. A write may still have taken effect.",
     }
@@ -36,7 +37,7 @@ impl From<RingError> for Problem {
     fn from(error: RingError) -> Self {
         let status = match &error {
             RingError::Failed(Failure::Crowded) => StatusCode::CONFLICT,
-            RingError::Pass(_) | RingError::Failed(Failure::Authors) => StatusCode::FORBIDDEN,
+            RingError::Pass(_) | RingError::Expelled(_) | RingError::Failed(Failure::Authors) => StatusCode::FORBIDDEN,
             RingError::IsOpen => StatusCode::CONFLICT,
             RingError::Failed(Failure::Quota) => StatusCode::INSUFFICIENT_STORAGE,
             RingError::Failed(Failure::Large) => StatusCode::PAYLOAD_TOO_LARGE,

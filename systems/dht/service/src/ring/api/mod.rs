@@ -18,6 +18,7 @@ use utoipa_axum::router::OpenApiRouter;
 use utoipa_axum::routes;
 
 use super::Node;
+use rumormill_service::auth::AccessToken;
 use rumormill_service::{http, openapi};
 
 pub use about::{About, Held, HeldKey, Member, Owners, Peers};
@@ -38,16 +39,18 @@ struct ApiState {
 }
 
 impl Api {
-    /// Serves whoever connects to this listener; on a closed ring, other machines only when they have an invitation.
+    /// Serves the clients of this listener. If the node's folder has a file `token`, they must send its contents. On a
+    /// closed ring an invitation is accepted too. A ring that is closed or has an allow list always requires one of them
+    /// beyond loopback.
     ///
     /// # Errors
-    /// When the listener has no address.
+    /// When the listener has no address, or the token cannot be read.
     pub fn open(node: Node, listener: TcpListener) -> std::io::Result<Self> {
+        let token = AccessToken::load(node.folder())?;
         http::Server::spawn(listener, |address| {
-            let needs_invitation = node.admission().is_some() && !address.ip().is_loopback();
-            let state = ApiState { node, http: address };
-            let router = http::router(routes(), state.clone(), None);
-            if needs_invitation { router.layer(from_fn_with_state(state, access::authorize)) } else { router }
+            let is_protected = token.is_some() || (node.is_restricted() && !address.ip().is_loopback());
+            let router = http::router(routes(), ApiState { node: node.clone(), http: address }, None);
+            if is_protected { router.layer(from_fn_with_state((node, token), access::authorize)) } else { router }
         })
         .map(Self)
     }
@@ -62,8 +65,8 @@ impl Api {
 fn routes() -> OpenApiRouter<ApiState> {
     let description = "A node of a distributed hash table. Any node accepts and returns any value, whichever nodes \
         store it. Values are raw bytes of any length. Any client that reaches this address can read and write \
-        everything, unless the ring is closed: then clients on other machines must send an invitation that grants the \
-        request.";
+        everything, unless the node has an access token: then every request must send it as a bearer token, or gets \
+        401. On a closed ring, an invitation that grants the request is accepted too.";
     let tags = [
         ("ring", "The nodes, and which keys each stores."),
         ("keys", "Values."),
@@ -89,6 +92,7 @@ fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(shared::share, shared::unshare))
         .routes(routes!(access::invite))
         .routes(routes!(access::revoke))
+        .routes(routes!(access::refusals))
 }
 
 /// Get the server's name, version and entry points.
@@ -131,6 +135,7 @@ mod tests {
             ("/v1/shared/{hash}", "put delete"),
             ("/v1/invitations", "post"),
             ("/v1/revocations", "post"),
+            ("/v1/refusals", "get"),
         ];
         rumormill_test_kit::assert_openapi(&document, &expected);
     }

@@ -26,8 +26,8 @@ impl Client {
 
     /// The node that is named; without a name, the first one on this machine that listens where nodes usually do.
     pub(super) fn find(server: Option<&str>) -> Result<Self, Failure> {
-        Server::find(server, PORTS, ANSWER_WITHIN, "rumormill overlay node", |server| Self(server).about().is_ok())
-            .map(Self)
+        let is_node = |server| matches!(Self(server).about(), Ok(_) | Err(ClientError::Refused(_)));
+        Server::find(server, PORTS, ANSWER_WITHIN, "rumormill overlay node", is_node).map(Self)
     }
 
     /// The node, and all that it knows.

@@ -89,6 +89,9 @@ fn forward(args: &ForwardArgs) -> CommandResult {
     let (node, port) = args.target.clone();
     let client = Client::find(args.ask.server.as_deref())?;
     let made = client.forward(&Forward { listen: args.listen, node, port })?;
+    if !made.listen.ip().is_loopback() {
+        output::warning(&format!("anyone who reaches {} can connect to port {port} of that node", made.listen));
+    }
     let route = Route::of(&client.about()?, &made.node);
     if args.ask.json.json {
         output::json(&json!({ "listen": made.listen, "node": made.node, "port": made.port, "way": route }));

@@ -11,7 +11,7 @@ use tokio::net::TcpListener;
 use super::args::NodeArgs;
 use super::client::{Client, PORTS};
 use rumormill_cli::node::{listen_addresses, loopback, prepare, runtime, shutdown_signal};
-use rumormill_cli::{CommandResult, Exit, Failure, output};
+use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 
 /// What `--json` says, on one line, when the node is up.
 #[derive(Serialize)]
@@ -25,6 +25,7 @@ struct Ready {
 /// Is one node until a person stops it.
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let folder = prepare(args.parent, args.dir.as_deref(), "overlay")?;
+    token::protect(folder.path())?;
     let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
     settings.join = args.join.iter().map(|text| contact(text)).collect::<Result<_, _>>()?;
     settings.advertise = args.advertise;
@@ -89,6 +90,10 @@ async fn start(args: &NodeArgs, mut settings: Settings) -> Result<(Node, Api), F
 /// Says how to reach the node.
 fn tell(args: &NodeArgs, node: &Node, api: &Api) {
     let (contact, http) = (node.contact(), format!("http://{}", api.address()));
+    let listen = args.listen.unwrap_or(contact.address);
+    if !listen.ip().is_loopback() {
+        output::warning(&format!("any peer that reaches {listen} can join, and connect to the ports that it exposes"));
+    }
     if args.json.json {
         return output::json_line(&Ready { pid: std::process::id(), name: node.me().to_string(), contact, http });
     }
@@ -97,7 +102,6 @@ fn tell(args: &NodeArgs, node: &Node, api: &Api) {
     output::line(&format!("to join from this machine: {}", output::strong(&join)));
     if !contact.address.ip().is_loopback() {
         output::line(&format!("to join from elsewhere: rumormill overlay node --join {contact}"));
-        output::note("warning: any peer that reaches this node can join, and connect to the ports that it exposes");
     }
     for exposed in &args.expose {
         let forward = format!("rumormill overlay forward 8080 to {}:{}", node.me(), exposed.port());

@@ -78,6 +78,11 @@ fn read(file: &Path) -> anyhow::Result<(BackupHeader, Parts)> {
     })?;
     ensure!(!records.is_empty(), "the backup has no header");
     let header: BackupHeader = serde_json::from_slice(&records.remove(0).1)?;
+    let found = header.disk_format;
+    ensure!(
+        found <= DISK_FORMAT,
+        "the backup has format {found}, and this program reads up to {DISK_FORMAT}; upgrade it"
+    );
     let fits = [header.replicas, header.front_ends].iter().all(|&count| count as usize <= MAX_PLACES);
     ensure!(fits, "the backup names more than {MAX_PLACES} replicas or front ends");
     let mut state = Bundle::default();

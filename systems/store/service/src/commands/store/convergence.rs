@@ -91,7 +91,7 @@ pub(super) fn await_convergence(http: SocketAddr, bar: &Bar) -> anyhow::Result<V
 
 fn await_convergence_within(http: SocketAddr, bar: &Bar, stall_timeout: Duration) -> anyhow::Result<Vec<u32>> {
     let config = ureq::Agent::config_builder().timeout_global(Some(TIMEOUT)).proxy(None).max_idle_connections(0);
-    let agent = ureq::Agent::from(config.build());
+    let agent = ureq::Agent::from(config.middleware(rumormill_cli::token::send).build());
     let (mut goal, mut most, mut changed) = (None, 0, Instant::now());
     loop {
         match replicas(&agent, http) {

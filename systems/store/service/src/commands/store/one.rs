@@ -8,7 +8,7 @@ use tokio::runtime::LocalOptions;
 use tokio::signal::unix::{SignalKind, signal};
 
 use super::args::{OneArgs, ReplicaArgs};
-use rumormill_cli::{CommandResult, Exit, Failure, output, parent};
+use rumormill_cli::{CommandResult, Exit, Failure, output, parent, token};
 
 /// Is one replica until asked to end, and front ends beside it.
 pub(super) fn replica(args: &ReplicaArgs) -> CommandResult {
@@ -26,6 +26,11 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32])) -> CommandResult {
     }
     let cluster = Cluster::read(&args.cluster).map_err(Failure::input)?;
     let folder = args.cluster.parent().map_or_else(|| PathBuf::from("."), Path::to_path_buf);
+    // `store up` has done both for its children.
+    if args.parent.is_none() {
+        token::protect(&folder)?;
+        super::up::warn_if_exposed(cluster.front_ends.iter().filter(|place| who.1.contains(&place.number)));
+    }
     // One thread: the two that a core could run would only hand each other the same work. And no `LocalSet`, whose
     // tasks wake each other by way of the system.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());

@@ -8,7 +8,7 @@ use rumormill_lab_server::server::{RunningService, ServiceKind, announcements, r
 use serde_json::Value;
 
 use super::args::ServerArgs;
-use rumormill_cli::Failure;
+use rumormill_cli::{Failure, token};
 
 /// The longest that an answer may take: a change of the members waits for leases to end.
 const TIMEOUT: Duration = Duration::from_secs(180);
@@ -28,15 +28,20 @@ impl Server {
     /// # Errors
     /// When none is named and there is not exactly one store, or what is named is no address.
     pub(super) fn find(args: &ServerArgs) -> Result<Self, Failure> {
+        let stores = running_stores();
         let url = match &args.server {
             Some(url) => checked(url),
-            None => only(&running_stores()),
+            None => only(&stores),
         };
         let url = url.map_err(Failure::Input)?;
+        let is_it = |store: &&RunningService| store.addresses.iter().any(|address| url == format!("http://{address}"));
+        if let Some(folder) = stores.iter().find(is_it).and_then(|store| store.folder.as_deref()) {
+            token::adopt(folder)?;
+        }
         // Why something is refused stands in the body.
         let config = ureq::Agent::config_builder().http_status_as_error(false);
         let config = config.timeout_global(Some(TIMEOUT)).timeout_connect(Some(Duration::from_secs(5))).proxy(None);
-        Ok(Self { url, agent: ureq::Agent::from(config.build()) })
+        Ok(Self { url, agent: ureq::Agent::from(config.middleware(token::send).build()) })
     }
 
     /// Its address.

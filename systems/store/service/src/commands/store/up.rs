@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::sync::Arc;
 
-use crate::{CLUSTER_FILE, Cluster, LaunchSpec, Ready, Supervisor};
+use crate::{CLUSTER_FILE, Cluster, LaunchSpec, Place, Ready, Supervisor};
 use anyhow::Context as _;
 use rumormill_lab_server::server::{RunningService, ServiceAddress, ServiceKind};
 use serde::Serialize;
@@ -20,7 +20,7 @@ use rumormill_cli::announce::{self, Announcement};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::node::{runtime, shutdown_signal};
 use rumormill_cli::temp_dir::Folder;
-use rumormill_cli::{CommandResult, Exit, Failure, output};
+use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 
 /// What `--json` says, on one line, when all is ready.
 #[derive(Serialize)]
@@ -48,7 +48,17 @@ pub(super) fn up(args: &UpArgs) -> CommandResult {
     })?;
     let mut ports = Ports::new();
     let cluster = create::open(&folder, args, &mut ports).map_err(Failure::Input)?;
+    token::protect(&folder)?;
+    warn_if_exposed(&cluster.front_ends);
     LocalSet::new().block_on(&runtime()?, keep(args, cluster, &folder, filling))
+}
+
+/// Warns of each address of these front ends that other machines can use without a token.
+pub(super) fn warn_if_exposed<'a>(front_ends: impl IntoIterator<Item = &'a Place>) {
+    for Place { http, redis, .. } in front_ends {
+        http.iter().for_each(|&at| token::warn_if_exposed(at, "read and write all data, and add and evict replicas"));
+        redis.iter().for_each(|&at| token::warn_if_exposed(at, "read and write all data"));
+    }
 }
 
 fn filling(args: &UpArgs) -> Result<Option<Filling>, Failure> {
@@ -151,6 +161,10 @@ fn say_ready(args: &UpArgs, ready: &[Ready], (folder, replicas): (&Path, u32), a
         let stands = if spares.len() == 1 { "stands" } else { "stand" };
         let add = output::strong(&format!("rumormill store add {}", first.number));
         output::line(&format!("{} {stands} by; to add one: {add}", some(spares.len(), "spare")));
+    }
+    if token::current().is_some() {
+        let file = folder.join(rumormill_fs::token::FILE);
+        output::line(&format!("clients must send the token in {}; for redis-cli, set REDISCLI_AUTH", file.display()));
     }
     if announced {
         output::line(&format!("watch it: {}", output::strong("rumormill lab")));

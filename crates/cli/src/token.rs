@@ -1,0 +1,89 @@
+//! The access token of a command: clients send it, and servers require it.
+
+use std::net::SocketAddr;
+use std::path::{Path, PathBuf};
+use std::sync::OnceLock;
+
+use anyhow::Context as _;
+use clap::Args;
+use rumormill_fs::token;
+use ureq::http::header::AUTHORIZATION;
+use ureq::http::{HeaderValue, Request, Response};
+use ureq::middleware::MiddlewareNext;
+use ureq::{Body, SendBody};
+
+use crate::{Failure, output};
+
+/// The token of this process.
+static TOKEN: OnceLock<String> = OnceLock::new();
+
+/// The options of a command group whose servers take a token.
+#[derive(Args, Clone)]
+pub struct TokenArgs {
+    /// The access token to send, or for a server to require; other users can read command lines, so prefer --token-file
+    #[arg(long, global = true, value_name = "TOKEN", allow_hyphen_values = true, display_order = 900)]
+    token: Option<String>,
+    /// Read the access token from this file [default: the variable RUMORMILL_TOKEN, or the file `token` in a server's
+    /// folder]
+    #[arg(long, global = true, value_name = "FILE", conflicts_with = "token", display_order = 901)]
+    token_file: Option<PathBuf>,
+}
+
+impl TokenArgs {
+    /// Makes the given token, if there is one, the token of this process.
+    pub fn install(&self) -> Result<(), Failure> {
+        let variable = std::env::var_os(token::VARIABLE).filter(|value| !value.is_empty());
+        let given = match (&self.token, &self.token_file, variable) {
+            (Some(text), ..) => token::parse(text).map(String::from).context("--token"),
+            (_, Some(path), _) => token::read_file(path).context("--token-file"),
+            (.., Some(value)) => token::parse(&value.to_string_lossy()).map(String::from).context(token::VARIABLE),
+            _ => return Ok(()),
+        };
+        let _ = TOKEN.set(given.map_err(Failure::Input)?);
+        Ok(())
+    }
+}
+
+/// The token of this process.
+#[must_use]
+pub fn current() -> Option<&'static str> {
+    TOKEN.get().map(String::as_str)
+}
+
+/// Without a token of its own, this process takes that of the service with this folder.
+pub fn adopt(folder: &Path) -> Result<(), Failure> {
+    if current().is_none()
+        && let Some(saved) = token::load(folder).map_err(Failure::input)?
+    {
+        let _ = TOKEN.set(saved);
+    }
+    Ok(())
+}
+
+/// For a server: saves the given token in its folder, or else takes the one that is saved there.
+pub fn protect(folder: &Path) -> Result<(), Failure> {
+    match current() {
+        None => adopt(folder),
+        Some(given) if token::load(folder).is_ok_and(|saved| saved.as_deref() == Some(given)) => Ok(()),
+        Some(given) => {
+            let saved = token::save(folder, given);
+            saved.with_context(|| format!("cannot save the token in {}", folder.display())).map_err(Failure::Input)
+        }
+    }
+}
+
+/// Warns on standard error if other machines can reach `address` and there is no token. `can` says what they can do.
+pub fn warn_if_exposed(address: SocketAddr, can: &str) {
+    if current().is_none() && !address.ip().to_canonical().is_loopback() {
+        output::warning(&format!("{address} has no token: anyone who reaches it can {can}; set one with --token-file"));
+    }
+}
+
+/// An HTTP client's middleware that sends the token of this process.
+pub fn send(mut request: Request<SendBody<'_>>, next: MiddlewareNext<'_>) -> Result<Response<Body>, ureq::Error> {
+    if let Some(mut value) = current().and_then(|token| HeaderValue::try_from(format!("Bearer {token}")).ok()) {
+        value.set_sensitive(true);
+        request.headers_mut().insert(AUTHORIZATION, value);
+    }
+    next.handle(request)
+}

@@ -1,0 +1,62 @@
+//! What a node does when others refuse it: it gives up joining, or stops serving requests.
+
+use std::collections::BTreeMap;
+use std::time::Duration;
+
+use rumormill_net::Refusal;
+use tokio::time::sleep;
+
+use super::{Contact, Node, RingError};
+
+/// How often a joining node looks for refusals.
+const POLL_EVERY: Duration = Duration::from_millis(100);
+
+impl Node {
+    /// The numbers of connection attempts that this node has refused since it started, by reason.
+    ///
+    /// # Errors
+    /// When the node has stopped.
+    pub async fn refusals(&self) -> Result<BTreeMap<Refusal, u64>, RingError> {
+        Ok(self.net().status().await?.refused)
+    }
+
+    /// The first of these contacts that refused this node, and whether all of them did.
+    pub(super) async fn join_refusal(&self, contacts: &[Contact]) -> Option<(RingError, bool)> {
+        let links = self.net().status().await.ok()?.links;
+        let refusal = |contact: &Contact| links.iter().find(|link| link.peer == contact.key.id())?.refusal;
+        let (by, why) = contacts.iter().find_map(|contact| Some((contact.address, refusal(contact)?)))?;
+        Some((RingError::JoinRefused { by, why }, contacts.iter().all(|contact| refusal(contact).is_some())))
+    }
+
+    /// Returns once all of these contacts have refused this node; never if there are none.
+    pub(super) async fn refused_by_all(&self, contacts: &[Contact]) -> RingError {
+        loop {
+            match self.join_refusal(contacts).await {
+                Some((error, true)) => return error,
+                _ => sleep(POLL_EVERY).await,
+            }
+        }
+    }
+
+    /// Fails if this node is no longer admitted to its closed ring. It would otherwise take the others for dead, and
+    /// acknowledge writes that nobody else gets.
+    ///
+    /// A revoked node may be unable to read the signed list that names it, so it relies on its peers' refusals. It
+    /// believes an issuer of its own capability chain, or at least half of the peers that answer.
+    pub(super) async fn check_admitted(&self) -> Result<(), RingError> {
+        let Some(admission) = self.admission() else { return Ok(()) };
+        let (chain, me) = (admission.own(), self.contact().key);
+        if chain.network() == me {
+            return Ok(());
+        }
+        admission.check_own().map_err(|error| RingError::Expelled((&error).into()))?;
+        let links = self.net().status().await?.links;
+        let refusing: Vec<_> = links.iter().filter(|link| link.refusal == Some(Refusal::Revoked)).collect();
+        let accepting = links.iter().filter(|link| link.connected && link.refusal.is_none()).count();
+        let is_issuer = |peer| chain.keys().any(|key| key.id() == peer);
+        if refusing.len() >= accepting.max(1) || refusing.iter().any(|link| is_issuer(link.peer)) {
+            return Err(RingError::Expelled(Refusal::Revoked));
+        }
+        Ok(())
+    }
+}

@@ -1,0 +1,112 @@
+//! Turns the store's answers into replies.
+
+use bytes::Bytes as Word;
+use rumormill_store_protocol::Failure;
+use rumormill_store_protocol::apps::Bytes;
+use rumormill_store_protocol::apps::bundle::Answer as BundleAnswer;
+use rumormill_store_protocol::apps::kv::Answer;
+
+use super::reply::Reply;
+
+/// How an answer becomes a reply. Errors always stay errors.
+pub(super) enum Format {
+    /// OK, as soon as the update is logged.
+    Logged,
+    /// The answer itself.
+    Plain,
+    /// OK in place of a count.
+    Ok,
+    /// 1 for OK, and 0 for null.
+    Flag,
+    /// Seconds in place of milliseconds.
+    Seconds,
+    /// The array of a transaction's replies.
+    Each(Box<[Queued]>),
+}
+
+/// A command of a transaction.
+pub(super) enum Queued {
+    /// Its reply is known without the store.
+    Known(Reply),
+    /// Its reply is the next answer.
+    Asked(Format),
+}
+
+impl Format {
+    /// Whether the reply needs the result of an update.
+    pub fn needs_result(&self) -> bool {
+        !matches!(self, Self::Logged)
+    }
+
+    /// The reply for the result of a call.
+    pub fn reply(self, result: Result<Option<BundleAnswer>, Failure>) -> Reply {
+        match result {
+            Ok(Some(BundleAnswer::Kv(answer))) => self.of(answer),
+            Ok(None) if !self.needs_result() => Reply::OK,
+            // The wording must not suggest a retry.
+            Ok(None) => {
+                Reply::Error("ERR an earlier attempt executed the command, and its result is no longer known".into())
+            }
+            Ok(Some(_)) => wrong_type(),
+            Err(failure) => Reply::Error(failed(failure)),
+        }
+    }
+
+    pub fn of(self, answer: Answer) -> Reply {
+        let bulk = |bytes: Bytes| Reply::Bulk(Word::copy_from_slice(&bytes));
+        let value = |value: Option<Bytes>| value.map_or(Reply::Null, bulk);
+        match (self, answer) {
+            (Self::Flag, Answer::Ok) => Reply::Integer(1),
+            (Self::Flag, Answer::Value(None)) => Reply::Integer(0),
+            (Self::Seconds, Answer::Number(ms @ 0..)) => Reply::Integer(ms.saturating_add(500) / 1_000),
+            (Self::Ok, Answer::Number(_)) | (_, Answer::Ok) => Reply::OK,
+            (Self::Each(commands), Answer::Each(answers)) => {
+                let mut answers = answers.into_iter();
+                let reply = |command| match command {
+                    Queued::Known(reply) => reply,
+                    Queued::Asked(format) => answers.next().map_or_else(wrong_type, |answer| format.of(answer)),
+                };
+                Reply::Array(commands.into_iter().map(reply).collect())
+            }
+            (_, Answer::Number(number)) => Reply::Integer(number),
+            (_, Answer::Value(found)) => value(found),
+            (_, Answer::Values(values)) => Reply::Array(values.into_iter().map(value).collect()),
+            (_, Answer::Fields(fields)) => {
+                Reply::Map(fields.into_iter().map(|(key, value)| (bulk(key), bulk(value))).collect())
+            }
+            (_, Answer::Members(members)) => Reply::Set(members.into_iter().map(bulk).collect()),
+            (_, Answer::Kind(kind)) => Reply::Simple(kind.name()),
+            (_, Answer::Page { cursor, keys }) => {
+                Reply::Array(vec![Reply::text(cursor.to_string()), Reply::Array(keys.into_iter().map(bulk).collect())])
+            }
+            (_, Answer::Error(error)) => Reply::Error(error.to_string()),
+            _ => wrong_type(),
+        }
+    }
+}
+
+fn wrong_type() -> Reply {
+    Reply::Error("ERR response of the wrong type".into())
+}
+
+/// Some clients retry after TRYAGAIN, so it is used only when nothing was done.
+fn failed(failure: Failure) -> String {
+    match failure {
+        Failure::Busy | Failure::Full => format!("TRYAGAIN {failure}"),
+        _ => format!("ERR {failure}"),
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_store_protocol::Refusal;
+
+    use super::*;
+
+    #[test]
+    fn only_what_was_not_done_is_to_be_tried_again() {
+        let large = failed(Failure::Refused(Refusal::Large));
+        assert_eq!(large, "ERR refused: the response exceeds 2 MiB; request less at once");
+        assert!(failed(Failure::Busy).starts_with("TRYAGAIN ") && failed(Failure::Unknown).starts_with("ERR "));
+    }
+}

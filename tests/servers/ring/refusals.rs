@@ -1,0 +1,111 @@
+//! A refused node learns the reason, the refusing one logs and counts it, and a revoked node stops serving.
+
+use std::fs::{self, File};
+use std::path::Path;
+use std::time::Duration;
+
+use rumormill_net::Identity;
+
+use super::Node;
+use crate::support::http::request;
+use crate::support::{Said, eventually, folder, rumormill, run};
+
+const LIMIT: Duration = Duration::from_secs(30);
+
+/// A node whose standard error goes to the file `log`.
+fn logging(folder: &Path, arguments: &[&str]) -> Node {
+    let mut command = rumormill(folder);
+    command.args(["ring", "node", "--json", "--listen", "127.0.0.1:0"]).args(arguments);
+    let child = command.stderr(File::create(folder.join("log")).unwrap()).spawn().unwrap();
+    Node { child, line: serde_json::Value::Null }.ready()
+}
+
+/// Starts a node that must be refused.
+fn join(folder: &Path, through: &str, more: &[&str]) -> Said {
+    run(folder, [&["ring", "node", "--listen", "127.0.0.1:0", "--join", through], more].concat()).expect(1)
+}
+
+#[track_caller]
+fn is_counted_and_logged(folder: &Path, node: &Node, name: &str, words: &str) {
+    let counts = || request(node.address(), "", "GET", "/v1/refusals", None).json();
+    assert!(eventually(LIMIT, || counts()[name].as_u64()).is_some(), "no {name} in {}", counts());
+    let log = fs::read_to_string(folder.join("log")).unwrap();
+    assert!(log.lines().any(|line| line.contains("refused") && line.contains(words)), "{log}");
+}
+
+fn ring(folder: &Path, node: &Node, arguments: &[&str]) -> Said {
+    run(folder, [&["ring"], arguments, &["--json", "--server", node.http()]].concat())
+}
+
+#[test]
+fn a_refused_join_gets_its_reason() {
+    let folder = folder();
+    let folder = folder.path();
+    let one = logging(folder, &["--closed"]);
+    let contact = one.line["contact"].as_str().unwrap();
+    let invite = |more: &[&str]| ring(folder, &one, &[&["invite"], more].concat()).expect(0).json();
+    let short = invite(&["--for", "1s"]);
+
+    join(folder, contact, &[]).complains(&["not invited", "needs an invitation"]);
+    is_counted_and_logged(folder, &one, "not_invited", "not invited");
+
+    let wrong = format!("{}@{}", Identity::from_seed(&[7; 32]).key(), contact.split_once('@').unwrap().1);
+    join(folder, &wrong, &[]).complains(&["wrong key"]);
+    is_counted_and_logged(folder, &one, "wrong_key", "wrong key");
+
+    let revoked = invite(&[]);
+    ring(folder, &one, &["revoke", revoked["key"].as_str().unwrap()]).expect(0);
+    join(folder, revoked["invitation"].as_str().unwrap(), &[]).complains(&["revoked"]);
+    is_counted_and_logged(folder, &one, "revoked", "revoked");
+
+    // A node sees these two itself, and keeps the capability chain that it has.
+    let good = invite(&[]);
+    drop(Node::start(folder, &["--dir", "two", "--join", good["invitation"].as_str().unwrap()]));
+    std::thread::sleep(Duration::from_secs(1));
+    for (invitation, why) in [(short, "expired"), (invite(&["--permission", "read"]), "read-only invitation")] {
+        join(folder, invitation["invitation"].as_str().unwrap(), &["--dir", "two"]).complains(&[why]);
+    }
+    let two = Node::start(folder, &["--dir", "two"]);
+    assert!(eventually(LIMIT, || (ring(folder, &two, &["size"]).json()["nodes"] == 2).then_some(())).is_some());
+}
+
+#[test]
+fn a_key_that_is_not_on_the_allow_list_is_told_so() {
+    let folder = folder();
+    let folder = folder.path();
+    fs::write(folder.join("allowed"), Identity::from_seed(&[7; 32]).key().to_string()).unwrap();
+    let one = logging(folder, &["--allow", "allowed"]);
+    join(folder, one.line["contact"].as_str().unwrap(), &[]).complains(&["not on the allow list"]);
+    is_counted_and_logged(folder, &one, "not_allowed", "allow list");
+}
+
+#[test]
+fn a_node_that_is_revoked_or_has_expired_acknowledges_no_write() {
+    let folder = folder();
+    let folder = folder.path();
+    fs::write(folder.join("file"), "text").unwrap();
+    let one = Node::start(folder, &["--closed", "--replication-factor", "1"]);
+    let invite = |span| ring(folder, &one, &["invite", "--for", span]).expect(0).json();
+    let (long, short) = (invite("1h"), invite("15s"));
+    let start =
+        |dir, more: &[&str]| Node::start(folder, &[&["--replication-factor", "1", "--dir", dir], more].concat());
+    let expiring = start("expiring", &["--join", short["invitation"].as_str().unwrap()]);
+    // These two still accept each other after their invitation is revoked.
+    let [two, three] = ["two", "three"].map(|dir| start(dir, &["--join", long["invitation"].as_str().unwrap()]));
+    assert!(eventually(LIMIT, || ring(folder, &two, &["put", "file"]).code.filter(|code| *code == 0)).is_some());
+
+    ring(folder, &one, &["revoke", long["key"].as_str().unwrap()]).expect(0);
+    let refuses = |node: &Node, why: &str| {
+        let put = || ring(folder, node, &["put", "file", "--key", "late"]);
+        assert!(eventually(LIMIT, || put().err.contains(why).then_some(())).is_some(), "{:#?}", put());
+        put().expect(1).complains(&["no longer part of its ring", why]);
+    };
+    refuses(&two, "revoked");
+    refuses(&three, "revoked");
+    refuses(&expiring, "expired");
+    refuses(&two, "revoked");
+    drop(two);
+    let again = run(folder, ["ring", "node", "--listen", "127.0.0.1:0", "--dir", "two"]);
+    again.expect(1).complains(&["revoked"]);
+    assert!(eventually(LIMIT, || ring(folder, &one, &["put", "file"]).code.filter(|code| *code == 0)).is_some());
+}
