@@ -34,6 +34,7 @@ mod compaction;
 mod display;
 mod entry;
 mod expiry;
+mod flat;
 mod glob;
 mod hash_index;
 mod key_state;

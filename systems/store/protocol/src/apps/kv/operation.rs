@@ -5,8 +5,7 @@ use std::ops::Deref;
 use serde::{Deserialize, Serialize};
 use smallvec::SmallVec;
 
-use super::transaction::not_nested;
-use super::{Deadline, ExpireIf, Put};
+use super::{Deadline, ExpireIf, Put, flat};
 use crate::Op;
 use crate::apps::Bytes;
 
@@ -82,7 +81,7 @@ pub enum Update {
     Clear,
     /// Executes operations as one update (MULTI, EXEC). One that fails does not undo the others. None may be a
     /// transaction or a batch. Answer: [`Answer::Each`].
-    Transaction(#[serde(deserialize_with = "not_nested")] Vec<Op<Self, Query>>),
+    Transaction(#[serde(deserialize_with = "flat::steps")] Vec<Op<Self, Query>>),
 }
 
 /// Keys or fields, and their values: a single pair without an allocation.
@@ -209,7 +208,7 @@ pub enum Query {
     /// the key.
     TimeToLive(Bytes),
     /// Several queries on one state. None may be a batch. Answer: [`Answer::Each`].
-    Batch(#[serde(deserialize_with = "not_nested")] Vec<Self>),
+    Batch(#[serde(deserialize_with = "flat::queries")] Vec<Self>),
 }
 
 /// What a key-value store answers.
@@ -240,7 +239,7 @@ pub enum Answer {
     /// It cannot be done; nothing has changed.
     Error(Error),
     /// The answers of a transaction's or a batch's operations.
-    Each(#[serde(deserialize_with = "not_nested")] Vec<Self>),
+    Each(#[serde(deserialize_with = "flat::answers")] Vec<Self>),
 }
 
 /// The kind of a key's value.

@@ -1,9 +1,5 @@
 //! Transactions and batches of queries: several operations that replicas execute as one.
 
-use std::cell::Cell;
-
-use serde::{Deserialize, Deserializer, de};
-
 use super::{Answer, Error, KeyValue, Query, Update};
 use crate::{CallId, Changed, HlcTimestamp, Op};
 
@@ -49,16 +45,4 @@ impl Budget {
         self.0 = left.checked_sub(postcard::experimental::serialized_size(&answer).unwrap_or(usize::MAX));
         if self.0.is_some() { answer } else { Answer::Error(Error::TooLarge) }
     }
-}
-
-/// Deserializes the list of a transaction, a batch or their answer, and refuses one inside another: deep nesting would
-/// overflow the stack.
-pub(super) fn not_nested<'de, D: Deserializer<'de>, T: Deserialize<'de>>(deserializer: D) -> Result<Vec<T>, D::Error> {
-    thread_local!(static IS_INSIDE: Cell<bool> = const { Cell::new(false) });
-    if IS_INSIDE.replace(true) {
-        return Err(de::Error::custom("transactions and batches cannot be nested"));
-    }
-    let list = Vec::deserialize(deserializer);
-    IS_INSIDE.set(false);
-    list
 }

@@ -219,10 +219,13 @@ fn a_transaction_with_too_much_to_say_still_writes() {
 
 #[test]
 fn nested_transactions_are_not_decoded() {
-    let flat = Update::Transaction(vec![Op::Update(add("n"))]);
-    let nested = Update::Transaction(vec![Op::Update(flat.clone())]);
-    let decode = |update| postcard::from_bytes::<Update>(&postcard::to_stdvec(update).unwrap()).ok();
-    assert_eq!([&nested, &flat].map(decode), [None, Some(flat.clone())]);
+    fn check<T: crate::Operation>(leaf: T, list: fn(T) -> T) {
+        let decode = |value: T| postcard::from_bytes::<T>(&postcard::to_stdvec(&value).unwrap()).ok();
+        assert_eq!([list(list(leaf.clone())), list(leaf.clone())].map(decode), [None, Some(list(leaf))]);
+    }
+    check(add("n"), |update| Update::Transaction(vec![Op::Update(update)]));
+    check(Query::Size, |query| Query::Batch(vec![query]));
+    check(Answer::Ok, |answer| Answer::Each(vec![answer]));
 }
 
 #[test]
