@@ -21,7 +21,7 @@ fn commands() -> Vec<Vec<String>> {
 }
 
 fn is_simulation(words: &[String]) -> bool {
-    ["run", "explore"].contains(&words[0].as_str())
+    ["run", "explore"].contains(&words[0].as_str()) && !words.iter().any(|word| word == "--on")
 }
 
 /// Makes a command end soon: fewer peers, smaller files, and outside of a full run one seed.

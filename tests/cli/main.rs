@@ -17,6 +17,7 @@ mod python;
 mod record;
 mod reproduce;
 mod run;
+mod shards;
 mod snoop;
 #[path = "../support/mod.rs"]
 mod support;

@@ -2,6 +2,7 @@
 #![cfg(target_os = "linux")]
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
+mod cluster;
 mod crashes;
 mod discovery;
 mod drizzle;

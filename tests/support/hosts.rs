@@ -1,7 +1,7 @@
 //! Several hosts on this machine: namespaces joined by a bridge, without a route out.
 //!
-//! Host N is called `hN` and has the address `10.77.0.N`. Each has its own process table and its own `/run`, and all
-//! share the rest of the file system.
+//! Host N is called `hN` and has the address `10.77.0.N`. Each has its own process table, monotonic clock and `/run`,
+//! and all share the rest of the file system.
 
 use std::ffi::OsStr;
 use std::fs;
@@ -64,6 +64,9 @@ impl Hosts {
         );
         let mut command = Command::new("ip");
         command.args(["netns", "exec", &self.namespaces[host], "unshare", "--uts", "--pid", "--mount", "--mount-proc"]);
+        if has_time_namespaces() {
+            command.args(["--time", &format!("--monotonic={}", host * 1_000)]);
+        }
         command.args(["--fork", "--kill-child", "bash", "-c", &script]).current_dir(self.folder());
         let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).spawn().unwrap();
         let said = BufReader::new(child.stdout.as_mut().unwrap()).lines().next();
@@ -90,7 +93,7 @@ impl Hosts {
     pub fn command(&self, host: usize, program: impl AsRef<OsStr>) -> Command {
         let first = children(self.booted[host - 1].as_ref().expect("the host is on").id())[0];
         let mut command = Command::new("nsenter");
-        command.args(["-t", &first.to_string(), "-n", "-u", "-p", "-m"]);
+        command.args(["-t", &first.to_string(), "-n", "-u", "-p", "-m"]).args(has_time_namespaces().then_some("-T"));
         command.arg(format!("--wdns={}", self.folder().display())).arg(program);
         command.env("NO_COLOR", "1").env_remove("RUST_LOG").env_remove("RUST_BACKTRACE");
         command.env("XDG_RUNTIME_DIR", "/run").stdin(Stdio::null()).stdout(Stdio::piped()).stderr(Stdio::piped());
@@ -132,6 +135,10 @@ impl Drop for Hosts {
         (1..=self.booted.len()).for_each(|host| self.power_off(host));
         self.namespaces.iter().for_each(|name| _ = try_ip(&format!("netns delete {name}")));
     }
+}
+
+fn has_time_namespaces() -> bool {
+    Path::new("/proc/self/ns/time").exists()
 }
 
 fn try_ip(arguments: &str) -> bool {

@@ -17,7 +17,14 @@ const MIROS: [(&str, &[&str]); 2] =
 const HAS_HEADERS: &str = "import os, sysconfig; os.stat(sysconfig.get_path('include') + '/Python.h')";
 
 /// Debian packages that enable a service, and its name.
-const SERVICES: [(&str, &str); 2] = [("rabbitmq-server", "rabbitmq-server"), ("redis-server", "redis-server")];
+const SERVICES: [(&str, &str); 6] = [
+    ("rabbitmq-server", "rabbitmq-server"),
+    ("redis-server", "redis-server"),
+    ("openssh-server", "ssh"),
+    ("munge", "munge"),
+    ("slurmctld", "slurmctld"),
+    ("slurmd", "slurmd"),
+];
 
 /// The kinds of tests that will run.
 #[derive(Clone, Copy)]
@@ -144,6 +151,7 @@ fn node_packages(runner: &mut Runner) -> Result<()> {
 /// The Debian packages that these tests need and that the system lacks.
 fn missing_packages(needs: Needs) -> Vec<&'static str> {
     let lacks = |program| find(program).is_none();
+    let lacks_cluster = |path| needs.rust && has_namespaces() && !Path::new(path).exists();
     let lacks_browser = std::env::var_os("CHROMIUM").is_none() && lacks("chromium-headless-shell") && lacks("chromium");
     [
         ("nodejs", (needs.node || needs.rust) && lacks("node")),
@@ -153,12 +161,22 @@ fn missing_packages(needs: Needs) -> Vec<&'static str> {
         ("redis-server", needs.rust && lacks("redis-server")),
         ("rabbitmq-server", needs.rust && !Path::new("/usr/lib/rabbitmq/bin/rabbitmq-server").exists()),
         ("iproute2", needs.rust && cfg!(target_os = "linux") && lacks("ip")),
+        ("openssh-server", lacks_cluster("/usr/sbin/sshd")),
+        ("munge", lacks_cluster("/usr/sbin/munged")),
+        ("slurmctld", lacks_cluster("/usr/sbin/slurmctld")),
+        ("slurmd", lacks_cluster("/usr/sbin/slurmd")),
+        ("slurm-client", lacks_cluster("/usr/bin/sbatch")),
         ("python3-venv", (needs.rust || needs.python || needs.browser) && !python_runs("python3", "import ensurepip")),
         ("python3-dev", needs.rust && !python_runs("python3", HAS_HEADERS)),
     ]
     .into_iter()
     .filter_map(|(package, missing)| missing.then_some(package))
     .collect()
+}
+
+/// Whether tests can create hosts. If not, those that need Slurm or sshd are skipped, so these are not installed.
+fn has_namespaces() -> bool {
+    Command::new("unshare").args(["--net", "true"]).output().is_ok_and(|output| output.status.success())
 }
 
 fn debian(runner: &mut Runner, packages: &[&str]) -> Result<()> {

@@ -7,6 +7,8 @@ use clap::{Args, Parser, Subcommand, ValueEnum};
 use rumormill_lab_server::server::ServiceAddress;
 use rumormill_run::Mode;
 
+use crate::cluster::args::{ClusterArgs, CollectArgs, MergeArgs};
+
 /// A workbench for distributed and peer-to-peer systems: write a protocol once, simulate it, run it as
 /// real processes, and watch it.
 #[derive(Debug, Parser)]
@@ -68,6 +70,7 @@ Examples:
   rumormill run flood --peers 1000000 --messages \"1 if peerid == 1 else 0\" --no-record
   rumormill run flood --as processes --json
   rumormill run flood --sweep peers=10,100,1000 --seeds 1..20
+  rumormill run flood --peers 300 --as cluster --on slurm --hosts 3
   rumormill run mine.star --loss 0.3")]
     Run(RunArgs),
     /// Run an experiment with many seeds; the first that fails is shrunk and saved
@@ -76,8 +79,25 @@ The exit code is 0 when every seed completed, 1 when one failed, 2 when none cou
 
 Examples:
   rumormill explore flood-faults --seeds 1..1000
-  rumormill explore flood-faults --seeds 1..100 --anti-entropy no")]
+  rumormill explore flood-faults --seeds 1..100 --anti-entropy no
+  rumormill explore flood-faults --seeds 1..1000000 --keep-going --on slurm")]
     Explore(ExploreArgs),
+    /// Wait for a detached Slurm job, and report its result
+    #[command(after_help = "\
+The exit code is that of the search or sweep, and 1 when a shard has not reported.
+
+Examples:
+  rumormill collect jobs/raft-Ab12Cd
+  rumormill collect jobs/raft-Ab12Cd --resume --json")]
+    Collect(CollectArgs),
+    /// Merge the results of a search or sweep that ran with --shard I/N
+    #[command(after_help = "\
+The exit code is that of the search or sweep, and 1 when a shard is missing.
+
+Examples:
+  rumormill merge raft-1-of-2.shard raft-2-of-2.shard
+  rumormill merge artifacts --json")]
+    Merge(MergeArgs),
     /// Summarize a recorded run, or list all recorded runs
     #[command(after_help = "\
 Examples:
@@ -162,6 +182,12 @@ Examples:
     /// Run peers for a supervisor, which passes the assignment on standard input
     #[command(hide = true)]
     Peer,
+    /// Run shards or peers for a coordinator on another host
+    #[command(hide = true)]
+    Agent,
+    /// Run one task of a Slurm job array
+    #[command(hide = true)]
+    Shard { job: PathBuf, number: u32 },
 }
 
 /// Where the page is served.
@@ -257,6 +283,8 @@ pub(crate) struct RunArgs {
     pub(crate) csv: Option<PathBuf>,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArgs,
 }
 
 /// How a run runs.
@@ -266,13 +294,15 @@ pub(crate) enum ModeArg {
     Sim,
     /// As real processes on this machine
     Processes,
+    /// As real processes on the hosts of --on
+    Cluster,
 }
 
 impl From<ModeArg> for Mode {
     fn from(mode: ModeArg) -> Self {
         match mode {
             ModeArg::Sim => Self::Sim,
-            ModeArg::Processes => Self::Processes,
+            ModeArg::Processes | ModeArg::Cluster => Self::Processes,
         }
     }
 }
@@ -286,7 +316,7 @@ pub(crate) struct ExploreArgs {
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
     pub(crate) seeds: Option<(u64, u64)>,
     /// Stop searching after this much wall time, as in 60s
-    #[arg(long, value_name = "DURATION", value_parser = budget)]
+    #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
     pub(crate) time_budget: Option<std::time::Duration>,
     /// Run only the seeds, without branching from moments of rare coverage
     #[arg(long)]
@@ -294,8 +324,13 @@ pub(crate) struct ExploreArgs {
     /// The folder in which a failing run is saved as an experiment
     #[arg(long, value_name = "DIR", default_value = "failures")]
     pub(crate) failures: PathBuf,
+    /// Try all seeds, also after a failure, and group the failures by cause; implies --no-guidance
+    #[arg(long)]
+    pub(crate) keep_going: bool,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
+    #[command(flatten)]
+    pub(crate) cluster: ClusterArgs,
 }
 
 /// `rumormill show`.
@@ -417,7 +452,7 @@ fn seeds(text: &str) -> Result<(u64, u64), String> {
     if first > last { Err("the first seed is greater than the last".into()) } else { Ok((first, last)) }
 }
 
-fn budget(text: &str) -> Result<std::time::Duration, &'static str> {
+pub(crate) fn positive_duration(text: &str) -> Result<std::time::Duration, &'static str> {
     humantime::parse_duration(text)
         .ok()
         .filter(|span| !span.is_zero())

@@ -41,6 +41,11 @@ impl Bar {
         bar.set_message(words());
     }
 
+    /// Sets the progress to the share of `budget` that has passed.
+    pub(crate) fn set_by_time(&self, budget: Duration, words: impl FnOnce() -> String) {
+        self.set(self.began.elapsed().min(budget).as_millis() as u64, budget.as_millis() as u64, words);
+    }
+
     /// Removes the bar from the terminal.
     pub fn clear(&self) {
         if let Some(bar) = self.bar.lock().unwrap_or_else(std::sync::PoisonError::into_inner).take() {

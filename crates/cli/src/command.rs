@@ -59,6 +59,11 @@ impl Context {
         Ok(Workbench { gallery, registry: self.lab.registry.clone(), peer })
     }
 
+    /// The workbench on another host, where the experiments in the working directory are not the user's.
+    pub(crate) fn remote_workbench(&self) -> Result<Workbench, Failure> {
+        Ok(Workbench { gallery: self.lab.gallery.clone(), ..self.workbench()? })
+    }
+
     /// Opens the lab on a live external network, until the user interrupts it.
     pub fn join(&self, network: Box<dyn Network>) -> CommandResult {
         serve::join(network, self.workbench()?, &self.folders)

@@ -3,10 +3,12 @@
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::Command;
-use rumormill_run::{Effort, Failure, Found, Search, Step, TRIES_MAX, Workbench};
+use rumormill_run::cluster::Work;
+use rumormill_run::{Cause, Effort, Failure, Found, Search, Step, TRIES_MAX, Workbench};
 
-use super::args::ExploreArgs;
+use super::args::{ExploreArgs, JsonArgs};
 use super::bar::Bar;
+use super::cluster::{self, args::ReportArgs};
 use super::interrupt::Interrupt;
 use super::run::{chosen, meant};
 use super::{CommandResult, Exit, check, output};
@@ -14,41 +16,61 @@ use super::{CommandResult, Exit, check, output};
 /// Runs an experiment with many seeds.
 pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command) -> CommandResult {
     let order = chosen(&args.choice)?;
-    let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
-    let threads = args.choice.threads.unwrap_or_else(cores).clamp(1, 256);
-    let (interrupt, bar) = (Interrupt::listen(), Bar::new());
     let (first, last) = args.seeds.unwrap_or((1, if args.time_budget.is_some() { u64::MAX } else { 100 }));
-    let began = std::time::Instant::now();
-    let tried = AtomicU64::new(0);
-    let progress = |step| match step {
-        Step::Tried { .. } => {
-            let tried = tried.fetch_add(1, Ordering::Relaxed) + 1;
-            let (done, all) = match args.time_budget {
-                Some(budget) => (began.elapsed().as_millis() as u64, budget.as_millis() as u64),
-                None => (tried, (last - first).saturating_add(1)),
-            };
-            bar.set(done, all, || format!("{} seeds tried", output::count(tried)));
-        }
-        Step::Shrinking { seed, tries, .. } => {
-            bar.set(tries.into(), TRIES_MAX.into(), || format!("seed {seed} failed; {tries} smaller runs tried"));
-        }
-        _ => {}
-    };
     workbench.gallery.find(&order.experiment).iter().for_each(|it| super::run::print_notes(it, &order.values));
-    let search = Search { seeds: first..=last, threads, folder: &args.failures, all: false };
+    if args.cluster.on.is_some() || args.cluster.shard.is_some() {
+        let work = Work::Explore { is_guided: !args.no_guidance, all: args.keep_going, time_budget: args.time_budget };
+        let job = workbench.job(&order, first..=last, work).map_err(|problems| meant(problems, table))?;
+        let report = ReportArgs { failures: args.failures.clone(), csv: None, json: args.json };
+        return cluster::run(job, &args.cluster, args.choice.threads, &report, workbench);
+    }
+    let (interrupt, bar, tried) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
+    let progress = |step| {
+        let Step::Tried { .. } = step else { return show_shrinking(&bar, step) };
+        let tried = tried.fetch_add(1, Ordering::Relaxed) + 1;
+        let words = || format!("{} seeds tried", output::count(tried));
+        match args.time_budget {
+            Some(budget) => bar.set_by_time(budget, words),
+            None => bar.set(tried, (last - first).saturating_add(1), words),
+        }
+    };
+    let threads = threads(args.choice.threads);
+    let search = Search { seeds: first..=last, threads, folder: &args.failures, all: args.keep_going };
     let mut effort = Effort::default();
     (effort.time_budget, effort.is_guided) = (args.time_budget, !args.no_guidance);
     let found = workbench.explore_with(&order, &search, effort, progress, interrupt.flag());
     bar.clear();
-    let found = found.map_err(|problems| meant(problems, table))?;
-    if args.json.json {
-        output::json(&found);
+    report(&found.map_err(|problems| meant(problems, table))?, args.json, &interrupt)
+}
+
+/// The threads for many runs: those that were asked for, or one for each core.
+pub(crate) fn threads(asked: Option<u32>) -> u32 {
+    let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
+    asked.unwrap_or_else(cores).clamp(1, 256)
+}
+
+pub(crate) fn show_shrinking(bar: &Bar, step: Step) {
+    if let Step::Shrinking { seed, tries, .. } = step {
+        bar.set(tries.into(), TRIES_MAX.into(), || format!("seed {seed} failed; {tries} smaller runs tried"));
+    }
+}
+
+/// Prints the result of a search.
+pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> CommandResult {
+    let has_several = found.causes.iter().map(|cause| cause.count).sum::<u64>() > 1;
+    for Cause { cause, count, seeds, .. } in found.causes.iter().filter(|_| has_several && !json.json) {
+        let (more, seeds) = (if *count > seeds.len() as u64 { ", …" } else { "" }, seeds.iter().map(u64::to_string));
+        let seeds = seeds.collect::<Vec<_>>().join(", ");
+        output::line(&format!("{}: {} ({seeds}{more})", output::strong(cause), output::plural(*count, "seed")));
+    }
+    if json.json {
+        output::json(found);
     } else if let Some(failure) = &found.failure {
-        counterexample(failure, found.held);
+        counterexample(failure, found.held, has_several);
     } else if let Some(found) = &found.nondeterminism {
         output::line(&format!("seed {}: {}", output::strong(&found.seed.to_string()), found.text));
     } else {
-        summary(&found);
+        summary(found);
     }
     match found.failure {
         _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
@@ -62,9 +84,11 @@ pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command
 }
 
 /// Prints a failure, its explanation, and how to run it again.
-fn counterexample(failure: &Failure, held: u64) {
+fn counterexample(failure: &Failure, held: u64, has_several: bool) {
     let (seed, outcome) = (output::strong(&failure.seed.to_string()), output::outcome(failure.outcome));
-    output::line(&format!("seed {seed}: {outcome}; {} completed before it", output::plural(held, "seed")));
+    // With --keep-going, later seeds count too.
+    let before = if has_several { "" } else { " before it" };
+    output::line(&format!("seed {seed}: {outcome}; {} completed{before}", output::plural(held, "seed")));
     failure.violation.iter().for_each(check::violation);
     failure.error.iter().for_each(|error| output::line(error));
     let size = |size: rumormill_run::Size| {
@@ -78,16 +102,19 @@ fn counterexample(failure: &Failure, held: u64) {
         failure.tries
     ));
     failure.explanation.iter().for_each(|line| output::line(line));
-    // As this program was started: a user's crate is not installed as `rumormill`.
-    let program = std::env::args_os().next().unwrap_or_else(|| "rumormill".into());
-    let (program, file) = (shell_word(&program.to_string_lossy()), shell_word(&failure.file.to_string_lossy()));
+    let (program, file) = (program(), shell_word(&failure.file.to_string_lossy()));
     output::line(&format!("\nrun it again with\n\n    {program} run {file}\n"));
     if !failure.test.is_empty() {
         output::line(&format!("or keep it as a test:\n\n    {}", failure.test));
     }
 }
 
-fn shell_word(text: &str) -> String {
+/// This program as it was started: a user's crate is not installed as `rumormill`.
+pub(crate) fn program() -> String {
+    shell_word(&std::env::args_os().next().unwrap_or_else(|| "rumormill".into()).to_string_lossy())
+}
+
+pub(crate) fn shell_word(text: &str) -> String {
     let is_plain = text.chars().all(|letter| letter.is_alphanumeric() || "/._-+".contains(letter));
     if is_plain { text.into() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }

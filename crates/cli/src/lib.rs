@@ -28,6 +28,7 @@ pub mod bar;
 mod branch;
 mod check;
 pub mod client;
+mod cluster;
 mod command;
 mod compare;
 mod explore;
@@ -138,7 +139,7 @@ pub(crate) fn main(lab: Lab, arguments: impl IntoIterator<Item = OsString>) -> E
     }
     let table = table(arguments.first());
     let is_maelstrom = arguments.get(1).is_some_and(|argument| argument == "maelstrom");
-    let arguments = if is_maelstrom { arguments } else { options::rewrite(arguments, &table) };
+    let arguments = if is_maelstrom { arguments } else { options::rewrite(arguments, &table, &lab.gallery) };
     let matches = match table.clone().try_get_matches_from(arguments) {
         Ok(matches) => matches,
         Err(error) if is_maelstrom && error.use_stderr() => {
@@ -175,6 +176,12 @@ fn dispatch(lab: Lab, matches: &clap::ArgMatches, mut table: clap::Command) -> C
         Builtin::List(args) => list::list(args, &context.workbench()?),
         Builtin::Run(args) => run::run(&args, context.workbench()?, folders, &table),
         Builtin::Explore(args) => explore::explore(&args, &context.workbench()?, &table),
+        Builtin::Collect(args) => cluster::collect(&args, &context.workbench()?),
+        Builtin::Merge(args) => cluster::merge(&args, &context.workbench()?),
+        Builtin::Agent => context.remote_workbench()?.serve_as_agent().map(|()| Exit::Success).map_err(Failure::run),
+        Builtin::Shard { job, number } => {
+            context.remote_workbench()?.run_array_task(&job, number).map(|()| Exit::Success).map_err(Failure::run)
+        }
         Builtin::Show(args) => recorded::show(&args, folders),
         Builtin::Check(args) if args.history.model.is_some() => history::check(&args),
         Builtin::Maelstrom(command) => maelstrom::command(command, &context),

@@ -3,21 +3,65 @@
 use std::ffi::OsString;
 
 use clap::Command;
+use rumormill_experiment::Gallery;
 
 /// The subcommands that take an experiment's parameters.
 const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
 
+/// Options that are newer than the first release. A parameter of the same name takes precedence, unless `--on` is given.
+const NEWER: [&str; 11] = [
+    "account",
+    "detach",
+    "hosts",
+    "job-time",
+    "keep-going",
+    "on",
+    "partition",
+    "remote-binary",
+    "shard",
+    "shards",
+    "slurm-option",
+];
+
+/// The newer options among these words that name a parameter of their experiment.
+fn shadowed(words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
+    let is_given = |name: &&str| {
+        words.iter().any(|word| word.strip_prefix("--").and_then(|it| it.split('=').next()) == Some(name))
+    };
+    let mut given: Vec<&str> = NEWER.into_iter().filter(is_given).collect();
+    if given.is_empty() {
+        return given;
+    }
+    let folder = words.iter().zip(&words[1..]).find_map(|(word, next)| match word.strip_prefix("--experiments")? {
+        "" => Some(*next),
+        rest => rest.strip_prefix('='),
+    });
+    let gallery = gallery.clone().with_folder(folder.unwrap_or("experiments"));
+    let experiment = words.iter().find_map(|word| gallery.find(word).ok());
+    let is_parameter =
+        |name: &str| experiment.as_ref().is_some_and(|it| it.parameter(&name.replace('-', "_")).is_some());
+    let is_on_cluster = given.contains(&"on") && !is_parameter("on");
+    given.retain(|name| !is_on_cluster && is_parameter(name));
+    given
+}
+
 /// Rewrites options that no command knows, when the command takes parameters.
-pub(crate) fn rewrite(arguments: impl IntoIterator<Item = OsString>, table: &Command) -> Vec<OsString> {
+pub(crate) fn rewrite(
+    arguments: impl IntoIterator<Item = OsString>,
+    table: &Command,
+    gallery: &Gallery,
+) -> Vec<OsString> {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
     let text = |at: usize| arguments.get(at).and_then(|argument| argument.to_str());
     let place = (1..arguments.len()).find(|&at| text(at).is_some_and(|word| WITH_PARAMETERS.contains(&word)));
     let Some(place) = place else { return arguments };
     let Some(command) = text(place).and_then(|name| table.find_subcommand(name)) else { return arguments };
+    let shadowed = shadowed(&(1..arguments.len()).filter_map(text).collect::<Vec<_>>(), gallery);
     let known: Vec<&str> = command
         .get_arguments()
         .chain(table.get_arguments().filter(|one| one.is_global_set()))
         .filter_map(clap::Arg::get_long)
+        .filter(|name| !shadowed.contains(name))
         .chain(["help", "version"])
         .collect();
     let mut rewritten = arguments[..=place].to_vec();
@@ -82,8 +126,10 @@ mod tests {
 
     fn rewritten(line: &str) -> String {
         let words = line.split(' ').map(OsString::from);
+        const SPLIT: &str = r#"experiment(title = "", about = "", protocol = "p", parameters = [count("peers", 2), count("partition", 1)])"#;
+        let gallery = Gallery::empty().with_embedded(&[("split", SPLIT)]);
         let words: Vec<String> =
-            rewrite(words, &Cli::command()).into_iter().map(|word| word.into_string().unwrap()).collect();
+            rewrite(words, &Cli::command(), &gallery).into_iter().map(|word| word.into_string().unwrap()).collect();
         words.join(" ")
     }
 
@@ -93,6 +139,14 @@ mod tests {
         assert_eq!(rewritten("rumormill run flood --loss 0.3 --anti-entropy --seed 3"), set);
         assert_eq!(rewritten("rumormill run flood --loss=0.3"), "rumormill run flood --set=loss=0.3");
         assert_eq!(rewritten("rumormill run flood --offset -5"), "rumormill run flood --set=offset=-5");
+    }
+
+    #[test]
+    fn a_parameter_keeps_its_flag_when_a_newer_option_has_its_name() {
+        assert_eq!(rewritten("rumormill run split --partition 2"), "rumormill run split --set=partition=2");
+        for line in ["rumormill explore split --on slurm --partition big", "rumormill explore split --keep-going"] {
+            assert_eq!(rewritten(line), line);
+        }
     }
 
     #[test]

@@ -6,12 +6,14 @@ use std::time::Duration;
 use clap::Command;
 use rumormill_core::Outcome;
 use rumormill_experiment::{Experiment, Problem, Problems, Values};
+use rumormill_run::cluster::{Cluster, Engine};
 use rumormill_run::{Order, Resolved, RunHandle, StartError, Workbench};
 use rumormill_trace::{Messages, RunFile, Target, Violation};
 use serde::Serialize;
 
-use super::args::{Choice, Folders, JsonArgs, RunArgs};
+use super::args::{Choice, Folders, JsonArgs, ModeArg, RunArgs};
 use super::bar::RunBar;
+use super::cluster::args::ClusterArgs;
 use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, Failure, check, options, output, serve, sweep};
 
@@ -52,6 +54,10 @@ pub(crate) fn run(args: &RunArgs, workbench: Workbench, folders: &Folders, table
     order.seed = args.seed.or_else(|| experiment.as_ref()?.seed()).unwrap_or(order.seed);
     let only_mode = experiment.filter(|it| it.modes.len() == 1).map(|experiment| experiment.modes[0]);
     order.mode = args.mode.map(Into::into).or(only_mode).unwrap_or(order.mode);
+    let workbench = match cluster(args)? {
+        Some(cluster) => workbench.on_cluster(cluster),
+        None => workbench,
+    };
     if let Some(asked) = &args.sweep {
         return sweep::sweep(args, asked, order, &workbench, table);
     }
@@ -97,6 +103,23 @@ pub(crate) fn go(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> C
         Outcome::Completed if file.error.is_none() => Ok(Exit::Success),
         Outcome::Stopped if interrupt.is_asked() => Ok(Exit::Interrupted),
         _ => Ok(Exit::Failed),
+    }
+}
+
+/// The hosts of `--as cluster`.
+fn cluster(args: &RunArgs) -> Result<Option<Cluster>, Problem> {
+    let ClusterArgs { on, hosts, shards, detach, shard, .. } = &args.cluster;
+    let wrong = |field, message: &str| Err(Problem::field(field, message));
+    match (args.mode == Some(ModeArg::Cluster), args.sweep.is_some()) {
+        (true, true) => wrong("as", "each run of a sweep is on one host; use --as processes, or omit --sweep"),
+        (true, _) if on.is_none() => wrong("on", "--as cluster needs --on slurm or --on ssh://host1,host2"),
+        (true, _) if *on == Some(Engine::Slurm) && hosts.is_none() => wrong("hosts", "say how many, as in --hosts 3"),
+        (true, _) if *detach || shards.is_some() => wrong("as", "--detach and --shards are for searches and sweeps"),
+        (true, _) => args.cluster.cluster(args.choice.threads),
+        (false, false) if on.is_some() || shard.is_some() => {
+            wrong("on", "one run cannot be divided; add --as cluster for real peers on many hosts, or --sweep")
+        }
+        (false, _) => Ok(None),
     }
 }
 

@@ -1,14 +1,17 @@
 //! `rumormill run --sweep`: runs several seeds for each value of one parameter.
 
+use std::path::{Path, PathBuf};
 use std::sync::atomic::{AtomicU64, Ordering};
 
 use clap::Command;
 use comfy_table::Cell;
 use rumormill_experiment::Problem;
-use rumormill_run::{Measure, Order, Sweep, Swept, Workbench};
+use rumormill_run::cluster::Work;
+use rumormill_run::{Measure, Order, RunOfSweep, Sweep, Swept, Workbench};
 
-use super::args::RunArgs;
+use super::args::{JsonArgs, RunArgs};
 use super::bar::Bar;
+use super::cluster::{self, args::ReportArgs};
 use super::interrupt::Interrupt;
 use super::recorded::write_text;
 use super::run::meant;
@@ -28,10 +31,20 @@ pub(crate) fn sweep(
     let (parameter, points) = points(asked)?;
     let (first, last) = args.seeds.unwrap_or((order.seed, order.seed));
     workbench.gallery.find(&order.experiment).iter().for_each(|it| super::run::print_notes(it, &order.values));
+    if args.cluster.on.is_some() || args.cluster.shard.is_some() {
+        let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });
+        let report = ReportArgs { failures: PathBuf::new(), csv: args.csv.clone(), json: args.json };
+        return cluster::run(
+            job.map_err(|it| meant(it, table))?,
+            &args.cluster,
+            args.choice.threads,
+            &report,
+            workbench,
+        );
+    }
     let sweep = Sweep { order, parameter, points, seeds: first..=last };
     let total = sweep.points.len() as u64 * (last - first).saturating_add(1);
-    let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
-    let threads = args.choice.threads.unwrap_or_else(cores).clamp(1, 256);
+    let threads = super::explore::threads(args.choice.threads);
     let (interrupt, bar, done) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
     let progress = |_: &_| {
         let done = done.fetch_add(1, Ordering::Relaxed) + 1;
@@ -39,12 +52,22 @@ pub(crate) fn sweep(
     };
     let runs = workbench.sweep(&sweep, threads, progress, interrupt.flag());
     bar.clear();
-    let runs = runs.map_err(|problems| meant(problems, table))?;
-    let swept = sweep.summary(&runs, interrupt.is_asked());
-    if let Some(path) = &args.csv {
-        write_text(path, &sweep.csv(&runs))?;
+    report(&sweep, &runs.map_err(|problems| meant(problems, table))?, args.csv.as_deref(), args.json, &interrupt)
+}
+
+/// Prints the result of a sweep.
+pub(crate) fn report(
+    sweep: &Sweep,
+    runs: &[RunOfSweep],
+    csv: Option<&Path>,
+    json: JsonArgs,
+    interrupt: &Interrupt,
+) -> CommandResult {
+    let swept = sweep.summary(runs, interrupt.is_asked());
+    if let Some(path) = csv {
+        write_text(path, &sweep.csv(runs))?;
     }
-    if args.json.json {
+    if json.json {
         output::json(&swept);
     } else {
         show(&swept);

@@ -50,6 +50,13 @@ pub fn current() -> Option<&'static str> {
     TOKEN.get().map(String::as_str)
 }
 
+/// A new random token.
+pub fn generate() -> anyhow::Result<String> {
+    let mut bytes = [0; 16];
+    getrandom::fill(&mut bytes).map_err(|error| anyhow::anyhow!("cannot generate a token: {error}"))?;
+    Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
+}
+
 /// Without a token of its own, this process takes that of the service with this folder.
 pub fn adopt(folder: &Path) -> Result<(), Failure> {
     if current().is_none()

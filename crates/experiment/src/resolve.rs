@@ -55,6 +55,8 @@ pub struct Notes {
     pub printed: Vec<String>,
     /// Input that was accepted but looks wrong.
     pub warnings: Vec<String>,
+    /// The names of the data files that it read.
+    pub files: Vec<String>,
 }
 
 impl Experiment {
@@ -193,6 +195,7 @@ impl Experiment {
                 let about = |message: String| format!("matrix \"{name}\": {message}");
                 let read = self.beside(name).and_then(|bytes| crate::matrix::read(&bytes, *unit));
                 let (latency, warnings) = read.map_err(|message| Problem::new(about(message)))?;
+                notes.files.push(name.clone());
                 notes.warnings.extend(warnings.into_iter().map(about));
                 Ok(latency)
             }

@@ -22,6 +22,7 @@ pub mod assignment;
 pub mod book;
 pub mod capability;
 mod clock;
+pub mod cluster;
 mod contact;
 mod control;
 mod disk;

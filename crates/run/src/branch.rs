@@ -76,7 +76,7 @@ impl Workbench {
             ..Order::new(parent.experiment.clone())
         };
         let resolved = Resolved { order, experiment, setup };
-        limits::check(&resolved, protocol.state_bytes())?;
+        limits::check(&resolved, protocol.state_bytes(), 1)?;
         protocol.check(&resolved.setup.parameters).map_err(|error| parameter_problem(&error))?;
         protocol.check_settings(&resolved.settings()).map_err(|error| fault_problem(&error, planned))?;
         Ok(resolved)

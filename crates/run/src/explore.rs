@@ -2,19 +2,19 @@
 
 use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
-use std::sync::OnceLock;
 use std::sync::atomic::AtomicBool;
+use std::sync::{Arc, OnceLock};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_experiment::{Problem, Problems};
-use rumormill_sim::search::{self, Finding, Progress};
+use rumormill_sim::search::{self, Cause, Finding, Findings, Progress};
 use rumormill_sim::testing::Summary;
 use rumormill_trace::Violation;
 use serde::Serialize;
 
 use super::shrink::{Variants, save};
-use super::{Mode, Order, Resolved, Workbench};
+use super::{Mode, Order, Resolved, Runnable, Workbench};
 
 pub use super::shrink::{Size, TRIES_MAX};
 
@@ -59,6 +59,8 @@ pub struct Found {
     pub failure: Option<Failure>,
     /// In its place: the lowest seed whose runs differ from each other. It is not shrunk.
     pub nondeterminism: Option<Nondeterminism>,
+    /// The failures by cause. There is more than one only if all seeds are tried.
+    pub causes: Vec<Cause>,
     /// The names of the properties that were checked.
     pub checked: Vec<String>,
     /// The faults in the plans of the seeds that were run and completed.
@@ -135,6 +137,28 @@ pub enum Step {
     },
 }
 
+/// An order that can be explored.
+pub(crate) struct Prepared {
+    variants: Variants,
+    protocol: Arc<dyn Runnable>,
+    checked: Vec<String>,
+}
+
+impl Prepared {
+    fn subject(&self) -> Result<search::Subject, Problem> {
+        self.protocol.subject(&self.checked).ok_or_else(|| Problem::new("this protocol cannot be explored"))
+    }
+
+    pub(crate) fn search(&self, search: &Search<'_>, effort: Effort) -> Result<search::Search<'_>, Problem> {
+        Ok(search::Search::of(self.subject()?, search.seeds.clone(), |seed| self.variants.of_seed(seed).settings())
+            .threads(search.threads)
+            .all_seeds(search.all)
+            .guided(effort.is_guided)
+            .time_budget(effort.time_budget)
+            .smaller(|settings| self.variants.smaller(settings)))
+    }
+}
+
 impl Workbench {
     /// Runs an order with every seed of a range, and some seeds twice. The first run that does not complete is
     /// shrunk and saved. `progress` is called after each run, from any thread.
@@ -163,11 +187,29 @@ impl Workbench {
         progress: impl Fn(Step) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Found, Problems> {
+        self.explore_by(order, search, effort, &progress, cancel, &mut |search| search.run())
+    }
+
+    pub(crate) fn prepare_search(&self, order: &Order, first_seed: u64) -> Result<Prepared, Problems> {
         let variants = self.variants(order)?;
-        let first = variants.of_seed(*search.seeds.start());
+        let first = variants.of_seed(first_seed);
         let protocol = self.protocol_of(&first.experiment)?;
         let checked = first.checks(&protocol.properties())?;
-        let subject = || protocol.subject(&checked).ok_or_else(|| Problem::new("this protocol cannot be explored"));
+        Ok(Prepared { variants, protocol, checked })
+    }
+
+    /// Gets the findings from `run`, and saves their failure.
+    pub(crate) fn explore_by(
+        &self,
+        order: &Order,
+        search: &Search<'_>,
+        effort: Effort,
+        progress: &(dyn Fn(Step) + Sync),
+        cancel: &AtomicBool,
+        run: &mut dyn FnMut(&search::Search<'_>) -> Findings,
+    ) -> Result<Found, Problems> {
+        let prepared = self.prepare_search(order, *search.seeds.start())?;
+        let Prepared { variants, protocol, checked } = &prepared;
         let was = OnceLock::new();
         let report = |step: Progress<'_>| match step {
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
@@ -177,14 +219,7 @@ impl Workbench {
             }
             _ => {}
         };
-        let findings = search::Search::of(subject()?, search.seeds.clone(), |seed| variants.of_seed(seed).settings())
-            .threads(search.threads)
-            .all_seeds(search.all)
-            .guided(effort.is_guided)
-            .time_budget(effort.time_budget)
-            .smaller(|settings| variants.smaller(settings))
-            .watch(report, cancel)
-            .run();
+        let findings = run(&prepared.search(search, effort)?.watch(report, cancel));
         let (mut failure, mut nondeterminism) = (None, None);
         match findings.finding {
             Some(Finding::Counterexample(found)) => {
@@ -197,7 +232,7 @@ impl Workbench {
                     error: found.report.failure,
                     test: match protocol.test_line(&file.with_extension("")) {
                         Some(line) => line,
-                        None => subject()?.test_line(&file.with_extension("json")),
+                        None => prepared.subject()?.test_line(&file.with_extension("json")),
                     },
                     file,
                     peers: now.peers,
@@ -221,7 +256,8 @@ impl Workbench {
             nondeterminism,
             faults_planned: summary.faults_planned,
             faults_applied: summary.faults_applied,
-            checked,
+            causes: findings.causes,
+            checked: checked.clone(),
             summary,
         })
     }

@@ -20,7 +20,11 @@ const TICK: Duration = Duration::from_millis(40);
 const SUPPORTED: &str = "a program with its own sockets can only crash, restart, pause, resume, join and shut down";
 
 /// Refuses what cannot be done to a program's own sockets.
-pub(super) fn check(resolved: &Resolved) -> Result<(), Problem> {
+pub(super) fn check(resolved: &Resolved, is_on_cluster: bool) -> Result<(), Problem> {
+    if is_on_cluster {
+        let message = "programs with their own sockets find each other on one machine, so they cannot span hosts";
+        return Err(Problem::field("as", message).next("run it as processes"));
+    }
     let (peers, plan) = (resolved.setup.peers, &resolved.setup.plan);
     if peers > PROCESSES_MAX {
         return Err(Problem::field("peers", format!("{peers} processes exceed the limit of {PROCESSES_MAX}")));

@@ -5,11 +5,13 @@
 //! thread and returns a [`RunHandle`]. An [`Observer`] receives its events and progress.
 //!
 //! [`Workbench::explore`] searches many seeds for a failure and shrinks it, [`Workbench::sweep`] varies a parameter,
-//! and [`Workbench::replay`] repeats a recorded simulation.
+//! and [`Workbench::replay`] repeats a recorded simulation. [`cluster`] does such work on other hosts.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod branch;
+mod causal_order;
 pub mod checks;
+pub mod cluster;
 mod deprecated;
 mod explore;
 mod gauges;
@@ -52,6 +54,7 @@ pub use reorder::{REORDER_WINDOW, ReorderBuffer};
 pub use replay::Replayed;
 pub use replay::settings_of;
 pub use rumormill_experiment::Mode;
+pub use rumormill_sim::search::Cause;
 pub use start::StartError;
 pub use sweep::{Measure, Point, RUNS_MAX, RunOfSweep, Sweep, Swept};
 
@@ -104,7 +107,13 @@ impl Workbench {
     /// When it cannot be recorded where asked, or the system gives no thread; then nothing stays of it.
     pub fn start(&self, resolved: Resolved, observer: Box<dyn Observer>) -> Result<RunHandle, StartError> {
         let protocol = self.protocol_of(&resolved.experiment)?;
-        start::start(self.with_concrete_plan(resolved), protocol, self.peer.clone(), observer)
+        start::start(
+            self.with_concrete_plan(resolved),
+            protocol,
+            self.peer.clone(),
+            self.registry.cluster.clone(),
+            observer,
+        )
     }
 
     /// Replaces an adaptive plan by the faults that it causes in this run, which is simulated for that.

@@ -4,10 +4,10 @@ use super::memory::{self, Memory};
 use super::{Mode, Resolved};
 use rumormill_experiment::{Problem, Problems};
 
-/// The most peers of a run with real processes: each has sockets, keys and a disk of its own.
+/// The most peers of a run with real processes on one host: each has sockets, keys and a disk of its own.
 pub const REAL_PEERS_MAX: u32 = 1_000;
 
-/// The most processes of one run.
+/// The most processes of one run on one host.
 pub const PROCESSES_MAX: u32 = 200;
 
 /// Up to this many peers each gets a process of its own, unless asked otherwise.
@@ -22,21 +22,26 @@ const PEER_BYTES: u64 = 128;
 const NEIGHBOR_BYTES: u64 = 40;
 
 /// Finds what the machine cannot bear.
-pub(super) fn check(resolved: &Resolved, state_bytes: usize) -> Result<(), Problems> {
-    let peers = resolved.setup.peers;
+pub(super) fn check(resolved: &Resolved, state_bytes: usize, hosts: u32) -> Result<(), Problems> {
+    let peers = resolved.setup.peers.div_ceil(hosts.max(1));
+    let each = if hosts > 1 { " on each host" } else { "" };
     let problem = match resolved.order.mode {
         Mode::Sim => check_memory(resolved, state_bytes),
         _ if let Some(timed) = resolved.setup.plan.faults.iter().find(|timed| timed.fault.is_simulator_only()) => {
             let message = format!("real processes do not support the fault {}", timed.fault.name());
             Some(Problem::field("as", message).next("run it as sim, or remove that fault"))
         }
+        _ if resolved.setup.peers < hosts => {
+            let message = format!("{hosts} hosts are more than the {} peers", resolved.setup.peers);
+            Some(Problem::field("hosts", message).next("use fewer hosts"))
+        }
         _ if peers > REAL_PEERS_MAX => {
-            let message = format!("{peers} real peers exceed the limit of {REAL_PEERS_MAX}");
+            let message = format!("{peers} real peers{each} exceed the limit of {REAL_PEERS_MAX}");
             Some(Problem::field("peers", message).next("run it as sim, or use fewer peers"))
         }
         _ => {
-            let processes = peers.div_ceil(peers_per_process(resolved));
-            let message = format!("{processes} processes exceed the limit of {PROCESSES_MAX}");
+            let processes = peers.div_ceil(peers_per_process(resolved, hosts));
+            let message = format!("{processes} processes{each} exceed the limit of {PROCESSES_MAX}");
             let next = format!("put {} peers or more in each process", peers.div_ceil(PROCESSES_MAX));
             (processes > PROCESSES_MAX).then(|| Problem::field("peers-per-process", message).next(next))
         }
@@ -45,8 +50,8 @@ pub(super) fn check(resolved: &Resolved, state_bytes: usize) -> Result<(), Probl
 }
 
 /// Peers in one process.
-pub(super) fn peers_per_process(resolved: &Resolved) -> u32 {
-    let peers = resolved.setup.peers;
+pub(super) fn peers_per_process(resolved: &Resolved, hosts: u32) -> u32 {
+    let peers = resolved.setup.peers.div_ceil(hosts.max(1));
     match resolved.order.peers_per_process {
         0 if peers <= OWN_PROCESS_UP_TO => 1,
         0 => peers.div_ceil(SHARED_PROCESSES),

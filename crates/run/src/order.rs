@@ -139,9 +139,9 @@ impl Resolved {
         }
         let resolved = Self { order, experiment, setup };
         if protocol.program().is_some_and(|program| program.kind == ProgramKind::Reporter) {
-            crate::launched::check(&resolved)?;
+            crate::launched::check(&resolved, registry.cluster.is_some())?;
         }
-        limits::check(&resolved, protocol.state_bytes())?;
+        limits::check(&resolved, protocol.state_bytes(), registry.cluster.as_ref().map_or(1, |it| it.host_count()))?;
         protocol.check(&resolved.setup.parameters).map_err(|error| parameter_problem(&error))?;
         resolved.checks(&protocol.properties()).map_err(|problem| match resolved.order.check {
             Some(_) => problem,

@@ -1,21 +1,24 @@
-//! Executes a run as real processes on this machine.
+//! Executes a run as real processes, on this machine or on a cluster.
 
 use std::time::Duration;
 
 use rumormill_core::plan::Timed;
 use rumormill_core::trace::Sink;
 use rumormill_core::{Instant, Outcome, Value};
-use rumormill_net::{LaunchConfig, NetReport, Remote, StartError, Supervisor};
+use rumormill_net::cluster::Launchers;
+use rumormill_net::{LaunchConfig, NetReport, Remote, Supervisor};
 use rumormill_trace::{Messages, Target};
 use tokio::time::MissedTickBehavior;
 
+use super::causal_order::CausalOrder;
+use super::cluster::{Bundle, Task};
 use super::handle::{FaultRequest, InjectError};
 use super::registry::PROGRAM_PARAMETER;
 use super::reorder::{REORDER_WINDOW, ReorderBuffer};
 use super::start::{End, Running};
 use super::{Progress, limits};
 
-/// How often wishes are looked at and the progress is told.
+/// How often requests are looked at and the progress is published.
 const TICK: Duration = Duration::from_millis(40);
 
 impl Running {
@@ -29,28 +32,49 @@ impl Running {
     }
 
     async fn supervise(&mut self) -> End {
-        let mut supervisor = match self.start_processes().await {
-            Ok(supervisor) => supervisor,
-            Err(StartError::Stopped) => return End { outcome: Outcome::Stopped, digest: None, error: None },
-            Err(error) => return failure(error.to_string()),
+        let stopped = async {
+            while !self.control.is_stopped() {
+                tokio::time::sleep(TICK).await;
+            }
         };
+        let mut launchers = None;
+        let started = tokio::select! {
+            started = self.start_processes(&mut launchers) => started.map_err(|error| failure(error.to_string())),
+            () = stopped => Err(End { outcome: Outcome::Stopped, digest: None, error: None }),
+        };
+        let end = match started {
+            Ok(supervisor) => self.follow(supervisor).await,
+            Err(end) => end,
+        };
+        if let Some(launchers) = launchers {
+            launchers.finish().await;
+        }
+        end
+    }
+
+    async fn follow(&mut self, mut supervisor: Supervisor) -> End {
         let remote = supervisor.remote();
         let mut tick = tokio::time::interval(TICK);
         tick.set_missed_tick_behavior(MissedTickBehavior::Delay);
         let mut stopping = false;
         let mut sinks = self.sinks.clone();
         let mut reorder_buffer = ReorderBuffer::default();
+        let mut causal_order = self.cluster.is_some().then(CausalOrder::default);
         loop {
             let until = tokio::select! {
                 events = supervisor.next_events() => match events {
                     Some(events) => {
-                        events.into_iter().for_each(|event| reorder_buffer.push(event));
+                        events.into_iter().for_each(|event| match &mut causal_order {
+                            Some(order) => order.push(event, &mut |event| reorder_buffer.push(event)),
+                            None => reorder_buffer.push(event),
+                        });
                         Instant::ZERO
                     }
                     None => break,
                 },
                 _ = tick.tick() => {
                     let now = self.look(&remote, &mut stopping).await;
+                    causal_order.iter_mut().for_each(|it| it.advance(Instant::ZERO + now, &mut |event| reorder_buffer.push(event)));
                     Instant::ZERO + now.saturating_sub(REORDER_WINDOW)
                 }
             };
@@ -58,16 +82,22 @@ impl Running {
                 sinks.event(&event);
             }
         }
+        causal_order.iter_mut().for_each(|order| order.advance(Instant::MAX, &mut |event| reorder_buffer.push(event)));
         while let Some(event) = reorder_buffer.next(Instant::MAX) {
             sinks.event(&event);
         }
         let report = supervisor.wait().await;
-        self.publish(Instant::ZERO + report.wall, self.progress_of(&report, Vec::new()));
-        End { outcome: report.outcome.unwrap_or(Outcome::Failed), digest: None, error: report.error }
+        self.publish(Instant::ZERO + report.wall, self.progress_of(&report, 0));
+        let error =
+            report.error.into_iter().chain(report.lost_hosts).reduce(|errors, next| format!("{errors}; {next}"));
+        End { outcome: report.outcome.unwrap_or(Outcome::Failed), digest: None, error }
     }
 
-    /// Starts all processes, unless it is stopped meanwhile.
-    async fn start_processes(&self) -> Result<Supervisor, StartError> {
+    /// Starts all processes, and on a cluster the agents and their `launchers`.
+    async fn start_processes(
+        &self,
+        launchers: &mut Option<Launchers>,
+    ) -> Result<Supervisor, Box<dyn std::error::Error>> {
         let (setup, order) = (&self.resolved.setup, &self.resolved.order);
         let (protocol, mut parameters) = (&self.resolved.experiment.protocol, setup.parameters.clone());
         if let Some(program) = self.protocol.program().and_then(|program| serde_json::to_string(program).ok()) {
@@ -76,22 +106,21 @@ impl Running {
         let mut launchpad = LaunchConfig::new(self.peer.binary.clone(), protocol, parameters, setup.peers);
         launchpad.args.clone_from(&self.peer.args);
         launchpad.seed = order.seed;
-        launchpad.peers_per_process = limits::peers_per_process(&self.resolved);
+        launchpad.peers_per_process =
+            limits::peers_per_process(&self.resolved, self.cluster.as_ref().map_or(1, |it| it.host_count()));
         launchpad.topology = setup.topology;
         launchpad.plan = setup.plan.clone();
         launchpad.time_limit = setup.stop.time_limit;
         launchpad.until_time_limit = !setup.stop.targets_met;
         launchpad.recording = self.wants_events || !self.file.checks.is_empty();
-        let start = Supervisor::start(launchpad);
-        tokio::pin!(start);
-        loop {
-            tokio::select! {
-                started = &mut start => return started,
-                () = tokio::time::sleep(TICK) => if self.control.is_stopped() {
-                    return Err(StartError::Stopped);
-                },
-            }
+        let Some(cluster) = &self.cluster else { return Ok(Supervisor::start(launchpad).await?) };
+        let task = Task::Peers(Bundle::of(&self.resolved.experiment, &[])?);
+        let (agents, started) = cluster.connect(&self.peer.binary).await?;
+        *launchers = Some(started);
+        for agent in &agents {
+            agent.channel.sender.send(&task).await;
         }
+        Ok(Supervisor::start_on(launchpad, agents).await?)
     }
 
     async fn look(&mut self, remote: &Remote, stopping: &mut bool) -> Duration {
@@ -101,7 +130,7 @@ impl Running {
                 None => Err(InjectError::Over),
             };
             timed.iter().for_each(|timed| self.note_fault(timed));
-            // Whoever wished it may have gone.
+            // The requester may have gone.
             let _ = answer.send(timed);
         }
         let is_enough = self.control.is_stopped() || self.sinks.is_violated();
@@ -109,11 +138,12 @@ impl Running {
             remote.stop().await;
         }
         let report = remote.report();
-        self.publish(Instant::ZERO + report.wall, self.progress_of(&report, remote.pids()));
+        let up = if self.cluster.is_some() { report.up } else { remote.pids().len() as u32 };
+        self.publish(Instant::ZERO + report.wall, self.progress_of(&report, up));
         report.wall
     }
 
-    fn progress_of(&self, report: &NetReport, living: Vec<u32>) -> Progress {
+    fn progress_of(&self, report: &NetReport, up: u32) -> Progress {
         let NetReport { messages, targets, .. } = report;
         let of = |target: &rumormill_net::TargetReport| Target { met: target.met.into(), peers: target.peers.into() };
         let rumormill_net::Messages { sent, delivered, dropped, bytes, .. } = *messages;
@@ -124,7 +154,7 @@ impl Running {
             messages: Messages { sent, delivered, dropped, bytes },
             targets: targets.iter().map(|(name, target)| (name.clone(), of(target))).collect(),
             peers: self.resolved.setup.peers,
-            up: living.len() as u32,
+            up,
             done: report.done,
             pids: report.pids.clone(),
             trace_dropped: report.trace_dropped,

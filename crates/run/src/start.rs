@@ -5,6 +5,7 @@ use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Instant as Wall;
 
 use crate::Runnable;
+use crate::cluster::Cluster;
 use rumormill_core::plan::Timed;
 use rumormill_core::trace::{Event, Sink};
 use rumormill_core::{Instant, Outcome};
@@ -35,6 +36,7 @@ pub(super) fn start(
     resolved: Resolved,
     protocol: Arc<dyn Runnable>,
     peer: super::PeerCommand,
+    cluster: Option<Arc<Cluster>>,
     observer: Box<dyn Observer>,
 ) -> Result<RunHandle, StartError> {
     let mut file = resolved.run_file();
@@ -51,6 +53,7 @@ pub(super) fn start(
         resolved,
         protocol,
         peer,
+        cluster,
         control: Arc::clone(&control),
         wants_events: recorder.is_some() || observer.wants_events(),
         sinks: EventSinks(Arc::new(Mutex::new(Out { recorder, observer, trace_checker: None }))),
@@ -67,6 +70,7 @@ pub(super) struct Running {
     pub(super) resolved: Resolved,
     pub(super) protocol: Arc<dyn Runnable>,
     pub(super) peer: super::PeerCommand,
+    pub(super) cluster: Option<Arc<Cluster>>,
     pub(super) control: Arc<Control>,
     pub(super) wants_events: bool,
     pub(super) sinks: EventSinks,

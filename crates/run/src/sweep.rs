@@ -19,6 +19,9 @@ pub const RUNS_MAX: u64 = 20_000;
 /// When any point has more peers, a sweep does not hear what they measure: it would take several times as long.
 const MEASURED_PEERS_MAX: u32 = 2_000;
 
+/// The units of measures.
+pub(crate) const UNITS: [&str; 6] = ["", "s", "events", "messages", "bytes", "share"];
+
 /// What to sweep.
 #[derive(Clone, Debug)]
 pub struct Sweep {
@@ -151,15 +154,27 @@ impl Workbench {
         progress: impl Fn(&RunOfSweep) + Sync,
         cancel: &AtomicBool,
     ) -> Result<Vec<RunOfSweep>, Problems> {
+        self.sweep_in_turns(sweep, (0, 1), threads, &progress, cancel)
+    }
+
+    /// Runs every `step`th run of a sweep, from number `first`.
+    pub(crate) fn sweep_in_turns(
+        &self,
+        sweep: &Sweep,
+        (first, step): (usize, usize),
+        threads: u32,
+        progress: &(dyn Fn(&RunOfSweep) + Sync),
+        cancel: &AtomicBool,
+    ) -> Result<Vec<RunOfSweep>, Problems> {
         let points = self.check_sweep(sweep)?;
         let seeds: Vec<u64> = sweep.seeds.clone().collect();
-        let next = AtomicUsize::new(0);
+        let next = AtomicUsize::new(first);
         let runs = Mutex::new(Vec::new());
         // All points or none, so that what they took can be compared.
         let is_measured = points.iter().all(|resolved| resolved.setup.peers <= MEASURED_PEERS_MAX);
         let work = || {
             while !cancel.load(Ordering::Relaxed) {
-                let place = next.fetch_add(1, Ordering::Relaxed);
+                let place = next.fetch_add(step, Ordering::Relaxed);
                 let Some(resolved) = points.get(place / seeds.len()) else { return };
                 let (point, seed) = (place / seeds.len(), seeds[place % seeds.len()]);
                 let gauges = is_measured.then(Gauges::default);

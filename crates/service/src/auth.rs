@@ -67,11 +67,22 @@ pub fn unauthorized(headers: &HeaderMap, needs: &str) -> Response {
     (challenge, Problem::new(StatusCode::UNAUTHORIZED, why)).into_response()
 }
 
+/// Marks a request that has proved a secret.
+#[derive(Clone)]
+pub(crate) struct Authenticated;
+
+/// Lets a request whose token was verified use any host name.
+#[must_use]
+pub fn authenticated(mut request: Request) -> Request {
+    request.extensions_mut().insert(Authenticated);
+    request
+}
+
 /// Makes all routes require the token, if there is one.
 pub fn require(router: Router, token: Option<AccessToken>) -> Router {
     async fn check(State(token): State<AccessToken>, request: Request, next: Next) -> Response {
         if sent_token(request.headers()).is_some_and(|sent| token.matches(sent.as_bytes())) {
-            return next.run(request).await;
+            return next.run(authenticated(request)).await;
         }
         unauthorized(request.headers(), "its token")
     }

@@ -10,12 +10,14 @@ use axum::middleware::Next;
 use axum::response::{IntoResponse as _, Response};
 use tokio::time::timeout;
 
+use super::auth::Authenticated;
 use super::problem::Problem;
 
 /// A page of another site, under whatever name it reached this address, must not talk to it.
 pub async fn same_site(request: Request, next: Next) -> Response {
     let authority = request.uri().authority().map(|authority| authority.as_str());
-    if !is_allowed(request.method(), request.headers(), authority) {
+    let is_authenticated = request.extensions().get::<Authenticated>().is_some();
+    if !is_allowed(request.method(), request.headers(), authority, is_authenticated) {
         return Problem::forbidden().into_response();
     }
     next.run(request).await
@@ -47,11 +49,9 @@ pub async fn json_errors(request: Request, next: Next) -> Response {
 
 /// Whether a request with these headers is allowed. `authority` is that of its URI, if it has one.
 ///
-/// The host must be a number or this machine's own name: any other name might be another site's, which its owner now
-/// lets point here ("DNS rebinding"). A number cannot be made to, whatever it is, so nothing is to be set up where a
-/// front end is reached from other machines or through a forwarded port. And browsers say where a page is from that
-/// makes a request; programs say nothing.
-fn is_allowed(method: &Method, headers: &HeaderMap, authority: Option<&str>) -> bool {
+/// Against DNS rebinding, the host must be an IP address or `localhost`, unless the request has the server's token,
+/// which another site cannot know. Browsers also send the origin of the requesting page; programs send none.
+fn is_allowed(method: &Method, headers: &HeaderMap, authority: Option<&str>, is_authenticated: bool) -> bool {
     let text = |name: &str| headers.get(name).map(|value| value.to_str().unwrap_or("?"));
     let host = text(HOST.as_str()).or(authority);
     let is_own = |origin: &str| {
@@ -60,7 +60,7 @@ fn is_allowed(method: &Method, headers: &HeaderMap, authority: Option<&str>) -> 
     };
     // A link that a person follows may be on any page.
     let is_followed = *method == Method::GET && text("sec-fetch-mode") == Some("navigate");
-    host.is_none_or(is_ip_or_localhost)
+    (is_authenticated || host.is_none_or(is_ip_or_localhost))
         && text(ORIGIN.as_str()).is_none_or(is_own)
         && (is_followed || !matches!(text("sec-fetch-site"), Some("cross-site" | "same-site")))
 }
@@ -85,7 +85,7 @@ mod tests {
         let headers = lines
             .iter()
             .map(|&(name, value)| (HeaderName::from_static(name), HeaderValue::from_bytes(value.as_bytes()).unwrap()));
-        is_allowed(&method, &headers.collect(), None)
+        is_allowed(&method, &headers.collect(), None, false)
     }
 
     #[test]

@@ -18,7 +18,7 @@
 use std::fmt;
 use std::ops::RangeInclusive;
 use std::path::PathBuf;
-use std::sync::atomic::AtomicBool;
+use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
@@ -31,12 +31,14 @@ mod case;
 mod corpus;
 mod explain;
 mod minimize;
+mod part;
 mod recoveries;
 mod rounds;
 mod subject;
 
 pub(crate) use case::Case;
 pub use minimize::SHRINK_TRIES_MAX;
+pub use part::{Cause, Part};
 pub use subject::Subject;
 pub(crate) use subject::test_line;
 
@@ -88,6 +90,8 @@ pub struct Findings {
     pub summary: Summary,
     /// The first failure.
     pub finding: Option<Finding>,
+    /// The failures by cause. There is more than one only with [`Search::all_seeds`].
+    pub causes: Vec<Cause>,
     /// Whether the search was cancelled before its end.
     pub is_cancelled: bool,
 }
@@ -218,7 +222,26 @@ impl<'a> Search<'a> {
     #[must_use]
     #[inline(never)]
     pub fn run(&self) -> Findings {
-        rounds::run(self)
+        self.merge(vec![self.run_part(self.seeds.clone())])
+    }
+
+    /// Searches some of the seeds, without shrinking a failure.
+    #[must_use]
+    #[inline(never)]
+    pub fn run_part(&self, seeds: RangeInclusive<u64>) -> Part {
+        rounds::run(self, seeds)
+    }
+
+    /// Merges parts that are in the order of their seeds, and shrinks the first failure. If the search does not branch,
+    /// the result is that of [`Search::run`]. Otherwise each part was guided only by its own coverage.
+    #[must_use]
+    #[inline(never)]
+    pub fn merge(&self, parts: Vec<Part>) -> Findings {
+        part::merge(self, parts)
+    }
+
+    fn is_cancelled(&self) -> bool {
+        self.cancel.is_some_and(|cancel| cancel.load(Ordering::Relaxed))
     }
 
     /// Runs the search as a test.

@@ -111,15 +111,14 @@ impl Summary {
         text
     }
 
-    pub(crate) fn add(&mut self, other: &Self) {
-        self.seeds += other.seeds;
-        self.branches += other.branches;
-        self.events += other.events;
-        self.sent += other.sent;
-        self.dropped += other.dropped;
-        self.crashes += other.crashes;
-        self.faults_planned += other.faults_planned;
-        self.faults_applied += other.faults_applied;
+    /// The counts that add up over runs.
+    pub(crate) fn totals(&mut self) -> [&mut u64; 8] {
+        let Self { seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied, .. } = self;
+        [seeds, branches, events, sent, dropped, crashes, faults_planned, faults_applied]
+    }
+
+    pub(crate) fn add(&mut self, other: &mut Self) {
+        self.totals().into_iter().zip(other.totals()).for_each(|(sum, count)| *sum += *count);
     }
 }
 

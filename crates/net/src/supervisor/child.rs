@@ -23,7 +23,7 @@ const MAX_LINE_BYTES: usize = 400;
 const MAX_SIGNALS: usize = 16;
 
 /// How a child ended.
-#[derive(Debug)]
+#[derive(Debug, serde::Serialize, serde::Deserialize)]
 pub(super) struct Exit {
     /// For a person: exit code or signal.
     pub how: String,
@@ -106,7 +106,7 @@ async fn guard(mut child: Child, mut wanted: mpsc::Receiver<Signal>) -> Exit {
     let stderr = child.stderr.take();
     let (last_lines, lines) = oneshot::channel();
     if let Some(stderr) = stderr {
-        tokio::spawn(async move { last_lines.send(tail(stderr).await) });
+        tokio::spawn(async move { last_lines.send(tail_with(stderr, |_| {}).await) });
     }
     let status = loop {
         tokio::select! {
@@ -136,8 +136,8 @@ fn describe(status: ExitStatus) -> String {
     }
 }
 
-/// The last lines that come.
-async fn tail(from: impl AsyncRead + Unpin) -> String {
+/// The last lines that come. `on_line` sees each.
+pub(crate) async fn tail_with(from: impl AsyncRead + Unpin, mut on_line: impl FnMut(&str)) -> String {
     let mut lines = VecDeque::new();
     let mut from = BufReader::new(from);
     let mut line = Vec::new();
@@ -150,6 +150,7 @@ async fn tail(from: impl AsyncRead + Unpin) -> String {
             }
             let text = String::from_utf8_lossy(&line).into_owned();
             tracing::debug!(target: "rumormill::peer", "{text}");
+            on_line(&text);
             lines.push_back(text);
         }
         if ended {
@@ -159,7 +160,7 @@ async fn tail(from: impl AsyncRead + Unpin) -> String {
 }
 
 /// Reads a line and keeps its first [`MAX_LINE_BYTES`]; false at the end.
-async fn read_line(from: &mut (impl tokio::io::AsyncBufRead + Unpin), line: &mut Vec<u8>) -> bool {
+pub(crate) async fn read_line(from: &mut (impl tokio::io::AsyncBufRead + Unpin), line: &mut Vec<u8>) -> bool {
     loop {
         let Ok(bytes) = from.fill_buf().await else { return false };
         if bytes.is_empty() {
@@ -183,9 +184,9 @@ mod tests {
     #[tokio::test]
     async fn only_the_end_of_what_a_child_says_is_kept() {
         let said: String = (0..100).map(|line| format!("line {line}\n")).collect();
-        let kept = tail(said.as_bytes()).await;
+        let kept = tail_with(said.as_bytes(), |_| {}).await;
         assert!(kept.starts_with("line 80\n") && kept.ends_with("line 99"), "{kept}");
-        let long = tail(vec![b'x'; 1 << 20].as_slice()).await;
+        let long = tail_with(vec![b'x'; 1 << 20].as_slice(), |_| {}).await;
         assert_eq!(long.len(), MAX_LINE_BYTES);
     }
 }

@@ -6,13 +6,16 @@ use std::sync::atomic::Ordering;
 use std::time::Duration;
 
 use rumormill_core::trace::Event;
+use serde::{Deserialize, Serialize};
 use tokio::net::tcp::{OwnedReadHalf, OwnedWriteHalf};
 use tokio::net::{TcpListener, TcpStream};
 use tokio::sync::{Semaphore, mpsc};
 use tokio::time::timeout;
 
 use super::SharedStatus;
-use crate::control::{Down, MAX_DOCUMENT_BYTES, MAX_HELLO_BYTES, PeerStatus, Up, read, write};
+use super::meter::Sample;
+use crate::IdentityError;
+use crate::control::{Down, MAX_DOCUMENT_BYTES, MAX_HELLO_BYTES, Up, read, write};
 
 /// How long a connection may take to say who it is.
 const HELLO: Duration = Duration::from_secs(2);
@@ -24,27 +27,43 @@ const MAX_STRANGERS: usize = 256;
 pub(super) const MAX_COMMANDS: usize = 1_024;
 
 /// Which life of which process.
-#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct ProcessIncarnation {
     pub unit: u32,
     pub generation: u32,
 }
 
-/// What the coordinator hears from a process.
+/// What the coordinator hears from a process or an agent.
 #[derive(Debug)]
 pub(super) enum News {
     /// It has proved who it is; commands go here.
     Connected(mpsc::Sender<Down>),
-    /// All its peers can boot.
-    Ready,
-    /// How far its peers are.
-    Status(Vec<PeerStatus>),
-    /// One of its peers cannot go on.
-    Failed { peerid: u32, error: String },
+    /// It has sent this.
+    Report(Up),
     /// It has no more to say.
     Closed,
     /// It has ended.
     Exited(super::child::Exit),
+    /// An agent has measured its processes.
+    Measured(Vec<Sample>),
+    /// An agent's connection has ended.
+    HostLost { host: usize, why: String },
+}
+
+/// The destination of a run's events.
+#[derive(Clone, Debug)]
+pub(super) struct TraceSink {
+    pub events: mpsc::Sender<Vec<Event>>,
+    pub board: Arc<SharedStatus>,
+}
+
+impl TraceSink {
+    /// Hands events out, or drops and counts them when nobody takes them.
+    pub fn send(&self, events: Vec<Event>, dropped: u64) {
+        let count = events.len() as u64;
+        let lost = if events.is_empty() || self.events.try_send(events).is_ok() { 0 } else { count };
+        self.board.trace_dropped.fetch_add(dropped + lost, Ordering::Relaxed);
+    }
 }
 
 /// Where what comes in goes to.
@@ -52,16 +71,19 @@ pub(super) enum News {
 pub(super) struct Router {
     pub token: [u8; 32],
     pub news: mpsc::Sender<(ProcessIncarnation, News)>,
-    pub events: mpsc::Sender<Vec<Event>>,
-    pub board: Arc<SharedStatus>,
+    /// Without it, events are news too, and a process is not read while there is no room for them.
+    pub trace: Option<TraceSink>,
 }
 
 impl Router {
-    /// Hands events out, or drops and counts them when nobody takes them.
-    pub fn trace(&self, events: Vec<Event>, dropped: u64) {
-        let count = events.len() as u64;
-        let lost = if events.is_empty() || self.events.try_send(events).is_ok() { 0 } else { count };
-        self.board.trace_dropped.fetch_add(dropped + lost, Ordering::Relaxed);
+    /// A router with a new token.
+    pub fn new(
+        news: mpsc::Sender<(ProcessIncarnation, News)>,
+        trace: Option<TraceSink>,
+    ) -> Result<Self, IdentityError> {
+        let mut token = [0; 32];
+        getrandom::fill(&mut token).map_err(IdentityError::Randomness)?;
+        Ok(Self { token, news, trace })
     }
 
     /// Accepts connections for ever.
@@ -116,18 +138,13 @@ impl Router {
         };
         let listen = async {
             while let Ok(Some(up)) = read::<Up>(&mut from, MAX_DOCUMENT_BYTES).await {
-                let news = match up {
-                    Up::Trace { events, dropped } => {
-                        self.trace(events, dropped);
-                        continue;
+                match (up, &self.trace) {
+                    (Up::Trace { events, dropped }, Some(trace)) => trace.send(events, dropped),
+                    (up, _) => {
+                        if self.news.send((life, News::Report(up))).await.is_err() {
+                            return;
+                        }
                     }
-                    Up::Ready => News::Ready,
-                    Up::Status(statuses) => News::Status(statuses),
-                    Up::Failed { peerid, error } => News::Failed { peerid, error },
-                    Up::Hello { .. } => continue,
-                };
-                if self.news.send((life, news)).await.is_err() {
-                    return;
                 }
             }
         };

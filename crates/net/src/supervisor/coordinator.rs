@@ -10,22 +10,19 @@ use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome, PeerId};
 use rustix::process::Signal;
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
 use tokio::time::{MissedTickBehavior, interval, sleep_until, timeout_at};
 
-use super::child::{Exit, Running, Spawner};
-use super::control::{News, ProcessIncarnation, Router};
-use super::folder::PeersFolder;
+use super::child::{Exit, Running};
+use super::control::{News, ProcessIncarnation, TraceSink};
+use super::hosts::Hosts;
+use super::machine::Machine;
 use super::meter::Meter;
 use super::tally::Tally;
 use super::timeline::Action;
 use super::{LaunchConfig, NetReport, Order, SharedStatus, lock};
-use crate::PeerKey;
-use crate::assignment::{AssignedSeat, Assignment, ControlAddress, TrackerAddress};
 use crate::clock::RunClock;
-use crate::control::{Down, Happened};
+use crate::control::{Down, Happened, Up};
 use crate::emitter::closing_event;
-use crate::tracker::Tracker;
 use crate::waiting::Waiting;
 
 /// Commands that a process that starts will get, at most.
@@ -33,6 +30,9 @@ const MAX_BACKLOG: usize = 1_024;
 
 /// How long the processes have to end in good order before they are killed.
 const LEAVING: Duration = Duration::from_secs(2);
+
+/// The same on a cluster, where the rest of the trace may still be queued. It exceeds the time until a silent host is lost.
+const LEAVING_CLUSTER: Duration = Duration::from_secs(20);
 
 /// How often the board is brought up to date.
 const REFRESH: Duration = Duration::from_millis(100);
@@ -50,27 +50,34 @@ pub(super) struct Coordinator {
     pub(super) start_ns: u64,
     /// What the processes that start later have to be told.
     pub(super) past: Vec<Happened>,
-    pub(super) folder: PeersFolder,
+    pub(super) placement: Placement,
     pub(super) failure: Option<String>,
-    pub(super) router: Router,
-    pub(super) control: std::net::SocketAddr,
-    pub(super) keys: Vec<PeerKey>,
-    pub(super) tracker: (Tracker, TrackerAddress),
-    pub(super) spawner: Spawner,
+    pub(super) sink: TraceSink,
     pub(super) news: mpsc::Receiver<(ProcessIncarnation, News)>,
     pub(super) orders: mpsc::Receiver<Order>,
     pub(super) events: u64,
     pub(super) meter: Meter,
     /// Processes that may still have something to say.
     pub(super) connections: usize,
-    /// Guardians and the control server; dropping it kills every process.
-    pub(super) tasks: JoinSet<()>,
+}
+
+/// Where the processes are. Dropping it ends all of them.
+pub(super) enum Placement {
+    Local(Box<Machine>),
+    Cluster(Hosts),
+}
+
+impl Placement {
+    pub fn name(&self, host: usize) -> &str {
+        if let Self::Cluster(hosts) = self { &hosts.all[host].name } else { "this machine" }
+    }
 }
 
 /// A process, or the place of one.
 #[derive(Debug, Default)]
 pub(super) struct Unit {
     pub peers: Vec<u32>,
+    pub host: usize,
     pub generation: u32,
     pub running: Option<Running>,
     /// Where commands go, once it has connected.
@@ -141,7 +148,6 @@ impl Coordinator {
                     }
                 }
                 _ = refresh.tick() => {
-                    while self.tasks.try_join_next().is_some() {}
                     self.refresh(None, None);
                     self.measure();
                 }
@@ -182,7 +188,8 @@ impl Coordinator {
 
     fn gone_for_good(&self, peerid: u32) -> bool {
         let (seed, peers) = (self.launch.seed, self.launch.peers);
-        !self.peer(peerid).killed && !self.timeline.iter().any(|action| action.boots(peerid, seed, peers))
+        let returns = self.peer(peerid).killed || self.timeline.iter().any(|action| action.boots(peerid, seed, peers));
+        !returns || self.is_lost(self.peer(peerid).unit)
     }
 
     async fn hear(&mut self, life: ProcessIncarnation, news: News) {
@@ -191,7 +198,9 @@ impl Coordinator {
         let present = unit.generation == life.generation;
         match news {
             // What a process that was killed has said before is as true as ever.
-            News::Status(statuses) => statuses.into_iter().for_each(|status| self.tally.update(status)),
+            News::Report(Up::Status(statuses)) => statuses.into_iter().for_each(|status| self.tally.update(status)),
+            News::Measured(samples) => self.measured(samples),
+            News::HostLost { host, why } => self.lose_host(host, &why),
             News::Closed => {
                 self.connections = self.connections.saturating_sub(1);
                 if present {
@@ -209,11 +218,12 @@ impl Coordinator {
                 }
             }
             _ if !present => {}
-            News::Ready => {
+            News::Report(Up::Ready) => {
                 unit.ready = true;
                 self.go(index);
             }
-            News::Failed { peerid, error } => self.failure = Some(format!("peer {peerid}: {error}")),
+            News::Report(Up::Failed { peerid, error }) => self.failure = Some(format!("peer {peerid}: {error}")),
+            News::Report(Up::Hello { .. } | Up::Trace { .. }) => {}
             // Its last words are still on their way: what it traced comes before its crash.
             News::Exited(exit) if unit.connected => unit.exit = Some(exit),
             News::Exited(exit) => self.exited(index, exit).await,
@@ -248,49 +258,21 @@ impl Coordinator {
 
     /// Starts the process of a unit, with those of its peers that are up.
     pub(super) async fn spawn(&mut self, index: usize) -> std::io::Result<()> {
-        let assignment = self.assignment(index);
-        let started = self.spawner.start(&self.launch.binary, &self.launch.args, assignment.to_bytes()).await;
-        let (running, guard) = started?;
-        let unit = &mut self.units[index];
-        lock(&self.board.processes).push((running.pid, unit.peers.clone()));
-        lock(&self.board.report).pids.push(running.pid);
-        unit.running = Some(running);
-        let life = ProcessIncarnation { unit: index as u32, generation: unit.generation };
-        let tell = self.router.news.clone();
-        self.tasks.spawn(async move {
-            let exit = guard.await;
-            let _ = tell.send((life, News::Exited(exit))).await;
-        });
-        Ok(())
-    }
-
-    fn assignment(&self, index: usize) -> Assignment {
         let unit = &self.units[index];
+        let life = ProcessIncarnation { unit: index as u32, generation: unit.generation };
         let up = unit.peers.iter().filter(|&&peerid| self.peer(peerid).condition == Condition::Up);
-        let seats = up.map(|&peerid| AssignedSeat {
-            peerid,
-            incarnation: self.peer(peerid).incarnation,
-            folder: self.folder.of(peerid),
-        });
-        Assignment {
-            protocol: self.launch.protocol.clone(),
-            parameters: self.launch.parameters.clone(),
-            seed: self.launch.seed,
-            topology: self.launch.topology,
-            network: self.launch.plan.network.clone(),
-            members: self.keys.clone(),
-            seats: seats.collect(),
-            listen: self.launch.listen,
-            tracker: self.tracker.1.clone(),
-            control: ControlAddress {
-                address: self.control,
-                token: self.router.token,
-                unit: index as u32,
-                generation: unit.generation,
-            },
-            recording: self.launch.recording,
-            parent: std::process::id(),
-        }
+        let peers: Vec<(u32, u32)> = up.map(|&peerid| (peerid, self.peer(peerid).incarnation)).collect();
+        let running = match &mut self.placement {
+            Placement::Local(machine) => {
+                let running = machine.spawn(life, &peers).await?;
+                lock(&self.board.processes).push((running.pid, unit.peers.clone()));
+                lock(&self.board.report).pids.push(running.pid);
+                running
+            }
+            Placement::Cluster(hosts) => hosts.spawn(unit.host, life, peers),
+        };
+        self.units[index].running = Some(running);
+        Ok(())
     }
 
     /// Sends a signal to the process of a unit.
@@ -305,7 +287,7 @@ impl Coordinator {
         let id = closing_event(peerid, self.peer(peerid).incarnation);
         let mut event = Event::new(id, self.clock.now(), PeerId(peerid.into()), Kind::Crashed);
         event.text = how.to_string();
-        self.trace(event);
+        self.trace(vec![event]);
     }
 
     /// Traces something of the network as a whole.
@@ -314,12 +296,12 @@ impl Coordinator {
         let mut event = Event::new(EventId::new(0, self.events), at, PeerId(0), Kind::Fault);
         event.name = name.into();
         event.text = text;
-        self.trace(event);
+        self.trace(vec![event]);
     }
 
-    pub(super) fn trace(&self, event: Event) {
+    pub(super) fn trace(&self, events: Vec<Event>) {
         if self.launch.recording {
-            self.router.trace(vec![event], 0);
+            self.sink.send(events, 0);
         }
     }
 
@@ -345,21 +327,28 @@ impl Coordinator {
                 self.signal(index, Signal::KILL);
             }
         }
-        for grace in [LEAVING, LEAVING] {
+        let last_grace = if matches!(self.placement, Placement::Cluster(_)) { LEAVING_CLUSTER } else { LEAVING };
+        for grace in [LEAVING, last_grace] {
             let deadline = tokio::time::Instant::now() + grace;
             while self.connections > 0 || self.units.iter().any(|unit| unit.running.is_some()) {
                 let Ok(Some((life, news))) = timeout_at(deadline, self.news.recv()).await else { break };
                 match news {
                     News::Exited(_) => self.forget_process(life.unit as usize),
-                    News::Status(statuses) => statuses.into_iter().for_each(|status| self.tally.update(status)),
+                    News::Report(Up::Status(statuses)) => {
+                        statuses.into_iter().for_each(|status| self.tally.update(status))
+                    }
                     News::Connected(_) => self.connections += 1,
                     News::Closed => self.connections = self.connections.saturating_sub(1),
-                    News::Ready | News::Failed { .. } => {}
+                    News::HostLost { host, why } => self.lose_host(host, &why),
+                    News::Report(_) | News::Measured(_) => {}
                 }
             }
             (0..self.units.len()).for_each(|index| self.signal(index, Signal::KILL));
         }
-        self.tasks.shutdown().await;
+        match &mut self.placement {
+            Placement::Local(machine) => machine.shut_down().await,
+            Placement::Cluster(hosts) => hosts.shut_down().await,
+        }
     }
 }
 

@@ -26,6 +26,19 @@ impl Coordinator {
         }
     }
 
+    /// Before the run begins: makes the network's faults at time zero part of the past, so that no message outruns them.
+    pub(super) fn apply_initial_faults(&mut self) {
+        for action in std::iter::from_fn(|| self.timeline.due(Instant::ZERO)).collect::<Vec<_>>() {
+            match action {
+                Action::Fault(fault) if is_of_links(&fault) || fault == Fault::Heal => {
+                    self.fault(Instant::ZERO, fault.name(), fault.to_string());
+                    self.remember(Happened { at: Instant::ZERO, fault });
+                }
+                _ => _ = self.timeline.push(Instant::ZERO, action),
+            }
+        }
+    }
+
     /// Carries out a fault, of the plan or by hand, now.
     pub(super) async fn carry_out(&mut self, fault: Fault, now: Instant) {
         self.fault(now, fault.name(), fault.to_string());
@@ -62,14 +75,15 @@ impl Coordinator {
 
     /// A fault that the processes carry out themselves, also those that start later.
     fn broadcast(&mut self, fault: Fault) {
-        if fault == Fault::Heal {
-            let heals =
-                |fault: &Fault| matches!(fault, Fault::Partition { .. } | Fault::Cut { .. } | Fault::Link { .. });
-            self.past.retain(|happened| !heals(&happened.fault));
-        }
         let happened = Happened { at: self.clock.now(), fault };
         self.units.iter_mut().for_each(|unit| unit.tell_running(&happened));
-        if happened.fault != Fault::Heal && self.past.len() < MAX_PAST {
+        self.remember(happened);
+    }
+
+    fn remember(&mut self, happened: Happened) {
+        if happened.fault == Fault::Heal {
+            self.past.retain(|happened| !is_of_links(&happened.fault));
+        } else if self.past.len() < MAX_PAST {
             self.past.push(happened);
         }
     }
@@ -114,6 +128,11 @@ impl Coordinator {
             self.units[index].tell(Down::Pause { peerid, paused });
         }
     }
+}
+
+/// Whether a heal undoes it.
+fn is_of_links(fault: &Fault) -> bool {
+    matches!(fault, Fault::Partition { .. } | Fault::Cut { .. } | Fault::Link { .. })
 }
 
 impl super::coordinator::Unit {

@@ -55,14 +55,34 @@ impl PeersFolder {
         self.path.join(peerid.to_string())
     }
 
-    /// Makes the keys of all peers, or finds them.
-    pub fn keys(&self, peers: u32) -> Result<Vec<PeerKey>, StartError> {
-        (1..=peers).map(|peerid| Ok(Identity::provision(&self.of(peerid))?.key())).collect()
+    /// Makes the keys of these peers, or finds them.
+    pub fn keys(&self, peers: impl IntoIterator<Item = u32>) -> Result<Vec<PeerKey>, StartError> {
+        peers.into_iter().map(|peerid| Ok(Identity::provision(&self.of(peerid))?.key())).collect()
     }
 
     /// Empties a peer's disk; its key stays, for it is still the same peer.
     pub fn wipe(&self, peerid: u32) -> io::Result<()> {
         disk::wipe(&self.of(peerid))
+    }
+}
+
+/// A temporary folder that only this user can read. If its process is killed, a later one removes it.
+#[derive(Debug)]
+pub struct ScratchFolder(PeersFolder);
+
+impl ScratchFolder {
+    /// Creates one.
+    ///
+    /// # Errors
+    /// When the temporary directory is not writable.
+    pub fn new() -> io::Result<Self> {
+        PeersFolder::create(None).map(Self).map_err(io::Error::other)
+    }
+
+    /// Its path.
+    #[must_use]
+    pub fn path(&self) -> &Path {
+        &self.0.path
     }
 }
 

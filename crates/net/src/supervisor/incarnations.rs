@@ -5,7 +5,7 @@ use std::time::Duration;
 use rumormill_core::plan::DiskFate;
 
 use super::child::Exit;
-use super::coordinator::{Condition, Coordinator, named};
+use super::coordinator::{Condition, Coordinator, Placement, named};
 use super::lock;
 use super::timeline::Action;
 use crate::control::Down;
@@ -76,7 +76,16 @@ impl Coordinator {
     pub(super) async fn boot(&mut self, peers: &[u32], fate: DiskFate) {
         let mut booted = Vec::new();
         for &peerid in peers {
-            let wiped = if fate == DiskFate::Lost { self.folder.wipe(peerid) } else { Ok(()) };
+            let unit = self.peer(peerid).unit;
+            let wiped = match &self.placement {
+                _ if self.is_lost(unit) => continue,
+                Placement::Local(machine) if fate == DiskFate::Lost => machine.folder.wipe(peerid),
+                Placement::Cluster(hosts) if fate == DiskFate::Lost => {
+                    hosts.wipe(self.units[unit].host, peerid);
+                    Ok(())
+                }
+                _ => Ok(()),
+            };
             if let Err(error) = wiped {
                 self.failure = Some(format!("cannot erase the disk of peer {peerid}: {error}"));
                 return;

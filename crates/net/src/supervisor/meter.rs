@@ -5,13 +5,14 @@ use std::time::Duration;
 
 use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, EventId, Kind};
+use serde::{Deserialize, Serialize};
 use tokio::time::Instant;
 
-use super::coordinator::{Coordinator, named};
+use super::coordinator::{Coordinator, Placement, named};
 use crate::usage::{Usage, usage};
 
 /// How often.
-const EVERY: Duration = Duration::from_secs(1);
+pub(super) const EVERY: Duration = Duration::from_secs(1);
 
 /// What was read last.
 #[derive(Debug, Default)]
@@ -21,44 +22,66 @@ pub(super) struct Meter {
     processes: BTreeMap<u32, (u32, Usage)>,
 }
 
-impl Coordinator {
-    /// Reads all processes, if it is time.
-    pub(super) fn measure(&mut self) {
-        let now = Instant::now();
-        let since = self.meter.last.map(|last| now - last);
-        if !self.launch.recording || since.is_some_and(|since| since < EVERY) {
-            return;
+/// One reading of a process, which its first peer stands for.
+#[derive(Debug, Serialize, Deserialize)]
+pub(super) struct Sample {
+    name: String,
+    peerid: u32,
+    value: u64,
+    text: String,
+}
+
+impl Meter {
+    /// Reads these processes, each with its peers, if it is time.
+    pub fn sample<'a>(&mut self, running: impl Iterator<Item = (u32, &'a [u32])>) -> Vec<Sample> {
+        let (now, mut samples) = (Instant::now(), Vec::new());
+        let since = self.last.map(|last| now - last);
+        if since.is_some_and(|since| since < EVERY) {
+            return samples;
         }
-        self.meter.last = Some(now);
-        let running = self.units.iter().filter_map(|unit| Some((unit.running.as_ref()?.pid, unit.peers.clone())));
-        let running: Vec<(u32, Vec<u32>)> = running.collect();
-        let mut gone = std::mem::take(&mut self.meter.processes);
+        self.last = Some(now);
+        let mut add = |name: &str, peerid, value, text| samples.push(Sample { name: name.into(), peerid, value, text });
+        let mut gone = std::mem::take(&mut self.processes);
         for (pid, peers) in running {
             let (Some(now), Some(&first)) = (usage(pid), peers.first()) else { continue };
-            let text = format!("process {pid}, {}", named(&peers));
+            let text = format!("process {pid}, {}", named(peers));
             if let (Some((_, before)), Some(since)) = (gone.remove(&pid), since) {
                 let share = now.cpu.saturating_sub(before.cpu).as_secs_f64() / since.as_secs_f64();
-                self.measured("cpu", first, (share * 1000.0).round() as u64, text.clone());
+                add("cpu", first, (share * 1000.0).round() as u64, text.clone());
             }
-            self.measured("memory", first, now.memory_bytes, text);
-            self.meter.processes.insert(pid, (first, now));
+            add("memory", first, now.memory_bytes, text);
+            self.processes.insert(pid, (first, now));
         }
-        // What a process takes that is gone is nothing, unless another runs in its place.
-        let taken: Vec<u32> = self.meter.processes.values().map(|&(first, _)| first).collect();
+        // A process that is gone uses nothing, unless another runs in its place.
+        let taken: Vec<u32> = self.processes.values().map(|&(first, _)| first).collect();
         for (pid, (first, _)) in gone.into_iter().filter(|(_, (first, _))| !taken.contains(first)) {
             for name in ["cpu", "memory"] {
-                self.measured(name, first, 0, format!("process {pid} has ended"));
+                add(name, first, 0, format!("process {pid} has ended"));
             }
+        }
+        samples
+    }
+}
+
+impl Coordinator {
+    /// Reads the local processes, if it is time.
+    pub(super) fn measure(&mut self) {
+        if self.launch.recording && matches!(self.placement, Placement::Local(_)) {
+            let running = self.units.iter().filter_map(|unit| Some((unit.running.as_ref()?.pid, &unit.peers[..])));
+            let samples = self.meter.sample(running);
+            self.measured(samples);
         }
     }
 
-    fn measured(&mut self, name: &'static str, peerid: u32, value: u64, text: String) {
-        self.events += 1;
-        let mut event = Event::new(EventId::new(0, self.events), self.clock.now(), PeerId(0), Kind::Measured);
-        event.other = Some(PeerId(peerid.into()));
-        event.name = name.into();
-        event.value = value;
-        event.text = text;
-        self.trace(event);
+    pub(super) fn measured(&mut self, samples: Vec<Sample>) {
+        let (now, first) = (self.clock.now(), self.events + 1);
+        self.events += samples.len() as u64;
+        let events = samples.into_iter().zip(first..).map(|(Sample { name, peerid, value, text }, count)| {
+            let mut event = Event::new(EventId::new(0, count), now, PeerId(0), Kind::Measured);
+            (event.other, event.name, event.value, event.text) =
+                (Some(PeerId(peerid.into())), name.into(), value, text);
+            event
+        });
+        self.trace(events.collect());
     }
 }

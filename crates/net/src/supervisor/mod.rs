@@ -7,13 +7,17 @@
 //! pause and start inside their shared process. Such a crash drops the peer and its uncommitted writes, but its links
 //! close gracefully.
 
-mod child;
+mod agent;
+pub(crate) mod child;
 mod control;
 mod coordinator;
 mod faults;
 mod folder;
+mod hosts;
 mod incarnations;
+mod machine;
 mod meter;
+mod offset;
 mod seats;
 mod start;
 mod tally;
@@ -35,8 +39,11 @@ use tokio::sync::{mpsc, oneshot, watch};
 use tokio::task::JoinHandle;
 
 use crate::IdentityError;
+use crate::cluster::Agent;
 use crate::tracker::TrackerError;
 
+pub use agent::serve_peers;
+pub use folder::ScratchFolder;
 pub use seats::{MAX_LONE, MAX_PROCESSES};
 
 /// Batches of events that wait for [`Supervisor::next_events`], at most; what comes then is dropped and
@@ -185,6 +192,14 @@ pub enum StartError {
         /// How long was waited.
         seconds: u64,
     },
+    /// A host's agent has failed or was lost.
+    #[error("host {host} failed during startup: {why}")]
+    Host {
+        /// Its name.
+        host: String,
+        /// The cause.
+        why: String,
+    },
     /// It was stopped before all peers had started.
     #[error("stopped before all peers had started")]
     Stopped,
@@ -245,6 +260,8 @@ pub struct NetReport {
     pub pids: Vec<u32>,
     /// Processes that were started again because somebody had killed them.
     pub restarts: u32,
+    /// A sentence for each host that was lost.
+    pub lost_hosts: Vec<String>,
 }
 
 /// A run of real processes. Dropping it kills them all.
@@ -291,12 +308,23 @@ impl Supervisor {
     /// # Errors
     /// When something cannot be made or opened, a process ends at once, or they take too long.
     pub async fn start(launch: LaunchConfig) -> Result<Self, StartError> {
+        Self::start_on(launch, Vec::new()).await
+    }
+
+    /// Like [`Supervisor::start`], but on the hosts of these agents, which must call [`serve_peers`]; without any, on
+    /// this machine. Each host gets a block of consecutive peers, and the configuration's `binary`, `folder` and `listen`
+    /// are not used. Agents wait while the events are not read. Event times are corrected by an estimate of each host's
+    /// clock, so that across hosts an event may still seem to precede its cause.
+    ///
+    /// # Errors
+    /// As [`Supervisor::start`], and when a host is lost.
+    pub async fn start_on(launch: LaunchConfig, agents: Vec<Agent>) -> Result<Self, StartError> {
         let (orders, inbox) = mpsc::channel(MAX_ORDERS);
         let (sink, events) = mpsc::channel(MAX_BATCHES);
         let (tell, report) = watch::channel(None);
         let board = Arc::new(SharedStatus::default());
         let remote = Remote { orders, board: Arc::clone(&board) };
-        let coordinator = coordinator::Coordinator::start(launch, board, inbox, sink).await?;
+        let coordinator = coordinator::Coordinator::start(launch, agents, board, inbox, sink).await?;
         let coordinator = tokio::spawn(async move {
             let report = coordinator.run().await;
             tell.send_replace(Some(report));
@@ -407,6 +435,7 @@ impl Default for SharedStatus {
             bad_frames: 0,
             pids: Vec::new(),
             restarts: 0,
+            lost_hosts: Vec::new(),
         };
         Self { processes: Mutex::default(), report: Mutex::new(report), trace_dropped: AtomicU64::default() }
     }

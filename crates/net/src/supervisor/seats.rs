@@ -1,33 +1,41 @@
-//! Assigns peers to processes.
+//! Assigns peers to hosts and processes.
 
 use std::collections::BTreeSet;
+use std::ops::RangeInclusive;
 
 use rumormill_core::plan::{Churn, Fault, Plan};
 
 use super::{LaunchConfig, StartError};
 
-/// Processes of one run, at most.
+/// Processes of one run on one host, at most.
 pub const MAX_PROCESSES: usize = 1_024;
 
 /// Processes that hold one peer only because of what the plan does to it, at most.
 pub const MAX_LONE: usize = 128;
 
-/// The peers of each process.
-pub(super) fn assign(launch: &LaunchConfig) -> Result<Vec<Vec<u32>>, StartError> {
+/// The peers on a host, which is numbered from 0. Each host has a block of consecutive numbers.
+pub(super) fn of_host(peers: u32, host: usize, hosts: usize) -> RangeInclusive<u32> {
+    let [before, last] = [host, host + 1].map(|host| (u64::from(peers) * host as u64).div_ceil(hosts as u64) as u32);
+    before + 1..=last
+}
+
+/// The peers of each process that holds some of `share`.
+pub(super) fn assign(launch: &LaunchConfig, share: RangeInclusive<u32>) -> Result<Vec<Vec<u32>>, StartError> {
     let (peers, each) = (launch.peers, launch.peers_per_process.max(1));
     if peers == 0 {
         return Err(StartError::NoPeers);
     }
     let mut lone = lone(&launch.plan, launch.seed, peers);
+    lone.retain(|peer| share.contains(peer));
     if lone.len() > MAX_LONE {
         lone.clear();
     }
-    let sharing = peers as usize - lone.len();
+    let sharing = share.size_hint().0 - lone.len();
     let processes = lone.len() + sharing.div_ceil(each as usize);
     if processes > MAX_PROCESSES {
         return Err(StartError::TooMany { peers, peers_per_process: each, processes });
     }
-    let others: Vec<u32> = (1..=peers).filter(|peer| !lone.contains(peer)).collect();
+    let others: Vec<u32> = share.filter(|peer| !lone.contains(peer)).collect();
     let shared = others.chunks(each as usize).map(<[u32]>::to_vec);
     Ok(shared.chain(lone.iter().map(|&peer| vec![peer])).collect())
 }
@@ -64,6 +72,15 @@ mod tests {
     fn launch(peers: u32, peers_per_process: u32) -> LaunchConfig {
         let parameters = rumormill_core::Parameters::default();
         LaunchConfig { peers_per_process, ..LaunchConfig::new("peer".into(), "test", parameters, peers) }
+    }
+
+    fn assign(launch: &LaunchConfig) -> Result<Vec<Vec<u32>>, StartError> {
+        super::assign(launch, of_host(launch.peers, 0, 1))
+    }
+
+    #[test]
+    fn hosts_have_nearly_equal_blocks() {
+        assert_eq!([0, 1, 2].map(|host| of_host(10, host, 3)), [1..=4, 5..=7, 8..=10]);
     }
 
     fn crash(peers: Peers) -> Plan {

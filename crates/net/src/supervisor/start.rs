@@ -4,22 +4,20 @@ use std::sync::Arc;
 use std::time::Duration;
 
 use rumormill_core::trace::Event;
-use tokio::net::TcpListener;
 use tokio::sync::mpsc;
-use tokio::task::JoinSet;
 use tokio::time::timeout_at;
 
-use super::child::{Exit, Spawner};
-use super::control::{News, ProcessIncarnation, Router};
-use super::coordinator::{Condition, Coordinator, PeerState, Unit, named};
+use super::child::Exit;
+use super::control::{News, ProcessIncarnation, Router, TraceSink};
+use super::coordinator::{Condition, Coordinator, PeerState, Placement, Unit, named};
 use super::folder::PeersFolder;
+use super::hosts::Hosts;
+use super::machine::{Machine, RunSpec};
 use super::tally::Tally;
 use super::{LaunchConfig, Order, SharedStatus, StartError, seats, timeline};
-use crate::assignment::TrackerAddress;
 use crate::clock::{RunClock, monotonic_ns};
-use crate::members::{Members, Trust};
-use crate::tracker::Tracker;
-use crate::{Identity, IdentityError, PeerKey};
+use crate::cluster::Agent;
+use crate::control::Up;
 
 /// News that waits for the coordinator, at most; processes wait then.
 const MAX_NEWS: usize = 1_024;
@@ -28,30 +26,30 @@ impl Coordinator {
     /// Starts all processes and returns when all peers have met and the run's clock runs.
     pub async fn start(
         launch: LaunchConfig,
+        agents: Vec<Agent>,
         board: Arc<SharedStatus>,
         orders: mpsc::Receiver<Order>,
         events: mpsc::Sender<Vec<Event>>,
     ) -> Result<Self, StartError> {
-        let seats = seats::assign(&launch)?;
-        let folder = PeersFolder::create(launch.folder.as_deref())?;
-        let keys = folder.keys(launch.peers)?;
-        let tracker = tracker(&launch, &keys)?;
-        let spawner = Spawner::open().map_err(StartError::Thread)?;
-        let listen = launch.listen;
-        let bind = |source| StartError::Bind { listen, source };
-        let listener = TcpListener::bind((listen, 0)).await.map_err(bind)?;
-        let control = listener.local_addr().map_err(bind)?;
-        let mut token = [0; 32];
-        getrandom::fill(&mut token).map_err(IdentityError::Randomness)?;
-        let (tell, news) = mpsc::channel(MAX_NEWS);
-        let router = Router { token, news: tell, events, board: Arc::clone(&board) };
-        let mut tasks = JoinSet::new();
-        tasks.spawn(router.clone().serve(listener));
+        let (hosts, mut units) = (agents.len().max(1), Vec::new());
+        for host in 0..hosts {
+            let seats = seats::assign(&launch, seats::of_host(launch.peers, host, hosts))?;
+            units.extend(seats.into_iter().map(|peers| Unit { peers, host, ..Unit::default() }));
+        }
+        let ((tell, news), sink) = (mpsc::channel(MAX_NEWS), TraceSink { events, board: Arc::clone(&board) });
+        let router = Router::new(tell, Some(sink.clone()))?;
+        let placement = if agents.is_empty() {
+            let folder = PeersFolder::create(launch.folder.as_deref())?;
+            let run = RunSpec::new(&launch, folder.keys(1..=launch.peers)?);
+            Placement::Local(Box::new(Machine::open(launch.binary.clone(), run, folder, launch.listen, router).await?))
+        } else {
+            Placement::Cluster(Hosts::open(&launch, agents, &router).await?)
+        };
 
         let (seed, peers) = (launch.seed, launch.peers);
         let mut coordinator = Self {
-            peers: states(&seats, &timeline::joiners(&launch.plan, seed, peers), peers),
-            units: seats.into_iter().map(|peers| Unit { peers, ..Unit::default() }).collect(),
+            peers: states(&units, &timeline::joiners(&launch.plan, seed, peers), peers),
+            units,
             tally: Tally::new(peers),
             timeline: timeline::of(&launch.plan, seed, peers),
             clock: RunClock::new(0),
@@ -63,15 +61,10 @@ impl Coordinator {
             connections: 0,
             launch,
             board,
-            folder,
-            router,
-            control,
-            keys,
-            tracker,
-            spawner,
+            placement,
+            sink,
             news,
             orders,
-            tasks,
         };
         coordinator.gather().await?;
         Ok(coordinator)
@@ -108,6 +101,8 @@ impl Coordinator {
         }
         self.start_ns = monotonic_ns();
         self.clock = RunClock::new(self.start_ns);
+        self.note_placement();
+        self.apply_initial_faults();
         for unit in 0..self.units.len() {
             self.go(unit);
         }
@@ -123,31 +118,24 @@ impl Coordinator {
                 unit.commands = Some(commands);
                 unit.connected = true;
             }
-            News::Ready => unit.ready = true,
+            News::Report(Up::Ready) => unit.ready = true,
             News::Exited(Exit { how, stderr, .. }) => {
                 let peers = named(&unit.peers);
                 return Err(StartError::Died { peers, how, stderr });
             }
-            News::Failed { .. } | News::Closed | News::Status(_) => {}
+            News::HostLost { host, why } => {
+                return Err(StartError::Host { host: self.placement.name(host).into(), why });
+            }
+            News::Report(_) | News::Closed | News::Measured(_) => {}
         }
         Ok(())
     }
 }
 
-/// The tracker of a run whose peers have these keys.
-fn tracker(launch: &LaunchConfig, keys: &[PeerKey]) -> Result<(Tracker, TrackerAddress), StartError> {
-    let identity = Identity::random()?;
-    let trust = Trust::Members { members: Arc::new(Members::new(keys.to_vec())), tracker: Some(identity.key()) };
-    let tracker = Tracker::start(&identity, &trust, launch.listen)?;
-    let listen = launch.listen;
-    let address = tracker.address().map_err(|source| StartError::Bind { listen, source })?;
-    Ok((tracker, TrackerAddress { address, key: identity.key() }))
-}
-
-fn states(seats: &[Vec<u32>], joiners: &[u32], peers: u32) -> Vec<PeerState> {
+fn states(seats: &[Unit], joiners: &[u32], peers: u32) -> Vec<PeerState> {
     let mut units = vec![0; peers as usize];
     for (unit, seated) in seats.iter().enumerate() {
-        seated.iter().for_each(|&peerid| units[peerid as usize - 1] = unit);
+        seated.peers.iter().for_each(|&peerid| units[peerid as usize - 1] = unit);
     }
     let state = |(unit, peerid): (usize, u32)| {
         let unborn = joiners.binary_search(&peerid).is_ok();

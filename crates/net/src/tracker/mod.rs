@@ -14,11 +14,11 @@ mod wire;
 
 use std::io;
 use std::net::{IpAddr, SocketAddr};
-use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
+use std::sync::{Arc, Mutex, MutexGuard, OnceLock, PoisonError};
 
 use quinn::{Connection, Endpoint, SendStream};
 use rumormill_core::Instant;
-use tokio::sync::watch;
+use tokio::sync::{mpsc, watch};
 use tokio::time::{MissedTickBehavior, interval};
 
 use crate::link::Transport;
@@ -38,6 +38,7 @@ const REGISTRATION: std::time::Duration = std::time::Duration::from_secs(5);
 pub struct Tracker {
     endpoint: Endpoint,
     task: tokio::task::JoinHandle<()>,
+    shared: Arc<Shared>,
 }
 
 /// Why there is no tracker.
@@ -67,8 +68,24 @@ impl Tracker {
         let bind = |source| TrackerError::Bind { listen, source };
         let socket = std::net::UdpSocket::bind((listen, 0)).map_err(bind)?;
         let (endpoint, _) = crate::link::open_endpoint(socket, identity, &transport).map_err(bind)?;
-        let task = tokio::spawn(serve(endpoint.clone()));
-        Ok(Self { endpoint, task })
+        let (grew, began) = (watch::Sender::new(0), tokio::time::Instant::now());
+        let shared = Arc::new(Shared { registry: Mutex::default(), grew, began, subscriber: OnceLock::new() });
+        let task = tokio::spawn(serve(endpoint.clone(), Arc::clone(&shared)));
+        Ok(Self { endpoint, task, shared })
+    }
+
+    /// The records of the peers that register from now on. Only the first call gets them.
+    pub(crate) fn subscribe(&self) -> mpsc::UnboundedReceiver<PeerRecord> {
+        let (subscriber, records) = mpsc::unbounded_channel();
+        let _ = self.shared.subscriber.set(subscriber);
+        records
+    }
+
+    /// Distributes the record of a peer that has registered at another tracker.
+    pub(crate) fn insert(&self, record: PeerRecord) {
+        // No connection has this id, so the peer never counts as gone.
+        self.shared.registry().register(record, 0, self.shared.now());
+        self.shared.grew.send_modify(|count| *count += 1);
     }
 
     /// Where it can be reached.
@@ -88,11 +105,13 @@ impl Drop for Tracker {
 }
 
 /// What all connections share.
+#[derive(Debug)]
 struct Shared {
     registry: Mutex<Registry>,
-    /// Counts registrations: whoever follows it hears of the next one.
+    /// Counts registrations: each follower is woken by the next one.
     grew: watch::Sender<u64>,
     began: tokio::time::Instant,
+    subscriber: OnceLock<mpsc::UnboundedSender<PeerRecord>>,
 }
 
 impl Shared {
@@ -105,9 +124,7 @@ impl Shared {
     }
 }
 
-async fn serve(endpoint: Endpoint) {
-    let (grew, began) = (watch::Sender::new(0), tokio::time::Instant::now());
-    let shared = Arc::new(Shared { registry: Mutex::default(), grew, began });
+async fn serve(endpoint: Endpoint, shared: Arc<Shared>) {
     let mut turns = interval(SWEEP_EVERY);
     turns.set_missed_tick_behavior(MissedTickBehavior::Delay);
     loop {
@@ -147,6 +164,9 @@ async fn attend(incoming: quinn::Incoming, shared: &Shared) -> Result<(), TalkEr
         return Err(TalkError::NotItsRecord);
     }
     let (id, line) = (record.id(), connection.stable_id());
+    if let Some(subscriber) = shared.subscriber.get() {
+        let _ = subscriber.send(record.clone());
+    }
     if !shared.registry().register(record, line, shared.now()) {
         return Err(TalkError::TooMany);
     }

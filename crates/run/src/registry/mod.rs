@@ -30,6 +30,8 @@ pub struct Registry {
     protocols: BTreeMap<&'static str, Arc<dyn Runnable>>,
     /// The programs that experiment files have named in this process.
     programs: Arc<Mutex<BTreeMap<String, Program>>>,
+    /// Where their real processes run, if not on this machine.
+    pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
 
 /// Adds a system's protocols to [`Registry::new`]. A system submits one value of this type with [`inventory::submit!`].

@@ -56,6 +56,26 @@ struct Item {
     index: Sparse<usize>,
 }
 
+/// For each number of peers and each item, the values in the order of their discovery, with their numbers of runs.
+pub(super) type Covered = BTreeMap<u32, Vec<Vec<(u64, u64)>>>;
+
+impl Item {
+    /// The cell of a value, unless the item is full.
+    fn cell(&mut self, key: u64) -> Option<&mut Cell> {
+        if self.cells.len() < CELLS_MAX && !self.index.contains_key(&key) {
+            self.index.insert(key, self.cells.len());
+            self.cells.push(Cell { runs: 0, chosen: 0, ways: Vec::new() });
+        }
+        self.index.get(&key).map(|&place| &mut self.cells[place])
+    }
+
+    fn covered(&self) -> Vec<(u64, u64)> {
+        let mut values = vec![(0, 0); self.cells.len()];
+        self.index.iter().for_each(|(&key, &place)| values[place] = (key, self.cells[place].runs));
+        values
+    }
+}
+
 #[derive(Default)]
 pub(super) struct Corpus {
     /// For each number of peers, the items by [`Hit::item`]. A state that is common among many peers can be rare among few.
@@ -68,12 +88,7 @@ impl Corpus {
         let items = self.sizes.entry(path.peers).or_default();
         for hit in hits {
             items.resize_with(items.len().max(hit.item + 1), Item::default);
-            let Item { cells, index } = &mut items[hit.item];
-            if cells.len() < CELLS_MAX && !index.contains_key(&hit.key) {
-                index.insert(hit.key, cells.len());
-                cells.push(Cell { runs: 0, chosen: 0, ways: Vec::new() });
-            }
-            let Some(cell) = index.get(&hit.key).map(|&place| &mut cells[place]) else { continue };
+            let Some(cell) = items[hit.item].cell(hit.key) else { continue };
             cell.runs += 1;
             if !window.contains(&hit.time) {
                 continue;
@@ -104,6 +119,23 @@ impl Corpus {
         let place = usable.min_by_key(|&place| item.cells[place].runs + CHOICE_WEIGHT * item.cells[place].chosen)?;
         item.cells[place].chosen += 1;
         (0..2).filter_map(|_| rng.choose(&item.cells[place].ways)).min_by_key(|(_, hit)| hit.cost).cloned()
+    }
+
+    pub(super) fn covered(&self) -> Covered {
+        self.sizes.iter().map(|(&peers, items)| (peers, items.iter().map(Item::covered).collect())).collect()
+    }
+
+    /// Adds the coverage of another search, without ways to reach it.
+    pub(super) fn absorb(&mut self, covered: Covered) {
+        for (peers, theirs) in covered {
+            let items = self.sizes.entry(peers).or_default();
+            items.resize_with(items.len().max(theirs.len()), Item::default);
+            for (item, values) in items.iter_mut().zip(theirs) {
+                values
+                    .into_iter()
+                    .for_each(|(key, runs)| item.cell(key).into_iter().for_each(|cell| cell.runs += runs));
+            }
+        }
     }
 
     /// The number of distinct values of an item.

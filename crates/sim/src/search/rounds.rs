@@ -1,7 +1,7 @@
 //! The search loop: rounds of new seeds and of branches, whose jobs run in parallel and are merged in order.
 
-use std::ops::Range;
-use std::sync::atomic::{AtomicBool, Ordering};
+use std::ops::{Range, RangeInclusive};
+use std::sync::atomic::AtomicBool;
 use std::sync::{Arc, Mutex, PoisonError};
 
 use rumormill_core::coverage::Probe;
@@ -10,14 +10,15 @@ use rumormill_core::plan::Fault;
 use rumormill_core::{Instant, Outcome, Rng};
 
 use super::corpus::{Corpus, Path, Turn};
+use super::part::{Failed, Part};
 use super::subject::{Purpose, advance, guarded};
-use super::{Finding, Findings, Progress, Search, minimize};
+use super::{Progress, Search};
 use crate::determinism::RERUN_EVERY;
 use crate::director::log_uniform;
 use crate::machine::{CheckedEngine, Control};
 use crate::shard::coverage::Hit;
 use crate::testing::Summary;
-use crate::{Digest, Settings, Verdict, explore};
+use crate::{Settings, Verdict, explore};
 
 /// The seeds in one round of a guided search, and the moments from which it branches.
 const SEEDS_PER_ROUND: u64 = 8;
@@ -49,27 +50,19 @@ struct Done {
     failure: Option<Failed>,
 }
 
-/// A failure before shrinking.
-enum Failed {
-    /// The settings with a concrete plan, and the run's digest.
-    Run(Box<Settings>, Digest),
-    Other(Finding),
-}
-
-pub(super) fn run(search: &Search<'_>) -> Findings {
+pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
     let began = std::time::Instant::now();
-    let is_cancelled = || search.cancel.is_some_and(|cancel| cancel.load(Ordering::Relaxed));
-    let is_over = || is_cancelled() || search.time_budget.is_some_and(|budget| began.elapsed() >= budget);
-    let (mut seeds, mut rng) = (search.seeds.clone(), Rng::new(*search.seeds.start()));
+    let is_over = || search.is_cancelled() || search.time_budget.is_some_and(|budget| began.elapsed() >= budget);
+    let mut rng = Rng::new(*seeds.start());
     let has_nemesis =
         |settings: Settings| settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Nemesis(_)));
     let is_guided = search.is_guided
         && !search.tries_all_seeds
         && search.subject.coverage.iter().any(|item| matches!(item.probe, Probe::States(_)))
-        && guarded(|| Ok(has_nemesis(search.settings_of(*seeds.start())))) == Ok(true);
+        && guarded(|| Ok(has_nemesis(search.settings_of(*search.seeds.start())))) == Ok(true);
     // The numbers of peers of the last round's seeds, among which its branches are shared.
     let (mut corpus, mut sizes) = (Corpus::default(), Vec::new());
-    let mut summary = Summary { properties: search.subject.names(), ..Summary::default() };
+    let (mut summary, mut causes) = (Summary::default(), Vec::new());
     let (mut failure, mut seed_events, mut branches_are_next) = (None, 0, false);
     while (failure.is_none() || search.tries_all_seeds) && !is_over() {
         let jobs: Vec<Job> = if branches_are_next {
@@ -85,29 +78,19 @@ pub(super) fn run(search: &Search<'_>) -> Findings {
             let count = if is_guided { SEEDS_PER_ROUND } else { SEEDS_PER_THREAD * u64::from(search.threads) };
             seeds.by_ref().take(count as usize).map(Job::Seed).collect()
         };
-        for done in run_jobs(search, &jobs, &is_over) {
-            summary.add(&done.totals);
+        for mut done in run_jobs(search, &jobs, &is_over) {
+            summary.add(&mut done.totals);
             if is_guided && !branches_are_next {
                 seed_events += done.totals.events;
                 sizes.extend(done.runs.iter().map(|(path, ..)| path.peers));
             }
             done.runs.into_iter().for_each(|(path, hits, window)| corpus.add(&path.into(), &hits, &window, &mut rng));
+            done.failure.iter().for_each(|failed| failed.cause().add_to(&mut causes));
             failure = failure.or(done.failure);
         }
         branches_are_next = is_guided && !branches_are_next;
     }
-    summary.message_orders = corpus.values(0);
-    for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {
-        match coverage.probe {
-            Probe::States(_) => summary.states.push((coverage.name, corpus.values(item))),
-            _ => summary.assertions.push((coverage.name, corpus.runs(item))),
-        }
-    }
-    let finding = failure.and_then(|failure| match failure {
-        Failed::Run(settings, digest) => minimize::confirm(search, *settings, digest, summary.events, &is_cancelled),
-        Failed::Other(finding) => Some(finding),
-    });
-    Findings { summary, finding, is_cancelled: is_cancelled() }
+    Part { totals: summary.totals().map(|count| *count), covered: corpus.covered(), failure, causes }
 }
 
 /// Returns the results of the jobs in order, up to the first failure unless all seeds are wanted.
@@ -125,7 +108,7 @@ fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Syn
         };
         if let Err(text) = result {
             (search.progress)(Progress::Tried { seed, outcome: Outcome::Failed });
-            done.failure = Some(Failed::Other(Finding::Invalid { seed, text }));
+            done.failure = Some(Failed::Invalid { seed, text });
         }
         let stops = done.failure.is_some() && !search.tries_all_seeds;
         results.lock().unwrap_or_else(PoisonError::into_inner).push((index, done));
@@ -152,17 +135,16 @@ impl Search<'_> {
         let report = run.report();
         let mut outcome = report.outcome;
         if outcome != Outcome::Completed {
-            done.failure = Some(failed(&run));
+            done.failure = Some(Failed::of(&run));
         } else if (seed - self.seeds.start()).is_multiple_of(RERUN_EVERY) {
             let mut again = self.subject.start(&settings, Purpose::Audit)?;
             let Some(()) = advance(&mut again, Instant::MAX, &mut |_| {}, is_over) else { return Ok(()) };
             outcome = again.report().outcome;
             if outcome != Outcome::Completed {
-                done.failure = Some(failed(&again));
+                done.failure = Some(Failed::of(&again));
             } else if again.report().digest != report.digest {
                 let text = self.subject.describe_nondeterminism(&settings);
-                (outcome, done.failure) =
-                    (Outcome::Failed, Some(Failed::Other(Finding::Nondeterminism { seed, text })));
+                (outcome, done.failure) = (Outcome::Failed, Some(Failed::Nondeterminism { seed, text }));
             }
         }
         (self.progress)(Progress::Tried { seed, outcome });
@@ -220,7 +202,7 @@ impl Search<'_> {
             }
             done.totals.events += run.events().saturating_sub(trunk.events());
             if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
-                done.failure = Some(failed(&run));
+                done.failure = Some(Failed::of(&run));
                 break;
             }
             done.totals.branches += 1;
@@ -257,8 +239,4 @@ fn take_hits(run: &mut CheckedEngine) -> Vec<Hit> {
     let Some(coverage) = run.shards[0].coverage.as_deref_mut() else { return Vec::new() };
     let fresh = coverage.fork();
     std::mem::replace(coverage, fresh).hits
-}
-
-fn failed(run: &CheckedEngine) -> Failed {
-    Failed::Run(Box::new(Settings { plan: run.concrete_plan(), ..run.settings.clone() }), run.report().digest)
 }

@@ -6,7 +6,7 @@ use std::num::NonZeroU64;
 use std::path::Path;
 use std::time::Duration;
 
-use crate::ring::{Access, Api, Contact, Id, Invitation, KNOWN, Node, RingError, Settings, has_capability_chain, lan};
+use crate::ring::{Access, Api, Contact, Invitation, KNOWN, Node, RingError, Settings, has_capability_chain, lan};
 use anyhow::{Context as _, anyhow};
 use rumormill_net::NodeError;
 use rumormill_service::known;
@@ -55,7 +55,8 @@ impl LastStart {
 pub(super) fn node(args: &NodeArgs) -> CommandResult {
     let folder = prepare(args.parent, args.dir.as_deref(), "ring")?;
     let mut settings = Settings::new(folder.path(), loopback(PORTS.start));
-    settings.access = access(args)?;
+    let targets = super::seeds::targets(args)?;
+    settings.access = access(args, &targets)?;
     protect(args, &settings)?;
     settings.advertise = args.advertise;
     settings.found = args.found;
@@ -63,7 +64,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     settings.copies = args.copies.map(usize::from).or(before.map(|before| before.copies)).unwrap_or(settings.copies);
     settings.quota = args.quota.map_or(before.and_then(|before| before.quota), |size| NonZeroU64::new(size.as_u64()));
     settings.upload_limit = args.upload_limit.and_then(|kib| NonZeroU64::new(u64::from(kib.get()) << 10));
-    runtime()?.block_on(run(args, settings))
+    runtime()?.block_on(run(args, Seeds::of(targets), settings))
 }
 
 /// Sets the token of the node's HTTP API. A ring that restricts its nodes gets one before it serves other machines.
@@ -75,9 +76,8 @@ fn protect(args: &NodeArgs, settings: &Settings) -> Result<(), Failure> {
     token::protect(&settings.folder)?;
     let is_restricted = settings.access != Access::Open || has_capability_chain(&settings.folder);
     if token::current().is_none() && is_restricted && args.local.is_some_and(|local| !local.ip().is_loopback()) {
-        let mut bytes = [0; 32];
-        getrandom::fill(&mut bytes).map_err(|error| Failure::Run(anyhow!("cannot generate a token: {error}")))?;
-        rumormill_fs::token::save(&settings.folder, &Id::of(&bytes).to_string()).map_err(Failure::input)?;
+        rumormill_fs::token::save(&settings.folder, &token::generate().map_err(Failure::Run)?)
+            .map_err(Failure::input)?;
         token::adopt(&settings.folder)?;
     }
     if token::current().is_some() {
@@ -87,9 +87,8 @@ fn protect(args: &NodeArgs, settings: &Settings) -> Result<(), Failure> {
     Ok(())
 }
 
-async fn run(args: &NodeArgs, settings: Settings) -> CommandResult {
+async fn run(args: &NodeArgs, seeds: Seeds, settings: Settings) -> CommandResult {
     let shutdown = shutdown_signal();
-    let seeds = Seeds::of(args)?;
     let (node, api) = tokio::select! {
         started = join(args, &seeds, settings) => started?,
         () = shutdown.notified() => return Ok(Exit::Interrupted),
@@ -201,8 +200,8 @@ pub(super) fn lines(path: &Path) -> Result<Vec<String>, Failure> {
 }
 
 /// Who may be on the ring.
-fn access(args: &NodeArgs) -> Result<Access, Failure> {
-    let invitation = args.join.iter().find_map(|join_target| match join_target {
+fn access(args: &NodeArgs, targets: &[JoinTarget]) -> Result<Access, Failure> {
+    let invitation = targets.iter().find_map(|join_target| match join_target {
         JoinTarget::Invited(invitation) => Some(invitation.clone()),
         _ => None,
     });

@@ -20,20 +20,25 @@ const REFRESH_EVERY: Duration = Duration::from_secs(10);
 /// The seeds, without invitations.
 pub(super) struct Seeds(Vec<Arc<JoinTarget>>);
 
-impl Seeds {
-    pub(super) fn of(args: &NodeArgs) -> Result<Self, Failure> {
-        let mut targets = args.join.clone();
-        if let Some(path) = &args.seeds {
-            let listed = lines(path)?;
-            if listed.is_empty() {
-                return Err(Failure::Input(anyhow!("{} lists no node; write one per line", path.display())));
-            }
-            for line in listed {
-                let wrong = |error| Failure::Input(anyhow!("{}: \"{line}\": {error}", path.display()));
-                targets.push(join_target(&line).map_err(wrong)?);
-            }
+/// The targets of `--join` and `--seeds`.
+pub(super) fn targets(args: &NodeArgs) -> Result<Vec<JoinTarget>, Failure> {
+    let mut targets = args.join.clone();
+    if let Some(path) = &args.seeds {
+        let listed = lines(path)?;
+        if listed.is_empty() {
+            return Err(Failure::Input(anyhow!("{} lists no node; write one per line", path.display())));
         }
-        Ok(Self(targets.into_iter().filter(|target| !matches!(target, JoinTarget::Invited(_))).map(Arc::new).collect()))
+        for line in listed {
+            let wrong = |error| Failure::Input(anyhow!("{}: \"{line}\": {error}", path.display()));
+            targets.push(join_target(&line).map_err(wrong)?);
+        }
+    }
+    Ok(targets)
+}
+
+impl Seeds {
+    pub(super) fn of(targets: Vec<JoinTarget>) -> Self {
+        Self(targets.into_iter().filter(|target| !matches!(target, JoinTarget::Invited(_))).map(Arc::new).collect())
     }
 
     /// For each seed, its contact or why it has none at present.

@@ -106,7 +106,7 @@ pub(super) async fn authorize(
 ) -> Response {
     let sent = auth::sent_token(request.headers());
     if token.zip(sent.as_ref()).is_some_and(|(token, sent)| token.matches(sent.as_bytes())) {
-        return next.run(request).await;
+        return next.run(auth::authenticated(request)).await;
     }
     let Some(admission) = node.admission() else { return auth::unauthorized(request.headers(), "its token") };
     let needs = match *request.method() {
@@ -124,7 +124,7 @@ pub(super) async fn authorize(
         return auth::unauthorized(request.headers(), "its token, or an invitation to its closed ring");
     };
     match admission.check(right.chain(), &right.key(), needs) {
-        Ok(_) => next.run(request).await,
+        Ok(_) => next.run(auth::authenticated(request)).await,
         Err(error) => Problem::new(StatusCode::FORBIDDEN, error.to_string()).into_response(),
     }
 }

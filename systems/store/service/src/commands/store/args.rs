@@ -24,6 +24,19 @@ Examples:
   rumormill store up --spares 1                 and then: rumormill store add 5
   rumormill store up --redis 127.0.0.1:6380    and then: redis-cli -p 6380")]
     Up(UpArgs),
+    /// Create a store for several hosts, as one folder for each
+    #[command(after_help = "\
+Each host gets a replica and a front end. Without a token, one is generated.
+
+Examples:
+  rumormill store init --dir shop --hosts 10.0.0.1,10.0.0.2,10.0.0.3
+  rumormill store init --dir shop --hosts a,b,c --spares d --lease 5s")]
+    Init(InitArgs),
+    /// Run this host's part of a store, from the folder that `store init` created for it
+    #[command(after_help = "\
+Examples:
+  rumormill store serve --dir /var/lib/rumormill/store")]
+    Serve(ServeArgs),
     /// Run one replica of a store, from its cluster file
     #[command(after_help = "\
 Examples:
@@ -139,6 +152,45 @@ pub(crate) struct UpArgs {
     pub(crate) overload: Option<f64>,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
+}
+
+/// `rumormill store init`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct InitArgs {
+    /// The folder in which to create a folder for each host; it must be empty or not exist
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: PathBuf,
+    /// The hosts of the replicas, by name or IP address
+    #[arg(long, value_name = "HOST,...", value_delimiter = ',', required = true)]
+    pub(crate) hosts: Vec<String>,
+    /// The hosts of spares, which can replace a lost replica
+    #[arg(long, value_name = "HOST,...", value_delimiter = ',')]
+    pub(crate) spares: Vec<String>,
+    /// The UDP port of each replica; its front end uses the next one
+    #[arg(long, default_value_t = 7500, value_parser = clap::value_parser!(u16).range(1..65535))]
+    pub(crate) port: u16,
+    /// The TCP port for HTTP clients
+    #[arg(long, value_name = "PORT", default_value_t = 8080, value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) http_port: u16,
+    /// The TCP port for Redis clients
+    #[arg(long, value_name = "PORT", default_value_t = 6379, value_parser = clap::value_parser!(u16).range(1..))]
+    pub(crate) redis_port: u16,
+    /// When an update is acknowledged, as for `store up` [default: f+1, or fsync with fewer than three hosts]
+    #[arg(long, value_name = "LEVEL", value_parser = ack)]
+    pub(crate) ack: Option<Ack>,
+    /// The lease, as for `store up` [default: none]
+    #[arg(long, value_name = "DURATION", value_parser = lease)]
+    pub(crate) lease: Option<Lease>,
+    #[command(flatten)]
+    pub(crate) json: JsonArgs,
+}
+
+/// `rumormill store serve`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ServeArgs {
+    /// This host's folder
+    #[arg(long, value_name = "DIR")]
+    pub(crate) dir: PathBuf,
 }
 
 /// How long a lease is; `None`: there are none.

@@ -13,13 +13,13 @@ use rumormill_store_protocol::Ack;
 use super::args::{Lease, UpArgs};
 use super::ports::Ports;
 
-/// Replicas of a new store, when nobody says how many.
+/// The default number of replicas.
 const REPLICAS: u32 = 3;
 
-/// Its front ends.
+/// The default number of front ends.
 const FRONT_ENDS: u32 = 1;
 
-/// The longest lease: whoever evicts a replica waits until it is over.
+/// The longest lease: an eviction waits until it has expired.
 const LEASE_MOST_MS: u64 = 60_000;
 
 /// The store in `folder`: the one that is there, or a new one.
@@ -102,6 +102,11 @@ fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Se
     if settings.overload >= 1.0 && (args.sample || args.data.is_some()) {
         bail!("--overload 1: replicas that reject every call cannot import movies");
     }
+    check(&settings, replicas).map(|()| settings)
+}
+
+/// Checks `--lease` and `--ack`.
+pub(super) fn check(settings: &Settings, replicas: u32) -> anyhow::Result<()> {
     let least = settings.lease_least_ms();
     if settings.lease_ms.is_some_and(|lease| !(least..=LEASE_MOST_MS).contains(&lease)) {
         bail!("--lease must be between {least}ms, so that connected replicas always hold one, and {LEASE_MOST_MS}ms");
@@ -111,7 +116,7 @@ fn settings(args: &UpArgs, before: Settings, replicas: u32) -> anyhow::Result<Se
     {
         bail!("--ack f+{more} needs at least {} replicas; there are {replicas}", more + 1);
     }
-    Ok(settings)
+    Ok(())
 }
 
 fn create(folder: &Path, args: &UpArgs, ports: &mut Ports) -> anyhow::Result<Cluster> {

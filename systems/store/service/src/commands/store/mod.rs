@@ -4,6 +4,7 @@ mod args;
 mod backup;
 mod convergence;
 mod create;
+mod init;
 mod members;
 mod one;
 mod ports;
@@ -19,6 +20,8 @@ use rumormill_cli::CommandResult;
 pub(super) fn store(command: &StoreCommand) -> CommandResult {
     match command {
         StoreCommand::Up(args) => up::up(args),
+        StoreCommand::Init(args) => init::init(args),
+        StoreCommand::Serve(args) => one::serve(args),
         StoreCommand::Add(args) => members::change(Verb::Add, args),
         StoreCommand::Remove(args) => members::change(Verb::Remove, args),
         StoreCommand::Evict(args) => members::change(Verb::Evict, args),

@@ -1,26 +1,49 @@
-//! `rumormill store replica` and `rumormill store frontend`: run one process of a store.
+//! `rumormill store serve`, `replica` and `frontend`: run one process of a store.
 
 use std::path::{Path, PathBuf};
 
 use crate::replica::OnDamage;
-use crate::{Cluster, ClusterError, Process, ServeError};
+use crate::{CLUSTER_FILE, Cluster, ClusterError, Place, Process, ServeError};
+use anyhow::anyhow;
 use tokio::runtime::LocalOptions;
 use tokio::signal::unix::{SignalKind, signal};
 
-use super::args::{OneArgs, ReplicaArgs};
+use super::args::{OneArgs, ReplicaArgs, ServeArgs};
 use rumormill_cli::{CommandResult, Exit, Failure, output, parent, token};
 
-/// Is one replica until asked to end, and front ends beside it.
+/// Runs the nodes whose folders are on this host. Its copy of the cluster file records whether they have run before.
+pub(super) fn serve(args: &ServeArgs) -> CommandResult {
+    let (file, dir) = (args.dir.join(CLUSTER_FILE), args.dir.display());
+    if !file.exists() {
+        return Err(Failure::Input(anyhow!("{dir} has no {CLUSTER_FILE}; name one host's folder from `store init`")));
+    }
+    let cluster = Cluster::read(&file).map_err(Failure::input)?;
+    let number_if_here = |place: &Place| args.dir.join(&place.folder).is_dir().then_some(place.number);
+    let front_ends: Vec<u32> = cluster.front_ends.iter().filter_map(number_if_here).collect();
+    let [number] = cluster.holders().filter_map(number_if_here).collect::<Vec<_>>()[..] else {
+        let advice = "name one host's folder from `store init`, or run a whole store with `store up`";
+        return Err(Failure::Input(anyhow!("{dir} does not hold exactly one replica; {advice}")));
+    };
+    let one = OneArgs { cluster: file, number, found: !cluster.founded, keep_damaged: false, parent: None };
+    run(&one, (Some(number), &front_ends), &|cluster| {
+        if one.found { Cluster { founded: true, ..cluster.clone() }.write(&one.cluster) } else { Ok(()) }
+    })
+}
+
+/// Runs one replica, and front ends beside it, until it is stopped.
 pub(super) fn replica(args: &ReplicaArgs) -> CommandResult {
-    run(&args.one, (Some(args.one.number), &args.front_end))
+    run(&args.one, (Some(args.one.number), &args.front_end), &|_| Ok(()))
 }
 
-/// Is one front end until asked to end.
+/// Runs one front end until it is stopped.
 pub(super) fn front_end(args: &OneArgs) -> CommandResult {
-    run(args, (None, &[args.number]))
+    run(args, (None, &[args.number]), &|_| Ok(()))
 }
 
-fn run(args: &OneArgs, who: (Option<u32>, &[u32])) -> CommandResult {
+/// Called once the nodes have started.
+type OnStart<'a> = &'a dyn Fn(&Cluster) -> Result<(), ClusterError>;
+
+fn run(args: &OneArgs, who: (Option<u32>, &[u32]), on_start: OnStart<'_>) -> CommandResult {
     if let Some(pid) = args.parent {
         parent::tie_to(pid).map_err(Failure::run)?;
     }
@@ -34,7 +57,7 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32])) -> CommandResult {
     // One thread: the two that a core could run would only hand each other the same work. And no `LocalSet`, whose
     // tasks wake each other by way of the system.
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build_local(LocalOptions::default());
-    let done = runtime.map_err(Failure::run)?.block_on(live(&cluster, &folder, who, args));
+    let done = runtime.map_err(Failure::run)?.block_on(live(&cluster, &folder, who, args, on_start));
     match done {
         Ok(()) => Ok(Exit::Success),
         Err(error @ ServeError::Cluster(ClusterError::NoSuch { .. })) => Err(Failure::input(error)),
@@ -42,11 +65,17 @@ fn run(args: &OneArgs, who: (Option<u32>, &[u32])) -> CommandResult {
     }
 }
 
-/// Starts them, says on a line for each that it is ready, for the process that started this one or for a person, and
-/// waits until asked to end.
-async fn live(cluster: &Cluster, folder: &Path, who: (Option<u32>, &[u32]), args: &OneArgs) -> Result<(), ServeError> {
+/// Starts the nodes, prints a line of JSON for each, and waits for a signal.
+async fn live(
+    cluster: &Cluster,
+    folder: &Path,
+    who: (Option<u32>, &[u32]),
+    args: &OneArgs,
+    on_start: OnStart<'_>,
+) -> Result<(), ServeError> {
     let on_damage = if args.keep_damaged { OnDamage::Refuse } else { OnDamage::Recover };
     let process = Process::start_with(cluster, folder, who, (args.found, on_damage)).await?;
+    on_start(cluster)?;
     process.ready().iter().for_each(output::json_line);
     tokio::select! {
         ended = process.ended() => ended,

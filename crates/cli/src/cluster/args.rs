@@ -1,0 +1,114 @@
+//! The arguments for other hosts.
+
+use std::path::PathBuf;
+use std::time::Duration;
+
+use clap::Args;
+use rumormill_experiment::Problem;
+use rumormill_run::cluster::{Cluster, Engine, SHARDS_MAX};
+
+use crate::args::{JsonArgs, positive_duration};
+
+/// Where `run` and `explore` run.
+#[derive(Args, Clone, Debug)]
+#[command(next_help_heading = "Other hosts")]
+pub(crate) struct ClusterArgs {
+    /// Run on a cluster: slurm, or ssh://host1,host2
+    #[arg(long, value_name = "ENGINE")]
+    pub(crate) on: Option<Engine>,
+    /// Number of hosts [default: all that --on ssh names; for Slurm, required with --as cluster]
+    #[arg(long, value_name = "N", requires = "on", value_parser = clap::value_parser!(u32).range(1..))]
+    pub(crate) hosts: Option<u32>,
+    /// Number of shards of a search or sweep [default: two for each task that Slurm can run at once, or eight for each
+    /// SSH host]
+    #[arg(long, value_name = "N", requires = "on", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARDS_MAX)))]
+    pub(crate) shards: Option<u32>,
+    /// Submit the Slurm job and return; see `rumormill collect`
+    #[arg(long, requires = "on")]
+    pub(crate) detach: bool,
+    /// The Slurm partition
+    #[arg(long, value_name = "NAME", requires = "on")]
+    partition: Option<String>,
+    /// The Slurm account
+    #[arg(long, value_name = "NAME", requires = "on")]
+    account: Option<String>,
+    /// Slurm's time limit for each task, as in 2h
+    #[arg(long, value_name = "DURATION", requires = "on", value_parser = positive_duration)]
+    job_time: Option<Duration>,
+    /// Another option for sbatch and srun, as in --slurm-option=--mem=4G; repeatable
+    #[arg(long, value_name = "OPTION", requires = "on", allow_hyphen_values = true)]
+    slurm_option: Vec<String>,
+    /// Use this installation of the same build on the hosts, instead of copying this program there
+    #[arg(long, value_name = "PATH", requires = "on")]
+    remote_binary: Option<String>,
+    /// Run only shard I of N here, and write its result to a file for `rumormill merge`
+    #[arg(long, value_name = "I/N", conflicts_with = "on", value_parser = shard)]
+    pub(crate) shard: Option<(u32, u32)>,
+}
+
+impl ClusterArgs {
+    /// The cluster that `--on` names. Each Slurm task gets `threads` CPUs.
+    pub(crate) fn cluster(&self, threads: Option<u32>) -> Result<Option<Cluster>, Problem> {
+        let Some(engine) = self.on.clone() else { return Ok(None) };
+        let mut cluster = Cluster::new(engine);
+        let account = self.account.iter().map(|name| format!("--account={name}"));
+        let time = self.job_time.iter().map(|time| format!("--time={}", time.as_secs().div_ceil(60).max(1)));
+        cluster.slurm_options = account.chain(time).chain(self.slurm_option.iter().cloned()).collect();
+        (cluster.hosts, cluster.cpus) = (self.hosts, threads.map(|threads| threads.clamp(1, 256)));
+        (cluster.partition, cluster.remote_binary) = (self.partition.clone(), self.remote_binary.clone());
+        if cluster.engine != Engine::Slurm
+            && (self.detach || cluster.partition.is_some() || !cluster.slurm_options.is_empty())
+        {
+            let message = "--detach, --partition, --account, --job-time and --slurm-option need --on slurm";
+            return Err(Problem::field("on", message));
+        }
+        if let Some(option) = self.slurm_option.iter().find(|option| !option.starts_with('-')) {
+            return Err(Problem::field("slurm-option", format!("\"{option}\" is not an option"))
+                .next("write --slurm-option=--mem=4G"));
+        }
+        Ok(Some(cluster))
+    }
+}
+
+/// What to do with the result of a job.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct ReportArgs {
+    /// The folder in which a search's failing run is saved as an experiment
+    #[arg(long, value_name = "DIR", default_value = "failures")]
+    pub(crate) failures: PathBuf,
+    /// Write a sweep's results to this file, one row per run
+    #[arg(long, value_name = "FILE")]
+    pub(crate) csv: Option<PathBuf>,
+    #[command(flatten)]
+    pub(crate) json: JsonArgs,
+}
+
+/// `rumormill collect`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct CollectArgs {
+    /// The job's folder
+    #[arg(value_name = "DIR")]
+    pub(crate) job: PathBuf,
+    /// Submit the shards again that have ended without a result
+    #[arg(long)]
+    pub(crate) resume: bool,
+    #[command(flatten)]
+    pub(crate) report: ReportArgs,
+}
+
+/// `rumormill merge`.
+#[derive(Args, Clone, Debug)]
+pub(crate) struct MergeArgs {
+    /// The shards' files, or folders that hold them at any depth
+    #[arg(required = true, value_name = "PATH")]
+    pub(crate) paths: Vec<PathBuf>,
+    #[command(flatten)]
+    pub(crate) report: ReportArgs,
+}
+
+fn shard(text: &str) -> Result<(u32, u32), String> {
+    let numbers = text.split_once('/').and_then(|(shard, all)| shard.trim().parse().ok().zip(all.trim().parse().ok()));
+    let valid = numbers.filter(|&(shard, all)| (1..=all).contains(&shard) && all <= SHARDS_MAX);
+    valid
+        .ok_or_else(|| format!("write for example 3/8; shards are numbered from 1, and there are at most {SHARDS_MAX}"))
+}

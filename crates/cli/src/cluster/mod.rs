@@ -1,0 +1,242 @@
+//! Searches and sweeps in shards: `--on`, `--shard`, `rumormill collect` and `rumormill merge`.
+
+pub(crate) mod args;
+
+use std::path::{Path, PathBuf};
+use std::sync::atomic::{AtomicU64, Ordering};
+
+use anyhow::{Context as _, anyhow};
+use rumormill_run::Workbench;
+use rumormill_run::cluster::{
+    Array, Capacity, Cluster, EXTENSION, Engine, Followed, Job, JobEvent, Merged, Results, Shard,
+};
+use serde_json::json;
+
+use self::args::{ClusterArgs, CollectArgs, MergeArgs, ReportArgs};
+use crate::bar::Bar;
+use crate::explore::shell_word;
+use crate::interrupt::Interrupt;
+use crate::{CommandResult, Exit, Failure, explore, output, sweep};
+
+/// The folder for the folders of Slurm jobs.
+const JOBS: &str = "jobs";
+
+/// The default limit of hosts for a Slurm job without a shared file system.
+const AGENTS_MAX: u32 = 16;
+
+/// A job from its start to its report.
+struct Coordinator<'a> {
+    workbench: &'a Workbench,
+    report: &'a ReportArgs,
+    results: Results,
+    interrupt: Interrupt,
+    bar: Bar,
+}
+
+/// Runs a job as `--on` or `--shard` say.
+pub(crate) fn run(
+    job: Job,
+    args: &ClusterArgs,
+    threads: Option<u32>,
+    report: &ReportArgs,
+    workbench: &Workbench,
+) -> CommandResult {
+    let Some(cluster) = args.cluster(threads)? else {
+        let (number, shards) = args.shard.unwrap_or((1, 1));
+        return run_shard(&job.in_shards(shards), number, explore::threads(threads), report, workbench);
+    };
+    let (slots, each) = match cluster.engine {
+        Engine::Slurm => {
+            let (capacity, cpus) = (Capacity::of(&cluster).map_err(Failure::run)?, cluster.cpus.unwrap_or(1));
+            capacity.check(cluster.host_count(), cpus).map_err(Failure::run)?;
+            (capacity.tasks(cpus), 2)
+        }
+        _ => (cluster.host_count(), 8),
+    };
+    let shards = args.shards.unwrap_or(if job.time_budget().is_some() { slots } else { slots.saturating_mul(each) });
+    let shards = u64::from(shards).min(job.runs()) as u32;
+    let mut coordinator = Coordinator::new(workbench, report, Results::new(job.in_shards(shards)));
+    if cluster.engine != Engine::Slurm {
+        coordinator.run_on_agents(&cluster, None)?;
+        return coordinator.finish(None);
+    }
+    let mut array = workbench.create_array(coordinator.results.job(), &cluster, Path::new(JOBS))?;
+    let remove = |array: &Array| _ = std::fs::remove_dir_all(array.folder()).and_then(|()| std::fs::remove_dir(JOBS));
+    let submitted =
+        array.submit(&coordinator.results.missing()).inspect_err(|_| remove(&array)).map_err(Failure::run)?;
+    let (id, count) = (array.id().unwrap_or_default(), output::plural(array.job().shards().into(), "shard"));
+    if args.detach {
+        submitted.disarm();
+        if report.json.json {
+            output::json(&json!({ "job": array.folder(), "slurm_job": id, "shards": array.job().shards() }));
+        } else {
+            output::line(&format!(
+                "submitted Slurm job {id} with {count}; for its result:\n\n    {}",
+                collect_command(&array)
+            ));
+        }
+        return Ok(Exit::Success);
+    }
+    output::note(&format!("submitted Slurm job {id} with {count}"));
+    let followed = coordinator.follow(&array);
+    drop(submitted);
+    let followed = followed.inspect_err(|_| remove(&array))?;
+    let exit = coordinator.conclude(&array, followed)?;
+    match exit {
+        Exit::Interrupted => {
+            output::note(&format!("the job is cancelled; to continue it: {} --resume", collect_command(&array)))
+        }
+        _ => remove(&array),
+    }
+    Ok(exit)
+}
+
+fn collect_command(array: &Array) -> String {
+    format!("{} collect {}", explore::program(), shell_word(&array.folder().to_string_lossy()))
+}
+
+/// `rumormill collect`.
+pub(crate) fn collect(args: &CollectArgs, workbench: &Workbench) -> CommandResult {
+    let mut array = Array::open(&args.job)?;
+    let mut coordinator = Coordinator::new(workbench, &args.report, Results::new(array.job().clone()));
+    let mut followed = coordinator.follow(&array)?;
+    if followed == Followed::Cancelled {
+        output::note(&format!("the job continues; to cancel it: scancel {}", array.id().unwrap_or_default()));
+        return Ok(Exit::Interrupted);
+    }
+    array.cancel();
+    if followed == Followed::Ended && args.resume {
+        let missing = coordinator.results.missing();
+        let _submitted = array.submit(&missing).map_err(Failure::run)?;
+        let count = output::plural(missing.len() as u64, "shard");
+        output::note(&format!("submitted Slurm job {} with {count}", array.id().unwrap_or_default()));
+        followed = coordinator.follow(&array)?;
+    }
+    coordinator.conclude(&array, followed)
+}
+
+/// `rumormill merge`.
+pub(crate) fn merge(args: &MergeArgs, workbench: &Workbench) -> CommandResult {
+    let mut files = Vec::new();
+    args.paths.iter().try_for_each(|path| find_shards(path, &mut files)).map_err(Failure::Input)?;
+    let none = || Failure::Input(anyhow!("no .{EXTENSION} files were found; --shard I/N writes them"));
+    let (first, rest) = files.split_first().ok_or_else(none)?;
+    let mut results = Results::of(Shard::read(first)?);
+    for file in rest {
+        results.add(Shard::read(file)?).with_context(|| file.display().to_string()).map_err(Failure::Input)?;
+    }
+    Coordinator::new(workbench, &args.report, results).finish(None)
+}
+
+fn find_shards(path: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
+    if !path.is_dir() {
+        files.push(path.into());
+        return Ok(());
+    }
+    let mut entries: Vec<_> = path.read_dir().with_context(|| path.display().to_string())?.flatten().collect();
+    entries.sort_by_key(std::fs::DirEntry::file_name);
+    entries.retain(|it| {
+        it.file_type().is_ok_and(|kind| kind.is_dir()) || it.path().extension().is_some_and(|it| it == EXTENSION)
+    });
+    entries.iter().try_for_each(|entry| find_shards(&entry.path(), files))
+}
+
+fn run_shard(job: &Job, number: u32, threads: u32, report: &ReportArgs, workbench: &Workbench) -> CommandResult {
+    if report.csv.is_some() {
+        return Err(Failure::Input(anyhow!("a shard writes no CSV file; pass --csv to `rumormill merge`")));
+    }
+    let (interrupt, bar, runs) = (Interrupt::listen(), Bar::new(), AtomicU64::new(0));
+    let progress = || show(&bar, job, runs.fetch_add(1, Ordering::Relaxed) + 1, job.runs() / u64::from(job.shards()));
+    let shard = workbench.run_shard(job, number, threads, progress, interrupt.flag());
+    bar.clear();
+    let Some(shard) = shard? else { return Ok(Exit::Interrupted) };
+    let file = PathBuf::from(format!("{}-{number}-of-{}.{EXTENSION}", job.name(), job.shards()));
+    shard.write(&file).map_err(Failure::run)?;
+    if report.json.json {
+        output::json(&json!({ "file": file, "shard": number, "shards": job.shards(), "failed": shard.has_failure() }));
+    } else {
+        let result = if shard.has_failure() { "a run failed" } else { "no run failed" };
+        output::line(&format!(
+            "{}: {result}; for the report, pass all shards to `{} merge`",
+            file.display(),
+            explore::program()
+        ));
+    }
+    Ok(if shard.has_failure() { Exit::Failed } else { Exit::Success })
+}
+
+fn show(bar: &Bar, job: &Job, runs: u64, all: u64) {
+    match job.time_budget() {
+        Some(budget) => bar.set_by_time(budget, || output::plural(runs, "run")),
+        None => bar.set(runs, all, || output::plural(runs, "run")),
+    }
+}
+
+impl<'a> Coordinator<'a> {
+    fn new(workbench: &'a Workbench, report: &'a ReportArgs, results: Results) -> Self {
+        Self { workbench, report, results, interrupt: Interrupt::listen(), bar: Bar::new() }
+    }
+
+    /// Runs `work` with a function that shows its events.
+    fn watching<T>(&mut self, work: impl FnOnce(&mut Results, &dyn Fn(JobEvent<'_>), &Interrupt) -> T) -> T {
+        let (job, bar) = (self.results.job().clone(), &self.bar);
+        let watch = |event: JobEvent<'_>| match event {
+            JobEvent::Progress(runs) => show(bar, &job, runs, job.runs()),
+            JobEvent::Note(text) => {
+                bar.clear();
+                output::warning(text);
+            }
+            _ => {}
+        };
+        let result = work(&mut self.results, &watch, &self.interrupt);
+        bar.clear();
+        result
+    }
+
+    fn follow(&mut self, array: &Array) -> Result<Followed, Failure> {
+        self.watching(|results, watch, interrupt| array.follow(results, watch, interrupt.flag())).map_err(Failure::run)
+    }
+
+    fn run_on_agents(&mut self, cluster: &Cluster, copy: Option<&Path>) -> Result<(), Failure> {
+        let workbench = self.workbench;
+        self.watching(|results, watch, interrupt| {
+            workbench.run_on_agents(results, cluster, copy, watch, interrupt.flag())
+        })
+        .map_err(Failure::run)
+    }
+
+    /// Reports a job array that Slurm no longer runs.
+    fn conclude(mut self, array: &Array, followed: Followed) -> CommandResult {
+        let missing = self.results.missing();
+        if followed == Followed::NotShared {
+            output::note(&format!("the nodes do not share {}, so the job runs under srun", array.folder().display()));
+            let mut cluster = array.cluster().clone();
+            let capacity = Capacity::of(&cluster).map_err(Failure::run)?;
+            cluster.hosts.get_or_insert(capacity.nodes().min(AGENTS_MAX).min(missing.len() as u32));
+            cluster.cpus.get_or_insert(capacity.least_cpus());
+            self.run_on_agents(&cluster, Some(&array.files()))?;
+        }
+        match self.finish(Some(&array.files())) {
+            Err(Failure::Run(error)) if followed == Followed::Ended => {
+                let log = missing.iter().map(|&number| (number, array.log(number))).find(|(_, log)| !log.is_empty());
+                let log =
+                    log.map(|(number, log)| format!("; the log of shard {number} ends:\n{log}")).unwrap_or_default();
+                Err(Failure::Run(anyhow!("{error}{log}\nto run them again: {} --resume", collect_command(array))))
+            }
+            exit => exit,
+        }
+    }
+
+    /// Merges the results and prints them as a local run would.
+    fn finish(self, copy: Option<&Path>) -> CommandResult {
+        let Self { workbench, report, results, interrupt, bar } = self;
+        let is_incomplete = !results.missing().is_empty();
+        let progress = |step| explore::show_shrinking(&bar, step);
+        let merged = workbench.merge(results, copy, &report.failures, progress, interrupt.flag());
+        bar.clear();
+        match merged.map_err(|problems| if is_incomplete { Failure::run(problems) } else { problems.into() })? {
+            Merged::Found(found) => explore::report(&found, report.json, &interrupt),
+            Merged::Swept(swept, runs) => sweep::report(&swept, &runs, report.csv.as_deref(), report.json, &interrupt),
+        }
+    }
+}

@@ -1,0 +1,209 @@
+//! An `ssh` or `srun` process, and the bootstrap script that it runs on each host.
+//!
+//! The script reads a line with the program's path, which is empty for the host's cache, and answers `have` or `need`.
+//! It then reads a length and that many bytes of the executable, and starts the agent. The agent answers with its
+//! build, and reads a line that tells it how to connect.
+
+use std::io;
+use std::path::Path;
+use std::process::{Child, Command, Stdio};
+use std::time::{Duration, Instant};
+
+use rustix::process::{Pid, Signal, kill_process};
+use tokio::io::{AsyncWriteExt as _, BufReader};
+use tokio::process::{ChildStderr, ChildStdin, ChildStdout};
+use tokio::task::JoinHandle;
+use tokio::time::timeout;
+
+use super::{ClusterError, Watchdog};
+use crate::supervisor::child::{read_line, tail_with};
+
+/// Begins the lines of the script and the agent. Others, such as those of a login script, are skipped.
+pub(super) const MARK: &str = "rumormill:";
+
+/// One line without single quotes, `!` or backslashes, so that any login shell passes it on. Cached builds that were
+/// not used for a week are removed.
+const SCRIPT: &str = "read -r b || exit; c=${XDG_CACHE_HOME:-$HOME/.cache}/rumormill; d=$c/BUILD; \
+    [ -n \"$b\" ] || { b=$d/rumormill; touch -c \"$d\"; }; \
+    if [ -x \"$b\" ]; then echo rumormill:have $(uname -n); else echo rumormill:need $(uname -n); fi; \
+    read -r n || exit; \
+    if [ -x \"$b\" ]; then [ \"$n\" = 0 ] || head -c \"$n\" >/dev/null; else \
+    mkdir -p \"$d\" && t=$(mktemp \"$b.XXXXXX\") && head -c \"$n\" >\"$t\" && [ $(wc -c <\"$t\") -eq \"$n\" ] && \
+    chmod 700 \"$t\" && { [ -x \"$b\" ] || mv \"$t\" \"$b\"; }; rm -f \"$t\"; \
+    find \"$c/\" -mindepth 1 -maxdepth 1 -mtime +7 -exec rm -rf {} +; fi; \
+    \"$b\" agent || echo rumormill:failed $(uname -n)";
+
+/// How long a host may take for each step, once it runs the script.
+pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(120);
+
+/// How long a launcher has to exit, first by itself and then after SIGTERM.
+const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
+
+/// The program that the hosts run.
+pub(super) struct Program<'a> {
+    pub binary: &'a Path,
+    pub build: String,
+    /// Its path on the hosts, if it is installed there.
+    pub remote: Option<&'a str>,
+}
+
+impl Program<'_> {
+    pub fn script(&self) -> String {
+        SCRIPT.replace("BUILD", &self.build)
+    }
+}
+
+/// The processes that keep a run's agents alive. Dropping it ends them.
+#[derive(Debug)]
+pub struct Launchers {
+    pub(super) processes: Vec<Process>,
+    /// The socket that agents have dialled.
+    pub(super) _endpoint: Option<quinn::Endpoint>,
+}
+
+impl Launchers {
+    /// Gives the agents, whose channels must have been dropped, time to clean up and exit.
+    pub async fn finish(mut self) {
+        let deadline = Instant::now() + EXIT_TIMEOUT;
+        while Instant::now() < deadline && self.processes.iter_mut().any(Process::is_running) {
+            tokio::time::sleep(Duration::from_millis(10)).await;
+        }
+    }
+}
+
+/// A local child that does not outlive this process.
+#[derive(Debug)]
+pub(super) struct Process {
+    child: Child,
+    watchdog: Option<Watchdog>,
+}
+
+impl Process {
+    fn is_running(&mut self) -> bool {
+        let is_running = matches!(self.child.try_wait(), Ok(None));
+        if let Some(watchdog) = self.watchdog.take_if(|_| !is_running) {
+            watchdog.disarm();
+        }
+        is_running
+    }
+}
+
+impl Drop for Process {
+    fn drop(&mut self) {
+        // After SIGKILL, srun would leave its allocation behind.
+        if self.is_running() {
+            let _ = kill_process(Pid::from_child(&self.child), Signal::TERM);
+        }
+        let deadline = Instant::now() + EXIT_TIMEOUT;
+        while self.is_running() {
+            if Instant::now() > deadline {
+                let _ = self.child.kill();
+            }
+            std::thread::sleep(Duration::from_millis(5));
+        }
+    }
+}
+
+/// A launcher while it starts its agents.
+pub(super) struct Launcher {
+    pub process: Process,
+    pub stdin: ChildStdin,
+    pub stdout: BufReader<ChildStdout>,
+    stderr: JoinHandle<String>,
+    /// Its hosts, for errors.
+    name: String,
+}
+
+impl Launcher {
+    /// Starts it. `on_line` sees each line of its standard error.
+    pub fn spawn(mut command: Command, name: &str, on_line: impl FnMut(&str) + Send + 'static) -> io::Result<Self> {
+        let mut child = command.stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn()?;
+        let pipes = child.stdin.take().zip(child.stdout.take()).zip(child.stderr.take());
+        let mut process = Process { child, watchdog: None };
+        process.watchdog = Some(Watchdog::new(&["kill", &process.child.id().to_string()])?);
+        let ((stdin, stdout), stderr) = pipes.ok_or(io::ErrorKind::BrokenPipe)?;
+        let (stdin, stdout) = (ChildStdin::from_std(stdin)?, BufReader::new(ChildStdout::from_std(stdout)?));
+        let stderr = tokio::spawn(tail_with(ChildStderr::from_std(stderr)?, on_line));
+        Ok(Self { process, stdin, stdout, stderr, name: name.into() })
+    }
+
+    /// Starts the agents on its `count` hosts, up to the line that tells them how to connect. `wait` limits the time
+    /// until the first host answers.
+    pub async fn bootstrap(&mut self, program: &Program<'_>, count: u32, wait: Duration) -> Result<(), ClusterError> {
+        self.write_line(program.remote.unwrap_or_default()).await;
+        let mut is_needed = false;
+        for index in 0..count {
+            let (word, host) = self.answer(if index == 0 { wait } else { STEP_TIMEOUT }).await?;
+            if let (Some(path), "need") = (program.remote, word.as_str()) {
+                return Err(ClusterError::Host { host, why: format!("{path} is not an executable there") });
+            }
+            is_needed |= word == "need";
+        }
+        if is_needed {
+            self.send_binary(program.binary).await?;
+        } else {
+            self.write_line("0").await;
+        }
+        for _ in 0..count {
+            let (build, host) = self.answer(STEP_TIMEOUT).await?;
+            if build != program.build {
+                let advice = match program.remote {
+                    Some(_) => "install this build there, or omit --remote-binary",
+                    None => "delete ~/.cache/rumormill there",
+                };
+                return Err(ClusterError::Build { host, theirs: build, ours: program.build.clone(), advice });
+            }
+        }
+        Ok(())
+    }
+
+    /// A failed write shows as a missing answer, together with its cause.
+    pub async fn write_line(&mut self, line: &str) {
+        let _ = self.stdin.write_all(format!("{line}\n").as_bytes()).await;
+    }
+
+    async fn send_binary(&mut self, binary: &Path) -> io::Result<()> {
+        use tokio::io::AsyncReadExt as _;
+        let mut file = tokio::fs::File::open(binary).await?;
+        self.write_line(&file.metadata().await?.len().to_string()).await;
+        let mut chunk = Vec::with_capacity(1 << 20);
+        while file.read_buf(&mut chunk).await? > 0
+            && let Ok(Ok(())) = timeout(STEP_TIMEOUT, self.stdin.write_all(&chunk)).await
+        {
+            chunk.clear();
+        }
+        Ok(())
+    }
+
+    /// The next answer of any host, and the host's name.
+    pub async fn answer(&mut self, wait: Duration) -> Result<(String, String), ClusterError> {
+        let next = async {
+            loop {
+                let mut line = Vec::new();
+                read_line(&mut self.stdout, &mut line).await.then_some(())?;
+                let line = String::from_utf8_lossy(&line);
+                if let Some((word, host)) = line.split_once(MARK).and_then(|(_, rest)| rest.trim().split_once(' ')) {
+                    return Some((word.to_string(), host.to_string()));
+                }
+            }
+        };
+        match timeout(wait, next).await {
+            Ok(Some((word, host))) if word == "failed" => Err(self.failure(Some(host), "it exited").await),
+            Ok(Some(answer)) => Ok(answer),
+            Ok(None) => Err(self.failure(None, "the connection was closed").await),
+            Err(_) => Err(self.failure(None, &format!("no response for {} s", wait.as_secs())).await),
+        }
+    }
+
+    /// Ends the launcher. The error has its last output, or else `why`.
+    pub async fn failure(&mut self, host: Option<String>, why: &str) -> ClusterError {
+        let mut output = timeout(Duration::from_millis(500), &mut self.stderr).await;
+        if output.is_err() && self.process.is_running() {
+            let _ = kill_process(Pid::from_child(&self.process.child), Signal::TERM);
+            output = timeout(EXIT_TIMEOUT, &mut self.stderr).await;
+        }
+        let output = output.ok().and_then(Result::ok).filter(|output| !output.trim().is_empty());
+        let why = output.map_or_else(|| why.into(), |output| output.trim().into());
+        ClusterError::Host { host: host.unwrap_or_else(|| self.name.clone()), why }
+    }
+}

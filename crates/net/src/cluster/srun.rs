@@ -1,0 +1,122 @@
+//! Starts agents with one `srun`. They dial back over QUIC, and both sides prove the key of the run.
+
+use std::io;
+use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
+use std::os::unix::process::CommandExt as _;
+use std::process::Command;
+use std::sync::Arc;
+use std::time::Duration;
+
+use futures_util::StreamExt as _;
+use futures_util::stream::FuturesUnordered;
+use quinn::Endpoint;
+use tokio::sync::Notify;
+use tokio::time::timeout;
+
+use super::launcher::{Launcher, Launchers, Program, STEP_TIMEOUT};
+use super::{Channel, Cluster, ClusterError, Hello, slurm};
+use crate::Identity;
+use crate::link::{Transport, open_endpoint};
+use crate::members::Trust;
+use crate::tls::{Handshakes, server_name};
+
+/// What srun prints before it waits for ever for more than the partition's limits allow.
+const BEYOND_LIMITS: &str = "Requested partition configuration not available";
+
+pub(super) async fn connect(
+    cluster: &Cluster,
+    program: &Program<'_>,
+) -> Result<(Vec<(Hello, Channel)>, Launchers), ClusterError> {
+    let count = cluster.host_count();
+    slurm::Capacity::of(cluster)?.check(count, cluster.cpus.unwrap_or(1))?;
+    let mut command = Command::new("srun");
+    command.args(["--job-name=rumormill", &format!("--nodes={count}"), &format!("--ntasks={count}")]);
+    command.args(["--ntasks-per-node=1", "--no-kill", "--kill-on-bad-exit=0", "--mpi=none", "--chdir=/"]);
+    command.args(slurm::options(cluster)).args(["/bin/sh", "-c", &program.script()]).process_group(0);
+    let refused = Arc::new(Notify::new());
+    let on_line = {
+        let refused = Arc::clone(&refused);
+        move |line: &str| match line {
+            _ if line.contains(BEYOND_LIMITS) => refused.notify_one(),
+            _ if line.contains("queued and waiting") => tracing::warn!("{line}"),
+            _ => {}
+        }
+    };
+    let launcher = Launcher::spawn(command, "Slurm's nodes", on_line);
+    let mut launcher = launcher.map_err(|source| ClusterError::Missing { program: "srun", source })?;
+    tokio::select! {
+        started = launcher.bootstrap(program, count, Duration::MAX) => started?,
+        () = refused.notified() => return Err(slurm::beyond_limits(BEYOND_LIMITS)),
+    }
+
+    let identity = Identity::random().map_err(io::Error::other)?;
+    let (endpoint, _) = endpoint(&identity)?;
+    let seed = blake3::Hash::from_bytes(*identity.seed()).to_hex();
+    launcher.write_line(&format!("dial {} {seed}", endpoint.local_addr()?.port())).await;
+    let (mut agents, mut greetings) = (Vec::new(), FuturesUnordered::new());
+    while agents.len() < count as usize {
+        tokio::select! {
+            Some(incoming) = endpoint.accept() => greetings.push(timeout(STEP_TIMEOUT, greet(incoming))),
+            Some(greeted) = greetings.next() => agents.extend(greeted.ok().and_then(Result::ok)),
+            Err(error) = launcher.answer(STEP_TIMEOUT) => return Err(error),
+        }
+    }
+    // h2 comes before h10.
+    agents.sort_by_key(|(hello, _)| (hello.host.len(), hello.host.clone()));
+    let Launcher { process, stdin, mut stdout, .. } = launcher;
+    tokio::spawn(async move {
+        let _open = stdin;
+        tokio::io::copy(&mut stdout, &mut tokio::io::sink()).await
+    });
+    Ok((agents, Launchers { processes: vec![process], _endpoint: Some(endpoint.clone()) }))
+}
+
+fn trusting(identity: &Identity) -> Trust {
+    Trust::Listed(Arc::new([identity.key()].into()))
+}
+
+/// A socket that talks only to the holders of this identity.
+fn endpoint(identity: &Identity) -> io::Result<(Endpoint, Transport)> {
+    let transport = Transport::new(&Handshakes::new(identity, &trusting(identity)).map_err(io::Error::other)?);
+    let (endpoint, _) = open_endpoint(UdpSocket::bind((Ipv4Addr::UNSPECIFIED, 0))?, identity, &transport)?;
+    Ok((endpoint, transport))
+}
+
+async fn greet(incoming: quinn::Incoming) -> io::Result<(Hello, Channel)> {
+    let (to, from) = incoming.await?.accept_bi().await?;
+    let mut channel = Channel::new(from, to);
+    Ok((channel.receiver.recv().await?, channel))
+}
+
+/// The agent's side.
+pub(super) async fn dial(coordinator: SocketAddr, identity: &Identity) -> io::Result<Channel> {
+    let (endpoint, transport) = endpoint(identity)?;
+    let connecting = endpoint.connect_with(transport.client(coordinator), coordinator, &server_name(&identity.key()));
+    let connection = connecting.map_err(io::Error::other)?.await.map_err(|error| {
+        io::Error::other(format!(
+            "cannot reach the submitting host at {coordinator} over UDP: {error}; check its firewall"
+        ))
+    })?;
+    let (to, from) = connection.open_bi().await?;
+    Ok(Channel::new(from, to))
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[tokio::test]
+    async fn an_agent_without_the_key_of_the_run_is_refused() {
+        let [run, other] = [1, 2].map(|seed| Identity::from_seed(&[seed; 32]));
+        let socket = || UdpSocket::bind("127.0.0.1:0").unwrap();
+        let transport = |identity, trust| Transport::new(&Handshakes::new(identity, &trust).unwrap());
+        let (server, _) = open_endpoint(socket(), &run, &transport(&run, trusting(&run))).unwrap();
+        let address = server.local_addr().unwrap();
+        for (identity, is_admitted) in [(&other, false), (&run, true)] {
+            let transport = transport(identity, Trust::Anyone);
+            let (client, _) = open_endpoint(socket(), identity, &transport).unwrap();
+            let _dialling = client.connect_with(transport.client(address), address, &server_name(&run.key())).unwrap();
+            assert_eq!(server.accept().await.unwrap().await.is_ok(), is_admitted);
+        }
+    }
+}

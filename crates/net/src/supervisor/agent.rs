@@ -1,0 +1,196 @@
+//! The agent of a cluster run: it runs its host's share of the processes for the coordinator.
+//!
+//! Each agent has a tracker for its own peers, and the coordinator passes their records on to the other agents. So
+//! peers need to reach each other, but not the coordinator.
+
+use std::collections::BTreeMap;
+use std::io;
+use std::net::IpAddr;
+use std::path::PathBuf;
+use std::sync::Mutex;
+
+use rumormill_core::Parameters;
+use rustix::process::Signal;
+use serde::{Deserialize, Serialize};
+use tokio::sync::mpsc;
+
+use super::child::{Exit, Running};
+use super::control::{News, ProcessIncarnation, Router};
+use super::folder::PeersFolder;
+use super::lock;
+use super::machine::{Machine, RunSpec};
+use super::meter::{Meter, Sample};
+use crate::clock::monotonic_ns;
+use crate::cluster::{Channel, Receiver, Sender};
+use crate::control::{Down, Up};
+use crate::{PeerKey, PeerRecord};
+
+/// The reports that wait for the channel. Beyond, processes keep their events, and finally drop and count them.
+const MAX_WAITING: usize = 32;
+
+/// From the coordinator to an agent.
+#[derive(Serialize, Deserialize)]
+pub(super) enum ToAgent {
+    /// First: create the keys of these peers, which listen on this address.
+    Provision(Vec<u32>, IpAddr),
+    /// Second: the run.
+    Run(Box<RunSpec>),
+    /// Start a process with these peers and incarnations.
+    Spawn(ProcessIncarnation, Vec<(u32, u32)>),
+    Signal(ProcessIncarnation, i32),
+    Command(ProcessIncarnation, Down),
+    /// Erase a peer's disk.
+    Wipe(u32),
+    /// The record of a peer on another host.
+    Record(Vec<u8>),
+    /// The coordinator's clock.
+    Ping(u64),
+}
+
+/// From an agent to the coordinator.
+#[derive(Serialize, Deserialize)]
+pub(super) enum FromAgent {
+    Keys(Vec<PeerKey>),
+    Connected(ProcessIncarnation),
+    Report(ProcessIncarnation, Up),
+    Closed(ProcessIncarnation),
+    Exited(ProcessIncarnation, Exit),
+    Measured(Vec<Sample>),
+    /// The record of one of its peers.
+    Record(Vec<u8>),
+    /// The time of a ping, and the agent's clock.
+    Pong(u64, u64),
+    /// It cannot continue.
+    Failed(String),
+}
+
+/// A process of this host.
+#[derive(Default)]
+struct Process {
+    running: Option<(Running, Vec<u32>)>,
+    commands: Option<mpsc::Sender<Down>>,
+}
+
+type Processes = Mutex<BTreeMap<ProcessIncarnation, Process>>;
+
+/// Runs processes of `binary` for the coordinator at the other end of `channel` until that closes it or falls silent.
+/// No process is left then. `localize` adapts the run's parameters to this host.
+pub async fn serve_peers(channel: Channel, binary: PathBuf, localize: impl Fn(&mut Parameters)) {
+    let Channel { sender, mut receiver } = channel;
+    let Err(error) = serve(&sender, &mut receiver, binary, localize).await;
+    tracing::debug!("the agent ends: {error}");
+    // If the connection still works, the coordinator closes it once it has read this.
+    let report = async {
+        sender.send(&FromAgent::Failed(error.to_string())).await;
+        std::future::pending().await
+    };
+    tokio::select! {
+        () = report => {}
+        () = async { while receiver.recv::<ToAgent>().await.is_ok() {} } => {}
+    }
+}
+
+async fn serve(
+    sender: &Sender,
+    receiver: &mut Receiver,
+    binary: PathBuf,
+    localize: impl Fn(&mut Parameters),
+) -> io::Result<std::convert::Infallible> {
+    let unexpected = || io::Error::other("unexpected message from the coordinator");
+    let ToAgent::Provision(peers, listen) = receiver.recv().await? else { return Err(unexpected()) };
+    let folder = PeersFolder::create(None).map_err(io::Error::other)?;
+    sender.send(&FromAgent::Keys(folder.keys(peers).map_err(io::Error::other)?)).await;
+    let ToAgent::Run(mut run) = receiver.recv().await? else { return Err(unexpected()) };
+    localize(&mut run.parameters);
+    let (tell, news) = mpsc::channel(MAX_WAITING);
+    let router = Router::new(tell, None).map_err(io::Error::other)?;
+    let mut machine = Machine::open(binary, *run, folder, listen, router).await.map_err(io::Error::other)?;
+    let (processes, records) = (Processes::default(), machine.tracker.subscribe());
+    let (pong, pongs) = mpsc::channel(1);
+    // Orders are read even while reports cannot be sent, so that a silent coordinator is noticed.
+    let error = tokio::select! {
+        Err(error) = obey(receiver, &mut machine, &processes, pong) => error,
+        never = report(sender, &processes, news, records, pongs) => never,
+    };
+    machine.shut_down().await;
+    Err(error)
+}
+
+async fn obey(
+    receiver: &mut Receiver,
+    machine: &mut Machine,
+    processes: &Processes,
+    pong: mpsc::Sender<FromAgent>,
+) -> io::Result<std::convert::Infallible> {
+    loop {
+        match receiver.recv().await? {
+            ToAgent::Spawn(life, peers) => {
+                let failed = |error| io::Error::other(format!("cannot start a process: {error}"));
+                let running = machine.spawn(life, &peers).await.map_err(failed)?;
+                lock(processes).entry(life).or_default().running =
+                    Some((running, peers.iter().map(|it| it.0).collect()));
+            }
+            ToAgent::Signal(life, signal) => {
+                let processes = lock(processes);
+                let running = processes.get(&life).and_then(|process| process.running.as_ref());
+                if let Some(((running, _), signal)) = running.zip(Signal::from_named_raw(signal)) {
+                    let _ = running.signals.try_send(signal);
+                }
+            }
+            ToAgent::Command(life, command) => {
+                if let Some(commands) = lock(processes).get(&life).and_then(|it| it.commands.as_ref()) {
+                    let _ = commands.try_send(command);
+                }
+            }
+            ToAgent::Wipe(peerid) => machine.folder.wipe(peerid)?,
+            ToAgent::Record(bytes) => machine.tracker.insert(PeerRecord::decode(&bytes).map_err(io::Error::other)?),
+            ToAgent::Ping(sent) => _ = pong.try_send(FromAgent::Pong(sent, monotonic_ns())),
+            ToAgent::Provision(..) | ToAgent::Run(_) => {}
+        }
+    }
+}
+
+async fn report(
+    sender: &Sender,
+    processes: &Processes,
+    mut news: mpsc::Receiver<(ProcessIncarnation, News)>,
+    mut records: mpsc::UnboundedReceiver<PeerRecord>,
+    mut pongs: mpsc::Receiver<FromAgent>,
+) -> io::Error {
+    let (mut meter, mut ticks) = (Meter::default(), tokio::time::interval(super::meter::EVERY / 10));
+    ticks.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+    loop {
+        let message = tokio::select! {
+            biased;
+            Some(pong) = pongs.recv() => pong,
+            Some(record) = records.recv() => {
+                let mut bytes = Vec::new();
+                record.encode(&mut bytes);
+                FromAgent::Record(bytes)
+            }
+            _ = ticks.tick() => {
+                let processes = lock(processes);
+                let running = processes.values().filter_map(|process| process.running.as_ref());
+                let samples = meter.sample(running.map(|(running, peers)| (running.pid, peers.as_slice())));
+                if samples.is_empty() {
+                    continue;
+                }
+                FromAgent::Measured(samples)
+            }
+            Some((life, news)) = news.recv() => match news {
+                News::Connected(commands) => {
+                    lock(processes).entry(life).or_default().commands = Some(commands);
+                    FromAgent::Connected(life)
+                }
+                News::Report(report) => FromAgent::Report(life, report),
+                News::Closed => FromAgent::Closed(life),
+                News::Exited(exit) => {
+                    lock(processes).remove(&life);
+                    FromAgent::Exited(life, exit)
+                }
+                News::Measured(_) | News::HostLost { .. } => continue,
+            },
+        };
+        sender.send(&message).await;
+    }
+}

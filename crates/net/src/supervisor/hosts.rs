@@ -1,0 +1,236 @@
+//! The coordinator's side of a cluster run: the agents, and what happens when one is lost.
+
+use std::io;
+use std::sync::{Arc, Mutex};
+use std::time::Duration;
+
+use futures_util::future::try_join_all;
+use rumormill_core::trace::{Event, EventId, Kind};
+use rumormill_core::{Instant, PeerId};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use super::agent::{FromAgent, ToAgent};
+use super::child::Running;
+use super::control::{MAX_COMMANDS, News, ProcessIncarnation, Router};
+use super::coordinator::{Condition, Coordinator, Placement};
+use super::machine::RunSpec;
+use super::offset::ClockOffset;
+use super::{LaunchConfig, MAX_BATCHES, StartError, lock, seats};
+use crate::clock::monotonic_ns;
+use crate::cluster::{Agent, Receiver, Sender};
+use crate::control::{Down, Up};
+
+/// The round trips for the first estimate of a host's clock, and the time between later ones.
+const FIRST_PINGS: usize = 8;
+const PING_EVERY: Duration = Duration::from_millis(500);
+
+/// While this many batches of events wait for the consumer, no agent is read. The rest of the queue is for the
+/// coordinator's own events.
+const BACK_PRESSURE_BATCHES: usize = 64;
+
+/// What is sent to one agent. The coordinator never waits for it.
+type Outbox = mpsc::UnboundedSender<ToAgent>;
+
+pub(super) struct Host {
+    pub name: String,
+    outbox: Outbox,
+    pub is_lost: bool,
+}
+
+/// The agents of a run. Dropping it closes their channels, which ends them and their processes.
+pub(super) struct Hosts {
+    pub all: Vec<Host>,
+    tasks: JoinSet<()>,
+}
+
+impl Hosts {
+    /// Has each agent create the keys of its peers, tells all of them the run, and estimates their clocks.
+    pub async fn open(launch: &LaunchConfig, mut agents: Vec<Agent>, router: &Router) -> Result<Self, StartError> {
+        let count = agents.len();
+        let provisions = agents.iter_mut().enumerate().map(async |(index, agent)| {
+            let peers = seats::of_host(launch.peers, index, count).collect();
+            match ask(agent, &ToAgent::Provision(peers, agent.address)).await? {
+                FromAgent::Keys(keys) => Ok(keys),
+                _ => Err(failed(agent, "unexpected reply".into())),
+            }
+        });
+        let run = ToAgent::Run(Box::new(RunSpec::new(launch, try_join_all(provisions).await?.concat())));
+        let estimates = agents.iter_mut().map(async |agent| {
+            agent.channel.sender.send(&run).await;
+            let mut offset = ClockOffset::default();
+            for _ in 0..FIRST_PINGS {
+                if let FromAgent::Pong(sent, remote) = ask(agent, &ToAgent::Ping(monotonic_ns())).await? {
+                    offset.sample(sent, remote, monotonic_ns());
+                }
+            }
+            Ok::<_, StartError>(offset)
+        });
+        let offsets = try_join_all(estimates).await?;
+        let (outboxes, queues): (Vec<_>, Vec<_>) = agents.iter().map(|_| mpsc::unbounded_channel()).unzip();
+        let (outboxes, mut hosts): (Arc<[Outbox]>, _) =
+            (outboxes.into(), Self { all: Vec::new(), tasks: JoinSet::new() });
+        for (index, ((agent, offset), queue)) in agents.into_iter().zip(offsets).zip(queues).enumerate() {
+            hosts.all.push(Host { name: agent.host, outbox: outboxes[index].clone(), is_lost: false });
+            let link =
+                Link { index, outboxes: Arc::clone(&outboxes), offset: Mutex::new(offset), router: router.clone() };
+            hosts.tasks.spawn(async move {
+                let why = tokio::select! {
+                    Err(error) = link.listen(agent.channel.receiver) => error.to_string(),
+                    () = link.speak(agent.channel.sender, queue) => return,
+                };
+                let _ =
+                    link.router.news.send((ProcessIncarnation::default(), News::HostLost { host: index, why })).await;
+            });
+        }
+        Ok(hosts)
+    }
+
+    pub fn spawn(&self, host: usize, life: ProcessIncarnation, peers: Vec<(u32, u32)>) -> Running {
+        let outbox = &self.all[host].outbox;
+        let _ = outbox.send(ToAgent::Spawn(life, peers));
+        let signals = forward(outbox, move |signal: rustix::process::Signal| ToAgent::Signal(life, signal.as_raw()));
+        // A process id means nothing on another host.
+        Running { pid: 0, signals }
+    }
+
+    pub fn wipe(&self, host: usize, peerid: u32) {
+        let _ = self.all[host].outbox.send(ToAgent::Wipe(peerid));
+    }
+
+    pub async fn shut_down(&mut self) {
+        self.tasks.shutdown().await;
+    }
+}
+
+fn failed(agent: &Agent, why: String) -> StartError {
+    StartError::Host { host: agent.host.clone(), why }
+}
+
+async fn ask(agent: &mut Agent, message: &ToAgent) -> Result<FromAgent, StartError> {
+    agent.channel.sender.send(message).await;
+    match agent.channel.receiver.recv().await {
+        Ok(FromAgent::Failed(why)) => Err(failed(agent, why)),
+        reply => reply.map_err(|error| failed(agent, error.to_string())),
+    }
+}
+
+/// A channel whose items go to an agent, for as long as its sender lives.
+fn forward<T: Send + 'static>(outbox: &Outbox, wrap: impl Fn(T) -> ToAgent + Send + 'static) -> mpsc::Sender<T> {
+    let (outbox, (sender, mut items)) = (outbox.clone(), mpsc::channel(MAX_COMMANDS));
+    tokio::spawn(async move {
+        while let Some(item) = items.recv().await {
+            let _ = outbox.send(wrap(item));
+        }
+    });
+    sender
+}
+
+/// The connection to one agent.
+struct Link {
+    index: usize,
+    outboxes: Arc<[Outbox]>,
+    offset: Mutex<ClockOffset>,
+    router: Router,
+}
+
+impl Link {
+    async fn speak(&self, sender: Sender, mut queue: mpsc::UnboundedReceiver<ToAgent>) {
+        let mut pings = tokio::time::interval(PING_EVERY);
+        pings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
+        loop {
+            let mut message = tokio::select! {
+                _ = pings.tick() => ToAgent::Ping(monotonic_ns()),
+                Some(message) = queue.recv() => message,
+            };
+            if let ToAgent::Command(_, Down::Go { start_ns, .. }) = &mut message {
+                *start_ns = lock(&self.offset).start(*start_ns);
+            }
+            sender.send(&message).await;
+        }
+    }
+
+    async fn listen(&self, mut receiver: Receiver) -> io::Result<std::convert::Infallible> {
+        loop {
+            let news = match receiver.recv().await? {
+                FromAgent::Report(_, Up::Trace { events, dropped }) => {
+                    self.trace(events, dropped).await;
+                    continue;
+                }
+                FromAgent::Record(bytes) => {
+                    let others = self.outboxes.iter().enumerate().filter(|(index, _)| *index != self.index);
+                    others.for_each(|(_, outbox)| _ = outbox.send(ToAgent::Record(bytes.clone())));
+                    continue;
+                }
+                FromAgent::Pong(sent, remote) => {
+                    lock(&self.offset).sample(sent, remote, monotonic_ns());
+                    continue;
+                }
+                FromAgent::Connected(life) => {
+                    (life, News::Connected(forward(&self.outboxes[self.index], move |it| ToAgent::Command(life, it))))
+                }
+                FromAgent::Report(life, report) => (life, News::Report(report)),
+                FromAgent::Closed(life) => (life, News::Closed),
+                FromAgent::Exited(life, exit) => (life, News::Exited(exit)),
+                FromAgent::Measured(samples) => (ProcessIncarnation::default(), News::Measured(samples)),
+                FromAgent::Keys(_) => continue,
+                FromAgent::Failed(why) => return Err(io::Error::other(why)),
+            };
+            self.router.news.send(news).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
+        }
+    }
+
+    async fn trace(&self, mut events: Vec<Event>, dropped: u64) {
+        let Some(trace) = &self.router.trace else { return };
+        let correction = lock(&self.offset).correction();
+        for event in &mut events {
+            event.time = Instant::from_nanos(event.time.as_nanos().saturating_add_signed(correction));
+        }
+        while MAX_BATCHES - trace.events.capacity() >= BACK_PRESSURE_BATCHES && !trace.events.is_closed() {
+            tokio::time::sleep(Duration::from_millis(2)).await;
+        }
+        trace.send(events, dropped);
+    }
+}
+
+impl Coordinator {
+    /// Whether a unit's host was lost, so that its peers never boot again.
+    pub(super) fn is_lost(&self, unit: usize) -> bool {
+        matches!(&self.placement, Placement::Cluster(hosts) if hosts.all[self.units[unit].host].is_lost)
+    }
+
+    /// Traces which peers each host has.
+    pub(super) fn note_placement(&mut self) {
+        let Placement::Cluster(hosts) = &self.placement else { return };
+        let note = |(index, host): (usize, &Host)| {
+            let (peers, id) =
+                (seats::of_host(self.launch.peers, index, hosts.all.len()), self.events + 1 + index as u64);
+            let mut event = Event::new(EventId::new(0, id), Instant::ZERO, PeerId(0), Kind::Note);
+            (event.name, event.text) =
+                ("host".into(), format!("{} has peers {} to {}", host.name, peers.start(), peers.end()));
+            event
+        };
+        self.trace(hosts.all.iter().enumerate().map(note).collect());
+        self.events += hosts.all.len() as u64;
+    }
+
+    /// Treats all peers of a host as crashed for good.
+    pub(super) fn lose_host(&mut self, host: usize, why: &str) {
+        let Placement::Cluster(hosts) = &mut self.placement else { return };
+        hosts.all[host].is_lost = true;
+        let (name, peers) = (hosts.all[host].name.clone(), seats::of_host(self.launch.peers, host, hosts.all.len()));
+        let text = format!("host {name} was lost ({why}); peers {} to {} count as crashed", peers.start(), peers.end());
+        self.fault(self.clock.now(), "host lost", text.clone());
+        lock(&self.board.report).lost_hosts.push(text);
+        for index in (0..self.units.len()).filter(|&index| self.units[index].host == host).collect::<Vec<_>>() {
+            self.connections = self.connections.saturating_sub(self.units[index].connected.into());
+            self.forget_process(index);
+        }
+        for peerid in peers {
+            let before = std::mem::replace(&mut self.peer_mut(peerid).condition, Condition::Down);
+            if matches!(before, Condition::Up | Condition::Dying) {
+                self.crashed(peerid, &format!("host {name} was lost"));
+            }
+        }
+    }
+}

@@ -1,0 +1,117 @@
+//! The peer processes of one machine, with their folders, their tracker and their control connections. The coordinator
+//! of a local run has one, and so does each agent of a cluster.
+
+use std::io;
+use std::net::{IpAddr, Ipv4Addr, SocketAddr};
+use std::path::PathBuf;
+use std::sync::Arc;
+
+use rumormill_core::plan::Network;
+use rumormill_core::{Parameters, Topology};
+use serde::{Deserialize, Serialize};
+use tokio::net::TcpListener;
+use tokio::task::JoinSet;
+
+use super::child::{Running, Spawner};
+use super::control::{News, ProcessIncarnation, Router};
+use super::folder::PeersFolder;
+use super::{LaunchConfig, StartError};
+use crate::assignment::{AssignedSeat, Assignment, ControlAddress, TrackerAddress};
+use crate::members::{Members, Trust};
+use crate::tracker::Tracker;
+use crate::{Identity, PeerKey};
+
+/// What all processes of a run are told.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct RunSpec {
+    pub args: Vec<String>,
+    pub protocol: String,
+    pub parameters: Parameters,
+    pub seed: u64,
+    pub topology: Topology,
+    pub network: Network,
+    pub recording: bool,
+    /// The keys of all peers, from peer 1.
+    pub members: Vec<PeerKey>,
+}
+
+impl RunSpec {
+    pub fn new(launch: &LaunchConfig, members: Vec<PeerKey>) -> Self {
+        let LaunchConfig { args, protocol, parameters, seed, topology, plan, recording, .. } = launch.clone();
+        Self { args, protocol, parameters, seed, topology, network: plan.network, recording, members }
+    }
+}
+
+/// Dropping it kills every process.
+pub(super) struct Machine {
+    /// The children's guards and the control server.
+    tasks: JoinSet<()>,
+    binary: PathBuf,
+    run: RunSpec,
+    listen: IpAddr,
+    router: Router,
+    control: SocketAddr,
+    tracker_address: TrackerAddress,
+    spawner: Spawner,
+    pub tracker: Tracker,
+    pub folder: PeersFolder,
+}
+
+impl Machine {
+    pub async fn open(
+        binary: PathBuf,
+        run: RunSpec,
+        folder: PeersFolder,
+        listen: IpAddr,
+        router: Router,
+    ) -> Result<Self, StartError> {
+        let bind = |source| StartError::Bind { listen, source };
+        let identity = Identity::random()?;
+        let trust =
+            Trust::Members { members: Arc::new(Members::new(run.members.clone())), tracker: Some(identity.key()) };
+        let tracker = Tracker::start(&identity, &trust, listen)?;
+        let tracker_address = TrackerAddress { address: tracker.address().map_err(bind)?, key: identity.key() };
+        let spawner = Spawner::open().map_err(StartError::Thread)?;
+        let local = if listen.is_loopback() { listen } else { Ipv4Addr::LOCALHOST.into() };
+        let listener = TcpListener::bind((local, 0)).await.map_err(bind)?;
+        let control = listener.local_addr().map_err(bind)?;
+        let mut tasks = JoinSet::new();
+        tasks.spawn(router.clone().serve(listener));
+        Ok(Self { tasks, binary, run, listen, router, control, tracker_address, spawner, tracker, folder })
+    }
+
+    /// Starts a process with these peers, each with its incarnation. Its end comes as news.
+    pub async fn spawn(&mut self, life: ProcessIncarnation, peers: &[(u32, u32)]) -> io::Result<Running> {
+        let RunSpec { args, protocol, parameters, seed, topology, network, recording, members } = self.run.clone();
+        let seat =
+            |&(peerid, incarnation): &(u32, u32)| AssignedSeat { peerid, incarnation, folder: self.folder.of(peerid) };
+        let ProcessIncarnation { unit, generation } = life;
+        let assignment = Assignment {
+            protocol,
+            parameters,
+            seed,
+            topology,
+            network,
+            members,
+            seats: peers.iter().map(seat).collect(),
+            listen: self.listen,
+            tracker: self.tracker_address.clone(),
+            control: ControlAddress { address: self.control, token: self.router.token, unit, generation },
+            recording,
+            parent: std::process::id(),
+        };
+        let (running, guard) = self.spawner.start(&self.binary, &args, assignment.to_bytes()).await?;
+        while self.tasks.try_join_next().is_some() {}
+        let news = self.router.news.clone();
+        self.tasks.spawn(async move {
+            let exit = guard.await;
+            let _ = news.send((life, News::Exited(exit))).await;
+        });
+        Ok(running)
+    }
+
+    /// Kills the processes that are left.
+    pub async fn shut_down(&mut self) {
+        self.tasks.shutdown().await;
+    }
+}

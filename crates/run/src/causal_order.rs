@@ -1,0 +1,151 @@
+//! Puts the events of several hosts into causal order.
+//!
+//! The estimate of a host's clock can be off by half a round trip, and a host's trace can lag. So an event waits for
+//! its cause, and its time is raised to that of its cause and of its peer's previous event (Lamport's clock condition).
+
+use std::collections::{BTreeMap, BTreeSet, HashMap, VecDeque};
+use std::time::Duration;
+
+use rumormill_core::Instant;
+use rumormill_core::trace::{Event, EventId, Kind};
+
+/// How long an event waits for a cause that may never come, because its process is paused or has dropped it.
+const WAIT: Duration = Duration::from_secs(3);
+
+/// The most events that wait.
+const WAITING_MAX: usize = 500_000;
+
+/// The times of between this many and twice as many recent sends are kept.
+const SENDS_KEPT: usize = 1 << 19;
+
+#[derive(Default)]
+pub(crate) struct CausalOrder {
+    peers: BTreeMap<u32, Lane>,
+    /// The cause that each blocked peer waits for, and that peer.
+    blocked: BTreeSet<(EventId, u32)>,
+    waiting: usize,
+    /// The newer and the older sends.
+    sends: [HashMap<EventId, Instant>; 2],
+    now: Instant,
+}
+
+/// One peer's events, whose ids increase.
+#[derive(Default)]
+struct Lane {
+    /// Each with the time of its arrival.
+    waiting: VecDeque<(Instant, Event)>,
+    last: Option<EventId>,
+    time: Instant,
+}
+
+impl CausalOrder {
+    /// Takes an event, and passes on all that no longer wait.
+    pub fn push(&mut self, event: Event, out: &mut impl FnMut(Event)) {
+        let peer = event.id.peerid();
+        let lane = self.peers.entry(peer).or_default();
+        lane.waiting.push_back((self.now, event));
+        self.waiting += 1;
+        if lane.waiting.len() == 1 {
+            self.release(vec![peer], out);
+        }
+    }
+
+    /// Sets the run's time, and passes on the events that have waited too long.
+    pub fn advance(&mut self, now: Instant, out: &mut impl FnMut(Event)) {
+        self.now = now;
+        let peers = std::mem::take(&mut self.blocked).into_iter().map(|(_, peer)| peer).collect();
+        self.release(peers, out);
+    }
+
+    fn release(&mut self, mut peers: Vec<u32>, out: &mut impl FnMut(Event)) {
+        while let Some(peer) = peers.pop() {
+            while let Some((arrived, first)) = self.peers.get(&peer).and_then(|lane| lane.waiting.front()) {
+                let may_wait = self.now.since(*arrived) < WAIT && self.waiting <= WAITING_MAX;
+                if let Some(cause) = first.cause.filter(|cause| cause.peerid() != peer && cause.peerid() != 0) {
+                    let lane = self.peers.get(&cause.peerid());
+                    // A cause that has arrived is always waited for.
+                    let has_arrived = lane.and_then(|lane| lane.waiting.back()).is_some_and(|(_, it)| it.id >= cause);
+                    let is_dropped = lane.and_then(|lane| lane.waiting.front()).is_some_and(|(_, it)| it.id > cause);
+                    if lane.and_then(|lane| lane.last) < Some(cause) && !is_dropped && (may_wait || has_arrived) {
+                        self.blocked.insert((cause, peer));
+                        break;
+                    }
+                }
+                let Some(event) = self.take(peer) else { break };
+                let woken = self.blocked.extract_if((EventId::new(peer, 0), 0)..=(event.id, u32::MAX), |_| true);
+                peers.extend(woken.map(|(_, peer)| peer));
+                out(event);
+            }
+        }
+    }
+
+    /// Removes a peer's first event, and corrects its time.
+    fn take(&mut self, peer: u32) -> Option<Event> {
+        let lane = self.peers.get_mut(&peer)?;
+        let (_, mut event) = lane.waiting.pop_front()?;
+        self.waiting -= 1;
+        let sent = event.cause.and_then(|cause| self.sends.iter().find_map(|sends| sends.get(&cause).copied()));
+        event.time = event.time.max(lane.time).max(sent.unwrap_or_default());
+        (lane.time, lane.last) = (event.time, lane.last.max(Some(event.id)));
+        if event.kind == Kind::Sent {
+            if self.sends[0].len() >= SENDS_KEPT {
+                self.sends.swap(0, 1);
+                self.sends[0].clear();
+            }
+            self.sends[0].insert(event.id, event.time);
+        }
+        Some(event)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::{PeerId, Rng};
+
+    use super::*;
+
+    fn event(peer: u32, count: u64, time: u64, cause: Option<EventId>) -> Event {
+        let kind = if cause.is_some() { Kind::Delivered } else { Kind::Sent };
+        let mut event = Event::new(EventId::new(peer, count), Instant::from_nanos(time), PeerId(peer.into()), kind);
+        event.cause = cause;
+        event
+    }
+
+    #[test]
+    fn no_message_arrives_before_it_was_sent_whatever_the_skew_and_the_lag() {
+        for seed in 0..50 {
+            let (mut rng, mut lanes, mut sent) = (Rng::new(seed), [const { VecDeque::new() }; 4], Vec::new());
+            let skews = [0; 4].map(|_| rng.below(100));
+            for time in 0..200 {
+                let peer = rng.below(4) as usize;
+                let cause = rng.choose(&sent).copied().filter(|_| rng.chance(0.5));
+                let event = event(peer as u32 + 1, time, time + skews[peer], cause);
+                sent.extend(cause.is_none().then_some(event.id));
+                lanes[peer].push_back(event);
+            }
+            let (mut order, mut out) = (CausalOrder::default(), Vec::new());
+            while lanes.iter().any(|lane| !lane.is_empty()) {
+                let lane = &mut lanes[rng.below(4) as usize];
+                let batch = lane.drain(..lane.len().min(rng.below(30) as usize));
+                batch.for_each(|event| order.push(event, &mut |event| out.push(event)));
+            }
+            assert_eq!(out.len(), 200);
+            for (index, event) in out.iter().enumerate() {
+                let earlier =
+                    |other: &&Event| Some(other.id) == event.cause || other.peer == event.peer && other.id < event.id;
+                assert!(out[index..].iter().find(earlier).is_none(), "seed {seed}");
+                assert!(out.iter().filter(earlier).all(|other| other.time <= event.time), "seed {seed}");
+            }
+        }
+    }
+
+    #[test]
+    fn an_event_whose_cause_never_comes_is_passed_on_later() {
+        let (mut order, mut out) = (CausalOrder::default(), Vec::new());
+        order.push(event(1, 0, 5, Some(EventId::new(2, 7))), &mut |event| out.push(event));
+        order.advance(Instant::ZERO + WAIT / 2, &mut |event| out.push(event));
+        assert!(out.is_empty());
+        order.advance(Instant::ZERO + WAIT, &mut |event| out.push(event));
+        assert_eq!(out.len(), 1);
+    }
+}

@@ -1,0 +1,117 @@
+//! The agent: this program on another host, where it runs shards or peers for a coordinator.
+
+use std::io;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
+use std::time::Duration;
+
+use rumormill_core::{Parameters, Value};
+use rumormill_experiment::Program;
+use rumormill_net::cluster::{Channel, attach};
+use rumormill_net::supervisor::{ScratchFolder, serve_peers};
+use serde::{Deserialize, Serialize};
+use tokio::sync::oneshot;
+
+use super::Job;
+use super::bundle::{Bundle, under};
+use super::shard::Payload;
+use crate::Workbench;
+use crate::registry::PROGRAM_PARAMETER;
+
+/// The coordinator's first message.
+#[derive(Serialize, Deserialize)]
+pub(crate) enum Task {
+    /// Run the shards whose numbers follow, each on this many threads or on all cores. The job is in JSON.
+    Shards { job: String, threads: Option<u32>, bundle: Bundle },
+    /// Run peers.
+    Peers(Bundle),
+}
+
+/// An agent's messages about its current shard.
+#[derive(Serialize, Deserialize)]
+pub(super) enum Report {
+    /// The number of runs so far.
+    Progress(u64),
+    Done(Result<Payload, String>),
+}
+
+impl Workbench {
+    /// Serves the coordinator that has started this process, until that closes the connection or falls silent.
+    ///
+    /// # Errors
+    /// When no coordinator has started it, or the job's files cannot be stored.
+    pub fn serve_as_agent(&self) -> io::Result<()> {
+        let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build()?;
+        let served = runtime.block_on(async {
+            let mut channel = attach().await?;
+            let scratch = ScratchFolder::new()?;
+            // The coordinator gives up if another host fails.
+            let Ok(task) = channel.receiver.recv::<Task>().await else { return Ok(()) };
+            let (Task::Shards { bundle, .. } | Task::Peers(bundle)) = &task;
+            bundle.unpack(scratch.path())?;
+            match task {
+                Task::Shards { job, threads, .. } => {
+                    let cores = || std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
+                    self.serve_shards(
+                        channel,
+                        serde_json::from_str(&job)?,
+                        scratch.path(),
+                        threads.unwrap_or_else(cores),
+                    )
+                    .await;
+                }
+                Task::Peers(_) => {
+                    serve_peers(channel, self.peer.binary.clone(), |it| relocate(it, scratch.path())).await
+                }
+            }
+            Ok(())
+        });
+        // A thread may be blocked in a read of standard input.
+        runtime.shutdown_background();
+        served
+    }
+
+    async fn serve_shards(&self, channel: Channel, job: Job, copy: &Path, threads: u32) {
+        static RUNS: AtomicU64 = AtomicU64::new(0);
+        let Channel { sender, mut receiver } = channel;
+        while let Ok(number) = receiver.recv::<u32>().await {
+            let (workbench, job, copy, (done, result)) =
+                (self.clone(), job.clone(), copy.to_owned(), oneshot::channel());
+            RUNS.store(0, Ordering::Relaxed);
+            // It is never cancelled: the process exits instead.
+            std::thread::spawn(move || {
+                let progress = || _ = RUNS.fetch_add(1, Ordering::Relaxed);
+                let never = AtomicBool::new(false);
+                let _ = done.send(workbench.run_shard_from(&job, number, Some(&copy), threads, &progress, &never));
+            });
+            let work = async {
+                tokio::pin!(result);
+                let result = loop {
+                    match tokio::time::timeout(Duration::from_millis(500), &mut result).await {
+                        Ok(Ok(Ok(Some(shard)))) => break Ok(shard.payload),
+                        Ok(Ok(Err(problems))) => break Err(problems.to_string()),
+                        Ok(_) => break Err("the shard panicked".into()),
+                        Err(_) => sender.send(&Report::Progress(RUNS.load(Ordering::Relaxed))).await,
+                    }
+                };
+                sender.send(&Report::Done(result)).await;
+            };
+            // The coordinator sends nothing before it has the result.
+            tokio::select! {
+                biased;
+                () = work => {}
+                _ = receiver.recv::<()>() => return,
+            }
+        }
+    }
+}
+
+/// Points the parameter that names a run's program to the copy of its folder.
+fn relocate(parameters: &mut Parameters, copy: &Path) {
+    if let Some(Value::Text(text)) = parameters.0.get_mut(PROGRAM_PARAMETER)
+        && let Ok(mut program) = serde_json::from_str::<Program>(text)
+    {
+        program.folder = under(copy, &program.folder);
+        *text = serde_json::to_string(&program).unwrap_or_default();
+    }
+}

@@ -1,0 +1,256 @@
+//! Runs a job's shards as a Slurm job array, through a folder on a shared file system.
+//!
+//! The folder has `job.json`, a copy of this program and of the job's files, and for each shard a log, its progress and
+//! its result in `shards/`.
+
+use std::collections::BTreeSet;
+use std::fs;
+use std::io;
+use std::path::{Path, PathBuf};
+use std::sync::Mutex;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::{Duration, Instant};
+
+use rumormill_experiment::{Problem, Problems};
+use rumormill_net::cluster::{Cluster, Watchdog, slurm};
+use serde::{Deserialize, Serialize};
+
+use super::{EXTENSION, Job, JobEvent, Results, Shard, problem};
+use crate::Workbench;
+
+const FILE: &str = "job.json";
+const PROGRAM: &str = "rumormill";
+
+/// The exit code of a task whose node does not have the folder.
+const NO_FOLDER: u32 = 75;
+
+const POLL_EVERY: Duration = Duration::from_millis(200);
+const PROGRESS_EVERY: Duration = Duration::from_secs(2);
+
+/// The range of the time between two questions to Slurm's controller. It grows with the age of the job.
+const ASK_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
+
+/// For how long Slurm's controller may fail to answer.
+const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(600);
+
+/// A job's folder.
+#[derive(Debug, Serialize, Deserialize)]
+pub struct Array {
+    #[serde(skip)]
+    folder: PathBuf,
+    job: Job,
+    cluster: Cluster,
+    /// Slurm's id of the last submission.
+    id: Option<String>,
+}
+
+/// Why [`Array::follow`] has returned.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Followed {
+    /// No shard is missing.
+    Complete,
+    /// Slurm has no more tasks, but shards are missing.
+    Ended,
+    /// A node does not see the folder.
+    NotShared,
+    /// It was cancelled.
+    Cancelled,
+}
+
+impl Workbench {
+    /// Creates a job's folder in `parent`.
+    ///
+    /// # Errors
+    /// When the files cannot be read or written.
+    pub fn create_array(&self, job: &Job, cluster: &Cluster, parent: &Path) -> Result<Array, Problems> {
+        let (job, bundle) = self.bundle_of(job, None)?;
+        let create = || {
+            fs::create_dir_all(parent)?;
+            let folder = tempfile::Builder::new().prefix(&format!("{}-", job.name())).tempdir_in(parent)?;
+            fs::create_dir(folder.path().join("shards"))?;
+            bundle.unpack(&folder.path().join("files"))?;
+            // A build replaces the program with a new file, so a link keeps this one.
+            let program = folder.path().join(PROGRAM);
+            fs::hard_link(&self.peer.binary, &program).or_else(|_| fs::copy(&self.peer.binary, &program).map(drop))?;
+            io::Result::Ok(parent.join(folder.keep().file_name().unwrap_or_default()))
+        };
+        let folder =
+            create().map_err(|error| problem(format!("cannot create a job in {}: {error}", parent.display())))?;
+        let array = Array { folder, job, cluster: cluster.clone(), id: None };
+        array.save().map(|()| array)
+    }
+
+    /// Runs one task of a job array, unless its result exists.
+    ///
+    /// # Errors
+    /// When the shard cannot run, or its result cannot be written.
+    pub fn run_array_task(&self, folder: &Path, number: u32) -> Result<(), Problems> {
+        let array = Array::open(folder)?;
+        let (result, progress) = (array.shard_file(number, EXTENSION), Mutex::new((0_u64, Instant::now())));
+        if Shard::read(&result).is_ok() {
+            return Ok(());
+        }
+        let count = || {
+            let Ok(mut progress) = progress.lock() else { return };
+            progress.0 += 1;
+            if progress.1.elapsed() > PROGRESS_EVERY {
+                progress.1 = Instant::now();
+                let _ = fs::write(array.shard_file(number, "progress"), progress.0.to_string());
+            }
+        };
+        let (threads, files) = (array.cluster.cpus.unwrap_or(1), array.files());
+        let shard = self.run_shard_from(&array.job, number, Some(&files), threads, &count, &AtomicBool::new(false))?;
+        shard.map_or(Ok(()), |shard| shard.write(&result))
+    }
+}
+
+impl Array {
+    /// Opens a job's folder.
+    ///
+    /// # Errors
+    /// When it is none, or another build created it.
+    pub fn open(folder: &Path) -> Result<Self, Problems> {
+        let wrong = |why: &dyn std::fmt::Display| {
+            Problem::new(format!("{} is not a job's folder: {FILE}: {why}", folder.display()))
+                .next("name the folder that --detach printed")
+        };
+        let text = fs::read(folder.join(FILE)).map_err(|error| wrong(&error))?;
+        let document: serde_json::Value = serde_json::from_slice(&text).map_err(|error| wrong(&error))?;
+        let (theirs, ours) = (document["job"]["build"].as_str(), rumormill_net::cluster::build().map_err(problem)?);
+        if let Some(theirs) = theirs.filter(|theirs| *theirs != ours) {
+            let message = format!("the job is of a different build ({theirs}) than this program ({ours})");
+            return Err(Problem::new(message).next(format!("use its own: {}", folder.join(PROGRAM).display())).into());
+        }
+        Ok(Self { folder: folder.into(), ..serde_json::from_value(document).map_err(|error| wrong(&error))? })
+    }
+
+    fn save(&self) -> Result<(), Problems> {
+        let (path, text) = (self.folder.join(FILE), serde_json::to_vec_pretty(self).map_err(problem)?);
+        rumormill_fs::replace(&path, text).map_err(|error| problem(format!("cannot write {}: {error}", path.display())))
+    }
+
+    /// The folder.
+    #[must_use]
+    pub fn folder(&self) -> &Path {
+        &self.folder
+    }
+
+    /// The copy of the job's files.
+    #[must_use]
+    pub fn files(&self) -> PathBuf {
+        self.folder.join("files")
+    }
+
+    /// The job.
+    #[must_use]
+    pub fn job(&self) -> &Job {
+        &self.job
+    }
+
+    /// Where it runs.
+    #[must_use]
+    pub fn cluster(&self) -> &Cluster {
+        &self.cluster
+    }
+
+    /// Slurm's id of the last submission.
+    #[must_use]
+    pub fn id(&self) -> Option<&str> {
+        self.id.as_deref()
+    }
+
+    fn shard_file(&self, number: u32, extension: &str) -> PathBuf {
+        self.folder.join("shards").join(format!("{number}.{extension}"))
+    }
+
+    /// The last lines that a shard's task printed.
+    #[must_use]
+    pub fn log(&self, number: u32) -> String {
+        let log = fs::read(self.shard_file(number, "log")).unwrap_or_default();
+        String::from_utf8_lossy(&log[log.len().saturating_sub(2_000)..]).trim().into()
+    }
+
+    /// Submits these shards. They are cancelled when the returned value is dropped or this process dies, unless it is
+    /// disarmed.
+    ///
+    /// # Errors
+    /// When Slurm refuses them.
+    pub fn submit(&mut self, shards: &[u32]) -> Result<Watchdog, Problems> {
+        let quoted = |text: &str| format!("'{}'", text.replace('\'', r"'\''"));
+        let folder = quoted(&std::path::absolute(&self.folder).map_err(problem)?.to_string_lossy());
+        let program = self.cluster.remote_binary.as_deref().map_or(format!("./{PROGRAM}"), quoted);
+        let script = format!(
+            "#!/bin/sh\ncd {folder} && [ -f {FILE} ] || exit {NO_FOLDER}\n\
+             exec {program} shard . \"$SLURM_ARRAY_TASK_ID\" >>\"shards/$SLURM_ARRAY_TASK_ID.log\" 2>&1\n"
+        );
+        let id = slurm::submit(&self.cluster, &format!("rumormill-{}", self.job.name()), shards, &script)
+            .map_err(problem)?;
+        let watchdog = Watchdog::new(&["scancel", &id]).map_err(problem)?;
+        self.id = Some(id);
+        self.save().map(|()| watchdog)
+    }
+
+    /// Cancels the tasks that are left.
+    pub fn cancel(&self) {
+        self.id.iter().for_each(|id| slurm::cancel(id));
+    }
+
+    /// Adds the results that have appeared in the folder. A damaged one counts as missing.
+    fn collect(&self, results: &mut Results, damaged: &mut BTreeSet<u32>, watch: &dyn Fn(JobEvent<'_>)) {
+        // Listing the folder also refreshes the cache of a network file system.
+        let entries = fs::read_dir(self.folder.join("shards")).into_iter().flatten().flatten();
+        let present: BTreeSet<PathBuf> = entries.map(|entry| entry.path()).collect();
+        for number in results.missing() {
+            let path = self.shard_file(number, EXTENSION);
+            if present.contains(&path)
+                && let Err(why) = Shard::read(&path).and_then(|shard| results.add(shard))
+                && damaged.insert(number)
+            {
+                watch(JobEvent::Note(&why.to_string()));
+            }
+        }
+    }
+
+    /// Collects results until none is missing or nothing more can come.
+    ///
+    /// # Errors
+    /// When Slurm would never start the job, or does not answer for ten minutes.
+    pub fn follow(
+        &self,
+        results: &mut Results,
+        watch: &dyn Fn(JobEvent<'_>),
+        cancel: &AtomicBool,
+    ) -> Result<Followed, Problems> {
+        let (began, mut damaged, mut was_inactive) = (Instant::now(), BTreeSet::new(), false);
+        let (mut answered, mut next_question, mut next_progress) = (began, began, began);
+        loop {
+            self.collect(results, &mut damaged, watch);
+            if results.missing().is_empty() {
+                return Ok(Followed::Complete);
+            }
+            if cancel.load(Ordering::Relaxed) {
+                return Ok(Followed::Cancelled);
+            }
+            if Instant::now() >= next_progress {
+                next_progress = Instant::now() + PROGRESS_EVERY;
+                let runs = |number| fs::read_to_string(self.shard_file(number, "progress")).ok()?.parse().ok();
+                watch(JobEvent::Progress(results.progress(|number| runs(number).unwrap_or(0))));
+            }
+            if Instant::now() >= next_question {
+                match self.id.as_deref().map(slurm::state).transpose().map(Option::unwrap_or_default) {
+                    Ok(state) if state.exit_codes.contains(&NO_FOLDER) => return Ok(Followed::NotShared),
+                    Ok(slurm::ArrayState { stuck: Some(why), .. }) => return Err(problem(why)),
+                    // The last results may take a moment to become visible, so it takes two such answers.
+                    Ok(state) if !state.is_active && was_inactive => return Ok(Followed::Ended),
+                    Ok(state) => (answered, was_inactive) = (Instant::now(), !state.is_active),
+                    Err(error) if answered == began || answered.elapsed() > CONTROLLER_TIMEOUT => {
+                        return Err(problem(error));
+                    }
+                    Err(error) => watch(JobEvent::Note(&format!("{error}; retrying"))),
+                }
+                next_question = Instant::now() + (began.elapsed() / 10).clamp(ASK_EVERY.0, ASK_EVERY.1);
+            }
+            std::thread::sleep(POLL_EVERY);
+        }
+    }
+}

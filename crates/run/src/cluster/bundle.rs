@@ -1,0 +1,118 @@
+//! The files that travel with a job: the experiment, the data that it reads, and the folder of its program.
+
+use std::collections::BTreeMap;
+use std::fs::{self, Permissions};
+use std::io;
+use std::os::unix::fs::PermissionsExt as _;
+use std::path::{Component, Path, PathBuf};
+
+use rumormill_experiment::{Experiment, Values};
+use serde::{Deserialize, Serialize};
+
+const BYTES_MAX: u64 = 256 << 20;
+const FILES_MAX: usize = 20_000;
+
+/// The subfolders of a program's folder that stay behind, besides hidden ones and virtual environments.
+const LEFT_OUT: [&str; 5] = ["__pycache__", "failures", "jobs", "runs", "target"];
+
+/// Files by their absolute paths on the submitting machine, each with its mode.
+#[derive(Debug, Default, Serialize, Deserialize)]
+pub(crate) struct Bundle {
+    files: BTreeMap<PathBuf, (u32, Vec<u8>)>,
+    /// The program's folder, which must exist even if it is empty.
+    folder: Option<PathBuf>,
+}
+
+/// The absolute path of an experiment's file, if it has one.
+pub(super) fn file_of(experiment: &Experiment) -> Option<PathBuf> {
+    experiment.path.as_ref()?.canonicalize().ok()
+}
+
+/// The files that an experiment names with any of these values: its data, and those in its program's command.
+fn named(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
+    let Some(folder) = file_of(experiment).and_then(|file| Some(file.parent()?.to_path_buf())) else {
+        return Vec::new();
+    };
+    let data = values.iter().flat_map(|values| experiment.notes(values).files).map(|name| folder.join(name));
+    let mut named: Vec<PathBuf> = data.collect();
+    named.dedup();
+    if let Some(program) = experiment.program() {
+        // A Python protocol is `file.py` or `file.py:Class`.
+        let words = program.command.iter().flat_map(|word| word.split(':').next()).map(Path::new);
+        named.extend(words.filter(|word| word.is_relative()).map(|word| program.folder.join(word)));
+    }
+    named.retain(|path| path.is_file());
+    named
+}
+
+/// A hash of an experiment's text and of the files that it names, wherever they are.
+pub(super) fn fingerprint(experiment: &Experiment, values: &[Values]) -> io::Result<String> {
+    let mut hash = blake3::Hasher::new();
+    hash.update(experiment.source.as_bytes());
+    for path in named(experiment, values) {
+        hash.update_reader(fs::File::open(path)?)?;
+    }
+    Ok(hash.finalize().to_hex()[..32].into())
+}
+
+/// Where an absolute path of the submitting machine lies in a bundle that was unpacked in `root`.
+pub(crate) fn under(root: &Path, path: &Path) -> PathBuf {
+    let mut inside = PathBuf::new();
+    for component in path.components() {
+        match component {
+            Component::Normal(name) => inside.push(name),
+            Component::ParentDir => _ = inside.pop(),
+            _ => {}
+        }
+    }
+    root.join(inside)
+}
+
+impl Bundle {
+    /// Collects the files of an experiment that runs with these values.
+    pub fn of(experiment: &Experiment, values: &[Values]) -> io::Result<Self> {
+        let folder = experiment.program().map(|program| program.folder);
+        let mut pending: Vec<PathBuf> = folder.clone().into_iter().chain(file_of(experiment)).collect();
+        pending.extend(named(experiment, values));
+        let (mut bundle, mut bytes, mut visited) = (Self { files: BTreeMap::new(), folder }, 0, 0);
+        while let Some(path) = pending.pop() {
+            let named =
+                |error: io::Error| io::Error::new(error.kind(), format!("cannot read {}: {error}", path.display()));
+            // A dangling link is left out.
+            let Ok(about) = path.metadata() else { continue };
+            (bytes, visited) = (bytes + if about.is_file() { about.len() } else { 0 }, visited + 1);
+            if bytes > BYTES_MAX || visited > FILES_MAX {
+                return Err(io::Error::other(format!(
+                    "the files that travel with the job exceed {} MiB or {FILES_MAX} files at {}; give the program a \
+                     folder of its own",
+                    BYTES_MAX >> 20,
+                    path.display()
+                )));
+            }
+            if about.is_dir() {
+                let entries = fs::read_dir(&path).map_err(named)?.flatten().map(|entry| entry.path());
+                pending.extend(entries.filter(|entry| travels(entry)));
+            } else if about.is_file() {
+                let content = fs::read(&path).map_err(named)?;
+                bundle.files.insert(path, (about.permissions().mode() & 0o777 | 0o600, content));
+            }
+        }
+        Ok(bundle)
+    }
+
+    pub fn unpack(&self, root: &Path) -> io::Result<()> {
+        self.folder.iter().try_for_each(|folder| fs::create_dir_all(under(root, folder)))?;
+        self.files.iter().try_for_each(|(path, (mode, content))| {
+            let path = under(root, path);
+            fs::create_dir_all(rumormill_fs::parent(&path))?;
+            fs::write(&path, content)?;
+            fs::set_permissions(&path, Permissions::from_mode(*mode))
+        })
+    }
+}
+
+fn travels(path: &Path) -> bool {
+    let name = path.file_name().unwrap_or_default().to_string_lossy();
+    let is_left_out = path.is_dir() && (LEFT_OUT.contains(&&*name) || path.join("pyvenv.cfg").exists());
+    !name.starts_with('.') && !is_left_out && path.extension().is_none_or(|it| it != super::EXTENSION)
+}

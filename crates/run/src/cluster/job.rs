@@ -1,0 +1,178 @@
+//! A search or a sweep, divided into shards.
+
+use std::ops::RangeInclusive;
+use std::path::{Path, PathBuf};
+use std::time::Duration;
+
+use rumormill_experiment::{Experiment, Problem, Problems, Values};
+use serde::{Deserialize, Serialize};
+
+use super::bundle::{self, Bundle};
+use super::problem;
+use crate::{Mode, Order, Sweep, Workbench};
+
+/// The most shards of a job: Slurm's default limit for an array.
+pub const SHARDS_MAX: u32 = 1_000;
+
+/// What a job does with its seeds.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Work {
+    /// A search. Each shard has a range of the seeds.
+    Explore {
+        /// See [`Effort::is_guided`](crate::Effort::is_guided).
+        is_guided: bool,
+        /// Whether the seeds after a failing one are tried too.
+        all: bool,
+        /// The wall time of each shard.
+        time_budget: Option<Duration>,
+    },
+    /// A sweep. Its runs are dealt to the shards in turn.
+    Sweep {
+        /// The parameter that changes.
+        parameter: String,
+        /// Its values.
+        points: Vec<serde_json::Value>,
+    },
+}
+
+/// Everything that a shard needs to know, apart from its number and its files.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Job {
+    pub(super) build: String,
+    /// The experiment as the user named it, and its file.
+    pub(super) experiment: String,
+    pub(super) file: Option<PathBuf>,
+    pub(super) fingerprint: String,
+    values: Values,
+    mode: Mode,
+    check: Option<Vec<String>>,
+    time_limit: Option<Duration>,
+    peers_per_process: u32,
+    pub(super) seeds: RangeInclusive<u64>,
+    pub(super) work: Work,
+    pub(super) shards: u32,
+}
+
+impl Workbench {
+    /// Checks a search or a sweep, and describes it as a job of one shard.
+    ///
+    /// # Errors
+    /// When it could not run on this machine either.
+    pub fn job(&self, order: &Order, seeds: RangeInclusive<u64>, work: Work) -> Result<Job, Problems> {
+        let experiment = self.gallery.find(&order.experiment)?;
+        let Order { values, mode, check, time_limit, peers_per_process, .. } = order.clone();
+        let mut job = Job {
+            build: rumormill_net::cluster::build().map_err(problem)?.into(),
+            experiment: order.experiment.clone(),
+            file: bundle::file_of(&experiment),
+            fingerprint: String::new(),
+            values,
+            mode,
+            check,
+            time_limit,
+            peers_per_process,
+            seeds,
+            work,
+            shards: 1,
+        };
+        match job.sweep(order.clone()) {
+            Some(sweep) => drop(self.check_sweep(&sweep)?),
+            None => drop(self.prepare_search(order, *job.seeds.start())?),
+        }
+        job.fingerprint = job.fingerprint_of(&experiment)?;
+        Ok(job)
+    }
+
+    /// The job's order for this machine. Its experiment is the first unchanged one among the name that the user gave,
+    /// the original file, and the copy in the unpacked bundle `copy`.
+    pub(super) fn order_of(&self, job: &Job, copy: Option<&Path>, may_use_original: bool) -> Result<Order, Problems> {
+        let ours = rumormill_net::cluster::build().map_err(problem)?;
+        if job.build != ours {
+            let message = format!("the job is of a different build ({}) than this program ({ours})", job.build);
+            return Err(Problem::new(message).next("use one executable for all shards and for the merge").into());
+        }
+        let text = |path: PathBuf| path.to_string_lossy().into_owned();
+        let originals = [Some(job.experiment.clone()), job.file.clone().map(text)].into_iter().flatten();
+        let copy = copy.zip(job.file.as_ref()).map(|(root, file)| text(bundle::under(root, file)));
+        let mut names = originals.filter(|_| may_use_original || copy.is_none()).chain(copy.clone());
+        let is_it = |name: &String| {
+            self.gallery.find(name).is_ok_and(|found| job.fingerprint_of(&found).is_ok_and(|it| it == job.fingerprint))
+        };
+        let changed = || {
+            let message = format!("the experiment {} is missing, or has changed since the job began", job.experiment);
+            Problem::new(message).next("restore it and the files that it names")
+        };
+        Ok(job.order(names.find(is_it).ok_or_else(changed)?))
+    }
+
+    pub(super) fn bundle_of(&self, job: &Job, copy: Option<&Path>) -> Result<(Job, Bundle), Problems> {
+        let experiment = self.gallery.find(&self.order_of(job, copy, true)?.experiment)?;
+        let bundle = Bundle::of(&experiment, &job.all_values(&experiment)).map_err(problem)?;
+        Ok((Job { file: bundle::file_of(&experiment), ..job.clone() }, bundle))
+    }
+}
+
+impl Job {
+    /// The job in this many shards. Some may be empty.
+    #[must_use]
+    pub fn in_shards(self, shards: u32) -> Self {
+        Self { shards: shards.clamp(1, SHARDS_MAX), ..self }
+    }
+
+    /// The number of its shards.
+    #[must_use]
+    pub fn shards(&self) -> u32 {
+        self.shards
+    }
+
+    /// The number of its seeds, or of a sweep's runs.
+    #[must_use]
+    pub fn runs(&self) -> u64 {
+        let points = if let Work::Sweep { points, .. } = &self.work { points.len() as u64 } else { 1 };
+        (self.seeds.end() - self.seeds.start()).saturating_add(1).saturating_mul(points)
+    }
+
+    /// The wall time after which each shard of a search ends.
+    #[must_use]
+    pub fn time_budget(&self) -> Option<Duration> {
+        if let Work::Explore { time_budget, .. } = self.work { time_budget } else { None }
+    }
+
+    /// The experiment's name, in characters that are safe in any file name.
+    #[must_use]
+    pub fn name(&self) -> String {
+        let name = self.experiment.rsplit('/').next().unwrap_or_default().trim_end_matches(".star");
+        name.replace(|letter: char| !letter.is_alphanumeric() && letter != '_', "-").trim_start_matches('-').into()
+    }
+
+    /// The seeds of a search's shard, which is numbered from 1, if it has any.
+    pub(super) fn seeds_of(&self, shard: u32) -> Option<RangeInclusive<u64>> {
+        let (first, count) = (u128::from(*self.seeds.start()), u128::from(self.seeds.end() - self.seeds.start()) + 1);
+        let [start, end] =
+            [shard - 1, shard].map(|shard| first + (count * u128::from(shard)).div_ceil(self.shards.into()));
+        (start < end).then(|| start as u64..=(end - 1) as u64)
+    }
+
+    pub(super) fn order(&self, experiment: String) -> Order {
+        let Self { values, mode, check, time_limit, peers_per_process, .. } = self.clone();
+        Order { values, mode, check, time_limit, peers_per_process, ..Order::new(experiment) }
+    }
+
+    pub(super) fn sweep(&self, order: Order) -> Option<Sweep> {
+        let Work::Sweep { parameter, points } = self.work.clone() else { return None };
+        Some(Sweep { order, parameter, points, seeds: self.seeds.clone() })
+    }
+
+    /// Every combination of values that it runs.
+    fn all_values(&self, experiment: &Experiment) -> Vec<Values> {
+        let Work::Sweep { parameter, points } = &self.work else { return experiment.variants(&self.values) };
+        let with =
+            |point: &serde_json::Value| self.values.clone().into_iter().chain([(parameter.clone(), point.clone())]);
+        points.iter().map(|point| with(point).collect()).collect()
+    }
+
+    fn fingerprint_of(&self, experiment: &Experiment) -> Result<String, Problems> {
+        bundle::fingerprint(experiment, &self.all_values(experiment)).map_err(problem)
+    }
+}

@@ -1,0 +1,121 @@
+//! Runs a job's shards on agents. Each takes the next shard when it is free, and that of a lost host runs elsewhere.
+
+use std::collections::BTreeMap;
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+use std::time::Duration;
+
+use rumormill_experiment::Problems;
+use rumormill_net::cluster::{Agent, Cluster};
+use tokio::sync::mpsc;
+use tokio::task::JoinSet;
+
+use super::agent::{Report, Task};
+use super::{Results, problem};
+use crate::Workbench;
+
+/// How often cancellation is checked and progress is reported.
+const TICK: Duration = Duration::from_millis(100);
+
+/// What a coordinator reports while it waits for shards.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub enum JobEvent<'a> {
+    /// The number of runs so far.
+    Progress(u64),
+    /// A line for the user.
+    Note(&'a str),
+}
+
+impl Workbench {
+    /// Runs the missing shards on one agent for each host, until none is missing or `cancel` is set. No agent is left
+    /// then. `copy` is as for [`Workbench::merge`].
+    ///
+    /// # Errors
+    /// When an agent cannot be started, a shard cannot run, or all hosts are lost.
+    pub fn run_on_agents(
+        &self,
+        results: &mut Results,
+        cluster: &Cluster,
+        copy: Option<&Path>,
+        watch: &dyn Fn(JobEvent<'_>),
+        cancel: &AtomicBool,
+    ) -> Result<(), Problems> {
+        let (job, bundle) = self.bundle_of(&results.job, copy)?;
+        let task = Task::Shards { job: serde_json::to_string(&job).map_err(problem)?, threads: cluster.cpus, bundle };
+        let cancelled = async || {
+            while !cancel.load(Ordering::Relaxed) {
+                tokio::time::sleep(TICK).await;
+            }
+        };
+        tokio::runtime::Builder::new_current_thread().enable_all().build().map_err(problem)?.block_on(async {
+            let (agents, launchers) = tokio::select! {
+                connected = cluster.connect(&self.peer.binary) => connected.map_err(problem)?,
+                () = cancelled() => return Ok(()),
+            };
+            let dealt = tokio::select! {
+                dealt = deal(agents, &task, results, watch) => dealt,
+                () = cancelled() => Ok(()),
+            };
+            launchers.finish().await;
+            dealt
+        })
+    }
+}
+
+async fn deal(
+    agents: Vec<Agent>,
+    task: &Task,
+    results: &mut Results,
+    watch: &dyn Fn(JobEvent<'_>),
+) -> Result<(), Problems> {
+    let ((tell, mut reports), mut readers) = (mpsc::channel(agents.len()), JoinSet::new());
+    // For each host that is not lost: its sender, and its shard with the runs so far.
+    let mut hosts = BTreeMap::new();
+    for Agent { host, channel, .. } in agents {
+        channel.sender.send(task).await;
+        hosts.insert(host.clone(), (channel.sender, None::<(u32, u64)>));
+        let (tell, mut receiver) = (tell.clone(), channel.receiver);
+        readers.spawn(async move {
+            loop {
+                let report = receiver.recv::<Report>().await;
+                let is_last = report.is_err();
+                if tell.send((host.clone(), report)).await.is_err() || is_last {
+                    return;
+                }
+            }
+        });
+    }
+    loop {
+        let mut waiting = results.missing();
+        if waiting.is_empty() {
+            return Ok(());
+        }
+        let running: BTreeMap<u32, u64> = hosts.values().filter_map(|(_, shard)| *shard).collect();
+        watch(JobEvent::Progress(results.progress(|number| running.get(&number).copied().unwrap_or(0))));
+        waiting.retain(|number| !running.contains_key(number));
+        for ((sender, shard), number) in hosts.values_mut().filter(|(_, shard)| shard.is_none()).zip(waiting) {
+            *shard = Some((number, 0));
+            sender.send(&number).await;
+        }
+        let Some((host, report)) = reports.recv().await else { return Ok(()) };
+        let is_last = hosts.len() == 1;
+        match (report, hosts.get_mut(&host).map(|(_, shard)| shard)) {
+            (Ok(Report::Progress(runs)), Some(Some((_, before)))) => *before = runs,
+            (Ok(Report::Done(payload)), Some(shard @ &mut Some((number, _)))) => {
+                results.insert(number, payload.map_err(|why| problem(format!("shard {number} on {host}: {why}")))?);
+                *shard = None;
+            }
+            (Ok(_), _) => {}
+            (Err(error), _) if is_last => {
+                return Err(problem(format!(
+                    "{host} was lost ({error}), and no other host is left; there is no result"
+                )));
+            }
+            (Err(error), _) => {
+                hosts.remove(&host);
+                watch(JobEvent::Note(&format!("{host} was lost ({error}); the other hosts take over its work")));
+            }
+        }
+    }
+}

@@ -1,0 +1,272 @@
+//! Runs one shard, stores its result, and merges the results of a job.
+//!
+//! A shard's file has the line `rumormill shard 1`, a line of JSON with its job and its number, its result in postcard,
+//! and the BLAKE3 hash of all that.
+
+use std::path::Path;
+use std::sync::atomic::{AtomicBool, Ordering};
+
+use rumormill_core::Outcome;
+use rumormill_experiment::{Problem, Problems};
+use rumormill_sim::search::Part;
+use serde::{Deserialize, Serialize};
+
+use super::{Job, Work, problem};
+use crate::{Effort, Found, RunOfSweep, Search, Step, Sweep, Workbench};
+
+/// The extension of a shard's file.
+pub const EXTENSION: &str = "shard";
+
+const MAGIC: &[u8] = b"rumormill shard 1\n";
+
+/// A [`RunOfSweep`] that can be deserialized.
+type SweepRun = (usize, u64, Outcome, Vec<(String, String, f64)>);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum Payload {
+    Explore(Part),
+    Sweep(Vec<SweepRun>),
+}
+
+/// The result of one complete shard.
+#[derive(Clone, Debug)]
+pub struct Shard {
+    pub(super) job: Job,
+    /// From 1.
+    pub(super) number: u32,
+    pub(super) payload: Payload,
+}
+
+impl Shard {
+    /// Whether one of its runs failed.
+    #[must_use]
+    pub fn has_failure(&self) -> bool {
+        self.payload.has_failure()
+    }
+
+    /// Writes it to a file, atomically.
+    ///
+    /// # Errors
+    /// When the file cannot be written.
+    pub fn write(&self, path: &Path) -> Result<(), Problems> {
+        let header = serde_json::to_vec(&(&self.job, self.number)).map_err(problem)?;
+        let mut bytes = postcard::to_extend(&self.payload, [MAGIC, &header, b"\n"].concat()).map_err(problem)?;
+        bytes.extend(blake3::hash(&bytes).as_bytes());
+        rumormill_fs::replace(path, bytes).map_err(|error| problem(format!("cannot write {}: {error}", path.display())))
+    }
+
+    /// Reads a file that this build has written.
+    ///
+    /// # Errors
+    /// When it is unreadable, damaged, or of another build.
+    pub fn read(path: &Path) -> Result<Self, Problems> {
+        let wrong = |why: &str| problem(format!("{}: {why}", path.display()));
+        let bytes = std::fs::read(path).map_err(|error| wrong(&error.to_string()))?;
+        if !bytes.starts_with(MAGIC) {
+            return Err(wrong("this is not a shard's result of this version; --shard I/N writes one"));
+        }
+        let intact = bytes.split_last_chunk().filter(|(content, hash)| blake3::hash(content) == **hash);
+        let (content, _) = intact.ok_or_else(|| wrong("the file is incomplete or damaged; run that shard again"))?;
+        let mut parts = content.splitn(3, |byte| *byte == b'\n').skip(1);
+        let ours = rumormill_net::cluster::build().map_err(problem)?;
+        let header = parts.next().and_then(|header| serde_json::from_slice::<(Job, u32)>(header).ok());
+        let header = header.filter(|(job, number)| job.build == ours && (1..=job.shards).contains(number));
+        let ((job, number), payload) = (header.zip(parts.next().and_then(|bytes| postcard::from_bytes(bytes).ok())))
+            .ok_or_else(|| wrong("a different build wrote it; use one executable for all shards and for the merge"))?;
+        Ok(Self { job, number, payload })
+    }
+}
+
+impl Payload {
+    fn has_failure(&self) -> bool {
+        match self {
+            Self::Explore(part) => part.has_failure(),
+            Self::Sweep(runs) => runs.iter().any(|(_, _, outcome, _)| *outcome != Outcome::Completed),
+        }
+    }
+}
+
+/// The results of a job's shards. Each counts once, however often it ran.
+#[derive(Debug)]
+pub struct Results {
+    pub(super) job: Job,
+    shards: Vec<Option<Payload>>,
+}
+
+/// What a job's shards come to.
+#[derive(Debug)]
+pub enum Merged {
+    /// The result of a search.
+    Found(Box<Found>),
+    /// A sweep and its runs.
+    Swept(Box<Sweep>, Vec<RunOfSweep>),
+}
+
+impl Results {
+    /// No results of this job yet.
+    #[must_use]
+    pub fn new(job: Job) -> Self {
+        Self { shards: vec![None; job.shards as usize], job }
+    }
+
+    /// The results of the job that this shard belongs to.
+    #[must_use]
+    pub fn of(shard: Shard) -> Self {
+        let mut results = Self::new(shard.job);
+        results.insert(shard.number, shard.payload);
+        results
+    }
+
+    /// The job.
+    #[must_use]
+    pub fn job(&self) -> &Job {
+        &self.job
+    }
+
+    /// Adds a shard's result.
+    ///
+    /// # Errors
+    /// When it is of another job.
+    pub fn add(&mut self, shard: Shard) -> Result<(), Problems> {
+        // Each machine of a CI matrix may have its checkout elsewhere.
+        let mut job = shard.job;
+        job.file.clone_from(&self.job.file);
+        if job != self.job {
+            let message = "this shard is of another job: its experiment, options, seeds or number of shards differ";
+            return Err(Problem::new(message).next("merge only the files of one job").into());
+        }
+        self.insert(shard.number, shard.payload);
+        Ok(())
+    }
+
+    pub(super) fn insert(&mut self, number: u32, payload: Payload) {
+        let slot = &mut self.shards[number as usize - 1];
+        // With a time budget, two runs of a shard can differ. A failure is never dropped.
+        if !slot.as_ref().is_some_and(Payload::has_failure) {
+            *slot = Some(payload);
+        }
+    }
+
+    /// The shards that the result needs and that have not reported. A search that stops at its first failure needs
+    /// none after that.
+    #[must_use]
+    pub fn missing(&self) -> Vec<u32> {
+        let stops = matches!(self.job.work, Work::Explore { all: false, .. });
+        let needed =
+            self.shards.iter().take_while(|shard| !(stops && shard.as_ref().is_some_and(Payload::has_failure)));
+        (1..).zip(needed).filter(|(_, shard)| shard.is_none()).map(|(number, _)| number).collect()
+    }
+
+    /// The progress in runs, given that of the shards that are missing. With a time budget, finished shards count
+    /// nothing.
+    pub(super) fn progress(&self, running: impl Fn(u32) -> u64) -> u64 {
+        let (missing, shards) = (self.missing(), u128::from(self.job.shards));
+        let finished = u128::from(self.job.runs()) * (shards - missing.len() as u128) / shards;
+        let finished = if self.job.time_budget().is_some() { 0 } else { finished as u64 };
+        finished.saturating_add(missing.into_iter().map(running).sum())
+    }
+}
+
+impl Workbench {
+    /// Runs a job's shard, which is numbered from 1. `progress` is called after each run, from any thread. Returns `None`
+    /// if it was cancelled.
+    ///
+    /// # Errors
+    /// When the job is of another build, or its experiment has changed or cannot run.
+    pub fn run_shard(
+        &self,
+        job: &Job,
+        number: u32,
+        threads: u32,
+        progress: impl Fn() + Sync,
+        cancel: &AtomicBool,
+    ) -> Result<Option<Shard>, Problems> {
+        self.run_shard_from(job, number, None, threads, &progress, cancel)
+    }
+
+    /// The same with the files in the unpacked bundle `copy`.
+    pub(super) fn run_shard_from(
+        &self,
+        job: &Job,
+        number: u32,
+        copy: Option<&Path>,
+        threads: u32,
+        progress: &(dyn Fn() + Sync),
+        cancel: &AtomicBool,
+    ) -> Result<Option<Shard>, Problems> {
+        if !(1..=job.shards).contains(&number) {
+            return Err(problem(format!("the job has shards 1 to {}, and no shard {number}", job.shards)));
+        }
+        let order = self.order_of(job, copy, false)?;
+        let payload = if let Some(sweep) = job.sweep(order.clone()) {
+            let turn = (number as usize - 1, job.shards as usize);
+            let runs = self.sweep_in_turns(&sweep, turn, threads, &|_| progress(), cancel)?;
+            let owned = |(name, unit, value): (String, &str, f64)| (name, unit.into(), value);
+            let run =
+                |run: RunOfSweep| (run.point, run.seed, run.outcome, run.measures.into_iter().map(owned).collect());
+            Payload::Sweep(runs.into_iter().map(run).collect())
+        } else {
+            let (prepared, (search, effort)) =
+                (self.prepare_search(&order, *job.seeds.start())?, search(job, threads, Path::new("")));
+            let search = prepared.search(&search, effort)?.watch(|_| progress(), cancel);
+            Payload::Explore(job.seeds_of(number).map(|seeds| search.run_part(seeds)).unwrap_or_default())
+        };
+        Ok((!cancel.load(Ordering::Relaxed)).then(|| Shard { job: job.clone(), number, payload }))
+    }
+
+    /// Merges the results of a job. A search's first failure is shrunk here, and saved in `failures`. `copy` is the
+    /// job's [copy](super::Array::files) of its files.
+    ///
+    /// # Errors
+    /// When a shard is [missing](Results::missing), unless `cancel` is set; or when the experiment has changed.
+    pub fn merge(
+        &self,
+        results: Results,
+        copy: Option<&Path>,
+        failures: &Path,
+        progress: impl Fn(Step) + Sync,
+        cancel: &AtomicBool,
+    ) -> Result<Merged, Problems> {
+        let missing = results.missing();
+        let Results { job, shards } = results;
+        if !missing.is_empty() && !cancel.load(Ordering::Relaxed) {
+            let listed: Vec<String> = missing.iter().take(20).map(u32::to_string).collect();
+            let (count, more) = (missing.len(), if missing.len() > 20 { ", …" } else { "" });
+            let failed =
+                if shards.iter().flatten().any(Payload::has_failure) { ", and another found a failure" } else { "" };
+            let message =
+                format!("{count} of {} shards have not reported ({}{more}){failed}", job.shards, listed.join(", "));
+            return Err(problem(message));
+        }
+        let (mut parts, mut runs) = (Vec::new(), Vec::new());
+        for payload in shards.into_iter().flatten() {
+            match payload {
+                Payload::Explore(part) => parts.push(part),
+                Payload::Sweep(some) => runs.extend(some.into_iter().map(sweep_run)),
+            }
+        }
+        if let Some(sweep) = job.sweep(job.order(job.experiment.clone())) {
+            runs.sort_by_key(|run| (run.point, run.seed));
+            return Ok(Merged::Swept(Box::new(sweep), runs));
+        }
+        let (order, (search, effort)) = (self.order_of(&job, copy, true)?, search(&job, 1, failures));
+        let found = self.explore_by(&order, &search, effort, &progress, cancel, &mut |search| {
+            search.merge(std::mem::take(&mut parts))
+        });
+        Ok(Merged::Found(Box::new(found?)))
+    }
+}
+
+fn search<'a>(job: &Job, threads: u32, folder: &'a Path) -> (Search<'a>, Effort) {
+    let (all, effort) = match job.work {
+        Work::Explore { is_guided, all, time_budget } => (all, Effort { time_budget, is_guided }),
+        Work::Sweep { .. } => (true, Effort::default()),
+    };
+    (Search { seeds: job.seeds.clone(), threads, folder, all }, effort)
+}
+
+fn sweep_run((point, seed, outcome, measures): SweepRun) -> RunOfSweep {
+    let unit = |unit: &str| crate::sweep::UNITS.into_iter().find(|known| *known == unit).unwrap_or_default();
+    let measures = measures.into_iter().map(|(name, name_of_unit, value)| (name, unit(&name_of_unit), value)).collect();
+    RunOfSweep { point, seed, outcome, measures }
+}

@@ -1,0 +1,152 @@
+//! The result of searching some of the seeds, and the merging of such results.
+
+use std::time::Duration;
+
+use rumormill_core::coverage::Probe;
+use rumormill_core::plan::Plan;
+use rumormill_core::{Parameters, Topology};
+use serde::{Deserialize, Serialize};
+
+use super::corpus::{Corpus, Covered};
+use super::{Finding, Findings, Search, minimize};
+use crate::machine::{CheckedEngine, Control};
+use crate::testing::Summary;
+use crate::{Digest, Settings, StopRule};
+
+/// The most seeds that a [`Cause`] lists.
+const SEEDS_MAX: usize = 10;
+
+/// The result of [`Search::run_part`]. Its encoding is meant only for the same build.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct Part {
+    pub(super) totals: [u64; 8],
+    pub(super) covered: Covered,
+    pub(super) failure: Option<Failed>,
+    pub(super) causes: Vec<Cause>,
+}
+
+impl Part {
+    /// Whether a run failed.
+    #[must_use]
+    pub fn has_failure(&self) -> bool {
+        self.failure.is_some()
+    }
+}
+
+/// The failures that have one cause.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Cause {
+    /// The violated property, or else the run's outcome, `nondeterminism` or `invalid`.
+    pub cause: String,
+    /// The number of failing seeds.
+    pub count: u64,
+    /// The first ten of them.
+    pub seeds: Vec<u64>,
+}
+
+impl Cause {
+    /// Adds it to a list that is in the order of first occurrence.
+    pub(super) fn add_to(self, causes: &mut Vec<Self>) {
+        let Some(same) = causes.iter_mut().find(|known| known.cause == self.cause) else { return causes.push(self) };
+        same.count += self.count;
+        same.seeds.extend(self.seeds);
+        same.seeds.truncate(SEEDS_MAX);
+    }
+}
+
+/// A failure before shrinking.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) enum Failed {
+    Run(Box<FailedRun>),
+    Nondeterminism { seed: u64, text: String },
+    Invalid { seed: u64, text: String },
+}
+
+/// The settings of a failed run, with a concrete plan.
+#[derive(Clone, Debug, Serialize, Deserialize)]
+pub(super) struct FailedRun {
+    cause: String,
+    digest: [u64; 2],
+    seed: u64,
+    peers: u32,
+    topology: Topology,
+    plan: Plan,
+    parameters: Parameters,
+    time_limit: Duration,
+    stop: StopRule,
+    check_codec: bool,
+}
+
+impl Failed {
+    pub(super) fn of(run: &CheckedEngine) -> Self {
+        let Settings { seed, peers, topology, parameters, time_limit, stop, check_codec, .. } = run.settings.clone();
+        let (report, plan) = (run.report(), run.concrete_plan());
+        let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
+        let digest = report.digest.0;
+        Self::Run(Box::new(FailedRun {
+            cause,
+            digest,
+            seed,
+            peers,
+            topology,
+            plan,
+            parameters,
+            time_limit,
+            stop,
+            check_codec,
+        }))
+    }
+
+    pub(super) fn cause(&self) -> Cause {
+        let (cause, seed) = match self {
+            Self::Run(run) => (run.cause.as_str(), run.seed),
+            Self::Nondeterminism { seed, .. } => ("nondeterminism", *seed),
+            Self::Invalid { seed, .. } => ("invalid", *seed),
+        };
+        Cause { cause: cause.into(), count: 1, seeds: vec![seed] }
+    }
+}
+
+pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
+    let mut parts = parts.into_iter();
+    let mut summary = Summary { properties: search.subject.names(), ..Summary::default() };
+    let (mut corpus, mut failure, mut causes) = (Corpus::default(), None, Vec::new());
+    while (failure.is_none() || search.tries_all_seeds)
+        && let Some(part) = parts.next()
+    {
+        summary.totals().into_iter().zip(part.totals).for_each(|(sum, count)| *sum += count);
+        corpus.absorb(part.covered);
+        part.causes.into_iter().for_each(|cause| cause.add_to(&mut causes));
+        failure = failure.or(part.failure);
+    }
+    summary.message_orders = corpus.values(0);
+    for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {
+        match coverage.probe {
+            Probe::States(_) => summary.states.push((coverage.name, corpus.values(item))),
+            _ => summary.assertions.push((coverage.name, corpus.runs(item))),
+        }
+    }
+    let finding = failure.and_then(|failure| match failure {
+        Failed::Run(run) => {
+            let FailedRun { digest, seed, peers, topology, plan, parameters, time_limit, stop, check_codec, .. } = *run;
+            let community = search.settings_of(seed).community;
+            let settings = Settings {
+                seed,
+                peers,
+                topology,
+                plan,
+                parameters,
+                threads: 1,
+                time_limit,
+                stop,
+                community,
+                check_codec,
+            };
+            minimize::confirm(search, settings, Digest(digest), summary.events, &|| search.is_cancelled())
+        }
+        Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
+        Failed::Invalid { seed, text } => Some(Finding::Invalid { seed, text }),
+    });
+    Findings { summary, finding, causes, is_cancelled: search.is_cancelled() }
+}

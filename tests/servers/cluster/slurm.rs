@@ -1,0 +1,101 @@
+//! Searches and sweeps as Slurm job arrays.
+
+use super::{Cluster, EXPLORE};
+use crate::support::finish;
+
+const ENDLESS: &str = "rumormill explore flood-faults --seeds 1..100000000 --on slurm";
+
+#[test]
+fn searches_and_sweeps_equal_local_ones() {
+    let Some(cluster) = Cluster::new() else { return };
+    assert_eq!(cluster.equals_local(EXPLORE, "slurm --shards 3", 0)["held"], 12);
+    let failing = "rumormill explore flood-faults --peers 4 --set anti_entropy=false --set nemesis=0s --seeds 1..8";
+    assert!(cluster.equals_local(failing, "slurm --shards 4", 1)["failure"].is_object());
+    let sweep = "rumormill run flood --sweep peers=4,6 --seeds 1..3";
+    cluster.submit(&format!("{sweep} --csv local.csv")).expect(0);
+    let options = "--partition short --account lab --job-time 5m --slurm-option=--comment=x --shards 2";
+    cluster.submit(&format!("{sweep} --csv slurm.csv --on slurm {options}")).expect(0);
+    // The last column is the wall time.
+    let rows =
+        |file| cluster.read(file).lines().map(|it| it.rsplit_once(',').unwrap().0.into()).collect::<Vec<String>>();
+    assert_eq!((rows("slurm.csv"), 7), (rows("local.csv"), rows("local.csv").len()));
+    let jobs = cluster.submit("squeue -h -t all -p short -o '%a %l %k %N'").out;
+    assert!(!jobs.is_empty() && jobs.lines().all(|line| line.starts_with("lab 5:00 x")), "{jobs}");
+    assert!(!cluster.folder().join("jobs").exists());
+    cluster.is_left_clean(&[1, 2, 3]);
+}
+
+#[test]
+fn the_shards_of_a_host_that_is_switched_off_count_once() {
+    let Some(mut cluster) = Cluster::new() else { return };
+    let command = "rumormill explore flood-faults --seeds 1..60 --json";
+    let local = cluster.submit(command).expect(0).json();
+    // On h3 a task never ends.
+    let wrapper = "[ $(uname -n) = h3 ] && touch $SLURM_SUBMIT_DIR/started && sleep 1000; exec rumormill \"$@\"";
+    cluster.write("wrapper", &format!("#!/bin/sh\n{wrapper}\n"));
+    cluster.submit("chmod +x wrapper").expect(0);
+    let search = cluster.spawn(&format!("{command} --on slurm --shards 6 --remote-binary $PWD/wrapper"));
+    cluster.until("h3 has a shard", || cluster.folder().join("started").exists());
+    cluster.power_off(3);
+    assert_eq!(finish(search).expect(0).json(), local);
+    cluster.is_left_clean(&[1, 2]);
+}
+
+#[test]
+fn a_job_ends_with_its_coordinator() {
+    let Some(cluster) = Cluster::new() else { return };
+    for (signal, code) in [("INT", Some(130)), ("KILL", None)] {
+        let search = cluster.spawn(&format!("{ENDLESS} --hosts 1 --shards 2 --partition short"));
+        cluster.until("the shards run", || cluster.count(2, "shard") == 2);
+        cluster.signal(signal);
+        assert_eq!(finish(search).code, code);
+        cluster.is_left_clean(&[1, 2, 3]);
+    }
+}
+
+#[test]
+fn a_detached_job_is_collected_and_resumed() {
+    let Some(cluster) = Cluster::new() else { return };
+    let local = cluster.submit(&format!("{EXPLORE} --json")).expect(0).json();
+    let job = cluster.submit(&format!("{EXPLORE} --on slurm --shards 4 --detach --json")).expect(0).json();
+    let folder = job["job"].as_str().unwrap();
+    let collect = format!("rumormill collect {folder} --json");
+    assert_eq!(cluster.submit(&collect).expect(0).json(), local);
+    cluster.submit(&format!("cd {folder}/shards && rm 2.shard && truncate -s -1 4.shard")).expect(0);
+    let said = cluster.submit(&collect).expect(1).complains(&["2 of 4 shards have not reported (2, 4)", "--resume"]);
+    assert!(!said.out.contains("held"), "{said:#?}");
+    assert_eq!(cluster.submit(&format!("{collect} --resume")).expect(0).json(), local);
+}
+
+#[test]
+fn a_python_protocol_travels_without_a_shared_file_system() {
+    let Some(cluster) = Cluster::new() else { return };
+    cluster.write_python("pass");
+    let search = "cd /run/own && rumormill explore e.star --seeds 1..8";
+    assert_eq!(cluster.equals_local(search, "slurm --partition short", 0)["held"], 8);
+    let said = cluster
+        .submit("cd /run/own && rumormill run e.star --as cluster --on slurm --hosts 1 --partition short --json")
+        .expect(0);
+    assert_eq!(said.json()["messages"]["sent"], 3);
+    cluster.is_left_clean(&[1, 2, 3]);
+}
+
+#[test]
+fn what_slurm_cannot_run_is_refused() {
+    let Some(cluster) = Cluster::new() else { return };
+    let peers = "rumormill run flood --peers 9 --as cluster --on slurm";
+    for (command, cause) in [
+        (format!("{peers} --hosts 4"), "larger than the cluster: it needs 4 × 1"),
+        (format!("{peers} --hosts 2 --partition short"), "at most 1 × 2"),
+        (format!("{peers} --hosts 1 --partition short --job-time 1h"), "would never start"),
+        (format!("{ENDLESS} --threads 3"), "it needs 1 × 3"),
+        (format!("{ENDLESS} --partition none"), "none"),
+        (format!("{ENDLESS} --partition short --job-time 1h"), "would never start"),
+        (format!("{ENDLESS} --slurm-option=--no-such-option"), "no-such-option"),
+    ] {
+        let said = cluster.submit(&command).expect(1);
+        assert!(format!("{}{}", said.out, said.err).contains(cause), "{command}: {said:#?}");
+        cluster.is_left_clean(&[1, 2, 3]);
+    }
+    assert!(!cluster.folder().join("jobs").exists());
+}
