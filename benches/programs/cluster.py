@@ -34,14 +34,14 @@ def main() -> None:
     program, engine, hosts, seeds = Path(sys.argv[1]), sys.argv[2], int(sys.argv[3]), int(sys.argv[4])
     if seeds > 0:
         search = f"explore flood-faults --seeds 1..{seeds}"
-        local, remote = measure(program, search), measure(program, f"{search} --on {engine}")
+        remote, local = measure(program, f"{search} --on {engine}"), measure(program, search)
         if local.report != remote.report:
             sys.exit("the reports differ")
         print(f"search: {local.wall:.1f} s locally, {remote.wall:.1f} s on the cluster: {remote.wall / local.wall:.2f}")
 
     search = f"explore flood --peers 2 --seeds 1..1000 --on {engine} --shards"
-    few, many = measure(program, f"{search} 10"), measure(program, f"{search} 1000")
-    print(f"shard: {(many.cpu - few.cpu) / 990 * 1e3:.2f} ms of CPU; 1,000 shards take {many.wall:.0f} s")
+    few, many = measure(program, f"{search} 10"), measure(program, f"{search} 100")
+    print(f"shard: {(many.cpu - few.cpu) / 90 * 1e3:.2f} ms of CPU; 100 shards take {many.wall:.0f} s")
 
     run = f"run flood --as cluster --on {engine} --degree 2 --peers {hosts} --messages 0 --hosts"
     measure(program, f"{run} {hosts}")  # fills the hosts' caches

@@ -5,10 +5,11 @@
 mod support;
 
 use std::fs;
+use std::os::unix::fs::PermissionsExt as _;
 use std::path::Path;
 use std::process::Command;
 
-use support::{finish, folder, root, rumormill, run};
+use support::{Said, finish, folder, root, rumormill, run};
 
 /// Shares one target directory between runs, so that only the first one compiles the SDK.
 fn with_cargo(mut command: Command) -> Command {
@@ -43,7 +44,7 @@ fn cargo_test_of_a_new_crate_passes_and_catches_a_bug() {
     let explore = || {
         finish(with_cargo(rumormill(&new)).args(["explore", "hear-say", "--peers=5", "--seeds=1..20"]).spawn().unwrap())
     };
-    explore().expect(0);
+    assert_eq!(explore_without_cargo(&new).expect(0).out, explore().expect(0).out);
 
     // Without retransmission the rumor never reaches a restarted peer.
     let source = fs::read_to_string(new.join("src/lib.rs")).unwrap();
@@ -57,6 +58,22 @@ fn cargo_test_of_a_new_crate_passes_and_catches_a_bug() {
     assert!(cargo_test(&new).1.contains("test regression ... FAILED"), "{printed}");
 
     follow_the_guide(&new);
+}
+
+/// Explores through a stand-in for ssh, whose host has no working cargo.
+fn explore_without_cargo(new: &Path) -> Said {
+    let tools = folder();
+    let remote = tools.path().join("remote");
+    fs::create_dir(&remote).unwrap();
+    let ssh = format!("[ $1 = -V ] || PATH={}:$PATH exec sh -c \"$4\"", remote.display());
+    for (path, script) in [(tools.path().join("ssh"), ssh.as_str()), (remote.join("cargo"), "exit 1")] {
+        fs::write(&path, format!("#!/bin/sh\n{script}\n")).unwrap();
+        fs::set_permissions(path, fs::Permissions::from_mode(0o700)).unwrap();
+    }
+    let mut command = with_cargo(rumormill(new));
+    command.env("PATH", format!("{}:{}", tools.path().display(), std::env::var("PATH").unwrap()));
+    command.args(["explore", "hear-say", "--peers=5", "--seeds=1..20", "--on=ssh://host.invalid", "--shards=1"]);
+    finish(command.args(["--remote-binary", env!("CARGO_BIN_EXE_rumormill")]).spawn().unwrap())
 }
 
 /// Does what "Find a bug in your protocol" says, in a new crate.

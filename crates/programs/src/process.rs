@@ -31,14 +31,53 @@ pub struct Invocation {
 }
 
 impl Invocation {
+    /// If the folder has an executable of this name, it runs instead of `cargo run`. That spares a cluster's hosts the build.
+    pub const PREBUILT: &str = ".rumormill-prebuilt";
+
+    /// Whether the command is `cargo run`.
+    #[must_use]
+    pub fn is_cargo_run(&self) -> bool {
+        matches!(&self.command[..], [cargo, run, ..] if Path::new(cargo).ends_with("cargo") && run == "run")
+    }
+
+    /// Builds the executable that `cargo run` would run, and returns its path.
+    ///
+    /// # Errors
+    /// When the build fails.
+    pub fn build(&self) -> io::Result<PathBuf> {
+        if self.is_prebuilt() {
+            return Ok(self.folder.join(Self::PREBUILT));
+        }
+        let mut printing = self.clone();
+        // This runner prints the executable's path, then its arguments.
+        let runner = r"--config=target.'cfg(all())'.runner=['printf', '%s\n']";
+        printing.command.insert(self.command.len().min(2), runner.into());
+        let failed = |why: String| io::Error::other(format!("cannot build {}: {why}", self.folder.display()));
+        let output = printing.to_command().stdin(Stdio::null()).stderr(Stdio::inherit()).output();
+        let output = output.map_err(|error| failed(error.to_string()))?;
+        let printed = String::from_utf8_lossy(&output.stdout);
+        let path = printed.lines().next().map(|path| self.folder.join(path));
+        path.filter(|path| output.status.success() && path.is_file())
+            .ok_or_else(|| failed("cargo named no executable; see its output above".into()))
+    }
+
+    fn is_prebuilt(&self) -> bool {
+        self.is_cargo_run() && self.folder.join(Self::PREBUILT).is_file()
+    }
+
     pub(crate) fn program(&self) -> &str {
         self.command.first().map_or("", String::as_str)
     }
 
     pub(crate) fn to_command(&self) -> Command {
         let program = self.program();
-        let mut command = Command::new(if program.contains('/') { self.folder.join(program) } else { program.into() });
-        command.args(self.command.iter().skip(1)).current_dir(&self.folder);
+        let (program, skipped) = if self.is_prebuilt() {
+            (self.folder.join(Self::PREBUILT), self.command.iter().take_while(|word| *word != "--").count() + 1)
+        } else {
+            (if program.contains('/') { self.folder.join(program) } else { program.into() }, 1)
+        };
+        let mut command = Command::new(program);
+        command.args(self.command.iter().skip(skipped)).current_dir(&self.folder);
         // Otherwise a killed Python program loses its last lines.
         command.env("PYTHONUNBUFFERED", "1").envs(self.environment.iter().cloned());
         command

@@ -87,6 +87,27 @@ fn many_peers_complete_after_a_partition_between_hosts() {
 }
 
 #[test]
+fn the_lab_follows_the_run_and_injects_faults() {
+    let Some(cluster) = Cluster::new() else { return };
+    write_flood(&cluster, 3, "stop = time_limit('10m')");
+    let run = cluster.spawn(&format!("rumormill run e.star --as cluster --on {SSH} {INSTALLED} --watch >log 2>&1"));
+    cluster.until("the lab is open", || cluster.read("log").contains("#/run/"));
+    let log = cluster.read("log");
+    let (origin, rest) = log[log.find("http://").unwrap()..].split_once("/?token=").unwrap();
+    let token = rest.split('#').next().unwrap();
+    cluster.write("api.py", include_str!("api.py"));
+    let api = |request: &str| cluster.submit(&format!("python3 api.py {token} {origin}/api/runs/r1{request}")).out;
+    cluster.until("all peers have the message", || api("").contains(r#""messages":{"met":3"#));
+    assert_eq!(cluster.count(3, "peer"), 1);
+    api(r#"/faults '{"fault": {"crash": {"peers": {"numbers": [3]}}}}'"#);
+    cluster.until("the peer on h3 is killed", || cluster.count(3, "peer") == 0);
+    assert_eq!(cluster.count(2, "peer"), 1);
+    cluster.signal("INT");
+    finish(run);
+    cluster.is_left_clean(&[1, 2, 3]);
+}
+
+#[test]
 fn a_host_that_dies_shows_as_crashed_peers() {
     let Some(mut cluster) = Cluster::new() else { return };
     let run = spawn(&cluster, SLURM, "time_limit('10m')");

@@ -6,7 +6,8 @@ use std::io;
 use std::os::unix::fs::PermissionsExt as _;
 use std::path::{Component, Path, PathBuf};
 
-use rumormill_experiment::{Experiment, Values};
+use rumormill_experiment::{Experiment, Program, Values};
+use rumormill_programs::Invocation;
 use serde::{Deserialize, Serialize};
 
 const BYTES_MAX: u64 = 256 << 20;
@@ -28,7 +29,26 @@ pub(super) fn file_of(experiment: &Experiment) -> Option<PathBuf> {
     experiment.path.as_ref()?.canonicalize().ok()
 }
 
-/// The files that an experiment names with any of these values: its data, and those in its program's command.
+/// An experiment's program, if it is `cargo run`.
+fn crate_of(experiment: &Experiment) -> Option<Invocation> {
+    let Program { command, folder, .. } = experiment.program()?;
+    Some(Invocation { command, folder, environment: Vec::new() }).filter(Invocation::is_cargo_run)
+}
+
+/// The Rust files in a folder, in a fixed order.
+fn sources(folder: &Path, found: &mut Vec<PathBuf>) {
+    let mut entries: Vec<_> = fs::read_dir(folder).into_iter().flatten().flatten().collect();
+    entries.sort_by_key(fs::DirEntry::file_name);
+    for entry in entries {
+        match entry.path() {
+            path if entry.file_type().is_ok_and(|kind| kind.is_dir()) => sources(&path, found),
+            path => found.extend(path.extension().is_some_and(|it| it == "rs").then(|| path.clone())),
+        }
+    }
+}
+
+/// The files that an experiment names with any of these values: its data, those in its program's command, and a crate's
+/// sources.
 fn named(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
     let Some(folder) = file_of(experiment).and_then(|file| Some(file.parent()?.to_path_buf())) else {
         return Vec::new();
@@ -41,6 +61,7 @@ fn named(experiment: &Experiment, values: &[Values]) -> Vec<PathBuf> {
         let words = program.command.iter().flat_map(|word| word.split(':').next()).map(Path::new);
         named.extend(words.filter(|word| word.is_relative()).map(|word| program.folder.join(word)));
     }
+    crate_of(experiment).iter().for_each(|it| sources(&it.folder.join("src"), &mut named));
     named.retain(|path| path.is_file());
     named
 }
@@ -96,6 +117,14 @@ impl Bundle {
                 let content = fs::read(&path).map_err(named)?;
                 bundle.files.insert(path, (about.permissions().mode() & 0o777 | 0o600, content));
             }
+        }
+        if let Some(cargo) = crate_of(experiment) {
+            let executable = cargo.build()?;
+            if executable.metadata()?.len() > BYTES_MAX {
+                let (path, most) = (executable.display(), BYTES_MAX >> 20);
+                return Err(io::Error::other(format!("{path} exceeds {most} MiB; build it with --release")));
+            }
+            bundle.files.insert(cargo.folder.join(Invocation::PREBUILT), (0o700, fs::read(executable)?));
         }
         Ok(bundle)
     }
