@@ -16,11 +16,15 @@ function defaultView(of: Bench): View | undefined {
 }
 
 export function followOpening(): void {
+  // Once for each run: a reloaded gallery must not undo what the user has typed since.
+  let adopted: string | undefined;
   effect(() => {
     const run = bench.value?.run;
-    if (!run || !experiments.value) return;
+    if (!run) adopted = undefined;
+    if (!run || !experiments.value || run.id === adopted) return;
     untracked(() => {
-      if (canAdopt(run)) adopt(run);
+      adopted = canAdopt(run) ? run.id : undefined;
+      if (adopted) adopt(run);
       else chosen.value = null;
     });
   });
