@@ -6,13 +6,14 @@ use rumormill_test_kit::is_full;
 
 use crate::support::{folder, root, run};
 
-/// The arguments of every `rumormill` command in a code block, up to a comment or a pipe.
+/// The arguments of every `rumormill` command in a code block, up to a comment, a pipe or a redirection.
 fn commands() -> Vec<Vec<String>> {
     let pages = fs::read_dir(root().join("docs")).unwrap().map(|entry| entry.unwrap().path());
     let pages = pages.filter(|path| path.extension().is_some_and(|it| it == "md")).chain([root().join("README.md")]);
     let text: String = pages.map(|page| fs::read_to_string(page).unwrap().replace("\\\n", " ")).collect();
     let lines = text.lines().filter_map(|line| line.trim_start_matches("$ ").strip_prefix("rumormill "));
-    let words = |line| shlex::split(line).unwrap().into_iter().take_while(|word| !["|", "&&"].contains(&word.as_str()));
+    let words =
+        |line| shlex::split(line).unwrap().into_iter().take_while(|word| !["|", "&&", ">"].contains(&word.as_str()));
     let mut commands: Vec<Vec<String>> = lines.map(|line| words(line).collect()).collect();
     commands.retain(|words| !words.is_empty());
     commands.sort();

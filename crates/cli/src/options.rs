@@ -126,7 +126,8 @@ mod tests {
 
     fn rewritten(line: &str) -> String {
         let words = line.split(' ').map(OsString::from);
-        const SPLIT: &str = r#"experiment(title = "", about = "", protocol = "p", parameters = [count("peers", 2), count("partition", 1)])"#;
+        const SPLIT: &str =
+            r#"experiment(title = "t", protocol = "p", parameters = [count("peers", 2), count("partition", 1)])"#;
         let gallery = Gallery::empty().with_embedded(&[("split", SPLIT)]);
         let words: Vec<String> =
             rewrite(words, &Cli::command(), &gallery).into_iter().map(|word| word.into_string().unwrap()).collect();
