@@ -73,7 +73,8 @@ impl Coordinator {
     /// Starts the processes of all peers that boot at the start, and the run when all are ready.
     async fn gather(&mut self) -> Result<(), StartError> {
         let time_limit = Duration::from_secs(15) + Duration::from_millis(200) * self.launch.peers.min(1_000);
-        let deadline = tokio::time::Instant::now() + time_limit;
+        let started = tokio::time::Instant::now();
+        let mut deadline = started + time_limit;
         for unit in 0..self.units.len() {
             if self.units[unit].peers.iter().any(|&peerid| self.peer(peerid).condition == Condition::Up) {
                 let spawned = self.spawn(unit).await;
@@ -90,12 +91,18 @@ impl Coordinator {
                 },
             };
             match heard {
-                Ok(Some((life, news))) => self.greet(life, news)?,
+                Ok(Some((life, news))) => {
+                    // A busy machine is slow, but has not failed while processes still become ready.
+                    if matches!(news, News::Connected(_) | News::Report(Up::Ready)) {
+                        deadline = tokio::time::Instant::now() + time_limit;
+                    }
+                    self.greet(life, news)?;
+                }
                 Ok(None) | Err(_) => {
                     let ready = self.units.iter().filter(|unit| unit.ready).count();
                     let processes = self.units.iter().filter(|unit| unit.running.is_some()).count();
                     tracing::debug!(unit = waiting, "still waiting");
-                    return Err(StartError::Slow { ready, processes, seconds: time_limit.as_secs() });
+                    return Err(StartError::Slow { ready, processes, seconds: started.elapsed().as_secs() });
                 }
             }
         }
