@@ -169,6 +169,13 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.public_key(self.me)
     }
 
+    /// Returns the public key of another peer. The peers of a run know each other's, unless they are
+    /// lock-step children.
+    #[must_use]
+    pub fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
+        self.host.public_key_of(peer)
+    }
+
     /// Returns whether the owner of the public `key` signed `bytes`. The owner need not be a known peer.
     #[must_use]
     pub fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool {

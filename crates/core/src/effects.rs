@@ -126,6 +126,12 @@ pub trait Host {
     /// Returns the 32-byte Ed25519 public key (RFC 8032) of `me`.
     fn public_key(&self, me: PeerId) -> [u8; 32];
 
+    /// Returns the public key of `peer`, if it is known.
+    fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
+        let _ = peer;
+        None
+    }
+
     /// Returns whether the owner of the public `key` signed `bytes`.
     fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool;
 

@@ -276,6 +276,49 @@ pub enum Fault {
     Nemesis(Nemesis),
     /// Starts clients.
     Clients(Clients),
+    /// Puts each of the peers behind a NAT of its own, which starts without mappings. [`Fault::Heal`] does not end it.
+    Nat {
+        /// The affected peers.
+        peers: Peers,
+        /// What the NAT lets in.
+        kind: NatKind,
+        /// How long a mapping lasts after its last outbound message.
+        timeout: Duration,
+    },
+}
+
+/// The types of NAT of RFC 3489, section 5.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum NatKind {
+    /// No NAT.
+    Public,
+    /// Lets every peer in while the inner peer sends to any.
+    FullCone,
+    /// Lets in the peers to which the inner peer has sent.
+    Restricted,
+    /// Like [`NatKind::Restricted`], but only from the port to which it has sent, so never from a symmetric NAT.
+    PortRestricted,
+    /// Like [`NatKind::PortRestricted`], with another port for each destination. Only a message reveals that port.
+    Symmetric,
+}
+
+impl NatKind {
+    /// All kinds, from the most to the least open.
+    pub const ALL: [Self; 5] = [Self::Public, Self::FullCone, Self::Restricted, Self::PortRestricted, Self::Symmetric];
+
+    /// Returns its name in experiment files.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::Public => "public",
+            Self::FullCone => "full-cone",
+            Self::Restricted => "restricted",
+            Self::PortRestricted => "port-restricted",
+            Self::Symmetric => "symmetric",
+        }
+    }
 }
 
 /// The most commits that [`DiskFault::LoseTail`] can lose.
@@ -312,8 +355,8 @@ impl Fault {
     /// Returns whether only the simulator can apply this fault.
     #[must_use]
     pub fn is_simulator_only(&self) -> bool {
-        use Fault::{Disk, DropInFlight, Intercept, Shutdown, Wait};
-        matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | DropInFlight | Wait) || self.is_adaptive()
+        use Fault::{Disk, DropInFlight, Intercept, Nat, Shutdown, Wait};
+        matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait) || self.is_adaptive()
     }
 }
 

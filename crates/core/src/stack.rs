@@ -30,9 +30,20 @@ impl<P: Protocol> Context<'_, P> {
         Inner: Protocol,
         P: Stacks<Inner>,
     {
-        let config = P::config(self.config);
-        let host = PrefixedHost { host: self.host, prefix: P::DISK_PREFIX };
-        let mut lift = Lift { outer: &mut *self.effects, indications: Vec::new() };
+        self.embed_instance(P::config(self.config), P::DISK_PREFIX, P::message, P::timer, activate)
+    }
+
+    /// Like [`Context::embed`], for one of several instances of `Inner`. The arguments replace the items of [`Stacks`].
+    pub fn embed_instance<Inner: Protocol>(
+        &mut self,
+        config: &Inner::Config,
+        prefix: &str,
+        message: impl Fn(Inner::Message) -> P::Message,
+        timer: impl Fn(Inner::Timer) -> P::Timer,
+        activate: impl FnOnce(&mut Context<'_, Inner>),
+    ) -> Vec<Inner::Indication> {
+        let host = PrefixedHost { host: self.host, prefix };
+        let mut lift = Lift { outer: &mut *self.effects, prefix, message, timer, indications: Vec::new() };
         let mut inner = Context {
             me: self.me,
             now: self.now,
@@ -50,18 +61,25 @@ impl<P: Protocol> Context<'_, P> {
 }
 
 /// The adapter that turns the inner protocol's effects into the outer's.
-struct Lift<'a, Outer: Protocol, Inner: Protocol> {
+struct Lift<'a, Outer: Protocol, Inner: Protocol, M, T> {
     outer: &'a mut dyn Effects<Outer>,
+    prefix: &'a str,
+    message: M,
+    timer: T,
     indications: Vec<Inner::Indication>,
 }
 
-impl<Outer: Stacks<Inner>, Inner: Protocol> Effects<Inner> for Lift<'_, Outer, Inner> {
+impl<Outer: Protocol, Inner: Protocol, M, T> Effects<Inner> for Lift<'_, Outer, Inner, M, T>
+where
+    M: Fn(Inner::Message) -> Outer::Message,
+    T: Fn(Inner::Timer) -> Outer::Timer,
+{
     fn send(&mut self, to: PeerId, message: Inner::Message) {
-        self.outer.send(to, Outer::message(message));
+        self.outer.send(to, (self.message)(message));
     }
 
     fn set_timer(&mut self, after: Duration, timer: Inner::Timer) {
-        self.outer.set_timer(after, Outer::timer(timer));
+        self.outer.set_timer(after, (self.timer)(timer));
     }
 
     fn indicate(&mut self, indication: Inner::Indication) {
@@ -69,11 +87,11 @@ impl<Outer: Stacks<Inner>, Inner: Protocol> Effects<Inner> for Lift<'_, Outer, I
     }
 
     fn persist(&mut self, key: &[u8], value: Option<&[u8]>) {
-        self.outer.persist(&prefixed(Outer::DISK_PREFIX, key), value);
+        self.outer.persist(&prefixed(self.prefix, key), value);
     }
 
     fn write_behind(&mut self, key: Vec<u8>, value: Option<Vec<u8>>) {
-        self.outer.write_behind(prefixed(Outer::DISK_PREFIX, &key), value);
+        self.outer.write_behind(prefixed(self.prefix, &key), value);
     }
 
     fn progress(&mut self, target: &'static str, current: u64, goal: u64) {
@@ -104,7 +122,7 @@ impl<Outer: Stacks<Inner>, Inner: Protocol> Effects<Inner> for Lift<'_, Outer, I
 /// The outer's host as the inner protocol sees it: with a part of the disk of its own.
 struct PrefixedHost<'a> {
     host: &'a dyn Host,
-    prefix: &'static str,
+    prefix: &'a str,
 }
 
 impl Host for PrefixedHost<'_> {
@@ -118,6 +136,10 @@ impl Host for PrefixedHost<'_> {
 
     fn public_key(&self, me: PeerId) -> [u8; 32] {
         self.host.public_key(me)
+    }
+
+    fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
+        self.host.public_key_of(peer)
     }
 
     fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool {

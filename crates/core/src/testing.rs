@@ -112,6 +112,10 @@ impl Host for TestHost {
         key
     }
 
+    fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
+        Some(self.public_key(peer))
+    }
+
     fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool {
         let author = PeerId::from_bytes(std::array::from_fn(|place| key[place]));
         self.verify(author, bytes, signature)

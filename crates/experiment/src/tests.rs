@@ -110,7 +110,8 @@ fn what_is_written_is_read_again() {
          at(\"2s\", when(entered(\"b\"), drop_in_flight())), at(\"3s\", hold(messages(1, 2, kind = \"vote\"))), \
          at(\"3s\", hold(messages(), \"1s\")), at(\"3s\", drop(messages(1))), at(\"3s\", drop(messages(1), \"1s\")), \
          at(\"4s\", release()), at(\"4s\", delay_next(messages(), \"5ms\")), \
-         at(\"4s\", duplicate_next(messages(), \"5ms\")), at(\"5s\", wait())]",
+         at(\"4s\", duplicate_next(messages(), \"5ms\")), at(\"5s\", wait()), \
+         at(\"6s\", nat([1, 2], \"port-restricted\", timeout = \"9s\"))]",
         "churn = absences([(1, \"1s\", \"2s\"), (2, \"3s\", \"4s\")], disk = \"lost\"), topology = grid(), network = latency(constant = \"7ms\")",
     ];
     for arguments in arguments {

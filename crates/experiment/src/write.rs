@@ -242,6 +242,9 @@ fn fault(fault: &Fault) -> String {
             let offset = humantime::format_duration(Duration::from_nanos(offset_ns.unsigned_abs()));
             format!("clock({}, \"{sign}{offset}\", {drift_ppm})", self::peers(peers))
         }
+        Fault::Nat { peers, kind, timeout } => {
+            format!("nat({}, {}, timeout = {})", self::peers(peers), quote(kind.name()), span(*timeout))
+        }
         Fault::Join { peers } => format!("join({})", self::peers(peers)),
         Fault::Request { peers, text } => format!("request({}, {})", self::peers(peers), quote(text)),
         Fault::Set { parameters } => {

@@ -59,6 +59,7 @@ impl Moment {
                 | Fault::Set { .. }
                 | Fault::Intercept { .. }
                 | Fault::DropInFlight
+                | Fault::Nat { .. }
                 | Fault::Wait
         )
     }

@@ -15,6 +15,7 @@ use crate::limits::QUEUED_BYTES_PER_LINK;
 use crate::peers::Sparse;
 
 mod latency;
+mod nat;
 
 /// The minimum latency of the simulated network, 100 µs. Shorter latencies are raised to it.
 pub use latency::LATENCY_MIN;
@@ -33,6 +34,7 @@ pub(crate) struct Network {
     cuts: Vec<Arc<Moment>>,
     links: Vec<Arc<Moment>>,
     drop_in_flight: Option<Arc<Moment>>,
+    pub(crate) nats: nat::Nats,
     /// When each link of limited bandwidth has sent everything that waits before it, by sender and receiver; the
     /// receiver 0 stands for the sender's line, which all its links share.
     busy_until: Sparse<u64>,
@@ -68,6 +70,8 @@ pub(crate) enum Loss {
     Waiting,
     /// A fault selected it.
     Intercepted,
+    /// The receiver's NAT has no mapping for it.
+    Nat,
 }
 
 impl Loss {
@@ -82,6 +86,7 @@ impl Loss {
             Self::Down => "receiver down",
             Self::Waiting => "receiver queue full",
             Self::Intercepted => "dropped by the plan",
+            Self::Nat => "no NAT mapping",
         }
     }
 }
@@ -108,6 +113,7 @@ impl Network {
             cuts: Vec::new(),
             links: Vec::new(),
             drop_in_flight: None,
+            nats: nat::Nats::default(),
             busy_until: Sparse::default(),
         };
         network.look_over();
@@ -126,6 +132,7 @@ impl Network {
                 self.links.push(Arc::clone(moment));
             }
             Fault::DropInFlight => self.drop_in_flight = Some(Arc::clone(moment)),
+            Fault::Nat { .. } => self.nats.apply(moment),
             Fault::Heal => {
                 self.drop_in_flight = None;
                 self.partition = None;
@@ -140,7 +147,7 @@ impl Network {
 
     /// What it takes to make a network with the same faults, in order.
     pub(crate) fn applied(&self) -> impl Iterator<Item = &Arc<Moment>> {
-        self.partition.iter().chain(&self.cuts).chain(&self.links).chain(&self.drop_in_flight)
+        self.partition.iter().chain(&self.cuts).chain(&self.links).chain(&self.drop_in_flight).chain(&self.nats.faults)
     }
 
     pub(crate) fn drops_in_flight(&self) -> bool {
@@ -156,21 +163,24 @@ impl Network {
         self.look_over();
     }
 
-    /// When the links of limited bandwidth are free again, in no order, for a snapshot.
+    /// When the links of limited bandwidth are free again, and when NAT mappings expire: in no order, for a snapshot.
     pub(crate) fn queues(&self) -> impl Iterator<Item = (u64, u64)> {
-        self.busy_until.iter().map(|(&link, &until)| (link, until))
+        self.busy_until.iter().chain(&self.nats.entries).map(|(&link, &until)| (link, until))
     }
 
     /// Puts back what a snapshot stored.
     pub(crate) fn put_back_queues<'a>(&mut self, queues: impl Iterator<Item = &'a (u64, u64)>) {
-        self.busy_until.extend(queues.copied());
+        for &(key, until) in queues {
+            if nat::is_entry(key) { &mut self.nats.entries } else { &mut self.busy_until }.insert(key, until);
+        }
     }
 
     fn look_over(&mut self) {
         self.plain = self.conditions == Conditions::default()
             && self.partition.is_none()
             && self.cuts.is_empty()
-            && self.links.is_empty();
+            && self.links.is_empty()
+            && self.nats.is_empty();
     }
 
     /// What becomes of a message.
@@ -197,6 +207,9 @@ impl Network {
 
     /// What becomes of a message when more than latency happens to it.
     fn fate_under(&mut self, packet: Packet, latency: u64, mut draw: Rng) -> Fate {
+        if !self.nats.is_empty() && !self.nats.send(packet.time, packet.from, packet.to) {
+            return Fate::Lost(Loss::Nat);
+        }
         if self.is_cut(packet.from, packet.to) {
             return Fate::Lost(Loss::Cut);
         }

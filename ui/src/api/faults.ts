@@ -65,6 +65,7 @@ export type Fault =
   | { resume: { peers: Peers } }
   | { slow: { peers: Peers; by: Span } }
   | { clock: { peers: Peers; offset_ns: number; drift_ppm: number } }
+  | { nat: { peers: Peers; kind: string; timeout: Span } }
   | { join: { peers: Peers } }
   | { request: { peers: Peers; text: string } }
   | { set: { parameters: Record<string, Parameter> } };

@@ -171,6 +171,11 @@ export function faultWords(fault: Fault): string {
     const jump = spanWords(Math.abs(offset_ns) / 1e9);
     return `clock skew on ${peersWords(peers)}: ${sign}${jump}, ${drift_ppm} ppm`;
   }
+  if ("nat" in fault) {
+    const { peers, kind } = fault.nat;
+    const nat = kind === "public" ? "no" : `a ${kind.replace("_", "-")}`;
+    return act(peers, ["are", "is"], ` behind ${nat} NAT`);
+  }
   if ("join" in fault) return act(fault.join.peers, ["join", "joins"]);
   if ("request" in fault)
     return act(fault.request.peers, ["receive", "receives"], ` request: ${fault.request.text}`);

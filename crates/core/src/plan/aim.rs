@@ -104,6 +104,7 @@ macro_rules! selections {
                 | Self::Join { peers }
                 | Self::Request { peers, .. }
                 | Self::When { peers, .. }
+                | Self::Nat { peers, .. }
                 | Self::Clients(super::Clients { peers, .. }) => vec![peers],
                 Self::Nemesis(super::Nemesis { peers, lose_disks, .. }) => vec![peers, lose_disks],
                 Self::Heal | Self::Conditions(_) | Self::Set { .. } | Self::DropInFlight | Self::Wait => Vec::new(),

@@ -72,6 +72,7 @@ impl Fault {
             Self::When { .. } => "when",
             Self::Nemesis(_) => "nemesis",
             Self::Clients(_) => "clients",
+            Self::Nat { .. } => "nat",
         }
     }
 }
@@ -146,6 +147,11 @@ impl fmt::Display for Fault {
                 write!(f, "a nemesis for {}: {}", span(nemesis.duration), kinds.join(", "))
             }
             Self::Clients(clients) => write!(f, "{} clients for {}", clients.count, span(clients.duration)),
+            Self::Nat { peers, kind: super::NatKind::Public, .. } => peers.act(f, ["are", "is"], " behind no NAT"),
+            Self::Nat { peers, kind, timeout } => {
+                let nat = format!(" behind a {} NAT with mappings of {}", kind.name(), span(*timeout));
+                peers.act(f, ["are", "is"], &nat)
+            }
         }
     }
 }

@@ -1,8 +1,8 @@
-//! The built-in functions for aimed faults, the nemesis and clients.
+//! The built-in functions for aimed faults, NAT, the nemesis and clients.
 #![allow(clippy::too_many_arguments, reason = "experiment files pass them by name")]
 
 use rumormill_core::Duration;
-use rumormill_core::plan::{Clients, Fault, FaultKind, Intercept, Messages, Nemesis, Peers, Timed, Trigger};
+use rumormill_core::plan::{Clients, Fault, FaultKind, Intercept, Messages, NatKind, Nemesis, Peers, Timed, Trigger};
 use starlark::environment::GlobalsBuilder;
 use starlark::starlark_module;
 use starlark::values::Value;
@@ -69,6 +69,14 @@ pub(super) fn functions(builder: &mut GlobalsBuilder) {
     /// Until the next `heal`, partitions and cuts also drop messages in flight.
     fn drop_in_flight() -> anyhow::Result<Data> {
         fault(Fault::DropInFlight)
+    }
+
+    /// Puts each of the peers behind a NAT.
+    fn nat<'v>(peers: Value<'v>, kind: &str, #[starlark(default = "30s")] timeout: &str) -> anyhow::Result<Data> {
+        let Some(kind) = NatKind::ALL.into_iter().find(|known| known.name() == kind) else {
+            anyhow::bail!("unknown NAT \"{kind}\"; choose one of: {}", NatKind::ALL.map(NatKind::name).join(", "));
+        };
+        fault(Fault::Nat { peers: read::peers(peers)?, kind, timeout: time(timeout)? })
     }
 
     /// The run does not complete before this time.

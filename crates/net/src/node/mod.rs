@@ -27,6 +27,7 @@
 //! monotonic within an incarnation; across incarnations it goes backwards only if the machine's clock does.
 
 mod admin;
+pub mod datagram;
 mod folder;
 mod handle;
 mod offline;

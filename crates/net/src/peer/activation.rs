@@ -9,7 +9,7 @@ use crate::disk::Write;
 
 /// One thing that leaves the peer.
 #[derive(Debug)]
-pub(super) enum Effect<P: Protocol> {
+pub(crate) enum Effect<P: Protocol> {
     Send { to: PeerId, message: P::Message },
     Indicate(P::Indication),
     Progress { target: &'static str, current: u64, goal: u64 },
@@ -19,7 +19,7 @@ pub(super) enum Effect<P: Protocol> {
 
 /// An observation that outlives its activation.
 #[derive(Debug)]
-pub(super) enum Observed {
+pub(crate) enum Observed {
     Joined(&'static str),
     Entered(String),
     Exited(String),
@@ -37,7 +37,7 @@ pub(super) enum Observed {
 
 /// All that one activation asked for.
 #[derive(Debug)]
-pub(super) struct EffectBuffer<P: Protocol> {
+pub(crate) struct EffectBuffer<P: Protocol> {
     pub timers: Vec<(Duration, P::Timer)>,
     pub writes: Vec<Write>,
     /// Does the rest wait for the writes? Not when all were written behind.

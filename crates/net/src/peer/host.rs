@@ -11,7 +11,7 @@ use crate::members::Members;
 use crate::{Identity, PeerKey};
 
 /// What an activation of a real peer may ask for.
-pub(super) struct NodeHost {
+pub(crate) struct NodeHost {
     identity: Identity,
     members: Arc<Members>,
     book: AddressBook,
@@ -46,6 +46,10 @@ impl Host for NodeHost {
 
     fn public_key(&self, _me: PeerId) -> [u8; 32] {
         self.identity.key().0
+    }
+
+    fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
+        self.key(peer).map(|key| key.0)
     }
 
     fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool {

@@ -1,9 +1,9 @@
 //! One real peer: a protocol driven by sockets, timers and a disk.
 
-mod activation;
+pub(crate) mod activation;
 mod driver;
 mod effects;
-mod host;
+pub(crate) mod host;
 mod track;
 
 use std::cell::RefCell;

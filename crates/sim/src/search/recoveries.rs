@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 
-use rumormill_core::plan::{Conditions, DiskFault, Fault, Intercept, Messages, Peers};
+use rumormill_core::plan::{Conditions, DiskFault, Fault, Intercept, Messages, NatKind, Peers};
 
 use crate::Settings;
 
@@ -26,6 +26,7 @@ pub(super) fn is_recovery(fault: &Fault) -> bool {
         Fault::Heal | Fault::Restart { .. } | Fault::Resume { .. } | Fault::Link { conditions: None, .. } => true,
         Fault::Disk { fault: DiskFault::Free, .. } | Fault::Intercept { action: Intercept::Release, .. } => true,
         Fault::Clock { offset_ns: 0, drift_ppm: 0, .. } => true,
+        Fault::Nat { kind, .. } => *kind == NatKind::Public,
         Fault::Slow { by, .. } => by.is_zero(),
         Fault::Conditions(conditions) => *conditions == Conditions::default(),
         _ => false,
@@ -48,6 +49,7 @@ pub(super) fn tidy(settings: &mut Settings) -> BTreeSet<Lasting> {
             Fault::Disk { peers, fault } if *fault != DiskFault::Copy => each("down", peers),
             Fault::Pause { peers } | Fault::Resume { peers } => each("paused", peers),
             Fault::Slow { peers, .. } => each("slow", peers),
+            Fault::Nat { peers, .. } => each("behind a NAT", peers),
             Fault::Clock { peers, .. } => each("skewed", peers),
             Fault::Partition { .. } | Fault::Cut { .. } => vec![Lasting::Partition],
             Fault::Link { from, to, .. } => vec![Lasting::Link(format!("{from:?} {to:?}"))],

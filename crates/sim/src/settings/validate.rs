@@ -124,6 +124,11 @@ impl Settings {
                 given.as_ref().map_or(Ok(()), |given| conditions(&format!("{field}.conditions"), given))
             }
             Fault::Conditions(given) => conditions(&format!("{field}.conditions"), given),
+            Fault::Nat { timeout, .. } if timeout.is_zero() => wrong("a NAT's timeout must be longer than 0"),
+            Fault::Nat { peers, timeout, .. } => {
+                span(&format!("{field}.timeout"), *timeout)?;
+                self.peers(&format!("{field}.peers"), peers)
+            }
             Fault::Slow { peers, by } => {
                 span(&format!("{field}.by"), *by)?;
                 self.peers(&format!("{field}.peers"), peers)

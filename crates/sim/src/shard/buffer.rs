@@ -214,6 +214,10 @@ impl<W> Host for ShardHost<'_, W> {
         self.keys.public(me).unwrap_or_default()
     }
 
+    fn public_key_of(&self, peer: PeerId) -> Option<[u8; 32]> {
+        self.keys.public(peer)
+    }
+
     fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool {
         self.keys.verify_key(key, bytes, signature)
     }

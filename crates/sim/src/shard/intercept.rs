@@ -1,4 +1,4 @@
-//! Drops, delays, duplicates and holds chosen messages as they arrive.
+//! Drops, delays, duplicates and holds chosen messages as they arrive, and drops those that a NAT does not let in.
 
 use rumormill_core::plan::{Fault, Intercept, Messages};
 use rumormill_core::{Wire, time::nanos};
@@ -53,6 +53,11 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             self.lose(time, &event, Loss::Cut);
             return None;
         }
+        let has_nats = !self.network.nats.is_empty();
+        if has_nats && !self.network.nats.receive(time, event.from, event.to) {
+            self.lose(time, &event, Loss::Nat);
+            return None;
+        }
         let rule_at = |rule: u32| match (&self.timeline[rule as usize], &self.timeline[rule as usize].fault) {
             (moment, Fault::Intercept { messages, action }) => Some((moment, messages, *action)),
             _ => None,
@@ -62,7 +67,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             Some((moment, _, Intercept::DropFor(span) | Intercept::HoldFor(span))) => time < moment.at + nanos(span),
             _ => true,
         });
-        if intercepts.rules.is_empty() && !self.network.drops_in_flight() {
+        if intercepts.rules.is_empty() && !self.network.drops_in_flight() && !has_nats {
             self.cells[index].book.set(INTERCEPTED, false);
         }
         let selected = intercepts.rules.iter().enumerate().find_map(|(place, &rule)| {

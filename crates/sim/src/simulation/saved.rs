@@ -94,6 +94,7 @@ pub(crate) struct Head {
     /// Places in the timeline of the network's faults that hold now, in order.
     pub(super) network: Vec<u32>,
     pub(super) conditions: Conditions,
+    /// Also the entries of NATs.
     pub(super) link_queues: Vec<(u64, u64)>,
     pub(super) books: Vec<Book>,
     pub(super) clocks: BTreeMap<u32, Clock>,

@@ -12,6 +12,7 @@ mod faults;
 mod gossip;
 mod injected;
 mod ledger;
+mod nat;
 mod properties;
 mod retrace;
 mod search;

@@ -1,0 +1,98 @@
+//! Network address translation: the mappings of each peer's NAT, and the messages that they let through.
+//!
+//! Peers have no ports, so the model keeps only what ports decide: a symmetric NAT is reached only by a peer that has
+//! received a message through it. As in RFC 4787, only outbound messages refresh a mapping. An entry is written and read
+//! only at the peer that owns it, so shards need not share any.
+
+use std::sync::Arc;
+
+use rumormill_core::plan::{Fault, NatKind};
+use rumormill_core::time::nanos;
+
+use crate::faults::Moment;
+use crate::peers::Sparse;
+
+/// Flags in the keys of entries, above the 24 bits of a peer number. A snapshot stores these keys among those of links.
+const SENT: u64 = 1 << 31;
+const RECEIVED: u64 = 1 << 30;
+
+/// Stands for every destination.
+const ANY: u32 = 0;
+
+/// The NATs of all peers, and the mappings of one shard's peers.
+#[derive(Clone, Default)]
+pub(crate) struct Nats {
+    /// The last one that names a peer applies.
+    pub(super) faults: Vec<Arc<Moment>>,
+    /// When each entry expires.
+    pub(super) entries: Sparse<u64>,
+}
+
+const fn key(owner: u32, flag: u64, other: u32) -> u64 {
+    (owner as u64) << 32 | flag | other as u64
+}
+
+/// Whether a stored key is that of an entry and not of a link.
+pub(super) const fn is_entry(key: u64) -> bool {
+    key & (SENT | RECEIVED) != 0
+}
+
+impl Nats {
+    pub(super) fn apply(&mut self, moment: &Arc<Moment>) {
+        // The mappings of these peers end, and so does what others know of their ports.
+        self.entries.retain(|&key, _| {
+            !moment.names(if key & SENT == 0 { (key & !RECEIVED) as u32 } else { (key >> 32) as u32 })
+        });
+        self.faults.retain(|earlier| earlier.fault.peers() != moment.fault.peers());
+        self.faults.push(Arc::clone(moment));
+    }
+
+    pub(crate) fn is_empty(&self) -> bool {
+        self.faults.is_empty()
+    }
+
+    /// A peer's NAT and its timeout.
+    fn of(&self, peer: u32) -> (NatKind, u64) {
+        match self.faults.iter().rev().find(|moment| moment.names(peer)).map(|moment| &moment.fault) {
+            Some(&Fault::Nat { kind, timeout, .. }) => (kind, nanos(timeout)),
+            _ => (NatKind::Public, 0),
+        }
+    }
+
+    fn is_live(&self, key: u64, time: u64) -> bool {
+        self.entries.get(&key).is_some_and(|&expires| time < expires)
+    }
+
+    fn refresh(&mut self, key: u64, time: u64, timeout: u64) {
+        if self.entries.len() == self.entries.capacity() {
+            self.entries.retain(|_, expires| time < *expires);
+            self.entries.reserve(self.entries.len());
+        }
+        self.entries.insert(key, time.saturating_add(timeout));
+    }
+
+    /// Opens the sender's mapping, and returns whether the sender knows the receiver's port.
+    pub(super) fn send(&mut self, time: u64, from: u32, to: u32) -> bool {
+        match self.of(from) {
+            (NatKind::Public, _) => {}
+            (NatKind::FullCone, timeout) => self.refresh(key(from, SENT, ANY), time, timeout),
+            (_, timeout) => self.refresh(key(from, SENT, to), time, timeout),
+        }
+        self.of(to).0 != NatKind::Symmetric || self.is_live(key(from, RECEIVED, to), time)
+    }
+
+    /// Returns whether the receiver's NAT lets a message in.
+    pub(crate) fn receive(&mut self, time: u64, from: u32, to: u32) -> bool {
+        let (sender, timeout) = self.of(from);
+        let is_open = match self.of(to).0 {
+            NatKind::Public => true,
+            NatKind::FullCone => self.is_live(key(to, SENT, ANY), time),
+            NatKind::Restricted => self.is_live(key(to, SENT, from), time),
+            _ => sender != NatKind::Symmetric && self.is_live(key(to, SENT, from), time),
+        };
+        if is_open && sender == NatKind::Symmetric {
+            self.refresh(key(to, RECEIVED, from), time, timeout);
+        }
+        is_open
+    }
+}
