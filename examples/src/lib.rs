@@ -11,14 +11,7 @@ pub mod two_phase_commit;
 
 /// Reads the parameter `bug`: one of the `known` names, or `none`, which is the default.
 fn bug<B: Copy>(parameters: &Parameters, known: &[(B, &str)]) -> Result<Option<B>, ParameterError> {
-    if !parameters.0.contains_key("bug") || parameters.text("bug")? == "none" {
-        return Ok(None);
-    }
-    let name = parameters.text("bug")?;
-    known.iter().find(|(_, known)| *known == name).map(|(bug, _)| Some(*bug)).ok_or_else(|| {
-        let names: Vec<&str> = known.iter().map(|(_, name)| *name).collect();
-        ParameterError::Range { name: "bug".into(), why: format!("\"{name}\" is not none, {}", names.join(", ")) }
-    })
+    rumormill::core::parameters::choice(parameters, "bug", known)
 }
 
 /// The ids of the first peers.

@@ -14,6 +14,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     write("wire", &rumormill_fuzz::wire::samples())?;
     write("raft", &rumormill_fuzz::raft::samples())?;
     write("swim", &rumormill_fuzz::swim::samples())?;
+    write("community", &rumormill_fuzz::community::samples())?;
     write("swarm", &rumormill_fuzz::swarm::samples())?;
     write("ring", &rumormill_fuzz::ring::samples())?;
     write("dht", &rumormill_fuzz::dht::samples())?;

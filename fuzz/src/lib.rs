@@ -4,6 +4,7 @@
 //! `cargo +nightly fuzz run TARGET --features libfuzzer` runs longer, coverage-guided fuzzing.
 
 pub mod chart;
+pub mod community;
 pub mod dht;
 pub mod exchange;
 pub mod front;
@@ -32,7 +33,7 @@ pub struct Target {
 /// parts of a store's state, what Redis and HTTP clients, nodes of BitDrizzle and statecharts send, statecharts that were written
 /// down and their structures, the cluster file, what stores tell labs and clients, frames of links, records of the line protocol,
 /// histories, lines of lock-step children and Maelstrom nodes, expressions and files of experiments, the files of recorded runs, and searches in them.
-pub const TARGETS: [Target; 31] = [
+pub const TARGETS: [Target; 32] = [
     Target { name: "wire", run: wire::wire },
     Target { name: "raft", run: raft::raft },
     Target { name: "swim", run: swim::swim },
@@ -40,6 +41,7 @@ pub const TARGETS: [Target; 31] = [
     Target { name: "ring", run: ring::ring },
     Target { name: "dht", run: dht::dht },
     Target { name: "overlay", run: overlay::overlay },
+    Target { name: "community", run: community::community },
     Target { name: "tracker", run: overlay::tracker },
     Target { name: "parts", run: parts::parts },
     Target { name: "front", run: front::front },

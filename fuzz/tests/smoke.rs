@@ -28,6 +28,7 @@ fn the_corpus_is_of_this_version() {
         ("wire", rumormill_fuzz::wire::samples()),
         ("raft", rumormill_fuzz::raft::samples()),
         ("swim", rumormill_fuzz::swim::samples()),
+        ("community", rumormill_fuzz::community::samples()),
         ("ring", rumormill_fuzz::ring::samples()),
         ("parts", rumormill_fuzz::parts::samples()),
         ("front", rumormill_fuzz::front::samples()),

@@ -4,6 +4,7 @@
 use std::time::Duration;
 
 use rumormill_check::{RUNTIME_PROPERTIES, general};
+use rumormill_community_protocol::{self as community, workload::Communities};
 use rumormill_core::coverage::Probe;
 use rumormill_core::plan::{Clients, Fault, FaultKind, Nemesis, Peers, Plan};
 use rumormill_core::{Launch, Parameters, Topology, Value};
@@ -106,6 +107,11 @@ pub fn systems() -> Vec<System> {
             "dht",
             ["answers-alone", "forgets-tombstones"],
             experiment::<Dht>(include_str!("../../../systems/dht/service/experiments/dht.star")),
+        ),
+        system::<Communities>(
+            "community",
+            community::InjectedBug::ALL.map(|(_, name)| name),
+            experiment::<Communities>(include_str!("../../../systems/community/service/experiments/community.star")),
         ),
     ]
 }

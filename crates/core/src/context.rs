@@ -195,6 +195,14 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.effects.done();
     }
 
+    /// Returns whether the run is recorded, so that work that only serves the trace can be skipped. Nothing else may
+    /// depend on it.
+    #[inline]
+    #[must_use]
+    pub fn is_recording(&self) -> bool {
+        self.effects.recording()
+    }
+
     /// Adds a note to the trace. The note is formatted only if the run is recorded, so pass `format_args!(..)`.
     #[inline]
     pub fn note(&mut self, note: impl fmt::Display) {

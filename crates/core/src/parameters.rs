@@ -95,3 +95,15 @@ pub fn span(parameters: &Parameters, name: &str, usual: Duration) -> Result<Dura
     }
     Err(ParameterError::Range { name: name.into(), why: "must be at least 1ms".into() })
 }
+
+/// The value with the name that the parameter gives. `None` if the parameter is absent or is `none`.
+pub fn choice<T: Copy>(parameters: &Parameters, name: &str, named: &[(T, &str)]) -> Result<Option<T>, ParameterError> {
+    let name = declared_name(parameters, name);
+    let given = if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" };
+    let found = named.iter().find(|(_, known)| *known == given).map(|(value, _)| *value);
+    if found.is_some() || given == "none" {
+        return Ok(found);
+    }
+    let names: Vec<&str> = named.iter().map(|(_, known)| *known).collect();
+    Err(ParameterError::Range { name: name.into(), why: format!("{given:?} is not one of {}", names.join(", ")) })
+}

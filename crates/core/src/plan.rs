@@ -356,7 +356,8 @@ impl Fault {
     #[must_use]
     pub fn is_simulator_only(&self) -> bool {
         use Fault::{Disk, DropInFlight, Intercept, Nat, Shutdown, Wait};
-        matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait) || self.is_adaptive()
+        matches!(self, Shutdown { .. } | Disk { .. } | Intercept { .. } | Nat { .. } | DropInFlight | Wait)
+            || self.is_adaptive()
     }
 }
 

@@ -7,7 +7,7 @@
 //! | `net` | `net`: real peers over QUIC |
 //! | `mesh` | `mesh`: statecharts that communicate across processes |
 //! | `lab` | `lab()`, the command line and the lab without any built-in system; `experiment`, `run`, `trace` |
-//! | `systems` | all of the above, and the built-in systems: `protocols`, their experiments and commands |
+//! | `systems` | all of the above, and the built-in systems: `protocols` and `community`, their experiments and commands |
 //! | `binary` (default) | `systems`, and the `rumormill` program |
 #![doc = ""]
 #![doc = include_str!("../docs/first-protocol.md")]
@@ -33,7 +33,7 @@ pub use {
 
 #[cfg(feature = "systems")]
 pub use {
-    rumormill_protocols as protocols,
+    rumormill_community_service as community, rumormill_protocols as protocols,
     rumormill_store_service::{fuzz_answer, movies},
 };
 

@@ -106,7 +106,7 @@ impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<
         let (key, (calls, requested), (indications, unread)) =
             (identity.key(), mpsc::channel(MAX_REQUESTS), mpsc::channel(MAX_INDICATIONS));
         let ((bound, is_bound), (end, ended)) = (oneshot::channel(), watch::channel(None));
-        let body = async move {
+        let body = async move || {
             let failed = |error| NodeError::Socket(format!("cannot listen on UDP {}: {error}", settings.listen));
             let socket = UdpSocket::bind(settings.listen).await.map_err(failed)?;
             let address = SocketAddrV4::new(*settings.listen.ip(), socket.local_addr().map_err(failed)?.port());
@@ -134,7 +134,7 @@ impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<
             driver.run(requested).await
         };
         let thread = move || {
-            let result = runtime.block_on(AssertUnwindSafe(body).catch_unwind());
+            let result = runtime.block_on(AssertUnwindSafe(body()).catch_unwind());
             drop((runtime, folder));
             let result = result.unwrap_or_else(|panic| Err(NodeError::Panicked(words_of(&*panic).into())));
             let _ = end.send(Some(result.map_err(Arc::new)));

@@ -34,7 +34,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         match &moment.fault {
             Fault::Set { parameters } => self.set(parameters),
             Fault::Wait => (self.waits, self.tally.done_at) = (self.waits.saturating_sub(1), time),
-            Fault::DropInFlight | Fault::Nat { .. } => self.cells.iter_mut().for_each(|cell| cell.book.set(INTERCEPTED, true)),
+            Fault::DropInFlight | Fault::Nat { .. } => {
+                self.cells.iter_mut().for_each(|cell| cell.book.set(INTERCEPTED, true))
+            }
             Fault::Intercept { .. } => {
                 for index in 0..self.cells.len() {
                     if moment.sets().all()[1].contains(self.first + index as u32) {

@@ -1,0 +1,141 @@
+//! The community database: `cargo bench -p rumormill-benches --bench communities`.
+//!
+//! It compares the two methods of synchronization, and our signed messages with pyipv8's. `RUMORMILL_PYTHON` names an
+//! interpreter that has pyipv8; without one, that peer is reported as skipped.
+#![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
+
+use std::io::{BufRead as _, BufReader};
+use std::process::{Command, Stdio};
+use std::time::Duration;
+
+use rumormill_community_service::sync::{Index, Key, reconcile};
+use rumormill_community_service::{
+    Application, CommunityId, Config, Destination, Distribution, Event, Master, Member, MessageType, Node, SyncMethod,
+};
+use rumormill_core::{PeerId, Rng};
+use rumormill_net::node::datagram::peer_id;
+
+const RECORDS: usize = 1_000_000;
+const RECORD_BYTES: usize = 250;
+
+/// The sender has this many messages in flight, and the receiver acknowledges each batch with a signed message.
+const WINDOW: u64 = 128;
+const BATCH: u64 = 32;
+const SECONDS: u64 = 3;
+const PAIRS: usize = 5;
+
+fn main() {
+    synchronization();
+    signed_messages();
+}
+
+fn synchronization() {
+    let rng = &mut Rng::new(1);
+    let key = |time| Key { time, rank: 1, hash: std::array::from_fn(|_| rng.next_u64() as u8) };
+    let (keys, mut theirs): (Vec<Key>, _) = ((1..=RECORDS as u64).map(key).collect(), Index::default());
+    keys.iter().for_each(|&key| theirs.insert(key));
+    println!("Pulling the missing ones of {RECORDS} records; the median of 5 draws, without those records' own bytes");
+    println!(
+        "{:>8} {:>8} {:>14} {:>14} {:>14} {:>14}",
+        "missing", "which", "range rounds", "range bytes", "Bloom rounds", "Bloom bytes"
+    );
+    for (which, missing) in ["random", "newest"].into_iter().flat_map(|which| [1, 100, 10_000].map(|it| (which, it))) {
+        let mut draws: [Vec<u64>; 4] = Default::default();
+        for seed in 0..5 {
+            let (mut ours, mut order) = (theirs.clone(), keys.clone());
+            if which == "random" {
+                Rng::new(seed).shuffle(&mut order);
+            }
+            order[RECORDS - missing..].iter().for_each(|&key| ours.remove(key));
+            let costs = [SyncMethod::Ranges, SyncMethod::Bloom].map(|method| {
+                let mut ours = ours.clone();
+                let cost = reconcile(&mut ours, &theirs, RECORDS, method, RECORD_BYTES, &mut Rng::new(seed));
+                assert_eq!(ours.fingerprint(), theirs.fingerprint());
+                [cost.rounds, cost.bytes]
+            });
+            draws.iter_mut().zip(costs.as_flattened()).for_each(|(draws, &value)| draws.push(value));
+        }
+        let medians = draws.map(|draws| format!("{:>14}", median(draws)));
+        println!("{missing:>8} {which:>8} {}", medians.join(" "));
+    }
+}
+
+fn median(mut values: Vec<u64>) -> u64 {
+    values.sort_unstable();
+    values[values.len() / 2]
+}
+
+fn signed_messages() {
+    let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
+    let (ours, theirs): (Vec<_>, Vec<_>) = (0..PAIRS).map(|_| (runtime.block_on(ours()), pyipv8())).unzip();
+    println!(
+        "\nSigned messages of 100 bytes a second, from one peer to another on loopback; {PAIRS} alternating pairs"
+    );
+    println!("rumormill {ours:?}");
+    match theirs.into_iter().collect::<Option<Vec<u64>>>() {
+        Some(theirs) => println!(
+            "pyipv8    {theirs:?}\nratio of the medians: {:.1}",
+            median(ours) as f64 / median(theirs.clone()) as f64
+        ),
+        None => println!("pyipv8 is skipped: install it, and name its interpreter in RUMORMILL_PYTHON"),
+    }
+}
+
+#[derive(Default)]
+struct Stream {
+    other: PeerId,
+    is_sender: bool,
+    received: u64,
+}
+
+impl Stream {
+    fn send(&self, member: &mut Member<'_, '_>, count: u64) {
+        (0..count).for_each(|_| drop(member.send(1, &[0; 100], &[self.other]).unwrap()));
+    }
+}
+
+impl Application for Stream {
+    const TYPES: &'static [MessageType] =
+        &[MessageType::new(1, "data").distribution(Distribution::Direct).destination(Destination::Candidate)];
+
+    fn on_event(&mut self, member: &mut Member<'_, '_>, _: &Event) {
+        self.received += 1;
+        self.send(member, if self.is_sender { BATCH } else { self.received.is_multiple_of(BATCH).into() });
+    }
+}
+
+async fn ours() -> u64 {
+    let folder = tempfile::tempdir().unwrap();
+    let start = async |name: &str| {
+        let config = Config::new(Stream::TYPES, Master::None(CommunityId::default())).unwrap();
+        Node::start(Stream::default(), config, folder.path().join(name), "127.0.0.1:0".parse().unwrap())
+            .await
+            .unwrap()
+            .0
+    };
+    let (sender, receiver) = (start("sender").await, start("receiver").await);
+    for (node, other, is_sender) in [(&receiver, sender.address(), false), (&sender, receiver.address(), true)] {
+        let begin = move |stream: &mut Stream, member: &mut Member<'_, '_>| {
+            (stream.other, stream.is_sender) = (peer_id(other), is_sender);
+            stream.send(member, if is_sender { WINDOW } else { 0 });
+        };
+        node.call(move |peer, cx| peer.act(cx, begin)).await.unwrap();
+    }
+    tokio::time::sleep(Duration::from_secs(SECONDS)).await;
+    let acknowledged = sender.call(|peer, _| peer.application.received * BATCH).await.unwrap();
+    sender.stop().await.and(receiver.stop().await).unwrap();
+    acknowledged / SECONDS
+}
+
+fn pyipv8() -> Option<u64> {
+    let python = || {
+        let mut command = Command::new(std::env::var("RUMORMILL_PYTHON").unwrap_or("python3".into()));
+        command.args(["-c", include_str!("ipv8_peer.py")]).stdin(Stdio::piped()).stdout(Stdio::piped());
+        command
+    };
+    let mut receiver = python().spawn().ok()?;
+    let port = BufReader::new(receiver.stdout.take()?).lines().next().and_then(Result::ok);
+    let output = port.and_then(|port| python().args([port, SECONDS.to_string()]).output().ok());
+    receiver.wait().ok()?;
+    Some(String::from_utf8_lossy(&output?.stdout).trim().parse::<u64>().ok()? / SECONDS)
+}

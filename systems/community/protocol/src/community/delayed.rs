@@ -1,0 +1,108 @@
+//! The records that wait for a member's key, an earlier sequence number or a proof of permission.
+
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
+
+use rumormill_core::{Bytes, PeerId};
+
+use crate::member::MemberId;
+use crate::sync::Key;
+use crate::{MemberKey, Record};
+
+/// The most records that wait for a key, and for anything else. One more evicts the oldest, which synchronization brings
+/// again.
+pub(super) const UNIDENTIFIED_MAX: usize = 128;
+pub(super) const RECORDS_MAX: usize = 384;
+
+/// The longest record that may wait for a key: none that is valid is longer.
+const BYTES_MAX: usize = 1200;
+
+/// For how many steps a record waits.
+const STEPS: u64 = 10;
+
+/// The most requests for missing things in one step.
+const REQUESTS_MAX: usize = 64;
+
+/// What a record waits for.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+pub(super) enum Wait {
+    Member(MemberId),
+    Sequence(MemberKey, u8),
+    Proof(MemberKey, u8),
+}
+
+#[derive(Clone)]
+pub(super) struct Waiting {
+    pub record: Record,
+    pub from: PeerId,
+    pub since: u64,
+}
+
+#[derive(Clone, Default)]
+pub(super) struct Delayed {
+    records: BTreeMap<Key, (Wait, Waiting)>,
+    unidentified: VecDeque<(MemberId, Bytes, u64)>,
+    /// What was requested in this step.
+    requested: BTreeSet<Wait>,
+}
+
+impl Delayed {
+    pub fn count(&self) -> usize {
+        self.records.len() + self.unidentified.len()
+    }
+
+    /// Returns whether a record was evicted.
+    pub fn add(&mut self, wait: Wait, waiting: Waiting) -> bool {
+        self.records.insert(waiting.record.key(), (wait, waiting));
+        let is_full = self.records.len() > RECORDS_MAX;
+        let oldest = is_full.then(|| self.records.iter().min_by_key(|(_, (_, it))| it.since).map(|(&key, _)| key));
+        oldest.flatten().and_then(|key| self.records.remove(&key)).is_some()
+    }
+
+    /// Returns whether a record was evicted.
+    pub fn add_unidentified(&mut self, member: MemberId, bytes: &Bytes, step: u64) -> bool {
+        if bytes.len() > BYTES_MAX {
+            return true;
+        }
+        self.unidentified.push_back((member, bytes.clone(), step));
+        self.unidentified.len() > UNIDENTIFIED_MAX && self.unidentified.pop_front().is_some()
+    }
+
+    /// Removes the records that waited for this key.
+    pub fn identify(&mut self, member: MemberKey) -> Vec<Bytes> {
+        let (id, mut records) = (member.id(), Vec::new());
+        self.unidentified.retain_mut(|(wanted, bytes, _)| {
+            records.extend((*wanted == id).then(|| std::mem::take(bytes)));
+            *wanted != id
+        });
+        records
+    }
+
+    pub fn keys(&self) -> Vec<Key> {
+        self.records.keys().copied().collect()
+    }
+
+    pub fn remove(&mut self, key: Key) -> Option<Waiting> {
+        self.records.remove(&key).map(|(_, waiting)| waiting)
+    }
+
+    /// Whether a later record of the same author waits for this one's sequence number.
+    pub fn awaits(&self, record: &Record) -> bool {
+        let (Some(author), Some(number)) = (record.author(), record.sequence()) else { return false };
+        let mut later = self.records.range(record.key()..).map(|(_, entry)| entry);
+        later.any(|(wait, it)| *wait == Wait::Sequence(author, record.kind().id) && it.record.sequence() > Some(number))
+    }
+
+    /// Whether this may be requested now.
+    pub fn may_request(&mut self, wait: Wait) -> bool {
+        self.requested.len() < REQUESTS_MAX && self.requested.insert(wait)
+    }
+
+    /// Begins a step, and returns how many records have waited for too long.
+    pub fn expire(&mut self, step: u64) -> usize {
+        let before = self.count();
+        self.requested.clear();
+        self.records.retain(|_, (_, waiting)| step <= waiting.since + STEPS);
+        self.unidentified.retain(|(.., since)| step <= since + STEPS);
+        before - self.count()
+    }
+}

@@ -1,0 +1,336 @@
+//! One member's part of a community, as a protocol.
+
+mod delayed;
+mod exchange;
+mod publish;
+mod receive;
+#[cfg(test)]
+mod tests;
+
+use std::collections::BTreeMap;
+
+use rumormill_core::{Context, Duration, Never, PeerId, Protocol};
+use serde::Serialize;
+
+use crate::database::Change;
+use crate::record::{ParseError, Parser, take};
+use crate::walker::{Category, STEP, Walker};
+use crate::{CommunityId, Config, Database, Master, MemberKey, Message, Record};
+pub use publish::PublishError;
+
+/// Disk keys. A record's key continues with its global time and hash; its value is its author's key and its bytes.
+const RECORDS: &[u8] = b"record/";
+const CLOCK: &[u8] = b"clock";
+const CANDIDATES: &[u8] = b"candidates";
+
+/// How far a record's global time may be ahead.
+const TIME_MARGIN: u64 = 10_000;
+
+/// For how many steps a member with a rolled-back disk waits for its own lost records, unless it finds none missing.
+const RECOVERY_STEPS: u64 = 30;
+
+type Cx<'a> = Context<'a, Community>;
+
+/// One member's part of a community. [`CommunityPeer`](crate::CommunityPeer) combines it with an application.
+#[derive(Clone, Default)]
+pub struct Community {
+    id: CommunityId,
+    key: MemberKey,
+    database: Database,
+    walker: Walker,
+    /// The Lamport clock, and the highest time that this member may have used according to its disk.
+    time: u64,
+    reserved: u64,
+    steps: u64,
+    recovers_until: u64,
+    cookie_key: [u8; 32],
+    pull: Option<exchange::Pull>,
+    delayed: delayed::Delayed,
+    replay_windows: BTreeMap<MemberKey, receive::ReplayWindow>,
+    dropped: BTreeMap<Dropped, u64>,
+    /// The hash of the candidates that the trace last got.
+    shown: u64,
+}
+
+/// What happens in a community.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub enum Event {
+    /// A record is active: it is new, or a late authorize has redone it. A direct record is only ever this event.
+    Accepted(Record),
+    /// A record is no longer active: it was undone, revoked or superseded, or its author was blacklisted.
+    Undone(Record),
+    /// A member asks for this member's [signature](crate::Member::countersign).
+    SignatureRequest {
+        /// The asking peer.
+        from: PeerId,
+        /// The record, with its author's signature.
+        record: Record,
+    },
+}
+
+/// Why a message was dropped.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Dropped {
+    /// It cannot be decoded.
+    Malformed,
+    /// It has another community's id, or an undeclared type.
+    Unknown,
+    /// It is too long.
+    Oversized,
+    /// Its payload fails its type's check.
+    Invalid,
+    /// A signature is wrong.
+    Forged,
+    /// It has arrived before. Synchronization causes some of these.
+    Replayed,
+    /// Its global time is too far ahead.
+    FarFuture,
+    /// Its author is blacklisted.
+    Blacklisted,
+    /// Newer records have replaced it, or an older one has its sequence number.
+    Superseded,
+    /// It answers no request, or has the wrong cookie.
+    Unsolicited,
+    /// It was delayed, and what it waited for has not come.
+    Expired,
+    /// It was delayed, and made room for another.
+    Evicted,
+}
+
+impl Protocol for Community {
+    type Config = Config;
+    type Message = Message;
+    type Timer = ();
+    type Request = Never;
+    type Indication = Event;
+
+    fn on_start(&mut self, cx: &mut Cx<'_>) {
+        let mut bootstrap = cx.config.bootstrap.clone();
+        let named = |master| (Some(master), CommunityId::of(master, cx.config.name));
+        let (master, id) = match cx.config.master {
+            Master::Key(master) => named(master),
+            Master::None(id) => (None, id),
+            Master::Peer(number) => {
+                bootstrap.extend(cx.peer_id(number));
+                let Some(key) = cx.peer_id(number).and_then(|peer| cx.public_key_of(peer)) else {
+                    return cx.halt(format_args!("the key of the master, peer {number}, is unknown"));
+                };
+                named(MemberKey(key))
+            }
+        };
+        (self.id, self.key) = (id, MemberKey(cx.public_key()));
+        self.cookie_key =
+            blake3::derive_key("rumormill community cookie 1", &cx.sign(&[b"cookie", &id.0[..]].concat()).0);
+        self.database = Database::new(master, cx.config.types, cx.config.bug);
+        self.load(cx);
+        let known = cx.stored(CANDIDATES).unwrap_or_default();
+        bootstrap.extend(known.as_chunks().0.iter().map(|&peer| PeerId::from_bytes(peer)));
+        bootstrap.into_iter().filter(|&peer| peer != cx.me).for_each(|peer| self.walker.discover(peer));
+        if !cx.config.name.is_empty() {
+            cx.join(cx.config.name);
+        }
+        let first = cx.rng.between(Duration::ZERO, cx.config.step / 4);
+        cx.set_timer(first, ());
+    }
+
+    fn on_message(&mut self, cx: &mut Cx<'_>, from: PeerId, message: Message) {
+        match message {
+            Message::IntroductionRequest(request) => self.introduce(cx, from, request),
+            Message::IntroductionResponse(response) => self.introduced(cx, from, response),
+            Message::PunctureRequest { id, walker } if walker != cx.me && self.walker.knows(from) => {
+                cx.send(walker, Message::Puncture { id })
+            }
+            Message::Puncture { id } => self.walker.punctured(from, id),
+            Message::Records(records) => self.receive(cx, from, &records, None),
+            Message::SyncRequest { cookie, id, query } if cookie == self.cookie(from) => {
+                self.answer(cx, from, id, &query)
+            }
+            Message::SyncResponse { id, parts } => self.answered(cx, from, id, &parts),
+            Message::Missing { cookie, what } if cookie == self.cookie(from) => self.supply(cx, from, &what),
+            Message::Member(member) => {
+                let records = self.delayed.identify(member);
+                self.receive(cx, from, &records, Some(member));
+            }
+            Message::SignatureRequest(bytes) => self.signature_requested(cx, from, &bytes),
+            _ => self.count(Dropped::Unsolicited),
+        }
+    }
+
+    fn on_timer(&mut self, cx: &mut Cx<'_>, (): ()) {
+        self.steps += 1;
+        let tenths = self.walker.advance();
+        cx.set_timer(cx.config.step.mul_f64(tenths as f64 / STEP as f64), ());
+        (0..self.delayed.expire(self.steps)).for_each(|_| self.count(Dropped::Expired));
+        self.step(cx);
+        if self.steps % 64 == 8 {
+            let known: Vec<u8> = self.walker.active().take(8).flat_map(|(peer, _)| peer.to_bytes()).collect();
+            if !known.is_empty() {
+                cx.write_behind(CANDIDATES.into(), Some(known));
+            }
+        }
+        self.show(cx);
+    }
+
+    fn on_request(&mut self, _: &mut Cx<'_>, request: Never) {
+        match request {}
+    }
+}
+
+fn disk_key(record: &Record) -> Vec<u8> {
+    let key = record.key();
+    [RECORDS, &key.time.to_be_bytes(), &[key.rank], &key.hash].concat()
+}
+
+impl Community {
+    /// Returns its id.
+    #[must_use]
+    pub fn id(&self) -> CommunityId {
+        self.id
+    }
+
+    /// Returns the local member.
+    #[must_use]
+    pub fn key(&self) -> MemberKey {
+        self.key
+    }
+
+    /// Returns the global time.
+    #[must_use]
+    pub fn time(&self) -> u64 {
+        self.time
+    }
+
+    /// Returns the records.
+    #[must_use]
+    pub fn database(&self) -> &Database {
+        &self.database
+    }
+
+    /// Returns the candidates.
+    #[must_use]
+    pub fn walker(&self) -> &Walker {
+        &self.walker
+    }
+
+    /// Returns the number of records that wait for a member, a sequence number or a proof.
+    #[must_use]
+    pub fn delayed(&self) -> usize {
+        self.delayed.count()
+    }
+
+    /// Returns how many messages were dropped since the start, by reason.
+    #[must_use]
+    pub fn dropped(&self) -> &BTreeMap<Dropped, u64> {
+        &self.dropped
+    }
+
+    /// Counts a dropped message.
+    pub fn count(&mut self, why: Dropped) {
+        *self.dropped.entry(why).or_default() += 1;
+    }
+
+    /// Parses a record. Its author may be a member that the database knows, or `member`.
+    fn parse(&self, cx: &Cx<'_>, bytes: &[u8], member: Option<MemberKey>) -> Result<Record, ParseError> {
+        let members = &|id: &_| self.database.member(id).or(member.filter(|member| member.id() == *id));
+        Parser { community: self.id, types: cx.config.types, members }.parse(bytes)
+    }
+
+    fn load(&mut self, cx: &mut Cx<'_>) {
+        let (mut damaged, mut unknown) = (Vec::new(), 0);
+        cx.scan(RECORDS, |key, mut value| {
+            let author = take(&mut value).map(MemberKey);
+            match self.parse(cx, value, author) {
+                Ok(record) if disk_key(&record) == key => {
+                    self.time = self.time.max(record.time());
+                    self.database.restore(&record);
+                }
+                Err(ParseError::Drop(Dropped::Unknown)) => unknown += 1,
+                _ => damaged.push(key.to_vec()),
+            }
+        });
+        self.commit(cx);
+        damaged.iter().for_each(|key| cx.set_aside(key));
+        if damaged.len() + unknown > 0 {
+            let damaged = damaged.len();
+            cx.warn(format_args!(
+                "{damaged} stored records are damaged, and {unknown} have an unknown type; all are kept"
+            ));
+        }
+        let reserved = cx.stored(CLOCK).map_or(Some(0), |value| take(&mut &value[..]).map(u64::from_be_bytes));
+        self.reserved = reserved.unwrap_or(0);
+        self.time = self.time.max(self.reserved);
+        if cx.is_rolled_back() || reserved.is_none() || !damaged.is_empty() {
+            // A global time that is used twice would get this member blacklisted.
+            cx.warn("the disk has lost data: this member publishes again once it has synchronized");
+            (self.time, self.recovers_until) = (self.time + TIME_MARGIN / 2, RECOVERY_STEPS);
+            self.claim_time(cx, 0);
+        }
+    }
+
+    /// Writes and reports the database's changes.
+    fn commit(&mut self, cx: &mut Cx<'_>) {
+        for (change, record) in std::mem::take(&mut self.database.changes) {
+            match change {
+                Change::Stored => {
+                    let value = [&record.author().unwrap_or_default().0, record.bytes()].concat();
+                    cx.write(disk_key(&record), Some(value));
+                }
+                Change::Deleted => cx.write(disk_key(&record), None),
+                Change::Activated => cx.indicate(Event::Accepted(record)),
+                Change::Deactivated => cx.indicate(Event::Undone(record)),
+            }
+        }
+    }
+
+    /// Shows the candidates in the lab, if they have changed.
+    fn show(&mut self, cx: &mut Cx<'_>) {
+        let all: Vec<_> = self.walker.candidates().map(|(peer, category, _)| (peer, category)).collect();
+        let hash = rumormill_core::coverage::hash(&all);
+        if std::mem::replace(&mut self.shown, hash) == hash || !cx.is_recording() {
+            return;
+        }
+        let name = cx.config.name;
+        let of = if name.is_empty() { String::new() } else { format!(" in {name}") };
+        for category in Category::ALL {
+            let peers = all.iter().filter(|it| it.1 == category).map(|it| it.0);
+            cx.show_cell(&format!("Candidates{of}"), category.name(), peers.clone().count());
+            if category != Category::Discovered {
+                cx.relate(&format!("{}{of}", category.name()), peers);
+            }
+        }
+    }
+}
+
+/// The state as the lab shows it. It cannot be read back.
+impl Serialize for Community {
+    fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
+        #[derive(Serialize)]
+        struct Community<'a> {
+            member: String,
+            global_time: u64,
+            candidates: BTreeMap<&'static str, Vec<PeerId>>,
+            records: Vec<String>,
+            delayed: usize,
+            dropped: &'a BTreeMap<Dropped, u64>,
+        }
+        let mut candidates = BTreeMap::<_, Vec<_>>::new();
+        self.walker
+            .candidates()
+            .for_each(|(peer, category, _)| candidates.entry(category.name()).or_default().push(peer));
+        let describe =
+            |(record, is_active): &(Record, bool)| format!("{record:?}{}", if *is_active { "" } else { ", undone" });
+        let (member, records) = (format!("{:?}", self.key), self.database.stored().map(describe).collect());
+        Community {
+            member,
+            global_time: self.time,
+            candidates,
+            records,
+            delayed: self.delayed(),
+            dropped: &self.dropped,
+        }
+        .serialize(serializer)
+    }
+}

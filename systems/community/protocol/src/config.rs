@@ -1,0 +1,104 @@
+//! The configuration that the members of a community share.
+
+use std::time::Duration;
+
+use rumormill_core::{ParameterError, Parameters, PeerId, parameters};
+
+use crate::policy::{self, MessageType};
+use crate::{CommunityId, MemberKey};
+
+/// The configuration of a community.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Config {
+    pub(crate) types: &'static [MessageType],
+    /// The member that holds every permission.
+    pub master: Master,
+    /// Distinguishes the communities of one master, and names the community's graph in the lab. Usually empty.
+    pub name: &'static str,
+    /// The peers to walk to when no other is known. With [`Master::Peer`], that peer is one too.
+    pub bootstrap: Vec<PeerId>,
+    /// The time between two steps of the walk, to which all other times are proportional. Dispersy's is 5 s.
+    pub step: Duration,
+    /// How records are synchronized.
+    pub sync: SyncMethod,
+    /// Whether an introduced peer is asked to open its NAT.
+    pub has_puncturing: bool,
+    /// A bug for a search to find.
+    pub bug: Option<InjectedBug>,
+    /// The parameters of the run, for the application.
+    pub parameters: Parameters,
+}
+
+/// The master member of a community.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Master {
+    /// The member with this key.
+    Key(MemberKey),
+    /// In a run: the peer with this number.
+    Peer(u32),
+    /// The community with this id has no master, like those of IPv8. Only public types can be used.
+    None(CommunityId),
+}
+
+/// A method of [synchronization](crate::sync).
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum SyncMethod {
+    /// Range-based set reconciliation.
+    Ranges,
+    /// Dispersy's Bloom filters.
+    Bloom,
+}
+
+/// A bug that can be injected.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum InjectedBug {
+    /// A revoke does not undo the later records that arrived before it.
+    NoReevaluation,
+    /// Of an authorize and a revoke with equal global time, the last to arrive decides.
+    NoTieBreak,
+}
+
+impl InjectedBug {
+    /// All bugs, with their names in experiments.
+    pub const ALL: [(Self, &'static str); 2] =
+        [(Self::NoReevaluation, "no-reevaluation"), (Self::NoTieBreak, "no-tie-break")];
+}
+
+impl Config {
+    /// The default configuration: a step of one second, range-based synchronization, and puncturing.
+    ///
+    /// # Errors
+    /// When two types have the same id, or the policies of one contradict each other.
+    pub fn new(types: &'static [MessageType], master: Master) -> Result<Self, ParameterError> {
+        policy::validate(types).map_err(|why| ParameterError::Range { name: "types".into(), why })?;
+        Ok(Self {
+            types,
+            master,
+            name: "",
+            bootstrap: Vec::new(),
+            step: Duration::from_secs(1),
+            sync: SyncMethod::Ranges,
+            has_puncturing: true,
+            bug: None,
+            parameters: Parameters::default(),
+        })
+    }
+
+    /// The configuration of a run, whose master is peer 1, from the optional `step`, `sync`, `puncturing` and `bug`.
+    ///
+    /// # Errors
+    /// As [`Config::new`], and when a parameter is invalid.
+    pub fn from_parameters(types: &'static [MessageType], given: &Parameters) -> Result<Self, ParameterError> {
+        let default = Self::new(types, Master::Peer(1))?;
+        let methods = [(SyncMethod::Ranges, "ranges"), (SyncMethod::Bloom, "bloom")];
+        Ok(Self {
+            step: parameters::span(given, "step", default.step)?,
+            sync: parameters::choice(given, "sync", &methods)?.unwrap_or(default.sync),
+            has_puncturing: !given.0.contains_key("puncturing") || given.flag("puncturing")?,
+            bug: parameters::choice(given, "bug", &InjectedBug::ALL)?,
+            parameters: given.clone(),
+            ..default
+        })
+    }
+}

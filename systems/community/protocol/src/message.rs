@@ -1,0 +1,127 @@
+//! The messages between peers.
+
+use rumormill_core::{Bytes, PeerId, Wire};
+use serde::{Deserialize, Serialize};
+
+use crate::MemberKey;
+use crate::sync::{Fingerprint, Key, Parts, Query};
+
+/// A message between two peers of a community.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Message {
+    /// A step of the walk: asks for another peer.
+    IntroductionRequest(Box<Introduction>),
+    /// Names that peer.
+    IntroductionResponse(Box<Introduction>),
+    /// Asks the introduced peer to open its NAT for the walker.
+    PunctureRequest {
+        /// The id of the introduction request.
+        id: u16,
+        /// The walker's external address.
+        walker: PeerId,
+    },
+    /// Opens the sender's NAT.
+    Puncture {
+        /// The id of the introduction request.
+        id: u16,
+    },
+    /// Encoded [records](crate::Record).
+    Records(Vec<Bytes>),
+    /// Asks for records.
+    SyncRequest {
+        /// The receiver's [cookie](Summary::cookie) for the sender.
+        cookie: u64,
+        /// The query's id, or 0 if it needs no [`Message::SyncResponse`].
+        id: u32,
+        /// What the sender has.
+        query: Box<Query>,
+    },
+    /// Follows the records that a query asked for.
+    SyncResponse {
+        /// The query's id.
+        id: u32,
+        /// The ranges to compare next.
+        parts: Parts,
+    },
+    /// Asks for what a delayed record waits for.
+    Missing {
+        /// The receiver's [cookie](Summary::cookie) for the sender.
+        cookie: u64,
+        /// What is missing.
+        what: Missing,
+    },
+    /// Answers [`Missing::Member`].
+    Member(MemberKey),
+    /// A record that lacks the receiver's signature.
+    SignatureRequest(Bytes),
+}
+
+/// The contents of an introduction request or response.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Introduction {
+    /// Matches a response to its request.
+    pub id: u16,
+    /// The sender's key. IPv8's wire format authenticates it.
+    pub member: MemberKey,
+    /// The receiver's address as the sender sees it.
+    pub destination: PeerId,
+    /// The sender's address in its own network.
+    pub lan: PeerId,
+    /// Whether the sender has found itself behind a symmetric NAT.
+    pub is_symmetric: bool,
+    /// In a response: the internal and the external address of another peer.
+    pub introduced: Option<[PeerId; 2]>,
+    /// The state of the sender's database. A plain IPv8 peer has none.
+    pub summary: Option<Summary>,
+}
+
+/// The state of a peer's database.
+#[derive(Clone, Copy, Debug, PartialEq, Serialize, Deserialize)]
+pub struct Summary {
+    /// Its global time.
+    pub time: u64,
+    /// The fingerprint of its active records.
+    pub fingerprint: Fingerprint,
+    /// What the receiver must return with each request for records, so that a forged source address gets none.
+    pub cookie: u64,
+}
+
+/// What a delayed record waits for.
+#[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
+pub enum Missing {
+    /// The key with this hash.
+    Member([u8; 20]),
+    /// A member's records of a type, from the first to the last sequence number.
+    Sequence(MemberKey, u8, [u32; 2]),
+    /// The grants that permit this record.
+    Proof(Key),
+}
+
+impl Wire for Message {
+    /// Enough for a proof that consists of two of the largest records.
+    const MAX_BYTES: usize = 3000;
+
+    fn kind(&self) -> &'static str {
+        match self {
+            Self::IntroductionRequest(_) => "introduction-request",
+            Self::IntroductionResponse(_) => "introduction-response",
+            Self::PunctureRequest { .. } | Self::Puncture { .. } => "puncture",
+            Self::Records(_) => "records",
+            Self::SyncRequest { .. } | Self::SyncResponse { .. } => "sync",
+            Self::Missing { .. } | Self::Member(_) => "missing",
+            Self::SignatureRequest(_) => "signature-request",
+        }
+    }
+
+    fn mentions(&self, visit: &mut dyn FnMut(PeerId)) {
+        match self {
+            Self::IntroductionResponse(response) => response.introduced.into_iter().for_each(|[_, wan]| visit(wan)),
+            Self::PunctureRequest { walker, .. } => visit(*walker),
+            _ => {}
+        }
+    }
+
+    fn may_be_lost(&self) -> bool {
+        true
+    }
+}

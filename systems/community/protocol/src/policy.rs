@@ -1,0 +1,183 @@
+//! Message types, and the four policies that each declares.
+
+use serde::{Deserialize, Serialize};
+
+/// The highest id of an application's message type. The ids above belong to the community and to IPv8.
+pub(crate) const ID_MAX: u8 = 199;
+
+/// A type of message. All members of a community must declare the same types.
+#[derive(Clone, Copy, Debug)]
+#[non_exhaustive]
+pub struct MessageType {
+    /// Its id on the wire, 0 to 199.
+    pub id: u8,
+    /// Its name.
+    pub name: &'static str,
+    /// Who signs it.
+    pub authentication: Authentication,
+    /// Who may create it.
+    pub resolution: Resolution,
+    /// Which of its messages are stored.
+    pub distribution: Distribution,
+    /// Where a new message is sent.
+    pub destination: Destination,
+    /// Whether a payload is valid. It must give the same answer at every member and at all times.
+    pub check: fn(&[u8]) -> bool,
+}
+
+/// Who signs a message.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Authentication {
+    /// Nobody. The type must be public and direct.
+    None,
+    /// Its author, whose key it contains.
+    Member,
+    /// Its author, named by a hash: 56 bytes less, but a receiver may first have to ask for the key.
+    MemberId,
+    /// Two members. The type cannot have sequence numbers.
+    DoubleMember,
+}
+
+/// Who may create a message. The master always may.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Resolution {
+    /// Every member.
+    Public,
+    /// The members that hold [`Permission::Permit`] at the message's global time.
+    Linear,
+    /// Public or linear, as [`Member::set_public`](crate::Member::set_public) last said before the message's global time.
+    Dynamic {
+        /// Whether it is public until then.
+        starts_public: bool,
+    },
+}
+
+/// Which messages are stored and synchronized.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Distribution {
+    /// All.
+    FullSync,
+    /// All, and each member's are accepted in the order of their sequence numbers.
+    Sequenced,
+    /// The newest of each member, or of each pair of members: this many.
+    Last(u16),
+    /// None. A message is sent once, and may be lost.
+    Direct,
+}
+
+/// Where a new message is sent.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Destination {
+    /// To the peers that its author names. The type must be direct.
+    Candidate,
+    /// To random candidates; the others get it by synchronization.
+    Community {
+        /// The most candidates that it is pushed to.
+        push: u8,
+    },
+}
+
+/// A member's right regarding one message type.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+#[serde(rename_all = "snake_case")]
+pub enum Permission {
+    /// To create such messages.
+    Permit,
+    /// To grant permissions, and to switch a dynamic resolution.
+    Authorize,
+    /// To revoke permissions.
+    Revoke,
+    /// To undo the messages of other members.
+    Undo,
+}
+
+impl Permission {
+    /// All permissions.
+    pub const ALL: [Self; 4] = [Self::Permit, Self::Authorize, Self::Revoke, Self::Undo];
+
+    /// Returns its name in lower case.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        ["permit", "authorize", "revoke", "undo"][self as usize]
+    }
+
+    /// Returns its bit in a set of permissions.
+    #[must_use]
+    pub const fn bit(self) -> u8 {
+        1 << self as u8
+    }
+}
+
+impl MessageType {
+    /// A type that a member signs, that is public and fully synchronized, and that is pushed to ten candidates.
+    #[must_use]
+    pub const fn new(id: u8, name: &'static str) -> Self {
+        Self {
+            id,
+            name,
+            authentication: Authentication::Member,
+            resolution: Resolution::Public,
+            distribution: Distribution::FullSync,
+            destination: Destination::Community { push: 10 },
+            check: |_| true,
+        }
+    }
+
+    /// Sets who signs it.
+    #[must_use]
+    pub const fn authentication(self, authentication: Authentication) -> Self {
+        Self { authentication, ..self }
+    }
+
+    /// Sets who may create it.
+    #[must_use]
+    pub const fn resolution(self, resolution: Resolution) -> Self {
+        Self { resolution, ..self }
+    }
+
+    /// Sets which of its messages are stored.
+    #[must_use]
+    pub const fn distribution(self, distribution: Distribution) -> Self {
+        Self { distribution, ..self }
+    }
+
+    /// Sets where a new message is sent.
+    #[must_use]
+    pub const fn destination(self, destination: Destination) -> Self {
+        Self { destination, ..self }
+    }
+
+    /// Sets the check of payloads.
+    #[must_use]
+    pub const fn check(self, check: fn(&[u8]) -> bool) -> Self {
+        Self { check, ..self }
+    }
+
+    pub(crate) fn is_stored(&self) -> bool {
+        self.distribution != Distribution::Direct
+    }
+}
+
+pub(crate) fn find(types: &'static [MessageType], id: u8) -> Option<&'static MessageType> {
+    types.iter().find(|kind| kind.id == id)
+}
+
+/// Checks that the ids are unique and that each type's policies fit together.
+pub(crate) fn validate(types: &[MessageType]) -> Result<(), String> {
+    types.iter().try_for_each(|kind| {
+        let why = match (kind.authentication, kind.distribution) {
+            _ if kind.id > ID_MAX => "ids above 199 are reserved",
+            _ if types.iter().filter(|other| other.id == kind.id).count() > 1 => "another type has the same id",
+            (Authentication::None, _) if kind.is_stored() || kind.resolution != Resolution::Public => {
+                "without authentication it must be public and direct"
+            }
+            (Authentication::DoubleMember, Distribution::Sequenced) => "two members cannot share sequence numbers",
+            (_, Distribution::Last(0)) => "it must keep at least one message",
+            _ if kind.destination == Destination::Candidate && kind.is_stored() => {
+                "with a candidate as its destination it must be direct"
+            }
+            _ => return Ok(()),
+        };
+        Err(format!("message type {}: {why}", kind.name))
+    })
+}

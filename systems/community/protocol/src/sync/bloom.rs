@@ -1,0 +1,65 @@
+//! Dispersy's synchronization: a Bloom filter of one range of records, chosen at random with a bias towards new ones.
+
+use rumormill_core::rng::mix;
+use rumormill_core::{Bytes, Rng};
+use serde::{Deserialize, Serialize};
+
+use super::{Have, Index, Key, Query};
+
+/// A filter of this size and with this many hash functions errs for 1 % of the keys when it is full.
+const BYTES: usize = 1264;
+const HASHES: u64 = 7;
+pub(super) const CAPACITY: usize = 1055;
+
+/// A Bloom filter of keys. Its salt makes other keys the false positives of each round.
+#[derive(Clone, PartialEq, Eq, Serialize, Deserialize)]
+pub struct BloomFilter {
+    salt: u8,
+    bits: Bytes,
+}
+
+impl std::fmt::Debug for BloomFilter {
+    fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
+        write!(f, "{} bytes", self.bits.len())
+    }
+}
+
+fn bits(key: Key, salt: u8, bytes: usize) -> impl Iterator<Item = (usize, u8)> {
+    let seed = mix(key.halves()[0] as u64 ^ u64::from(salt));
+    (0..HASHES).map(move |round| {
+        let hash = mix(seed.wrapping_add(round));
+        (((hash >> 3) % bytes as u64) as usize, 1 << (hash & 7))
+    })
+}
+
+impl BloomFilter {
+    pub(super) fn contains(&self, key: Key) -> bool {
+        !self.bits.is_empty() && bits(key, self.salt, self.bits.len()).all(|(byte, bit)| self.bits[byte] & bit != 0)
+    }
+}
+
+impl Query {
+    /// Returns one round's query of a member whose global time is `now`.
+    pub fn bloom(index: &Index, now: u64, rng: &mut Rng) -> Self {
+        let count = index.count();
+        // The pivot's age is exponentially distributed, with a mean of half of the global time.
+        let age = (-libm::log(1.0 - rng.unit()) * now as f64 / 2.0) as u64;
+        let pivot = if age < now { now - age } else { rng.below(now.max(1)) };
+        let position = index.position(Key::at(pivot));
+        let starts = [position.saturating_sub(CAPACITY), position.min(count.saturating_sub(CAPACITY))];
+        let bound = |position: usize, otherwise| {
+            let previous = position.checked_sub(1).and_then(|previous| index.key(previous));
+            index.key(position).zip(previous).map_or(otherwise, |(key, previous)| key.bound_after(previous))
+        };
+        // Of the ranges to its left and right, the one that spans more time is more likely to lack records.
+        let [left, right] = starts.map(|start| [bound(start, Key::MIN), bound(start + CAPACITY, Key::MAX)]);
+        let width = |[lower, upper]: [Key; 2]| upper.time.min(now).saturating_sub(lower.time);
+        let range = if width(left) > width(right) { left } else { right };
+        let (salt, mut filter) = (rng.next_u64() as u8, vec![0; BYTES]);
+        index
+            .keys(index.positions(range))
+            .flat_map(|key| bits(key, salt, BYTES))
+            .for_each(|(byte, bit)| filter[byte] |= bit);
+        Self { range, have: Have::Bloom(BloomFilter { salt, bits: filter.into() }) }
+    }
+}

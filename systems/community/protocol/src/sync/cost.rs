@@ -1,0 +1,48 @@
+//! Measures a method of synchronization, without a network.
+
+use rumormill_core::{Rng, Wire as _};
+
+use super::{Index, Query, Session};
+use crate::{Message, SyncMethod};
+
+/// What a reconciliation took, apart from the missing records themselves.
+#[derive(Clone, Copy, Debug, Default)]
+pub struct Cost {
+    /// Round trips.
+    pub rounds: u64,
+    /// The bytes of all queries and answers, and of records that were sent needlessly.
+    pub bytes: u64,
+}
+
+/// Lets `ours` pull from `theirs` until it has `goal` keys, for records of `record_bytes` each.
+pub fn reconcile(
+    ours: &mut Index,
+    theirs: &Index,
+    goal: usize,
+    method: SyncMethod,
+    record_bytes: usize,
+    rng: &mut Rng,
+) -> Cost {
+    let (mut cost, mut session) = (Cost::default(), Session::new(1 << 30));
+    let now = theirs.count().checked_sub(1).and_then(|last| theirs.key(last)).map_or(0, |key| key.time);
+    while ours.count() < goal {
+        let queries = match method {
+            SyncMethod::Bloom => vec![(0, Query::bloom(ours, now, rng))],
+            SyncMethod::Ranges => std::iter::from_fn(|| session.next_query(ours)).collect(),
+        };
+        if queries.is_empty() {
+            break;
+        }
+        cost.rounds += 1;
+        for (id, query) in queries {
+            let ((records, parts), before) = (query.answer(theirs, |_| record_bytes), ours.count());
+            records.iter().for_each(|&key| ours.insert(key));
+            cost.bytes += ((before + records.len() - ours.count()) * record_bytes) as u64;
+            cost.bytes += u64::from(Message::SyncRequest { cookie: u64::MAX, id, query: query.into() }.measure().bytes);
+            if session.answered(ours, id, &parts) {
+                cost.bytes += u64::from(Message::SyncResponse { id, parts }.measure().bytes);
+            }
+        }
+    }
+    cost
+}

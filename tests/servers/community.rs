@@ -1,0 +1,157 @@
+//! `rumormill community`: real nodes of a message board.
+
+use std::io::{BufRead as _, BufReader, Lines};
+use std::path::Path;
+use std::process::{Child, ChildStdout, Stdio};
+use std::time::Duration;
+
+use serde_json::{Value, json};
+
+use crate::support::{Said, eventually, folder, http, rumormill, run};
+
+/// A command that keeps running until it is dropped, which kills it.
+struct Running(Child, Lines<BufReader<ChildStdout>>);
+
+impl Running {
+    fn start(folder: &Path, line: &str) -> Self {
+        let mut child =
+            rumormill(folder).arg("community").args(line.split(' ')).stderr(Stdio::inherit()).spawn().unwrap();
+        let lines = BufReader::new(child.stdout.take().unwrap()).lines();
+        Self(child, lines)
+    }
+
+    fn next(&mut self) -> Value {
+        serde_json::from_str(&self.1.next().unwrap().unwrap()).unwrap()
+    }
+}
+
+impl Drop for Running {
+    fn drop(&mut self) {
+        let _ = (self.0.kill(), self.0.wait());
+    }
+}
+
+struct Node<'a> {
+    _process: Running,
+    folder: &'a Path,
+    ready: Value,
+}
+
+impl<'a> Node<'a> {
+    fn start(folder: &'a Path, line: &str) -> Self {
+        let mut process = Running::start(folder, &format!("{line} --listen 127.0.0.1:0 --step 100ms --json"));
+        Self { ready: process.next(), _process: process, folder }
+    }
+
+    fn get(&self, field: &str) -> &str {
+        self.ready[field].as_str().unwrap()
+    }
+
+    fn run(&self, words: &[&str]) -> Said {
+        run(self.folder, [&["community"], words, &["--server", self.get("http")]].concat())
+    }
+
+    #[track_caller]
+    fn json(&self, words: &[&str]) -> Value {
+        self.run(&[words, &["--json"]].concat()).expect(0).json()
+    }
+
+    #[track_caller]
+    fn until(&self, command: &str, holds: impl Fn(&Value) -> bool) {
+        let held = eventually(Duration::from_secs(60), || holds(&self.json(&[command])).then_some(()));
+        assert!(held.is_some(), "{:#}", self.json(&[command]));
+    }
+
+    #[track_caller]
+    fn until_it_reads(&self, texts: &[&str]) {
+        self.until("read", |read| read.as_array().unwrap().iter().map(|entry| &entry["text"]).eq(texts));
+    }
+}
+
+#[test]
+fn a_revoke_undoes_what_a_member_posted_while_it_was_cut_off() {
+    let folder = folder();
+    let folder = folder.path();
+    let alice = Node::start(folder, "create --dir alice");
+    alice.json(&["post", "welcome"]);
+    let bob = Node::start(folder, &format!("join {} --dir bob", alice.get("join")));
+    let key = bob.get("member").to_string();
+    bob.until_it_reads(&["welcome"]);
+    assert!(bob.run(&["post", "early"]).expect(1).err.contains("lacks the permission"));
+    alice.json(&["grant", &key]);
+    bob.until("status", |status| status["permissions"] == json!(["permit"]));
+    bob.json(&["post", "thanks"]);
+    alice.until_it_reads(&["welcome", "thanks"]);
+
+    drop(bob);
+    alice.json(&["revoke", &key]);
+    drop(alice);
+    let bob = Node::start(folder, "node --dir bob");
+    bob.json(&["post", "too late"]);
+    let mut follower = Running::start(folder, &format!("follow --json --server {}", bob.get("http")));
+    let mut next = || {
+        let event = follower.next();
+        (event["text"].as_str().unwrap().to_string(), event["undone"] == true)
+    };
+    assert_eq!([next(), next(), next()], ["welcome", "thanks", "too late"].map(|text| (text.into(), false)));
+    let alice = Node::start(folder, &format!("node --dir alice --peer {}", bob.get("address")));
+    assert_eq!(next(), ("too late".into(), true));
+
+    // A third member joins through the second, and is introduced to the first.
+    let carol = Node::start(folder, &format!("join {}", bob.get("join")));
+    carol.until("status", |it| {
+        it["candidates"].as_array().unwrap().iter().any(|it| it["member"] == alice.ready["member"])
+    });
+    alice.json(&["open"]);
+    carol.until("status", |status| status["permissions"] == json!(["permit"]));
+    let post = carol.json(&["post", "spam"]);
+    assert_eq!(next(), ("spam".into(), false));
+    alice.until_it_reads(&["welcome", "thanks", "spam"]);
+    assert!(bob.run(&["undo", post["id"].as_str().unwrap()]).expect(1).err.contains("lacks the permission"));
+    alice.json(&["undo", post["id"].as_str().unwrap()]);
+    [alice, bob, carol].iter().for_each(|node| node.until_it_reads(&["welcome", "thanks"]));
+}
+
+#[test]
+fn a_long_board_is_read_whole_and_text_stays_text() {
+    let folder = folder();
+    let alice = Node::start(folder.path(), "create");
+    let address = alice.get("http").trim_start_matches("http://");
+    let texts: Vec<String> = (0..1_005).map(|number| format!("{number}\n\x1b[31m")).collect();
+    for text in &texts {
+        assert_eq!(http::request(address, "", "POST", "/v1/messages", Some(&json!({ "text": text }))).status, 200);
+    }
+    let bob = Node::start(folder.path(), &format!("join {}", alice.get("join")));
+    bob.until_it_reads(&texts.iter().map(String::as_str).collect::<Vec<_>>());
+    let listed = bob.run(&["read"]).expect(0).out;
+    assert!(listed.lines().count() == texts.len() && !listed.contains('\x1b'));
+}
+
+#[test]
+fn wrong_input_is_explained_and_changes_nothing() {
+    let folder = folder();
+    std::fs::write(folder.path().join("secret"), "a token of the test").unwrap();
+    let alice = Node::start(folder.path(), "create --dir alice --token-file secret");
+    assert!(alice.run(&["post", "x"]).expect(1).err.contains("no token"));
+    let refused = |words: &[&str], why: &str| {
+        let said = alice.run(&[words, &["--token-file", "secret"]].concat());
+        assert!(said.code != Some(0) && said.err.contains(why), "{said:?}");
+    };
+    refused(&["post", &"x".repeat(1025)], "the limit is 1024");
+    refused(&["grant", "bob"], "64 hexadecimal digits");
+    refused(&["revoke", alice.get("member")], "the master always");
+    refused(&["undo", "1-abc"], "no active post");
+    assert_eq!(alice.json(&["read", "--all", "--token-file", "secret"]), json!([]));
+
+    let other = format!("{}@127.0.0.1:1", "ab".repeat(32));
+    for (line, why) in [
+        ("node --dir alice --listen 127.0.0.1:0", "is in use by process"),
+        ("node --dir nobody", "has no community.json"),
+        ("join abc@127.0.0.1:1", "names no community"),
+        (&format!("join {}", alice.get("community")), "COMMUNITY@HOST:PORT"),
+        (&format!("join {other} --dir alice"), "is a member of the community"),
+        (&format!("create --listen {}", alice.get("address")), "cannot listen"),
+    ] {
+        run(folder.path(), ["community"].into_iter().chain(line.split(' '))).complains(&[why]);
+    }
+}
