@@ -1,6 +1,6 @@
 //! The community database: `cargo bench -p rumormill-benches --bench communities`.
 //!
-//! It compares the two methods of synchronization, and our signed messages with pyipv8's. `RUMORMILL_PYTHON` names an
+//! `-- signed` skips the first part. It compares the two methods of synchronization, and our signed messages with pyipv8's. `RUMORMILL_PYTHON` names an
 //! interpreter that has pyipv8; without one, that peer is reported as skipped.
 #![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
 
@@ -25,7 +25,9 @@ const SECONDS: u64 = 3;
 const PAIRS: usize = 5;
 
 fn main() {
-    synchronization();
+    if std::env::args().all(|word| word != "signed") {
+        synchronization();
+    }
     signed_messages();
 }
 

@@ -9,7 +9,7 @@ use std::path::PathBuf;
 use std::sync::Arc;
 
 use futures_util::FutureExt as _;
-use rumormill_core::{Activation, Context, Instant, PeerId, Protocol, Rng};
+use rumormill_core::{Activation, Context, Instant, PeerId, Protocol, Rng, Signature};
 use tokio::net::UdpSocket;
 use tokio::sync::{mpsc, oneshot, watch};
 
@@ -26,7 +26,7 @@ use crate::waiting::Waiting;
 use crate::{Identity, PeerKey};
 
 /// The most datagrams and calls that share one commit.
-const BATCH: usize = 128;
+const BATCH: usize = 64;
 
 /// Returns the id of the peer at this address.
 #[must_use]
@@ -47,6 +47,14 @@ pub trait Codec<P: Protocol>: Send + 'static {
 
     /// Returns the message in a datagram, or `None` to drop it.
     fn decode(&mut self, state: &mut P, from: SocketAddrV4, datagram: &[u8]) -> Option<P::Message>;
+
+    /// Returns the key, the signed bytes and the signature in a datagram, if they may be verified in a batch ahead of
+    /// [`Context::verify_key`]. A key's owner can craft signatures that pass only in some batches, so return none on
+    /// whose validity all peers must agree.
+    fn batchable<'a>(&self, datagram: &'a [u8]) -> Option<(PeerKey, &'a [u8], Signature)> {
+        let _ = datagram;
+        None
+    }
 }
 
 /// Where a [`DatagramNode`] keeps its data and listens.
@@ -247,9 +255,15 @@ impl<P: Protocol, C: Codec<P>> Driver<P, C> {
             while let Some(timer) = self.timers.due(now) {
                 self.activate(|state, cx| state.on_timer(cx, timer))?;
             }
-            for _ in 0..BATCH {
-                let Ok((length, SocketAddr::V4(from))) = self.socket.try_recv_from(&mut buffer) else { break };
-                if let Some(message) = self.codec.decode(&mut self.state, from, &buffer[..length]) {
+            let receive = || match self.socket.try_recv_from(&mut buffer) {
+                Ok((length, SocketAddr::V4(from))) => Some((from, buffer[..length].to_vec())),
+                _ => None,
+            };
+            let datagrams: Vec<_> = std::iter::from_fn(receive).take(BATCH).collect();
+            self.host
+                .verify_batch(&datagrams.iter().filter_map(|(_, it)| self.codec.batchable(it)).collect::<Vec<_>>());
+            for (from, datagram) in datagrams {
+                if let Some(message) = self.codec.decode(&mut self.state, from, &datagram) {
                     self.activate(|state, cx| state.on_message(cx, peer_id(from), message))?;
                 }
             }

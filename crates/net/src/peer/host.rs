@@ -1,8 +1,10 @@
 //! The host of a real peer: signatures with real keys, and disk reads.
 
 use std::cell::RefCell;
+use std::collections::BTreeMap;
 use std::sync::Arc;
 
+use ed25519_dalek::VerifyingKey;
 use rumormill_core::{Host, PeerId, Signature};
 
 use crate::book::AddressBook;
@@ -18,11 +20,30 @@ pub(crate) struct NodeHost {
     storage: StorageEngine,
     /// A handler cannot be told that a read failed: the driver looks here after each activation.
     failure: RefCell<Option<DiskError>>,
+    /// The signatures of the last batch, if all were valid.
+    verified: Vec<(PeerKey, Vec<u8>, Signature)>,
 }
 
 impl NodeHost {
     pub fn new(identity: Identity, members: Arc<Members>, book: AddressBook, storage: StorageEngine) -> Self {
-        Self { identity, members, book, storage, failure: RefCell::default() }
+        Self { identity, members, book, storage, failure: RefCell::default(), verified: Vec::new() }
+    }
+
+    /// Verifies signatures together, which takes less than half of the time, and remembers them until the next batch.
+    pub fn verify_batch(&mut self, batch: &[(PeerKey, &[u8], Signature)]) {
+        self.verified.clear();
+        if batch.len() < 4 {
+            return;
+        }
+        let mut keys = BTreeMap::new();
+        let parse = |key: PeerKey| VerifyingKey::from_bytes(&key.0).ok().filter(|key| !key.is_weak());
+        let keys: Option<Vec<_>> =
+            batch.iter().map(|(key, ..)| *keys.entry(key).or_insert_with(|| parse(*key))).collect();
+        let messages: Vec<&[u8]> = batch.iter().map(|(_, bytes, _)| *bytes).collect();
+        let signatures: Vec<_> = batch.iter().map(|(.., it)| ed25519_dalek::Signature::from_bytes(&it.0)).collect();
+        if keys.is_some_and(|keys| ed25519_dalek::verify_batch(&messages, &signatures, &keys).is_ok()) {
+            self.verified.extend(batch.iter().map(|&(key, bytes, signature)| (key, bytes.into(), signature)));
+        }
     }
 
     /// What went wrong since the last time.
@@ -53,7 +74,8 @@ impl Host for NodeHost {
     }
 
     fn verify_key(&self, key: &[u8; 32], bytes: &[u8], signature: &Signature) -> bool {
-        PeerKey(*key).verify(bytes, signature)
+        self.verified.iter().any(|it| it.2 == *signature && it.0.0 == *key && it.1 == bytes)
+            || PeerKey(*key).verify(bytes, signature)
     }
 
     fn stored(&self, _me: PeerId, key: &[u8]) -> Option<Vec<u8>> {
@@ -79,5 +101,24 @@ impl Host for NodeHost {
 
     fn peer_number(&self, id: PeerId) -> Option<u32> {
         self.members.number(id)
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+    use crate::disk::{CACHE_BYTES, Disk};
+
+    #[test]
+    fn a_batch_vouches_for_no_forged_signature() {
+        let (folder, identity) = (tempfile::tempdir().unwrap(), Identity::from_seed(&[1; 32]));
+        let storage = Disk::open(folder.path(), CACHE_BYTES).unwrap().storage().clone();
+        let mut host = NodeHost::new(identity.clone(), Arc::default(), AddressBook::default(), storage);
+        let (key, signature) = (identity.key(), identity.sign(b"signed"));
+        for (last, remembered) in [(&b"signed"[..], 5), (b"forged", 0)] {
+            host.verify_batch(&[&b"signed"[..], b"signed", b"signed", b"signed", last].map(|it| (key, it, signature)));
+            assert_eq!(host.verified.len(), remembered);
+            assert!(host.verify_key(&key.0, b"signed", &signature) && !host.verify_key(&key.0, b"forged", &signature));
+        }
     }
 }

@@ -11,7 +11,10 @@ use rumormill_net::node::datagram::{Codec, address, peer_id};
 use rumormill_net::{Identity, PeerKey};
 
 use crate::record::{header, put_key, take, take_key};
-use crate::{Application, CommunityId, CommunityPeer, Dropped, Introduction, MemberKey, Message, Summary};
+use crate::{
+    Application, Authentication, CommunityId, CommunityPeer, Distribution, Dropped, Introduction, MemberKey, Message,
+    Summary,
+};
 
 const OWN: u8 = 200;
 const REQUEST: u8 = 246;
@@ -90,6 +93,15 @@ impl<A: Application> Codec<CommunityPeer<A>> for Ipv8 {
 
     fn decode(&mut self, peer: &mut CommunityPeer<A>, from: SocketAddrV4, datagram: &[u8]) -> Option<Message> {
         decode(peer.community.id(), from, datagram).map_err(|why| peer.community.count(why)).ok()
+    }
+
+    /// Only direct records, which no other member has to accept.
+    fn batchable<'a>(&self, datagram: &'a [u8]) -> Option<(PeerKey, &'a [u8], Signature)> {
+        let (signed, &signature) = datagram.split_last_chunk().filter(|_| datagram.len() <= Message::MAX_BYTES)?;
+        let (&id, mut rest) = signed.get(22..)?.split_first()?;
+        let kind = A::TYPES.iter().find(|kind| kind.id == id)?;
+        let is_batchable = (kind.authentication, kind.distribution) == (Authentication::Member, Distribution::Direct);
+        take_key(&mut rest).filter(|_| is_batchable).map(|key| (PeerKey(key.0), signed, Signature(signature)))
     }
 }
 
