@@ -33,7 +33,7 @@ fn a_reproduction_that_there_is_not_is_refused() {
     run(folder().path(), ["reproduce", "lazy-replicas"]).expect(2).complains(&["did you mean lazy-replication?"]);
     run(folder().path(), ["reproduce", "zebra"])
         .expect(2)
-        .complains(&["available: attacks, chord, egoist, kademlia, lazy-replication, swarm, swim"]);
+        .complains(&["available: attacks, chord, egoist, kademlia, lazy-replication, nat, swarm, swim"]);
     run(folder().path(), ["reproduce", "swim", "cost"])
         .expect(2)
         .complains(&["swim has no part \"cost\"", "has only one"]);
@@ -203,4 +203,15 @@ fn column(found: &Value, title: &str, name: &str) -> Vec<f64> {
 fn not_reproduced(found: &Value) -> Vec<&str> {
     let claims = found["tables"].as_array().unwrap().iter().flat_map(|table| table["claims"].as_array().unwrap());
     claims.filter(|claim| claim["holds"] == false).map(|claim| claim["claim"].as_str().unwrap()).collect()
+}
+
+#[test]
+fn puncturing_connects_all_but_symmetric_nats() {
+    let json = run(folder().path(), ["reproduce", "nat", "--quick", "--json"]).expect(0).json();
+    let table = &json["tables"][0];
+    assert_eq!((table["rows"].as_array().unwrap().len(), table["claims"].as_array().unwrap().len()), (8, 3));
+    assert_eq!(
+        table["rows"][3].as_array().unwrap()[..3],
+        serde_json::json!(["all port-restricted", 0.0, 100.0]).as_array().unwrap()[..]
+    );
 }

@@ -59,3 +59,8 @@ fn overlay_node() {
 fn tracker() {
     check("tracker", "tracker --listen 127.0.0.1:0 --json");
 }
+
+#[test]
+fn community_node() {
+    check("community", "community create --listen 127.0.0.1:0 --json");
+}

@@ -196,3 +196,18 @@ fn a_tracker_journal_of_format_2_is_replayed_across_its_restart() {
     let replayed = run(directory.path(), ["tracker", "--replay", "."]).expect(0).out;
     assert!(replayed.contains("REG@127.0.0.1:7000") && replayed.contains("2 nodes at the end"), "{replayed}");
 }
+
+#[test]
+fn a_community_folder_keeps_its_master_messages_and_permissions() {
+    let directory = fixture::unpack("community.tar.gz");
+    let node = Server::start(directory.path(), "community node --dir board --listen 127.0.0.1:0 --json");
+    let status = node.get("/v1/community");
+    assert_eq!(
+        [&status["member"], &status["community"]],
+        ["d6f1913b2720c99b7360c46b86dd1af917019f715a75496b46ee4f2aef5cec84"; 2]
+    );
+    let entries = node.get("/v1/messages");
+    let types: Vec<_> = entries.as_array().unwrap().iter().map(|entry| &entry["type"]).collect();
+    assert_eq!(types, ["post", "undo", "status", "authorize", "settings"]);
+    assert_eq!([&entries[0]["text"], &entries[2]["text"]], ["first", "away"]);
+}

@@ -56,6 +56,10 @@ mod manual {
     mod charts {}
 
     #[cfg(feature = "systems")]
+    #[doc = include_str!("../docs/community.md")]
+    mod community {}
+
+    #[cfg(feature = "systems")]
     #[doc = include_str!("../docs/composing.md")]
     mod composing {}
 

@@ -297,8 +297,9 @@ impl Community {
         for category in Category::ALL {
             let peers = all.iter().filter(|it| it.1 == category).map(|it| it.0);
             cx.show_cell(&format!("Candidates{of}"), category.name(), peers.clone().count());
-            if category != Category::Discovered {
-                cx.relate(&format!("{}{of}", category.name()), peers);
+            // Relations are drawn in every graph, so only the default community has them.
+            if name.is_empty() && category != Category::Discovered {
+                cx.relate(category.name(), peers);
             }
         }
     }

@@ -139,7 +139,8 @@ impl Workload {
         let agreed = honest.iter().filter(|&&author| self.agrees(author)).count()
             + cheaters.iter().filter(|&&cheater| database.is_blacklisted(cheater)).count();
         if self.agreed.replace(agreed) != Some(agreed) {
-            member.cx.progress(member.cx.config.name, agreed as u64, self.authors.len() as u64);
+            let target = Some(member.cx.config.name).filter(|name| !name.is_empty()).unwrap_or("agreed");
+            member.cx.progress(target, agreed as u64, self.authors.len() as u64);
         }
     }
 

@@ -14,8 +14,8 @@ use crate::{Application, CommunityPeer, Config, Message};
 pub use author::Workload;
 pub(crate) use properties::same_records;
 
-/// The communities' names. Community k has every k-th peer, from peer 1 on.
-const NAMES: [&str; 3] = ["everyone", "every second", "every third"];
+/// The communities' names; the first is the protocol's default one. Community k has every k-th peer, from peer 1 on.
+const NAMES: [&str; 3] = ["", "half", "third"];
 
 type Peer = CommunityPeer<Workload>;
 

@@ -14,7 +14,7 @@ type Verdict = Result<(), String>;
 fn each(world: &World<'_, Communities>, check: fn(&[(u32, &Peer)]) -> Verdict) -> Verdict {
     (0..world.config.len()).try_for_each(|index| {
         let members = world.peers().filter_map(|peer| Some((peer.seat.peerid, peer.state.0[index].as_ref()?)));
-        check(&members.collect::<Vec<_>>()).map_err(|why| format!("in {:?}, {why}", world.config[index].0.name))
+        check(&members.collect::<Vec<_>>()).map_err(|why| format!("in community {}, {why}", index + 1))
     })
 }
 
