@@ -32,7 +32,7 @@ fn shortened(words: &[String]) -> Vec<String> {
         words[place] = match (words[place - 1].as_str(), words[place].as_str()) {
             (_, file) if file.ends_with(".star") => root().join(file).display().to_string(),
             (_, "peers=10,100,1000") => "peers=10,20".into(),
-            ("--peers" | "--kib", "1000000" | "65536") => "100".into(),
+            ("--peers" | "--kib", "1000000" | "65536" | "10000") => "100".into(),
             _ if is_full() => continue,
             ("--seeds", _) => "1..1".into(),
             _ => continue,

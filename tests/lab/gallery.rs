@@ -8,6 +8,7 @@ fn the_gallery_is_sound() {
     assert_eq!(
         entries.iter().map(|entry| entry.name.as_str()).collect::<Vec<_>>(),
         [
+            "community",
             "dht",
             "election",
             "flood",

@@ -130,7 +130,7 @@ fn a_long_board_is_read_whole_and_text_stays_text() {
 #[test]
 fn wrong_input_is_explained_and_changes_nothing() {
     let folder = folder();
-    std::fs::write(folder.path().join("secret"), "a token of the test").unwrap();
+    std::fs::write(folder.path().join("secret"), "a-token-of-the-test").unwrap();
     let alice = Node::start(folder.path(), "create --dir alice --token-file secret");
     assert!(alice.run(&["post", "x"]).expect(1).err.contains("no token"));
     let refused = |words: &[&str], why: &str| {

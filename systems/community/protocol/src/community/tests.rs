@@ -1,3 +1,5 @@
+//! The rules of the database, with records that arrive in chosen orders.
+
 use rumormill_core::testing::{Effect, EffectOf, TestHost, TestPeer};
 use rumormill_core::{Host, Rng};
 

@@ -1,3 +1,5 @@
+//! The index, and both methods of reconciliation.
+
 use std::collections::BTreeSet;
 
 use rumormill_core::{Rng, Wire};
