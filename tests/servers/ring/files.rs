@@ -85,3 +85,23 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
     ring(&["get", "tree", "-o", "copy"]).expect(2).complains(&["copy/short exists and is not a regular file"]);
     assert_eq!(fs::read(path("other")).unwrap(), b"other");
 }
+
+#[test]
+fn a_folder_of_many_files_is_stored_whole() {
+    let folder = folder();
+    let node = Node::start(folder.path(), &[]);
+    let ring =
+        |arguments: &[&str]| run(folder.path(), [&["ring"], arguments, &["--json", "--server", node.http()]].concat());
+    // More files than connections, and one that is too large to be among the concurrent ones.
+    let files = (0..130).map(|number| (format!("{}/{number}", number % 3), number.to_string().repeat(number)));
+    let files: Vec<_> = files.chain([("1/large".into(), "x".repeat(300_000))]).collect();
+    for (name, text) in &files {
+        let path = folder.path().join("in").join(name);
+        fs::create_dir_all(path.parent().unwrap()).and_then(|()| fs::write(path, text)).unwrap();
+    }
+    assert_eq!(ring(&["put", "in", "--key", "many"]).expect(0).json()["files"], files.len());
+    ring(&["get", "many", "-o", "out"]).expect(0);
+    assert!(
+        files.iter().all(|(name, text)| fs::read_to_string(folder.path().join("out").join(name)).unwrap() == *text)
+    );
+}

@@ -89,6 +89,11 @@ impl Client {
         Server::find(server, PORTS, ANSWER_WITHIN, "rumormill ring node", is_node).map(Self)
     }
 
+    /// A client of the same node that shares no connections with this one.
+    pub(super) fn separate(&self) -> Self {
+        Self(Server { url: self.0.url.clone(), agent: self.0.agent.config().clone().into() })
+    }
+
     /// The node, and those next to it.
     pub(super) fn about(&self) -> Result<About, ClientError> {
         self.0.json("/v1/ring")

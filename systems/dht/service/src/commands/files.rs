@@ -1,10 +1,11 @@
 //! Uploads and downloads files and folders. The client hashes all content itself, so it need not trust the node.
 
+use std::collections::BTreeMap;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::os::unix::ffi::OsStringExt as _;
 use std::os::unix::fs::PermissionsExt as _;
-use std::path::Path;
+use std::path::{Path, PathBuf};
 use std::time::Instant;
 
 use crate::ring::{Id, Written};
@@ -13,6 +14,7 @@ use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, Listing, 
 use serde::Serialize;
 
 use super::client::{Client, ClientError, Incoming, Source, Under};
+use super::concurrent;
 use super::local::{self, DEPTH_MAX, Unchanged};
 use rumormill_cli::bar::Bar;
 use rumormill_cli::output;
@@ -61,6 +63,8 @@ pub(super) struct Mover<'a> {
     /// Which of a key's concurrent values to get.
     pub(super) nth: usize,
     moved: Moved,
+    /// The files that were uploaded ahead of their folders.
+    uploaded: BTreeMap<PathBuf, Written>,
 }
 
 /// Hashes what is read.
@@ -81,7 +85,15 @@ impl<R: Read> Read for Hashed<'_, R> {
 
 impl<'a> Mover<'a> {
     pub(super) fn new(client: &'a Client) -> Self {
-        Self { client, bar: Bar::new(), total: 0, began: Instant::now(), nth: 0, moved: Moved::default() }
+        Self {
+            client,
+            bar: Bar::new(),
+            total: 0,
+            began: Instant::now(),
+            nth: 0,
+            moved: Moved::default(),
+            uploaded: BTreeMap::new(),
+        }
     }
 
     /// Puts a file, a folder or standard input (`-`).
@@ -93,6 +105,9 @@ impl<'a> Mover<'a> {
             self.total = local::size(source, 0)?;
             let has_parts = source.is_dir() && !matches!(under, Under::Here);
             let _upload = has_parts.then(|| self.client.begin_upload()).transpose()?;
+            if has_parts {
+                self.put_small_files(source)?;
+            }
             self.put_path(source, under)?
         };
         self.moved.key = if let Under::Key(key) = under { key.into() } else { written.key.to_string() };
@@ -156,13 +171,26 @@ impl<'a> Mover<'a> {
         self.moved
     }
 
+    fn put_small_files(&mut self, folder: &Path) -> Result<(), ClientError> {
+        let put = |client: &Client, path: &Path| {
+            with_file(path, |file| upload(client, Under::Nothing, Kind::File, file, &mut |_| {}))
+        };
+        let Self { client, bar, total, moved, .. } = self;
+        self.uploaded = concurrent::small_files(client, folder, put, |written| {
+            (moved.files, moved.bytes) = (moved.files + 1, moved.bytes + written.bytes);
+            moved.count_pieces(written);
+            bar.set(moved.bytes, (*total).max(moved.bytes), || output::bytes(moved.bytes));
+        })?;
+        Ok(())
+    }
+
     fn put_path(&mut self, source: &Path, under: Under<'_>) -> Result<Written, ClientError> {
+        if let Some(written) = self.uploaded.remove(source) {
+            return Ok(written);
+        }
         if !source.is_dir() {
             self.moved.files += 1;
-            let unreadable = || format!("cannot read {}", source.display());
-            let mut file = Unchanged::open(source).with_context(unreadable)?;
-            let sent = self.send(under, Kind::File, &mut file);
-            return file.failure.map_or(sent, |error| Err(ClientError::Wrong(format!("{}: {error}", unreadable()))));
+            return with_file(source, |file| self.send(under, Kind::File, file));
         }
         let mut entries = Vec::new();
         let local::Entries { stored, skipped } = local::entries(source)?;
@@ -183,18 +211,15 @@ impl<'a> Mover<'a> {
         self.send(under, Kind::Directory, bytes.as_slice())
     }
 
-    /// Sends a value, and sees that the node has understood it.
+    /// Uploads a value, and shows its progress.
     fn send(&mut self, under: Under<'_>, kind: Kind, value: impl Read) -> Result<Written, ClientError> {
         let Self { client, bar, total, moved, .. } = self;
         let mut count = |more| {
             moved.bytes += more;
             bar.set(moved.bytes, (*total).max(moved.bytes), || output::bytes(moved.bytes));
         };
-        let mut value = Hashed { inner: value, builder: Builder::new(kind), count: &mut count };
-        let written = client.write(under, kind, &mut value)?;
-        verify("the stored content", written.hash, value.builder)?;
-        self.moved.pieces = Some(self.moved.pieces.unwrap_or(0) + written.pieces);
-        self.moved.found = Some(self.moved.found.unwrap_or(0) + written.found);
+        let written = upload(client, under, kind, value, &mut count)?;
+        self.moved.count_pieces(&written);
         Ok(written)
     }
 
@@ -296,6 +321,37 @@ impl<'a> Mover<'a> {
         }
         Ok(())
     }
+}
+
+impl Moved {
+    fn count_pieces(&mut self, written: &Written) {
+        self.pieces = Some(self.pieces.unwrap_or(0) + written.pieces);
+        self.found = Some(self.found.unwrap_or(0) + written.found);
+    }
+}
+
+/// Sends a value, and verifies the hash that the node returns. `count` gets the number of bytes of each read.
+fn upload(
+    client: &Client,
+    under: Under<'_>,
+    kind: Kind,
+    value: impl Read,
+    count: &mut dyn FnMut(u64),
+) -> Result<Written, ClientError> {
+    let mut value = Hashed { inner: value, builder: Builder::new(kind), count };
+    let written = client.write(under, kind, &mut value)?;
+    verify("the stored content", written.hash, value.builder).map(|()| written)
+}
+
+/// Opens a file for an upload. If it cannot be read or changes meanwhile, that is the error.
+fn with_file(
+    path: &Path,
+    send: impl FnOnce(&mut Unchanged) -> Result<Written, ClientError>,
+) -> Result<Written, ClientError> {
+    let unreadable = || format!("cannot read {}", path.display());
+    let mut file = Unchanged::open(path).with_context(unreadable)?;
+    let sent = send(&mut file);
+    file.failure.map_or(sent, |error| Err(ClientError::Wrong(format!("{}: {error}", unreadable()))))
 }
 
 /// The entries of a folder on the ring, verified.

@@ -3,6 +3,7 @@
 mod admin;
 mod args;
 mod client;
+mod concurrent;
 mod drizzle;
 mod files;
 mod local;
