@@ -39,7 +39,6 @@ fn inbound_messages_need_a_mapping() {
     assert_eq!(by_kind(&[(1, 2), (2, 1)]), [true; 5]);
 }
 
-/// The table of Ford, Srisuresh and Kegel, "Peer-to-Peer Communication Across Network Address Translators", 2005.
 #[test]
 fn hole_punching_fails_only_between_a_symmetric_nat_and_a_port_filter() {
     for (one, other) in NatKind::ALL.into_iter().flat_map(|one| NatKind::ALL.map(|other| (one, other))) {

@@ -1,4 +1,4 @@
-//! A community database after Dispersy (Zeilemaker, Schoon and Pouwelse, "Dispersy Bundle Synchronization", 2013).
+//! A community database after Dispersy, the engine of the Tribler network.
 //!
 //! Members sign [`Record`]s of declared [`MessageType`]s, find each other by a random walk, and reconcile their
 //! [`Database`]s. Whether a record is permitted depends only on the records before it in global time, so all members decide

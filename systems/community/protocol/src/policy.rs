@@ -28,7 +28,7 @@ pub struct MessageType {
 /// Who signs a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Authentication {
-    /// Nobody. The type must be public and direct.
+    /// No member. The type must be public and direct.
     None,
     /// Its author, whose key it contains.
     Member,

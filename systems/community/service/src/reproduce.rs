@@ -12,7 +12,7 @@ use crate::{Application, CommunityPeer, Config, Master, MessageType};
 pub(crate) const REPRODUCTION: Reproduction = Reproduction {
     name: "nat",
     title: "Connectable peers behind NATs",
-    source: "Ford, Srisuresh, Kegel: Peer-to-Peer Communication Across Network Address Translators, USENIX 2005",
+    source: "Dispersy and IPv8: NAT puncturing by introduction",
     about: "the share of peers that become connectable for each mix of NAT types, with and without puncturing",
     seconds: 2,
     parts: &[],

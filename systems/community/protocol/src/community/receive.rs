@@ -11,7 +11,7 @@ use crate::{MemberKey, Message, Missing, Record};
 /// The most authors of direct records that are remembered. Another one replaces the one that was silent longest.
 const WINDOWS_MAX: usize = 4096;
 
-/// The global times of a member's last direct records, like IPsec's anti-replay window (RFC 4303, section 3.4.3).
+/// The global times of a member's last direct records, like IPsec's anti-replay window.
 #[derive(Clone, Copy, Default)]
 pub(super) struct ReplayWindow {
     highest: u64,
