@@ -44,12 +44,12 @@ class Board(Community):
 
     def __init__(self, settings):
         super().__init__(settings)
-        self.statuses = {}
+        self.statuses = set()
         self.add_message_handler(Status, self.on_status)
 
     @lazy_wrapper(GlobalTime, Status)
     def on_status(self, peer, _, status):
-        self.statuses[key(peer)] = status.text.decode()
+        self.statuses.add((key(peer), status.text.decode()))
 
     def members(self):
         return {key(peer) for peer in self.get_peers()}
@@ -112,7 +112,7 @@ async def interoperate(stack):
 
     def has_arrived():
         ours[0].ask("post", "grüß dich", "--type=status")
-        return all(peer.statuses == {ours[0].key: "grüß dich"} for peer in theirs)
+        return all(peer.statuses == {(ours[0].key, "grüß dich")} for peer in theirs)
 
     await until(has_arrived)
     genuine = theirs[0].ezr_pack(Status.msg_id, GlobalTime(500), Status(b"genuine"))
@@ -124,7 +124,7 @@ async def interoperate(stack):
     # The second of our peers gets it only by synchronization.
     await until(lambda: ours[1].texts() == {ours[0].key: "grüß dich", keys[0]: "genuine"})
     assert ours[0].ask("status")["dropped"]["forged"] == 2
-    assert theirs[1].statuses[keys[0]] == "genuine"
+    assert theirs[1].statuses == {(ours[0].key, "grüß dich"), (keys[0], "genuine")}
 
 
 def test_two_of_theirs_and_two_of_ours_verify_and_introduce_each_other():
