@@ -1,7 +1,7 @@
 //! The community database: `cargo bench -p rumormill-benches --bench communities`.
 //!
-//! `-- signed` skips the first part. It compares the two methods of synchronization, and our signed messages with pyipv8's. `RUMORMILL_PYTHON` names an
-//! interpreter that has pyipv8; without one, that peer is reported as skipped.
+//! It compares the two methods of synchronization, and our signed messages with pyipv8's; `-- signed` runs only the
+//! latter. `RUMORMILL_PYTHON` names an interpreter that has pyipv8; without one, that peer is reported as skipped.
 #![allow(clippy::unwrap_used, reason = "a bench that cannot run should stop")]
 
 use std::io::{BufRead as _, BufReader};
