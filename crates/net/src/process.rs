@@ -46,6 +46,9 @@ const MAX_MEETINGS: usize = 4;
 /// How long the peers have to stop in good order.
 const LEAVING: Duration = Duration::from_secs(1);
 
+/// How long the rest of the trace may take to reach the supervisor, which can be busy with that of many other processes.
+const FLUSH_TIMEOUT: Duration = Duration::from_secs(20);
+
 /// Why a peer process ends early.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
@@ -155,7 +158,7 @@ impl Process {
         }
         process.leave().await;
         drop(process);
-        let _ = timeout(LEAVING, reporter).await;
+        let _ = timeout(FLUSH_TIMEOUT, reporter).await;
         Ok(())
     }
 

@@ -28,7 +28,7 @@ use crate::waiting::Waiting;
 /// Commands that a process that starts will get, at most.
 const MAX_BACKLOG: usize = 1_024;
 
-/// How long the processes have to end in good order before they are killed.
+/// The remaining processes are killed when none has ended for this long.
 const LEAVING: Duration = Duration::from_secs(2);
 
 /// The same on a cluster, where the rest of the trace may still be queued. It exceeds the time until a silent host is lost.
@@ -329,9 +329,12 @@ impl Coordinator {
         }
         let last_grace = if matches!(self.placement, Placement::Cluster(_)) { LEAVING_CLUSTER } else { LEAVING };
         for grace in [LEAVING, last_grace] {
-            let deadline = tokio::time::Instant::now() + grace;
+            let mut deadline = tokio::time::Instant::now() + grace;
             while self.connections > 0 || self.units.iter().any(|unit| unit.running.is_some()) {
                 let Ok(Some((life, news))) = timeout_at(deadline, self.news.recv()).await else { break };
+                if matches!(news, News::Exited(_) | News::Closed) {
+                    deadline = tokio::time::Instant::now() + grace;
+                }
                 match news {
                     News::Exited(_) => self.forget_process(life.unit as usize),
                     News::Report(Up::Status(statuses)) => {
