@@ -81,12 +81,12 @@ impl Protocol for Abd {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        self.copy = crate::load(cx, b"copy");
+        self.copy = cx.load(b"copy").unwrap_or_default();
         cx.done();
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, call: Call<Register>) {
-        cx.send_all(crate::everyone(cx, self.peers), &Message::Query(call.id));
+        cx.send_all(cx.peer_ids(1..=self.peers), &Message::Query(call.id));
         self.pending
             .insert(call.id, Pending { call, newest: Versioned::default(), is_storing: false, replied: Vec::new() });
     }
@@ -100,8 +100,8 @@ impl Protocol for Abd {
                 if new.0 > self.copy.0 {
                     self.copy = new;
                     match cx.config {
-                        Some(Bug::AcknowledgesEarly) => cx.write_behind(b"copy".into(), Some(crate::encode(&new))),
-                        _ => cx.persist(b"copy", &crate::encode(&new)),
+                        Some(Bug::AcknowledgesEarly) => cx.write_behind(b"copy".into(), postcard::to_stdvec(&new).ok()),
+                        _ => cx.save(b"copy", &new),
                     }
                 }
                 cx.send(from, Message::Stored(id));
@@ -133,7 +133,7 @@ impl Abd {
             pending.newest = Versioned((counter + 1, writer), Some(value));
         }
         (pending.is_storing, pending.replied) = (true, Vec::new());
-        cx.send_all(crate::everyone(cx, self.peers), &Message::Store(id, pending.newest));
+        cx.send_all(cx.peer_ids(1..=self.peers), &Message::Store(id, pending.newest));
     }
 }
 

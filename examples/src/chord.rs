@@ -126,10 +126,6 @@ impl Protocol for Chord {
             _ => {}
         }
     }
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl Chord {

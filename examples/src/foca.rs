@@ -87,10 +87,6 @@ impl Protocol for Member {
         }
         cx.set_timer(Duration::from_secs(2), None);
     }
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl Launch for Member {

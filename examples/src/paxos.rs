@@ -84,7 +84,7 @@ impl Protocol for Paxos {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        (self.promised, self.accepted, self.round) = crate::load(cx, b"state");
+        (self.promised, self.accepted, self.round) = cx.load(b"state").unwrap_or_default();
         if self.seat.peerid <= ACCEPTORS { cx.done() } else { Self::retry_later(cx) }
     }
 
@@ -93,7 +93,7 @@ impl Protocol for Paxos {
             self.round += 1;
             self.save(cx);
             self.preparing = Some((BTreeSet::new(), None));
-            cx.send_all(crate::everyone(cx, ACCEPTORS), &Message::Prepare((self.round, self.seat.peerid)));
+            cx.send_all(cx.peer_ids(1..=ACCEPTORS), &Message::Prepare((self.round, self.seat.peerid)));
             Self::retry_later(cx);
         }
     }
@@ -122,7 +122,7 @@ impl Protocol for Paxos {
                     let value = best.map_or(self.value, |(_, value)| value);
                     self.preparing = None;
                     let accept = Message::Accept(((self.round, self.seat.peerid), value));
-                    cx.send_all(crate::everyone(cx, ACCEPTORS), &accept);
+                    cx.send_all(cx.peer_ids(1..=ACCEPTORS), &accept);
                 }
             }
             Message::Accepted(proposal) => {
@@ -136,10 +136,6 @@ impl Protocol for Paxos {
             _ => {}
         }
     }
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl Paxos {
@@ -152,7 +148,7 @@ impl Paxos {
         let accepted = self.accepted.map(|(ballot, _)| ballot).unwrap_or_default();
         let promised = if *cx.config == Some(Bug::ForgetsPromises) { accepted } else { self.promised };
         let round = if *cx.config == Some(Bug::ReusesBallots) { 0 } else { self.round };
-        cx.persist(b"state", &crate::encode(&(promised, self.accepted, round)));
+        cx.save(b"state", &(promised, self.accepted, round));
     }
 }
 

@@ -76,14 +76,14 @@ impl Protocol for TwoPhaseCommit {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        let phase = match crate::load(cx, b"phase") {
+        let phase = match cx.load(b"phase").unwrap_or_default() {
             Phase::New => Phase::Working,
             Phase::Working => Phase::Ended(false),
             logged => logged,
         };
         self.enter(cx, phase);
         if self.seat.peerid == 1 && phase == Phase::Working {
-            cx.send_all(crate::everyone(cx, self.seat.peers).split_off(1), &Message::Prepare);
+            cx.send_all(cx.peer_ids(2..=self.seat.peers), &Message::Prepare);
         }
         cx.set_timer(TIMEOUT, ());
     }
@@ -111,16 +111,12 @@ impl Protocol for TwoPhaseCommit {
                 self.yes.insert(from);
                 if !vote || self.yes.len() + 1 == self.seat.peers as usize {
                     self.enter(cx, Phase::Ended(vote));
-                    cx.send_all(crate::everyone(cx, self.seat.peers).split_off(1), &Message::Outcome(vote));
+                    cx.send_all(cx.peer_ids(2..=self.seat.peers), &Message::Outcome(vote));
                 }
             }
             (Message::Outcome(outcome), Phase::Working | Phase::Prepared) => self.enter(cx, Phase::Ended(outcome)),
             _ => {}
         }
-    }
-
-    fn on_request(&mut self, _: &mut Context<'_, Self>, request: Never) {
-        match request {}
     }
 }
 
@@ -130,9 +126,9 @@ impl TwoPhaseCommit {
         match (cx.config, phase) {
             (Some(Bug::ForgetsVote), Phase::Prepared) => {}
             (Some(Bug::CommitsBeforeLogging), Phase::Ended(true)) if self.seat.peerid == 1 => {
-                cx.write_behind(b"phase".into(), Some(crate::encode(&phase)));
+                cx.write_behind(b"phase".into(), postcard::to_stdvec(&phase).ok());
             }
-            _ => cx.persist(b"phase", &crate::encode(&phase)),
+            _ => cx.save(b"phase", &phase),
         }
         if let Phase::Ended(outcome) = phase {
             cx.enter(if outcome { "committed" } else { "aborted" });

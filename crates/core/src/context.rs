@@ -3,6 +3,9 @@
 use std::fmt;
 use std::time::Duration;
 
+use serde::Serialize;
+use serde::de::DeserializeOwned;
+
 use crate::effects::Observation;
 use crate::{Effects, Host, Instant, PeerId, Protocol, Rng, Signature};
 
@@ -71,6 +74,19 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.peer_number(id)
     }
 
+    /// Returns the ids of the peers with these numbers, leaving out numbers that no peer has.
+    #[must_use]
+    pub fn peer_ids(&self, numbers: impl IntoIterator<Item = u32>) -> Vec<PeerId> {
+        numbers.into_iter().filter_map(|number| self.peer_id(number)).collect()
+    }
+
+    /// Sends `message` to the peer with this number, if there is one.
+    pub fn send_to(&mut self, number: u32, message: P::Message) {
+        if let Some(to) = self.peer_id(number) {
+            self.send(to, message);
+        }
+    }
+
     /// Sends a copy of `message` to each of `peers`, in order.
     #[inline]
     pub fn send_all(&mut self, peers: impl IntoIterator<Item = PeerId>, message: &P::Message) {
@@ -95,6 +111,21 @@ impl<'a, P: Protocol> Context<'a, P> {
     /// Writes `value` under `key` on this peer's disk.
     pub fn persist(&mut self, key: &[u8], value: &[u8]) {
         self.effects.persist(key, Some(value));
+    }
+
+    /// Like [`Context::persist`], for a value that [`Context::load`] reads back. Halts the peer if it cannot be encoded.
+    pub fn save(&mut self, key: &[u8], value: &impl Serialize) {
+        match postcard::to_stdvec(value) {
+            Ok(bytes) => self.write(key.into(), Some(bytes)),
+            Err(error) => self.halt(format_args!("cannot encode the record {}: {error}", key.escape_ascii())),
+        }
+    }
+
+    /// Returns the durable value that [`Context::save`] wrote under `key`. Halts the peer if it cannot be decoded.
+    #[must_use]
+    pub fn load<T: DeserializeOwned>(&mut self, key: &[u8]) -> Option<T> {
+        let value = postcard::from_bytes(&self.stored(key)?);
+        value.map_err(|error| self.halt(format_args!("cannot decode the record {}: {error}", key.escape_ascii()))).ok()
     }
 
     /// Removes `key` from this peer's disk.
@@ -237,8 +268,14 @@ impl<'a, P: Protocol> Context<'a, P> {
         }
     }
 
+    /// Like [`Context::place`], at `position` on a circle: 0 to 1, clockwise from the top.
+    pub fn place_on_ring(&mut self, position: f64) {
+        let angle = position * std::f64::consts::TAU;
+        self.place(0.5 + libm::sin(angle) / 2.0, 0.5 - libm::cos(angle) / 2.0);
+    }
+
     /// Records the ranges of a key ring that this peer now owns, as (start, end) pairs from 0 to 1 clockwise from the
-    /// top. Use [`Context::place`] to put the peer on the same ring. Pass no ranges when it owns none.
+    /// top. Use [`Context::place_on_ring`] to put the peer on it. Pass no ranges when it owns none.
     #[inline]
     pub fn cover(&mut self, ranges: impl IntoIterator<Item = (f64, f64)>) {
         if self.effects.recording() {

@@ -10,6 +10,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod bytes;
+pub mod channels;
 pub mod chart;
 mod context;
 pub mod coverage;
@@ -48,4 +49,4 @@ pub use stack::Stacks;
 pub use std::time::Duration;
 pub use time::Instant;
 pub use topology::Topology;
-pub use wire::{Measure, Wire, WireError};
+pub use wire::{Measure, Wire, WireError, variant_name};

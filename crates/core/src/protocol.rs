@@ -36,8 +36,12 @@ pub trait Protocol: Sized {
         let _ = (cx, timer);
     }
 
-    /// Called with a request from the layer above, a user or an experiment.
-    fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Self::Request);
+    /// Called with a request from the layer above, a user or an experiment. A protocol whose requests are [`Never`]
+    /// can leave it out.
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Self::Request) {
+        let _ = (cx, request);
+        const { assert!(size_of::<Option<Self::Request>>() == 0, "implement Protocol::on_request") }
+    }
 
     /// Called when the link to a peer goes up or down. This is a hint, not a guarantee.
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {

@@ -64,6 +64,12 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
     }
 }
 
+/// Returns the name that serde gives to an enum's variant, for [`Wire::kind`].
+#[must_use]
+pub fn variant_name(message: &impl Serialize) -> &'static str {
+    serde_variant::to_variant_name(message).unwrap_or("message")
+}
+
 /// A postcard flavour that appends to a buffer. Its own one for that copies byte by byte.
 struct Append<'a>(&'a mut Vec<u8>);
 

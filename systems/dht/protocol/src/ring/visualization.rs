@@ -1,7 +1,5 @@
 //! Records a node's routing state and owned ranges in the trace, from which the page draws the ring.
 
-use std::f64::consts::TAU;
-
 use rumormill_core::Context;
 use serde::Serialize;
 
@@ -20,8 +18,7 @@ pub(super) struct Shown {
 impl Ring {
     /// Says where on the circle its first place is: the id 0 is at the top.
     pub(super) fn stand(&self, cx: &mut Context<'_, Self>) {
-        let angle = share(self.node().id()) * TAU;
-        cx.place(0.5 + libm::sin(angle) / 2.0, 0.5 - libm::cos(angle) / 2.0);
+        cx.place_on_ring(share(self.node().id()));
     }
 
     /// Says whom it knows and what it answers for, where that has changed: neighbors of its first place, keys of all.

@@ -49,10 +49,6 @@ impl Protocol for Gossip {
         cx.send_all(cx.neighbors.iter().copied(), &rumor);
         cx.set_timer(Duration::from_millis(200), ());
     }
-
-    fn on_request(&mut self, _cx: &mut Context<'_, Self>, request: Never) {
-        match request {}
-    }
 }
 
 impl Gossip {
