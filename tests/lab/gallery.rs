@@ -13,6 +13,7 @@ fn the_gallery_is_sound() {
             "election",
             "flood",
             "flood-faults",
+            "folder-sync",
             "overlay",
             "raft",
             "ring",

@@ -8,7 +8,8 @@
 //! | `mesh` | `mesh`: statecharts that communicate across processes |
 //! | `lab` | `lab()`, the command line and the lab without any built-in system; `experiment`, `run`, `trace` |
 //! | `systems` | all of the above, and the built-in systems: `protocols` and `community`, their experiments and commands |
-//! | `binary` (default) | `systems`, and the `rumormill` program |
+//! | `jobs` | `systems`, and `ring map` with its WebAssembly interpreter |
+//! | `binary` (default) | `jobs`, and the `rumormill` program |
 #![doc = ""]
 #![doc = include_str!("../docs/first-protocol.md")]
 

@@ -2,11 +2,13 @@
 
 mod durability;
 mod files;
+mod jobs;
 mod netns;
 mod prompt;
 mod refusals;
 mod sharing;
 mod space;
+mod sync;
 
 use std::fs;
 use std::io::{BufRead as _, BufReader, Write as _};

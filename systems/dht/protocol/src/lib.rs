@@ -1,6 +1,6 @@
 //! A distributed hash table: key-based routing by Chord or Kademlia ([`ring`]), Dynamo-style replication on top of it
 //! ([`dht`]), content-addressed blocks and their BitTorrent-style exchange ([`content`]), and the node that combines
-//! them ([`storage_node`]).
+//! them ([`storage_node`]). [`sync`] synchronizes folders through it.
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 pub mod content;
@@ -8,6 +8,7 @@ mod deprecated;
 pub mod dht;
 pub mod ring;
 pub mod storage_node;
+pub mod sync;
 
 pub use deprecated::root::*;
 pub use dht::Dht;

@@ -356,7 +356,12 @@ impl Protocol for Dht {
                 self.call(cx, Caller::Above(call), key, Operation::Sign { name, value, keep_for }, &options);
             }
             Request::GetBlock { call, hash, options } => {
-                self.call(cx, Caller::Above(call), hash, Operation::GetBlock, &options);
+                // A block is immutable, so this node's copy is as good as any.
+                let own = self.key_store.read(cx, hash).and_then(|versions| versions.block().cloned());
+                match own.filter(|block| Id::of(block) == hash) {
+                    None => self.call(cx, Caller::Above(call), hash, Operation::GetBlock, &options),
+                    block => cx.indicate(Indication::Block { call, hash, result: Ok(block) }),
+                }
             }
             Request::Locate { call, key } => {
                 self.call(cx, Caller::Above(call), key, Operation::Locate, &Options::default());

@@ -69,6 +69,26 @@ Examples:
   rumormill ring get photos --output photos
   rumormill ring get 701e84d7042f08f09631137ec9f66647701e84d7042f08f09631137ec9f66647 -o holiday.jpg")]
     Get(GetArgs),
+    /// Keep a folder equal on several devices, in both directions
+    #[command(after_help = "\
+Run it on each device with the same name. Of two concurrent edits, one becomes a conflict copy.
+Paths that match .ringignore are left out. With --once, the exit code is 1 if a path failed or a
+mass deletion is held back.
+Examples:
+  rumormill ring sync notes
+  rumormill ring sync Documents --name work --once --json")]
+    Sync(super::sync::SyncArgs),
+
+    /// Run a WebAssembly job on a stored file, at the nodes that hold its pieces
+    #[cfg(feature = "jobs")]
+    #[command(after_help = "\
+The job's `map` emits keys with numbers, and its `reduce` combines the numbers of a key. Each line
+of the output has a number and its key. Only nodes that were started with --allow-jobs run jobs.
+Examples:
+  rumormill ring map word-count.wat book --split words
+  rumormill ring map job.wasm book.txt --local")]
+    Map(super::map::MapArgs),
+
     /// Share a file or folder from this node's disk, and print its hash
     #[command(after_help = "\
 The ring does not store the content. A node downloads it from the nodes that share it, and then
@@ -231,6 +251,11 @@ pub(crate) struct NodeArgs {
     /// Refuse writes beyond this size of values, such as 10GB; 0 is unlimited [default: as before in --dir, or 0]
     #[arg(long, value_name = "SIZE")]
     pub(crate) quota: Option<ByteSize>,
+
+    /// Run the WebAssembly jobs that any client of the ring submits: see `rumormill ring map`
+    #[cfg_attr(feature = "jobs", arg(long))]
+    #[cfg_attr(not(feature = "jobs"), arg(skip))]
+    pub(crate) allow_jobs: bool,
     #[command(flatten)]
     pub(crate) json: JsonArgs,
     /// Exit when this process does

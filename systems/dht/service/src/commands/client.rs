@@ -5,9 +5,9 @@ use std::time::Duration;
 
 use crate::ring::{
     About, AllShared, Collected, HASH, Held, Id, InvitationRequest, Invited, KIND, Left, Member, Owners, Peers,
-    Revocation, Sharing, VALUES, Written,
+    Revocation, Sharing, VALUES, Written, frames, write_frame,
 };
-use rumormill_dht_protocol::content::Kind;
+use rumormill_dht_protocol::content::{BLOCK_MAX, Kind};
 use ureq::http::HeaderMap;
 use ureq::{Body, SendBody};
 
@@ -148,6 +148,33 @@ impl Client {
         let (Some(hash), Some(length)) = (hash, length) else { return Err(self.0.silent("unexpected response")) };
         let values = text(headers, VALUES).and_then(|values| values.parse().ok()).unwrap_or(1);
         Ok(Incoming { kind, hash, length, values, body: answer.into_body() })
+    }
+
+    /// Writes blocks under no key.
+    pub(super) fn write_blocks(&self, blocks: &[Vec<u8>]) -> Result<(), ClientError> {
+        let mut body = Vec::new();
+        blocks.iter().for_each(|block| write_frame(&mut body, block));
+        self.post("/v1/blocks", &body).map(drop)
+    }
+
+    /// Reads blocks without verifying them. A missing one is empty.
+    pub(super) fn read_blocks(&self, hashes: &[Id]) -> Result<Vec<Vec<u8>>, ClientError> {
+        let mut body =
+            self.post("/v1/blocks/read", &hashes.iter().flat_map(|hash| hash.to_bytes()).collect::<Vec<_>>())?;
+        let body = body.with_config().limit((hashes.len() * (4 + BLOCK_MAX) + 1) as u64).read_to_vec();
+        let body = body.map_err(|error| self.0.silent(error))?;
+        let blocks = frames(&body).filter(|blocks| blocks.len() == hashes.len());
+        Ok(blocks.ok_or_else(|| self.0.silent("unexpected response"))?.into_iter().map(Vec::from).collect())
+    }
+
+    /// Starts a job, and returns the lines of its progress.
+    #[cfg(feature = "jobs")]
+    pub(super) fn map(&self, key: &str, split: &str, fuel: u64, wasm: &[u8]) -> Result<impl Read + use<>, ClientError> {
+        Ok(self.post(&format!("/v1/map/{}?split={split}&fuel={fuel}", escaped(key)), wasm)?.into_reader())
+    }
+
+    fn post(&self, path: &str, body: &[u8]) -> Result<Body, ClientError> {
+        Ok(self.0.answered(self.0.agent.post(format!("{}{path}", self.0.url)).send(body))?.into_body())
     }
 
     /// Has the node leave its ring for good.

@@ -41,6 +41,9 @@ async fn run(args: &NodeArgs) -> CommandResult {
         let why = "--wire bitdrizzle has no authentication, so it cannot require a token; unset the token";
         return Err(Failure::Input(anyhow!(why)));
     }
+    if args.allow_jobs {
+        return Err(Failure::Input(anyhow!("--wire bitdrizzle does not support --allow-jobs")));
+    }
     if args.quota.is_some() {
         return Err(Failure::Input(anyhow!(
             "--wire bitdrizzle does not support --quota: a node keeps up to 256 MiB in memory"

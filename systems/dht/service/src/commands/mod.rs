@@ -7,11 +7,14 @@ mod concurrent;
 mod drizzle;
 mod files;
 mod local;
+#[cfg(feature = "jobs")]
+mod map;
 mod node;
 mod one;
 mod prompt;
 mod seeds;
 mod share;
+mod sync;
 mod watch;
 
 use args::RingCommand;
@@ -62,6 +65,9 @@ fn ring(command: Option<&RingCommand>) -> CommandResult {
         Some(RingCommand::Restore(args)) => admin::restore(args),
         Some(RingCommand::Put(args)) => one::put(args),
         Some(RingCommand::Get(args)) => one::get(args),
+        Some(RingCommand::Sync(args)) => sync::sync(args),
+        #[cfg(feature = "jobs")]
+        Some(RingCommand::Map(args)) => map::map(args),
         Some(RingCommand::Share(args)) => share::share(args),
         Some(RingCommand::Shared(args)) => share::shared(args),
         Some(RingCommand::Unshare(args)) => share::unshare(args),

@@ -60,6 +60,7 @@ pub(super) fn node(args: &NodeArgs) -> CommandResult {
     protect(args, &settings)?;
     settings.advertise = args.advertise;
     settings.found = args.found;
+    settings.allows_jobs = args.allow_jobs;
     let before = LastStart::read(folder.path());
     settings.copies = args.copies.map(usize::from).or(before.map(|before| before.copies)).unwrap_or(settings.copies);
     settings.quota = args.quota.map_or(before.and_then(|before| before.quota), |size| NonZeroU64::new(size.as_u64()));

@@ -27,10 +27,13 @@ mod calls;
 mod content;
 mod error;
 mod gc;
+#[cfg(feature = "jobs")]
+pub(crate) mod jobs;
 pub mod lan;
 mod node;
 mod refused;
 mod revoked;
+mod rpc;
 mod settings;
 mod sharing;
 mod uploads;
@@ -41,7 +44,7 @@ pub use api::{
     About, AllShared, Api, HASH, Held, HeldKey, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation,
     Sharing, Written,
 };
-pub(crate) use api::{BACKUP_KIND, Left, VALUES};
+pub(crate) use api::{BACKUP_KIND, BATCH_BLOCKS, Left, VALUES, frames, write_frame};
 pub use content::{Reading, Stored, Writing};
 pub use error::RingError;
 pub use gc::Collected;

@@ -20,7 +20,7 @@ use super::calls::{Calls, Phase};
 use super::settings::CACHE_BYTES;
 use super::sharing::Shares;
 use super::uploads::Uploads;
-use super::{Access, Contact, Invitation, RingError, Settings, Upload, access, gc, revoked};
+use super::{Access, Contact, Invitation, RingError, Settings, Upload, access, revoked, rpc};
 use rumormill_service::{known, node};
 
 /// The name by which nodes know each other's protocol. The number is of the wire.
@@ -155,7 +155,7 @@ impl Node {
         tokio::spawn(hear(Arc::downgrade(&node.0), (node.0.calls.clone(), node.0.shares.clone()), indications));
         // This returns once the node has read its disk, which must not count against the time to join.
         if let Ok(calls) = node.0.net.calls().await {
-            tokio::spawn(gc::serve(WeakNode(Arc::downgrade(&node.0)), calls));
+            tokio::spawn(rpc::serve(WeakNode(Arc::downgrade(&node.0)), calls, settings.allows_jobs));
         }
         let mut phase = node.0.calls.phase();
         let joined = tokio::select! {

@@ -46,6 +46,8 @@ pub struct Settings {
     pub upload_limit: Option<NonZeroU64>,
     /// The bytes of values beyond which the node refuses writes. Shared content does not count.
     pub quota: Option<NonZeroU64>,
+    /// Whether the node runs the WebAssembly jobs of its peers. It needs the feature `jobs`.
+    pub allows_jobs: bool,
 }
 
 impl Settings {
@@ -62,6 +64,7 @@ impl Settings {
             copies: REPLICATION_FACTOR,
             upload_limit: None,
             quota: None,
+            allows_jobs: false,
         }
     }
 

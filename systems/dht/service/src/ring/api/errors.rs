@@ -17,6 +17,12 @@ rumormill_service::error_responses! {
         408: "The body stalled for more than 30 s.",
         507: "A node has reached its storage quota.",
     }
+    pub(super) BadBatch {
+        400: "The body is malformed.",
+        408: "The body stalled for more than 30 s.",
+        413: "The body is too long.",
+        507: "A node has reached its storage quota.",
+    }
     pub(super) Immutable { 409: "The key is the hash of other content, or has too many concurrent values." }
     pub(super) BadHash { 400: "The parameter is not 64 hexadecimal digits." }
     pub(super) Absent { 404: "The key has no value.", 410: "The value was deleted." }

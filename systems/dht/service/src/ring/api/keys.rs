@@ -423,3 +423,18 @@ pub(super) async fn next(
         Err(_) => Err(Problem::slow(BODY_WITHIN)),
     }
 }
+
+/// A whole body of at most `limit` bytes.
+pub(super) async fn whole(body: Body, limit: usize) -> Result<Vec<u8>, Problem> {
+    let (mut body, mut whole) = (body.into_data_stream(), Vec::new());
+    while let Some(bytes) = next(&mut body).await? {
+        whole.extend_from_slice(&bytes);
+        if whole.len() > limit {
+            return Err(Problem::new(
+                StatusCode::PAYLOAD_TOO_LARGE,
+                format!("the body may have at most {limit} bytes"),
+            ));
+        }
+    }
+    Ok(whole)
+}

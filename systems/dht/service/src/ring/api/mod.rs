@@ -3,8 +3,11 @@
 mod about;
 mod access;
 mod admin;
+mod blocks;
 mod errors;
 mod gc;
+#[cfg(feature = "jobs")]
+mod jobs;
 mod keys;
 mod shared;
 
@@ -24,6 +27,7 @@ use rumormill_service::{http, openapi};
 pub use about::{About, Held, HeldKey, Member, Owners, Peers};
 pub use access::{InvitationRequest, Invited, Revocation};
 pub(crate) use admin::{BACKUP_KIND, Left};
+pub(crate) use blocks::{BATCH_BLOCKS, frames, write_frame};
 pub(crate) use keys::VALUES;
 pub use keys::{HASH, KIND, Written};
 pub use shared::{AllShared, Sharing};
@@ -73,8 +77,10 @@ fn routes() -> OpenApiRouter<ApiState> {
         ("sharing", "Content that nodes download from each other without storing it in the ring."),
         ("access", "Admission to a closed ring."),
     ];
-    openapi::api("Rumormill ring", description, &tags)
-        .routes(routes!(index))
+    let api = openapi::api("Rumormill ring", description, &tags);
+    #[cfg(feature = "jobs")]
+    let api = api.routes(routes!(jobs::map));
+    api.routes(routes!(index))
         .routes(routes!(about::ring))
         .routes(routes!(about::peers))
         .routes(routes!(about::lookup))
@@ -83,6 +89,8 @@ fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(admin::backup))
         .routes(routes!(gc::collect))
         .routes(routes!(gc::upload))
+        .routes(routes!(blocks::write))
+        .routes(routes!(blocks::read))
         .routes(routes!(keys::content))
         .routes(routes!(keys::add_content))
         .routes(routes!(keys::add))
@@ -126,6 +134,10 @@ mod tests {
             ("/v1/backup", "get"),
             ("/v1/gc", "post"),
             ("/v1/uploads", "post"),
+            ("/v1/blocks", "post"),
+            ("/v1/blocks/read", "post"),
+            #[cfg(feature = "jobs")]
+            ("/v1/map/{key}", "post"),
             ("/v1/content", "post"),
             ("/v1/content/{hash}", "get"),
             ("/v1/keys", "post"),

@@ -6,22 +6,17 @@ mod mark;
 
 use std::collections::BTreeSet;
 use std::io;
-use std::sync::Arc;
 use std::time::Duration;
 
 use futures_util::future::join_all;
 use rumormill_core::{Context, PeerId};
-use rumormill_dht_protocol::dht::{self, Dht, Roots};
-use rumormill_dht_protocol::storage_node::Message;
-use rumormill_net::Call;
+use rumormill_dht_protocol::dht::{Dht, Roots};
 use serde::{Deserialize, Serialize};
-use tokio::io::{AsyncReadExt as _, AsyncWriteExt as _};
-use tokio::sync::{Mutex, mpsc};
+use tokio::sync::Mutex;
 use tokio::time::{Instant, sleep, timeout};
 use utoipa::ToSchema;
 
-use super::node::WeakNode;
-use super::{Id, Node, RingError};
+use super::{Id, Node, RingError, rpc};
 
 /// How long a collection waits for the uploads that began before it.
 const UPLOADS_TIMEOUT: Duration = Duration::from_secs(60);
@@ -29,8 +24,7 @@ const UPLOADS_TIMEOUT: Duration = Duration::from_secs(60);
 /// How long a call tries to reach a node.
 const CONNECT_TIMEOUT: Duration = Duration::from_secs(10);
 
-/// The interval of the messages that open a link and keep it open during a call.
-const KEEPALIVE: Duration = Duration::from_secs(2);
+const RETRY_AFTER: Duration = Duration::from_millis(100);
 
 /// The most bytes of one node's roots: four million keys with large values.
 const MAX_RESPONSE_BYTES: u64 = 256 << 20;
@@ -67,7 +61,7 @@ struct Response {
 }
 
 /// A collection's id, and the blocks that this node has found unreachable in it.
-type Garbage = Mutex<Option<(u64, Vec<Id>)>>;
+pub(super) type Garbage = Mutex<Option<(u64, Vec<Id>)>>;
 
 impl Node {
     /// Removes the blocks that no key refers to, from all nodes of the ring. With `forgets_absent`, former nodes that are not
@@ -123,49 +117,28 @@ async fn call_all(node: &Node, peers: &[PeerId], id: u64, step: Step) -> Result<
 
 async fn call(node: &Node, peer: PeerId, request: &[u8]) -> Result<Response, String> {
     let deadline = Instant::now() + CONNECT_TIMEOUT;
-    let exchange = async {
+    let decode =
+        |bytes: Vec<u8>| postcard::from_bytes(&bytes).map_err(|_| io::Error::other("it gave no valid response"));
+    let attempts = async {
         loop {
-            match exchange(node, peer, request).await {
+            match rpc::call(node, peer, request, MAX_RESPONSE_BYTES).await.and_then(decode) {
                 Ok(response) => return response,
                 Err(error) if Instant::now() > deadline => return Err(format!("node {peer}: {error}; try again")),
-                Err(_) => sleep(KEEPALIVE / 20).await,
+                Err(_) => sleep(RETRY_AFTER).await,
             }
         }
     };
-    // A response to no request, which the peer ignores.
-    let ping = || Message::Table(dht::Message::Taken { ticket: 0 });
-    let keepalive = async {
-        while peer == node.net().me() || node.net().activate(move |_, cx| cx.send(peer, ping())).await.is_ok() {
-            sleep(KEEPALIVE).await;
-        }
-    };
-    tokio::select! {
-        response = exchange => response,
-        () = keepalive => Err(RingError::Stopped.to_string()),
-    }
+    rpc::with_link(node, peer, attempts).await.map_err(|error| error.to_string())?
 }
 
-async fn exchange(node: &Node, peer: PeerId, request: &[u8]) -> io::Result<Result<Response, String>> {
-    let mut bytes = Vec::new();
-    node.net().call(peer, request).await?.take(MAX_RESPONSE_BYTES).read_to_end(&mut bytes).await?;
-    postcard::from_bytes(&bytes).map_err(|_| io::Error::other("it gave no valid response"))
-}
-
-/// Performs the steps that peers ask for, while the node runs.
-pub(super) async fn serve(node: WeakNode, mut calls: mpsc::Receiver<Call>) {
-    let garbage = Arc::new(Garbage::default());
-    while let Some(mut call) = calls.recv().await {
-        let (Some(node), Ok((id, step))) = (node.get(), postcard::from_bytes(&call.request)) else { continue };
-        let garbage = Arc::clone(&garbage);
-        tokio::spawn(async move {
-            let response = perform(&node, &garbage, id, step).await.map_err(|error| match error {
-                RingError::Collection(why) => why,
-                other => other.to_string(),
-            });
-            // A caller that is gone has given up.
-            _ = call.response.write_all(&postcard::to_stdvec(&response).unwrap_or_default()).await;
-        });
-    }
+/// Performs the step that a peer asks for.
+pub(super) async fn respond(node: &Node, garbage: &Garbage, request: &[u8]) -> Vec<u8> {
+    let Ok((id, step)) = postcard::from_bytes(request) else { return Vec::new() };
+    let response = perform(node, garbage, id, step).await.map_err(|error| match error {
+        RingError::Collection(why) => why,
+        other => other.to_string(),
+    });
+    postcard::to_stdvec(&response).unwrap_or_default()
 }
 
 async fn perform(node: &Node, garbage: &Garbage, id: u64, step: Step) -> Result<Response, RingError> {

@@ -1,0 +1,164 @@
+"""Compares `ring sync` with Syncthing between two network namespaces. Usage: ring_sync.py RUMORMILL [ROUNDS]
+
+It needs `syncthing`, `ip`, `unshare` and `nsenter`. Each device of ours runs a ring node and `ring sync`. The time runs from a
+change in one folder until the other has it, and the bytes are those on the link between the two, in both directions.
+"""
+
+import contextlib
+import filecmp
+import json
+import os
+import random
+import statistics
+import subprocess
+import sys
+import tempfile
+import time
+import urllib.request
+from collections.abc import Callable
+from pathlib import Path
+
+ADDRESSES = ["10.9.0.1", "10.9.0.2"]
+TIMEOUT_SECONDS = 600
+SYNCTHING_CONFIG = """<configuration version="36">
+<folder id="shared" path="{folder}" fsWatcherEnabled="false"><device id="{ids[0]}"/><device id="{ids[1]}"/></folder>
+<device id="{ids[0]}"><address>tcp://10.9.0.1:22000</address></device>
+<device id="{ids[1]}"><address>tcp://10.9.0.2:22000</address></device>
+<gui enabled="true"><address>127.0.0.1:8384</address><apikey>key</apikey></gui>
+<options>
+<listenAddress>tcp://{address}:22000</listenAddress><reconnectionIntervalS>5</reconnectionIntervalS>
+<globalAnnounceEnabled>false</globalAnnounceEnabled><localAnnounceEnabled>false</localAnnounceEnabled>
+<relaysEnabled>false</relaysEnabled><natEnabled>false</natEnabled><autoUpgradeIntervalH>0</autoUpgradeIntervalH>
+<urAccepted>-1</urAccepted><crashReportingEnabled>false</crashReportingEnabled><startBrowser>false</startBrowser>
+<setLowPriority>false</setLowPriority>
+</options>
+</configuration>"""
+
+
+class Devices(contextlib.ExitStack):
+    """Two folders, and the processes on their devices."""
+
+    def __init__(self, second: list[str]) -> None:
+        super().__init__()
+        self.prefixes = [[], second]
+        self.root = Path(self.enter_context(tempfile.TemporaryDirectory()))
+        self.folders = [self.root / f"{device}/shared" for device in range(2)]
+        for folder in self.folders:
+            folder.mkdir(parents=True)
+
+    def start(self, device: int, command: list[str], stdout: int = subprocess.DEVNULL) -> subprocess.Popen[bytes]:
+        process = self.enter_context(subprocess.Popen(self.prefixes[device] + command, stdout=stdout))
+        self.callback(process.terminate)
+        return process
+
+
+def wait_until(condition: Callable[[], bool]) -> None:
+    deadline = time.monotonic() + TIMEOUT_SECONDS
+    while not condition():
+        if time.monotonic() > deadline:
+            raise TimeoutError
+        time.sleep(0.02)
+
+
+def start_ours(devices: Devices) -> Callable[[], object]:
+    join: list[str] = []
+    for device, folder in enumerate(devices.folders):
+        options = ["--json", f"--listen={ADDRESSES[device]}:7300", f"--dir={folder.parent}/node", *join]
+        node = devices.start(device, [sys.argv[1], "ring", "node", *options], subprocess.PIPE)
+        assert node.stdout is not None
+        join = [f"--join={json.loads(node.stdout.readline())['contact']}"]
+    time.sleep(2)
+    for device, folder in enumerate(devices.folders):
+        devices.start(device, [sys.argv[1], "ring", "sync", str(folder), "--json", "--server=127.0.0.1:7300"])
+    return lambda: None
+
+
+def start_syncthing(devices: Devices) -> Callable[[], object]:
+    """Returns a function that starts a scan, which spares Syncthing the ten seconds that its watcher waits."""
+    homes = [f"--home={folder.parent}/syncthing" for folder in devices.folders]
+    for home in homes:
+        subprocess.run(["syncthing", "generate", home, "--no-default-folder"], check=True, capture_output=True)
+    ids = [subprocess.check_output(["syncthing", "serve", home, "--device-id"], text=True).strip() for home in homes]
+    for device, folder in enumerate(devices.folders):
+        config = SYNCTHING_CONFIG.format(folder=folder, ids=ids, address=ADDRESSES[device])
+        (folder.parent / "syncthing/config.xml").write_text(config)
+        (folder / ".stfolder").mkdir()
+        devices.start(device, ["syncthing", "serve", homes[device], "--no-browser", "--no-restart"])
+
+    def scan() -> None:
+        request = urllib.request.Request("http://127.0.0.1:8384/rest/db/scan", b"", {"X-API-Key": "key"})
+        urllib.request.build_opener(urllib.request.ProxyHandler({})).open(request).close()
+
+    time.sleep(5)
+    return scan
+
+
+def link_bytes() -> int:
+    fields = next(line for line in Path("/proc/net/dev").read_text().splitlines() if "first:" in line).split(":")[1].split()
+    return int(fields[0]) + int(fields[8])
+
+
+def transfer(devices: Devices, scan: Callable[[], object], top: str, files: dict[str, bytes]) -> tuple[float, int]:
+    """Writes files at or below `top` outside of the first folder, moves them into it, and waits for the second."""
+    for name, content in files.items():
+        (devices.root / name).parent.mkdir(parents=True, exist_ok=True)
+        (devices.root / name).write_bytes(content)
+    os.sync()
+    time.sleep(3)
+    pending = [(devices.folders[1] / name, len(content)) for name, content in files.items()]
+
+    def has_arrived() -> bool:
+        while pending and pending[-1][0].exists() and pending[-1][0].stat().st_size == pending[-1][1]:
+            pending.pop()
+        return not pending
+
+    started, before = time.monotonic(), link_bytes()
+    (devices.root / top).rename(devices.folders[0] / top)
+    scan()
+    wait_until(has_arrived)
+    result = time.monotonic() - started, link_bytes() - before
+    assert all(filecmp.cmp(devices.folders[0] / name, devices.folders[1] / name, shallow=False) for name in files)
+    return result
+
+
+def compare(second: list[str]) -> None:
+    large = random.randbytes(100_000_000)
+    small = {f"small/{number % 100}/{number}": random.randbytes(1024) for number in range(10_000)}
+    groups = [
+        {"10,000 files of 1 KiB": ("small", small)},
+        {
+            "a file of 100 MB": ("large", {"large": large}),
+            "one byte inserted": ("large", {"large": large[:1_000_000] + b"!" + large[1_000_000:]}),
+        },
+    ]
+    for group in groups:
+        results: dict[tuple[str, str], list[tuple[float, int]]] = {}
+        for _ in range(int(sys.argv[2]) if len(sys.argv) > 2 else 3):
+            for tool, start in [("ours", start_ours), ("Syncthing", start_syncthing)]:
+                with Devices(second) as devices:
+                    scan = start(devices)
+                    transfer(devices, scan, "warm-up", {"warm-up": b"connected"})
+                    for case, (top, files) in group.items():
+                        results.setdefault((case, tool), []).append(transfer(devices, scan, top, files))
+        for (case, tool), runs in sorted(results.items()):
+            seconds, moved = (statistics.median(column) for column in zip(*runs, strict=True))
+            every = " ".join(f"{run[0]:.2f}" for run in runs)
+            print(f"{case:22} {tool:10} {seconds:6.2f} s {moved / 1e6:8.2f} MB   ({every})", flush=True)
+
+
+def main() -> None:
+    if os.environ.get("RING_SYNC_NAMESPACE") is None:
+        command = ["unshare", "--map-root-user", "--net", sys.executable, *sys.argv]
+        sys.exit(subprocess.call(command, env={**os.environ, "RING_SYNC_NAMESPACE": "1"}))
+    with subprocess.Popen(["unshare", "--net", "cat"], stdin=subprocess.PIPE) as holder:
+        wait_until(lambda: os.readlink(f"/proc/{holder.pid}/ns/net") != os.readlink("/proc/self/ns/net"))
+        second = ["nsenter", f"--net=/proc/{holder.pid}/ns/net"]
+        subprocess.check_call(f"ip link add first type veth peer name second netns {holder.pid}".split())
+        for prefix, link, address in zip([[], second], ["first", "second"], ADDRESSES, strict=True):
+            for command_line in [f"addr add {address}/24 dev {link}", f"link set {link} up", "link set lo up"]:
+                subprocess.check_call([*prefix, "ip", *command_line.split()])
+        compare(second)
+
+
+if __name__ == "__main__":
+    main()

@@ -1,0 +1,154 @@
+//! The last step of a round: changes the folder.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use super::index::{ancestors, conflict_names};
+use super::merge::{Change, Changes};
+use super::{Content, Download, Item, Path, Place, Round};
+
+/// The most files, and beyond the first file the most bytes, that are downloaded before they are applied.
+const BATCH_FILES: usize = 2000;
+const BATCH_BYTES: u64 = 64 << 20;
+/// The names that are tried for a file that was edited while it was replaced.
+const RESCUE_ATTEMPTS: usize = 100;
+
+impl Round<'_> {
+    pub(super) fn apply(&mut self, changes: &Changes) -> Result<(), String> {
+        let writes = changes.iter().filter(|(path, change)| !self.scanned(path).is_like(change.entry.item));
+        self.state.pending = writes.map(|(path, change)| (path.clone(), change.entry.clone())).collect();
+        if !self.state.pending.is_empty() {
+            self.commit()?;
+        }
+        // Deletions come last, so that a file that has moved can be copied from its old path. Those that make room come first.
+        let mut order: Vec<_> = changes.iter().collect();
+        order.sort_by_cached_key(|(path, change)| {
+            let depth = ancestors(path).count() as i64;
+            let is_file = |parent| changes.get(parent).is_some_and(|parent| parent.entry.content().is_some());
+            match change.entry.item {
+                Item::Deleted if ancestors(path).any(is_file) => (0, -depth, false),
+                Item::Deleted => (2, -depth, false),
+                _ => (1, depth, !change.is_copy),
+            }
+        });
+        let present = self.state.index.iter().filter(|(path, _)| !changes.is_empty() && !self.absent.contains(*path));
+        let sources = present.filter_map(|(path, entry)| Some((entry.content()?, path.clone()))).collect();
+
+        let (mut rest, mut applied) = (&order[..], BTreeSet::new());
+        while !rest.is_empty() {
+            let mut bytes = 0_u64;
+            let fits = |(_, change): &&(&Path, &Change)| {
+                let had_room = bytes < BATCH_BYTES;
+                bytes = bytes.saturating_add(change.entry.content().map_or(0, |content| content.size));
+                had_room
+            };
+            let batch;
+            (batch, rest) = rest.split_at(rest.iter().take(BATCH_FILES).take_while(fits).count());
+            let mut failures = self.download(batch, &sources)?;
+            for &(path, change) in batch {
+                match failures.remove(&path[..]) {
+                    Some(why) => self.report.problems.push((path.clone(), why)),
+                    None if !change.copies.iter().all(|copy| applied.contains(copy)) => {
+                        self.clear_slot(path, change.entry.item)?;
+                    }
+                    None => applied.extend(self.apply_one(path, change)?.then_some(path)),
+                }
+            }
+        }
+        self.state.pending.clear();
+        if self.is_dirty || !changes.is_empty() { self.commit() } else { Ok(()) }
+    }
+
+    fn commit(&mut self) -> Result<(), String> {
+        self.folder.flush()?;
+        self.folder.save(self.state)
+    }
+
+    /// Fills the slots of a batch durably, and returns why some could not be filled.
+    fn download<'a>(
+        &mut self,
+        batch: &[(&'a Path, &Change)],
+        sources: &BTreeMap<Content, Path>,
+    ) -> Result<BTreeMap<&'a [u8], String>, String> {
+        let writes = batch.iter().filter(|(path, _)| self.state.pending.contains_key(*path));
+        let files: Vec<_> = writes.filter(|(_, change)| change.entry.content().is_some()).collect();
+        if files.is_empty() {
+            return Ok(BTreeMap::new());
+        }
+        let download = |&&(path, change): &&(&'a Path, &Change)| {
+            let twin = change.entry.content().and_then(|content| sources.get(&content));
+            let similar = twin.or_else(|| self.scanned(path).content().map(|_| path));
+            Download { path, file: change.entry.item, similar: similar.map(Vec::as_slice) }
+        };
+        let downloads: Vec<_> = files.iter().map(download).collect();
+        let results = self.folder.download(&downloads)?;
+        self.folder.flush()?;
+        Ok(files.iter().zip(results).filter_map(|((path, _), result)| Some((&path[..], result.err()?))).collect())
+    }
+
+    /// Returns whether the change is now in the folder and in the index.
+    fn apply_one(&mut self, path: &Path, change: &Change) -> Result<bool, String> {
+        let (old, new) = (self.scanned(path), change.entry.item);
+        if !old.is_like(new) {
+            let replaced = self.replace(path, old, new);
+            if old.content().is_some() || replaced != Ok(true) {
+                self.clear_slot(path, new)?;
+            }
+            self.state.stamps.remove(path);
+            if replaced != Ok(true) {
+                self.report.problems.extend(replaced.err().map(|why| (path.clone(), why)));
+                return Ok(false);
+            }
+            self.report.applied += 1;
+        }
+        if change.is_copy {
+            self.folder.flush()?;
+            self.report.conflicts.push(path.clone());
+        }
+        self.state.index.insert(path.clone(), change.entry.clone());
+        self.state.held.remove(path);
+        self.absent.remove(path);
+        Ok(true)
+    }
+
+    /// Returns false if a deleted directory stays, because it holds something that is new or ignored.
+    fn replace(&mut self, path: &[u8], old: Item, new: Item) -> Result<bool, String> {
+        match (old, new) {
+            (Item::File { .. }, Item::File { .. }) => return self.folder.exchange(path).map(|()| true),
+            (Item::File { .. }, _) => self.folder.rename(Place::Folder(path), Place::Slot(path))?,
+            (Item::Directory, Item::Deleted) => return self.folder.remove_directory(path),
+            (Item::Directory, _) if !self.folder.remove_directory(path)? => {
+                return Err("another device has replaced this directory by a file, but it is not empty".into());
+            }
+            _ => {}
+        }
+        match new {
+            Item::File { .. } => self.folder.rename(Place::Slot(path), Place::Folder(path))?,
+            Item::Directory => self.folder.create_directory(path)?,
+            Item::Deleted => {}
+        }
+        Ok(true)
+    }
+
+    /// Empties a slot. A file that is neither the scanned one nor the download was edited meanwhile, and returns to the folder.
+    pub(super) fn clear_slot(&mut self, path: &[u8], download: Item) -> Result<(), String> {
+        let content = match self.folder.read(Place::Slot(path)) {
+            Ok(Item::Deleted) => return Ok(()),
+            found => found.ok().and_then(Item::content),
+        };
+        if content.is_some() && [self.scanned(path).content(), download.content()].contains(&content) {
+            return self.folder.discard(path);
+        }
+        // Its directory may be gone by now.
+        let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
+        let [beside, at_top] = [path, name].map(|path| conflict_names(path, content).take(RESCUE_ATTEMPTS));
+        let mut result = Ok(());
+        for name in (download == Item::Deleted).then(|| path.to_vec()).into_iter().chain(beside).chain(at_top) {
+            result = self.folder.rename(Place::Slot(path), Place::Folder(&name));
+            if result.is_ok() {
+                self.report.conflicts.extend(Some(name).filter(|name| name != path));
+                break;
+            }
+        }
+        result
+    }
+}

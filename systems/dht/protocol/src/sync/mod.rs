@@ -1,0 +1,219 @@
+//! Two-way folder synchronization: the logic of `rumormill ring sync`, without I/O.
+//!
+//! Each device publishes an [`Index`]: for every path, an item and its version vector (Parker et al., TSE 1983). A
+//! [round](State::round) scans the folder, merges the indexes of the other devices, and applies the result through the
+//! [`Folder`] trait. Clocks only decide which of two concurrent edits keeps the name; the other becomes a conflict copy.
+//!
+//! No edit is lost if the process or the machine stops at any point, or a user writes at any point:
+//!
+//! - The changes are saved before they are applied, so the next scan can tell them from edits.
+//! - A file is never overwritten. It is exchanged with the new one, and deleted only if it is what the scan saw.
+//! - A conflict copy is durable before its original is replaced, and all files are before the state that describes them.
+//!
+//! [`simulation`] checks this with a model of a folder.
+
+mod apply;
+mod index;
+mod merge;
+mod scan;
+pub mod simulation;
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use serde::{Deserialize, Serialize};
+
+pub use index::{Content, Entry, Index, Item, METADATA, Path, Version, is_valid};
+
+/// File attributes that change with every edit.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Stamp {
+    /// The file's number in its file system.
+    pub inode: u64,
+    /// Its length.
+    pub size: u64,
+    /// The time of its last change of any kind, in nanoseconds.
+    pub changed: i64,
+}
+
+/// What a scan finds at a path.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum Found {
+    /// A regular file.
+    File(Stamp),
+    /// A directory.
+    Directory,
+    /// Something that is not synchronized, such as a symbolic link. Nothing at or below it is written or counts as deleted.
+    Skipped,
+}
+
+/// Where a file is.
+#[derive(Clone, Copy, Debug)]
+pub enum Place<'a> {
+    /// In the folder.
+    Folder(&'a [u8]),
+    /// In the hidden slot of this path, where a file waits before it enters the folder and after it has left.
+    Slot(&'a [u8]),
+}
+
+/// A file to put into the slot of its path.
+#[derive(Clone, Debug)]
+pub struct Download<'a> {
+    /// Its path.
+    pub path: &'a [u8],
+    /// Its content and attributes.
+    pub file: Item,
+    /// A file in the folder that probably has the same or similar content.
+    pub similar: Option<&'a [u8]>,
+}
+
+/// A folder, and the ring from which it gets content. Errors are messages for the user.
+#[expect(clippy::missing_errors_doc, reason = "every method fails when its I/O does")]
+pub trait Folder {
+    /// Returns the file system's time before the scan, and everything in the folder.
+    fn list(&mut self) -> Result<(i64, BTreeMap<Path, Found>), String>;
+    /// Returns whether the user has excluded a path or one of its ancestors.
+    fn is_ignored(&self, path: &[u8], is_directory: bool) -> bool;
+    /// Hashes a file. Returns [`Item::Deleted`] if nothing is there.
+    fn read(&mut self, place: Place<'_>) -> Result<Item, String>;
+    /// Puts complete files into their slots, and returns a result for each.
+    fn download(&mut self, downloads: &[Download<'_>]) -> Result<Vec<Result<(), String>>, String>;
+    /// Renames a file, unless something is at the destination.
+    fn rename(&mut self, from: Place<'_>, to: Place<'_>) -> Result<(), String>;
+    /// Exchanges a file with the one in its slot.
+    fn exchange(&mut self, path: &[u8]) -> Result<(), String>;
+    /// Deletes the file in a slot.
+    fn discard(&mut self, path: &[u8]) -> Result<(), String>;
+    /// Creates a directory.
+    fn create_directory(&mut self, path: &[u8]) -> Result<(), String>;
+    /// Removes a directory if it is empty, and returns whether it was.
+    fn remove_directory(&mut self, path: &[u8]) -> Result<bool, String>;
+    /// Makes all changes to the folder and the slots durable.
+    fn flush(&mut self) -> Result<(), String>;
+    /// Replaces the stored state, durably.
+    fn save(&mut self, state: &State) -> Result<(), String>;
+}
+
+/// What a round does when most files are missing at once.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub enum MassDeletion {
+    /// Neither publishes nor undoes it.
+    Hold,
+    /// Publishes it.
+    Confirm,
+    /// Downloads the files again.
+    Restore,
+}
+
+/// What a round did.
+#[derive(Clone, Debug, Default)]
+pub struct Report {
+    /// The number of paths that had changed in the folder.
+    pub local: usize,
+    /// The number of paths that it changed.
+    pub applied: usize,
+    /// The conflict copies that it made.
+    pub conflicts: Vec<Path>,
+    /// The number of missing files whose deletion is held.
+    pub held: usize,
+    /// The paths that it could not synchronize, and why. The next round tries again.
+    pub problems: Vec<(Path, String)>,
+}
+
+/// A device's durable state.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub struct State {
+    device: u64,
+    /// The number of versions that this device has created.
+    counter: u64,
+    /// What the folder holds, apart from the held paths.
+    index: Index,
+    /// The stamps of the files that need not be read again.
+    stamps: BTreeMap<Path, Stamp>,
+    /// The changes that were being applied.
+    pending: Index,
+    /// The paths of a mass deletion.
+    held: BTreeSet<Path>,
+}
+
+impl State {
+    /// Returns the device's id.
+    #[must_use]
+    pub const fn device(&self) -> u64 {
+        self.device
+    }
+
+    /// Continues under a new random id. A state needs one when it is new, was copied, or [was rolled back](Self::is_rolled_back):
+    /// two different edits must never get the same version.
+    pub const fn set_device(&mut self, device: u64) {
+        self.device = device;
+    }
+
+    /// Returns whether another index has a version of this device that the device has not yet created.
+    #[must_use]
+    pub fn is_rolled_back(&self, indexes: &[&Index]) -> bool {
+        indexes.iter().flat_map(|index| index.values()).any(|entry| entry.version.get(self.device) > self.counter)
+    }
+
+    /// Returns the index to publish after a round.
+    #[must_use]
+    pub const fn index(&self) -> &Index {
+        &self.index
+    }
+
+    /// Synchronizes the folder with these published indexes, which may be stale.
+    ///
+    /// # Errors
+    /// When the folder or the ring fails as a whole. Discard this value then, and continue from the saved state.
+    pub fn round(
+        &mut self,
+        folder: &mut dyn Folder,
+        indexes: &[&Index],
+        on_mass_deletion: MassDeletion,
+    ) -> Result<Report, String> {
+        let mut round = Round {
+            state: self,
+            folder,
+            report: Report::default(),
+            skipped: BTreeSet::new(),
+            absent: BTreeSet::new(),
+            is_dirty: false,
+        };
+        round.scan(on_mass_deletion)?;
+        let changes = round.merge(indexes, on_mass_deletion);
+        round.apply(&changes)?;
+        let is_held_file = |path: &&Path| round.state.index.get(*path).and_then(Entry::content).is_some();
+        Ok(Report { held: round.state.held.iter().filter(is_held_file).count(), ..round.report })
+    }
+}
+
+/// A round in progress.
+struct Round<'a> {
+    state: &'a mut State,
+    folder: &'a mut dyn Folder,
+    report: Report,
+    /// The paths that this round leaves alone, with everything below them.
+    skipped: BTreeSet<Path>,
+    /// The paths that are in the index but not in the folder.
+    absent: BTreeSet<Path>,
+    /// Whether the state differs from the saved one.
+    is_dirty: bool,
+}
+
+impl Round<'_> {
+    /// What the folder had at a path when it was scanned.
+    fn scanned(&self, path: &[u8]) -> Item {
+        self.state.index.get(path).filter(|_| !self.absent.contains(path)).map_or(Item::Deleted, |entry| entry.item)
+    }
+
+    fn is_excluded(&self, path: &[u8], item: Item) -> bool {
+        let is_skipped = || index::ancestors(path).chain([path]).any(|part| self.skipped.contains(part));
+        (!self.skipped.is_empty() && is_skipped()) || self.folder.is_ignored(path, item == Item::Directory)
+    }
+
+    /// An entry that supersedes `version`.
+    fn new_entry(&mut self, mut version: Version, item: Item) -> Entry {
+        self.state.counter += 1;
+        version.set(self.state.device, self.state.counter);
+        Entry { version, item }
+    }
+}

@@ -1,0 +1,150 @@
+//! The hidden directory of a synchronized folder: its lock, its state file, its slots and its partial downloads.
+
+use std::fs::{self, File, OpenOptions, TryLockError};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
+use std::time::SystemTime;
+
+use anyhow::{Context as _, anyhow, bail, ensure};
+use rumormill_dht_protocol::sync::{METADATA, State};
+use serde::{Deserialize, Serialize};
+
+use crate::ring::Id;
+
+/// What the state file begins with. The hash of the rest follows.
+const HEADER: &[u8] = b"rumormill-sync state 1\n";
+
+/// The lock file's inode and time of creation, which a copy of the folder does not share.
+type Identity = (u64, Option<SystemTime>);
+
+#[derive(Serialize, Deserialize)]
+struct Stored<S> {
+    name: String,
+    identity: Identity,
+    state: S,
+}
+
+/// The locked directory.
+pub(super) struct Metadata {
+    directory: PathBuf,
+    lock: File,
+    identity: Identity,
+    /// The folder's name on the ring.
+    pub name: String,
+}
+
+/// The nanoseconds since 1970.
+pub(super) fn nanos(seconds: i64, nanos: i64) -> i64 {
+    seconds.saturating_mul(1_000_000_000).saturating_add(nanos)
+}
+
+pub(super) fn new_device() -> anyhow::Result<u64> {
+    getrandom::u64().map_err(|error| anyhow!("cannot draw an id for this device: {error}"))
+}
+
+impl Metadata {
+    /// Locks a folder, and creates its state if it has none. Returns whether it had none.
+    pub fn open(folder: &Path, name: Option<&str>) -> anyhow::Result<(Self, bool)> {
+        let directory = folder.join(METADATA);
+        let failed = || format!("cannot write in {}", directory.display());
+        for part in ["slots", "parts"] {
+            fs::DirBuilder::new().recursive(true).mode(0o700).create(directory.join(part)).with_context(failed)?;
+        }
+        let lock = OpenOptions::new().write(true).create(true).truncate(false).open(directory.join("lock"));
+        let lock = lock.with_context(failed)?;
+        match lock.try_lock() {
+            Err(TryLockError::WouldBlock) => bail!("another `rumormill ring sync` is using {}", folder.display()),
+            locked => locked.with_context(failed)?,
+        }
+        let about = lock.metadata()?;
+        let mut metadata = Self { directory, lock, identity: (about.ino(), about.created().ok()), name: String::new() };
+        let stored = metadata.read()?;
+        let own_name = folder.file_name().map(|name| name.to_string_lossy());
+        let default = stored.as_ref().map(|stored| stored.name.as_str()).or(own_name.as_deref());
+        metadata.name = name.or(default).context("this folder has no name; give it one with --name")?.into();
+        let is_new = stored.is_none();
+        match stored {
+            Some(stored) if stored.name != metadata.name => bail!(
+                "{} is synchronized as {:?}; leave out --name, or remove {METADATA} from it to merge it into another",
+                folder.display(),
+                stored.name
+            ),
+            Some(stored) if stored.identity == metadata.identity => {}
+            new_or_copied => {
+                let mut state = new_or_copied.map(|stored| stored.state).unwrap_or_default();
+                state.set_device(new_device()?);
+                metadata.save(&state).with_context(|| format!("cannot write in {}", folder.display()))?;
+            }
+        }
+        Ok((metadata, is_new))
+    }
+
+    fn read(&self) -> anyhow::Result<Option<Stored<State>>> {
+        let path = self.directory.join("state");
+        let bytes = match fs::read(&path) {
+            Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
+            bytes => bytes.with_context(|| format!("cannot read {}", path.display()))?,
+        };
+        let body = bytes.strip_prefix(HEADER).and_then(<[u8]>::split_first_chunk);
+        let body = body.filter(|(hash, body)| Id::of(body).to_bytes() == **hash);
+        body.and_then(|(_, body)| postcard::from_bytes(body).ok()).map(Some).ok_or_else(|| {
+            anyhow!(
+                "{} is damaged, or from a later release; move {METADATA} out of the folder and synchronize again, which \
+                 deletes no file",
+                path.display()
+            )
+        })
+    }
+
+    pub fn load(&self) -> anyhow::Result<State> {
+        self.check()?;
+        Ok(self.read()?.context("the state file has disappeared; start the command again")?.state)
+    }
+
+    pub fn save(&self, state: &State) -> io::Result<()> {
+        let stored = Stored { name: self.name.clone(), identity: self.identity, state };
+        let body = postcard::to_stdvec(&stored).map_err(io::Error::other)?;
+        rumormill_fs::replace(&self.directory.join("state"), [HEADER, &Id::of(&body).to_bytes(), &body].concat())
+    }
+
+    /// Fails if the folder at the path is no longer the one that was opened.
+    pub fn check(&self) -> anyhow::Result<()> {
+        let id = |about: fs::Metadata| (about.dev(), about.ino());
+        let is_same = fs::metadata(self.directory.join("lock")).ok().map(id) == Some(self.lock.metadata().map(id)?);
+        ensure!(
+            is_same,
+            "{} has disappeared, so the folder was unmounted, moved or emptied; no deletion was published",
+            self.directory.display()
+        );
+        Ok(())
+    }
+
+    /// The time of the file system, which may be another machine's.
+    pub fn now(&self) -> io::Result<i64> {
+        self.lock.write_all_at(b"\n", 0)?;
+        self.lock.metadata().map(|about| nanos(about.ctime(), about.ctime_nsec()))
+    }
+
+    /// Makes all writes to the folder's file system durable, which is much faster than doing so file by file.
+    pub fn flush(&self) -> io::Result<()> {
+        #[cfg(target_os = "linux")]
+        rustix::fs::syncfs(&self.lock)?;
+        #[cfg(not(target_os = "linux"))]
+        rustix::fs::sync();
+        self.lock.sync_data()
+    }
+
+    pub fn slot(&self, path: &[u8]) -> PathBuf {
+        self.directory.join(format!("slots/{}", Id::of(path)))
+    }
+
+    /// Where content is assembled.
+    pub fn part(&self, hash: Id) -> PathBuf {
+        self.directory.join(format!("parts/{hash}"))
+    }
+
+    pub fn remove_parts(&self) -> io::Result<()> {
+        fs::read_dir(self.directory.join("parts"))?.try_for_each(|part| fs::remove_file(part?.path()))
+    }
+}

@@ -1,0 +1,210 @@
+//! Moves trees to and from the ring, without the blocks that the other side has.
+
+use std::collections::{BTreeMap, BTreeSet};
+use std::fs::File;
+use std::io::{self, Write};
+use std::os::unix::fs::FileExt as _;
+
+use anyhow::{Context as _, anyhow, ensure};
+use rumormill_dht_protocol::content::{Block, Built, Expected};
+
+use super::tree::{self, CHUNK_MIN, Node, Tree};
+use crate::commands::client::{Client, ClientError};
+use crate::ring::{BATCH_BLOCKS, Id};
+
+/// The bytes that one request carries, about.
+const BATCH_BYTES: usize = 4 << 20;
+/// The most levels of listings. Each has at most half the nodes of the one below.
+const LEVELS_MAX: usize = 40;
+
+/// Local bytes and their tree.
+pub(super) struct Source {
+    pub tree: Tree,
+    data: Data,
+}
+
+enum Data {
+    File(File),
+    Memory(Vec<u8>),
+}
+
+impl Source {
+    pub fn of_file(file: File) -> io::Result<Self> {
+        Ok(Self { tree: Tree::read(&file)?, data: Data::File(file) })
+    }
+
+    pub fn of_bytes(bytes: Vec<u8>) -> io::Result<Self> {
+        Ok(Self { tree: Tree::read(&bytes[..])?, data: Data::Memory(bytes) })
+    }
+
+    /// A tree of content that is stored already.
+    pub const fn of_listings(tree: Tree) -> Self {
+        Self { tree, data: Data::Memory(Vec::new()) }
+    }
+
+    /// Returns a chunk's data and block, unless the source lacks it or has changed.
+    fn chunk(&self, chunk: Node) -> Option<(Vec<u8>, Built)> {
+        let (offset, mut data) = (*self.tree.offsets.get(&chunk.hash)?, vec![0; chunk.length as usize]);
+        match &self.data {
+            Data::File(file) => file.read_exact_at(&mut data, offset).ok()?,
+            Data::Memory(bytes) => data.copy_from_slice(bytes.get(offset as usize..)?.get(..chunk.length as usize)?),
+        }
+        let (_, block) = Node::block(false, &data);
+        (block.hash == chunk.hash).then_some((data, block))
+    }
+}
+
+/// The bytes of blocks that a device has exchanged with its node.
+#[derive(Clone, Copy, Default)]
+pub(super) struct Traffic {
+    pub sent: u64,
+    pub received: u64,
+}
+
+/// The blocks of a ring. An error of the type [`ClientError::Here`] concerns one content, and any other the whole ring.
+pub(super) struct Blocks {
+    pub client: Client,
+    pub traffic: Traffic,
+    batch: Vec<Vec<u8>>,
+    batch_bytes: usize,
+}
+
+impl Blocks {
+    pub fn new(client: Client) -> Self {
+        Self { client, traffic: Traffic::default(), batch: Vec::new(), batch_bytes: 0 }
+    }
+
+    /// Returns the data of those of these blocks that the ring has.
+    pub fn get(&mut self, nodes: impl IntoIterator<Item = Node>) -> Result<BTreeMap<Id, Vec<u8>>, ClientError> {
+        let hashes: Vec<Id> = nodes.into_iter().map(|node| node.hash).collect::<BTreeSet<_>>().into_iter().collect();
+        let mut found = BTreeMap::new();
+        for hashes in hashes.chunks(BATCH_BLOCKS) {
+            for (&hash, bytes) in hashes.iter().zip(self.client.read_blocks(hashes)?) {
+                self.traffic.received += bytes.len() as u64;
+                if let Ok(Block::Data(_, data)) = Expected::from(hash).open(&bytes) {
+                    found.insert(hash, data.to_vec());
+                }
+            }
+        }
+        Ok(found)
+    }
+
+    /// Replaces each listing by its children, which `known` has or else the ring.
+    fn descend(&mut self, level: &[Node], known: Option<&Tree>, max: usize) -> Result<Vec<Node>, ClientError> {
+        let known = |node: &Node| known?.listings.get(&node.hash);
+        let mut below = Vec::new();
+        for nodes in level.chunks(BATCH_BLOCKS) {
+            let fetched = self.get(nodes.iter().copied().filter(|node| node.is_listing && known(node).is_none()))?;
+            for node in nodes {
+                let children = match known(node) {
+                    _ if !node.is_listing => Some(vec![*node]),
+                    Some(children) => Some(children.clone()),
+                    None => fetched.get(&node.hash).and_then(|bytes| tree::decode(bytes)),
+                };
+                below.extend(children.ok_or_else(|| unavailable(node.hash))?);
+                if below.len() > max {
+                    return Err(malformed().into());
+                }
+            }
+        }
+        Ok(below)
+    }
+
+    /// Returns the chunks of content of at most this size, in order.
+    pub fn chunks(&mut self, root: Node, size_max: u64, known: Option<&Tree>) -> Result<Vec<Node>, ClientError> {
+        let mut level = vec![root];
+        for _ in 0..LEVELS_MAX {
+            if level.iter().all(|node| !node.is_listing) {
+                return Ok(level);
+            }
+            level = self.descend(&level, known, (size_max / CHUNK_MIN as u64) as usize + 1)?;
+        }
+        Err(malformed().into())
+    }
+
+    /// Writes chunks, from `source` if it has them and otherwise from the ring.
+    pub fn copy(
+        &mut self,
+        chunks: &[Node],
+        source: Option<&Source>,
+        output: &mut dyn Write,
+    ) -> Result<(), ClientError> {
+        for chunks in chunks.chunks(BATCH_BYTES / CHUNK_MIN) {
+            let local: Vec<_> = chunks.iter().map(|chunk| source?.chunk(*chunk).map(|(data, _)| data)).collect();
+            let fetched =
+                self.get(chunks.iter().zip(&local).filter(|(_, data)| data.is_none()).map(|(chunk, _)| *chunk))?;
+            for (chunk, local) in chunks.iter().zip(&local) {
+                let data = local.as_ref().or(fetched.get(&chunk.hash)).ok_or_else(|| unavailable(chunk.hash))?;
+                write_chunk(*chunk, data, output)?;
+            }
+        }
+        Ok(())
+    }
+
+    /// Adds to `stored` the parts of an older tree on the ring that `new` may share.
+    pub fn note_shared(&mut self, old: Node, new: &Tree, stored: &mut BTreeSet<Id>) -> Result<(), ClientError> {
+        let mut level = vec![old];
+        for _ in 0..LEVELS_MAX {
+            level.retain(|node| {
+                let is_new = stored.insert(node.hash) || *node == old;
+                is_new && node.is_listing && !new.listings.contains_key(&node.hash)
+            });
+            level = match self.descend(&level, None, usize::MAX) {
+                // What cannot be read is sent again.
+                Err(ClientError::Here(_)) => {
+                    level.iter().for_each(|node| _ = stored.remove(&node.hash));
+                    break;
+                }
+                below => below?,
+            };
+        }
+        Ok(())
+    }
+
+    /// Queues the blocks at and below `node` that are not `stored`, children first. `on_listing` hears of each complete one.
+    pub fn put(
+        &mut self,
+        source: &Source,
+        node: Node,
+        stored: &mut BTreeSet<Id>,
+        on_listing: &mut dyn FnMut(&mut Self, Node) -> Result<(), ClientError>,
+    ) -> Result<(), ClientError> {
+        if stored.contains(&node.hash) {
+            return Ok(());
+        }
+        let block = match source.tree.listings.get(&node.hash) {
+            Some(children) => {
+                children.iter().try_for_each(|child| self.put(source, *child, stored, on_listing))?;
+                Node::block(true, &tree::encode(children)).1
+            }
+            None => source.chunk(node).context("it changed while it was read")?.1,
+        };
+        self.batch_bytes += block.bytes.len();
+        self.batch.push(block.bytes);
+        stored.insert(node.hash);
+        if self.batch.len() >= BATCH_BLOCKS || self.batch_bytes >= BATCH_BYTES {
+            self.flush()?;
+        }
+        if node.is_listing { on_listing(self, node) } else { Ok(()) }
+    }
+
+    /// Waits until the queued blocks are on the disks of their replicas.
+    pub fn flush(&mut self) -> Result<(), ClientError> {
+        let batch = std::mem::take(&mut self.batch);
+        self.traffic.sent += std::mem::take(&mut self.batch_bytes) as u64;
+        if batch.is_empty() { Ok(()) } else { self.client.write_blocks(&batch) }
+    }
+}
+
+pub(super) fn write_chunk(chunk: Node, data: &[u8], output: &mut dyn Write) -> anyhow::Result<()> {
+    ensure!(data.len() == chunk.length as usize, malformed());
+    Ok(output.write_all(data)?)
+}
+
+pub(super) fn unavailable(hash: Id) -> anyhow::Error {
+    anyhow!("the ring lacks the block {hash}")
+}
+
+pub(super) fn malformed() -> anyhow::Error {
+    anyhow!("another device has published malformed content")
+}

@@ -1,0 +1,159 @@
+//! Content-defined trees: a file as chunks, and listings of chunks, whose boundaries depend only on nearby bytes.
+//!
+//! An insertion therefore changes a few chunks and one listing on each level. The chunks are FastCDC's (Xia et al., 2020).
+//! A listing is a directory on the ring, so garbage collection follows it.
+
+use std::collections::BTreeMap;
+use std::io::{self, Read};
+
+use fastcdc::v2020::{Normalization, StreamCDC};
+use rumormill_dht_protocol::content::{self, Builder, Built, DATA_MAX, Entry, EntryKind, Kind, Listing};
+use rumormill_dht_protocol::sync::Content;
+use serde::{Deserialize, Serialize};
+
+use crate::ring::Id;
+
+/// The least and the mean length of a chunk. The greatest is that of a block, and a file that fits into one is not split.
+pub(super) const CHUNK_MIN: usize = 8 << 10;
+const CHUNK_MEAN: usize = 16 << 10;
+/// The mean and the greatest number of entries of a listing, which fits into a block.
+const FANOUT_MEAN: u8 = 64;
+const FANOUT_MAX: usize = 512;
+
+/// A reference to a chunk or a listing.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
+pub(super) struct Node {
+    pub hash: Id,
+    /// The length of the block's data.
+    pub length: u32,
+    pub is_listing: bool,
+}
+
+impl From<Content> for Node {
+    fn from(content: Content) -> Self {
+        Self { hash: content.hash, length: content.root_length, is_listing: content.size > DATA_MAX as u64 }
+    }
+}
+
+impl Node {
+    /// Builds the block of data that fits into one.
+    pub fn block(is_listing: bool, data: &[u8]) -> (Self, Built) {
+        let mut builder = Builder::new(if is_listing { Kind::Directory } else { Kind::File });
+        let full = builder.push(data);
+        let (hash, last) = builder.finish();
+        let block = full.into_iter().chain(last).next().unwrap_or(Built { hash, bytes: Vec::new() });
+        (Self { hash, length: data.len() as u32, is_listing }, block)
+    }
+}
+
+/// Encodes a listing. Each entry is named by its position.
+pub(super) fn encode(children: &[Node]) -> Vec<u8> {
+    let entry = |(position, child): (usize, &Node)| Entry {
+        name: format!("{position:03x}").into(),
+        kind: if child.is_listing { EntryKind::Directory } else { EntryKind::File },
+        length: child.length.into(),
+        root: child.hash,
+    };
+    content::list(children.iter().enumerate().map(entry).collect()).unwrap_or_default()
+}
+
+/// Decodes a listing.
+pub(super) fn decode(bytes: &[u8]) -> Option<Vec<Node>> {
+    let node = |entry: Entry| {
+        let length = u32::try_from(entry.length).ok().filter(|length| *length as usize <= DATA_MAX)?;
+        Some(Node { hash: entry.root, length, is_listing: entry.kind == EntryKind::Directory })
+    };
+    Listing::default().push(bytes).ok()?.into_iter().map(node).collect()
+}
+
+/// The shape of some content, without its bytes.
+pub(super) struct Tree {
+    pub root: Node,
+    pub size: u64,
+    pub listings: BTreeMap<Id, Vec<Node>>,
+    /// Where each chunk occurs.
+    pub offsets: BTreeMap<Id, u64>,
+}
+
+impl Tree {
+    /// Splits and hashes a stream.
+    pub fn read(mut input: impl Read) -> io::Result<Self> {
+        let mut head = Vec::with_capacity(DATA_MAX + 1);
+        input.by_ref().take(DATA_MAX as u64 + 1).read_to_end(&mut head)?;
+        let (mut chunks, mut offsets, mut size) = (Vec::new(), BTreeMap::new(), 0);
+        let mut add = |data: &[u8]| {
+            let (chunk, _) = Node::block(false, data);
+            offsets.insert(chunk.hash, size);
+            size += data.len() as u64;
+            chunks.push(chunk);
+        };
+        if head.len() <= DATA_MAX {
+            add(&head);
+        } else {
+            for chunk in
+                StreamCDC::with_level(head.chain(input), CHUNK_MIN, CHUNK_MEAN, DATA_MAX, Normalization::Level2)
+            {
+                add(&chunk?.data);
+            }
+        }
+        Ok(Self { size, offsets, ..Self::over(chunks) })
+    }
+
+    /// Builds levels of listings over these nodes, until one node remains.
+    pub fn over(mut level: Vec<Node>) -> Self {
+        let mut listings = BTreeMap::new();
+        while level.len() != 1 {
+            let (mut parents, mut rest) = (Vec::new(), &level[..]);
+            while !rest.is_empty() || parents.is_empty() {
+                let is_last = |node: &Node| node.hash.to_bytes()[31].is_multiple_of(FANOUT_MEAN);
+                let count = rest.iter().take(FANOUT_MAX).skip(1).position(is_last).map_or(FANOUT_MAX, |last| last + 2);
+                let children;
+                (children, rest) = rest.split_at(count.min(rest.len()));
+                let (parent, _) = Node::block(true, &encode(children));
+                listings.insert(parent.hash, children.to_vec());
+                parents.push(parent);
+            }
+            level = parents;
+        }
+        Self { root: level[0], size: 0, listings, offsets: BTreeMap::new() }
+    }
+
+    pub const fn content(&self) -> Content {
+        Content { hash: self.root.hash, size: self.size, root_length: self.root.length }
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use rumormill_core::Rng;
+
+    use super::*;
+
+    fn bytes(count: usize) -> Vec<u8> {
+        let mut rng = Rng::new(1);
+        (0..count / 8).flat_map(|_| rng.next_u64().to_le_bytes()).collect()
+    }
+
+    #[test]
+    fn an_inserted_byte_changes_few_blocks() {
+        let mut data = bytes(6 << 20);
+        let before = Tree::read(&data[..]).unwrap();
+        data.insert(1 << 20, 7);
+        let after = Tree::read(&data[..]).unwrap();
+        let chunks = after.offsets.keys().filter(|hash| !before.offsets.contains_key(hash)).count();
+        let listings = after.listings.keys().filter(|hash| !before.listings.contains_key(hash)).count();
+        assert!(before.offsets.len() > 300 && before.listings.len() > 3);
+        assert!((1..=3).contains(&chunks) && (1..=4).contains(&listings), "{chunks} chunks, {listings} listings");
+    }
+
+    #[test]
+    fn the_size_tells_whether_the_root_is_a_listing() {
+        for size in [0, 8, DATA_MAX, DATA_MAX + 8, 10 * DATA_MAX] {
+            for data in [bytes(size), vec![0; size]] {
+                let tree = Tree::read(&data[..]).unwrap();
+                assert_eq!((Node::from(tree.content()), tree.size), (tree.root, size as u64));
+                assert!(tree.listings.values().all(|children| decode(&encode(children)).as_ref() == Some(children)));
+            }
+        }
+    }
+}

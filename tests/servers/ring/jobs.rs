@@ -1,0 +1,130 @@
+//! `rumormill ring map`: WebAssembly jobs on a real ring.
+
+use std::collections::BTreeMap;
+use std::fs;
+use std::path::Path;
+use std::time::Duration;
+
+use rumormill_core::Rng;
+use serde_json::{Value, json};
+
+use super::Node;
+use crate::support::processes::signal;
+use crate::support::{Said, eventually, folder, root, run};
+
+fn word_count() -> String {
+    root().join("examples/jobs/word-count.wat").display().to_string()
+}
+
+fn ring(folder: &Path, node: &Node, arguments: &[&str]) -> Said {
+    run(folder, [&["ring"], arguments, &["--json", "--server", node.http()]].concat())
+}
+
+/// Text with words and lines that cross the pieces, and one word that is longer than two of them.
+fn text() -> String {
+    let mut rng = Rng::new(1);
+    let mut word = |_| ["a ", "žluťoučký\t", "bb\r\n", "longer-than-the-others ", " "][rng.below(5) as usize];
+    let half: String = (0..20_000).map(&mut word).collect();
+    format!("{half}{} {half}last", "x".repeat(70_000))
+}
+
+fn counts(text: &str) -> Value {
+    let mut counts = BTreeMap::<&str, u64>::new();
+    text.split_ascii_whitespace().for_each(|word| *counts.entry(word).or_default() += 1);
+    counts.into_iter().map(|(key, value)| json!({ "key": key, "value": value })).collect()
+}
+
+#[test]
+fn the_result_equals_a_local_run_also_when_nodes_hang_or_die() {
+    let (folder, text) = (folder(), text());
+    let (folder, job) = (folder.path(), word_count());
+    fs::write(folder.join("text"), &text).unwrap();
+    for split in ["lines", "words"] {
+        let local = run(folder, ["ring", "map", &job, "text", "--local", "--json", "--split", split]).expect(0).json();
+        assert_eq!(local["results"], counts(&text));
+    }
+    // The node that is asked runs no task itself.
+    let asked = Node::start(folder, &[]);
+    let mut workers = [(); 2].map(|()| Some(Node::start(folder, &["--allow-jobs", "--join", asked.address()])));
+    let is_whole = |node: &Node| ring(folder, node, &["size"]).json()["nodes"] == 3;
+    eventually(Duration::from_secs(30), || workers.iter().flatten().chain([&asked]).all(is_whole).then_some(())).unwrap();
+    ring(folder, &asked, &["put", "text", "--key", "text"]).expect(0);
+    let map = || {
+        let result = ring(folder, &asked, &["map", &job, "text"]).expect(0).json();
+        assert_eq!((&result["results"], &result["pieces"]), (&counts(&text), &text.len().div_ceil(32_768).into()));
+        result["nodes"].as_object().unwrap().clone()
+    };
+    let nodes = map();
+    assert!(!nodes.is_empty() && !nodes.contains_key(asked.address()), "{nodes:?}");
+
+    let slow = workers[0].as_ref().unwrap().child.id();
+    signal(slow, "STOP");
+    let nodes = std::thread::scope(|scope| {
+        let job = scope.spawn(map);
+        std::thread::sleep(Duration::from_millis(1500));
+        workers[0] = None;
+        job.join().unwrap()
+    });
+    assert_eq!(nodes.len(), 1);
+}
+
+#[test]
+fn only_a_node_that_allows_it_runs_a_job() {
+    let (folder, job) = (folder(), word_count());
+    let folder = folder.path();
+    fs::write(folder.join("short"), "b\na \x1b[2J b\nb").unwrap();
+    for (options, code) in [(&[][..], 1), (&["--allow-jobs"], 0)] {
+        let node = Node::start(folder, options);
+        ring(folder, &node, &["put", "short", "--key", "short"]).expect(0);
+        let said = run(folder, ["ring", "map", &job, "short", "--server", node.http()]).expect(code);
+        if code == 1 {
+            said.complains(&["--allow-jobs"]);
+            continue;
+        }
+        assert_eq!(said.out, "1\t[2J\n1\ta\n3\tb\n");
+        ring(folder, &node, &["map", &job, "absent"]).expect(1).complains(&["absent has no value"]);
+        fs::create_dir(folder.join("directory")).unwrap();
+        ring(folder, &node, &["put", "directory", "--key", "directory"]).expect(0);
+        ring(folder, &node, &["map", &job, "directory"]).expect(1).complains(&["is a folder"]);
+        fs::write(folder.join("loop.wat"), module("", "(loop (br 0))")).unwrap();
+        let endless = ["map", "loop.wat", "short", "--split=pieces", "--fuel=10000"];
+        ring(folder, &node, &endless).expect(1).complains(&["ran out of fuel"]);
+    }
+}
+
+fn module(import: &str, map: &str) -> String {
+    format!(
+        r#"(module (import "env" "emit" (func $emit (param i32 i32 i64))) {import} (memory (export "memory") 2)
+           (func (export "alloc") (param i32) (result i32) (i32.const 0))
+           (func $map (export "map") (param i32 i32) {map})
+           (func (export "reduce") (param i64 i64) (result i64) (local.get 0)))"#
+    )
+}
+
+#[test]
+fn a_job_stays_within_its_limits() {
+    let folder = folder();
+    let map = |job: &[u8], input: &str| {
+        fs::write(folder.path().join("job"), job).unwrap();
+        fs::write(folder.path().join("input"), input).unwrap();
+        run(folder.path(), ["ring", "map", "job", "input", "--local", "--fuel=1000000"])
+    };
+    let emit = |key, length| format!("(call $emit (i32.const {key}) (i32.const {length}) (i64.const 1))");
+    let cases = [
+        (module("", "(loop (br 0))"), 1, "ran out of fuel"),
+        (module("", "(drop (memory.grow (i32.const 2000)))"), 1, "more than 64 MiB"),
+        (module("", "(call $map (local.get 0) (local.get 1))"), 1, "stack"),
+        (module("", &emit(-1, 2)), 1, "outside of its memory"),
+        (module("", &format!("(loop {} (br 0))", emit(0, 100_000))), 1, "more than 16 MiB"),
+        (module(r#"(import "wasi_snapshot_preview1" "fd_write" (func))"#, ""), 2, "only env.emit exists"),
+        (r#"(module (memory (export "memory") 1))"#.into(), 2, "must export alloc(i32) -> i32"),
+        ("(module\n(fun))".into(), 2, "job:2:"),
+        ("\0asm\x01\0\0\0\x7f".into(), 2, "invalid WebAssembly"),
+        (" ".repeat(5 << 20), 2, "at most 4 MiB"),
+    ];
+    for (job, code, complaint) in cases {
+        map(job.as_bytes(), "text").expect(code).complains(&[complaint]);
+    }
+    assert_eq!(map(module("", &emit(0, 3)).as_bytes(), "\x1b\t\n").expect(0).out, "1\t\\u001b\\t\\n\n");
+    map(module("", "").as_bytes(), &"x".repeat(2 << 20)).expect(1).complains(&["longer than 1 MiB", "--split"]);
+}
