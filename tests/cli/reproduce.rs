@@ -33,7 +33,7 @@ fn a_reproduction_that_there_is_not_is_refused() {
     run(folder().path(), ["reproduce", "lazy-replicas"]).expect(2).complains(&["did you mean lazy-replication?"]);
     run(folder().path(), ["reproduce", "zebra"])
         .expect(2)
-        .complains(&["available: attacks, chord, egoist, kademlia, lazy-replication, nat, swarm, swim"]);
+        .complains(&["available: attacks, chord, demers, egoist, kademlia, lazy-replication, nat, swarm, swim"]);
     run(folder().path(), ["reproduce", "swim", "cost"])
         .expect(2)
         .complains(&["swim has no part \"cost\"", "has only one"]);

@@ -89,8 +89,9 @@ fn expand(statement: &str) -> String {
 fn the_sdk_and_the_protocols_are_deterministic() {
     let mut found = Vec::new();
     let protocols = packages().into_iter().map(|(folder, _)| folder).filter(|folder| folder.ends_with("/protocol"));
-    for folder in protocols.chain(["core", "check", "sim"].map(|name| format!("crates/{name}"))) {
-        for file in files(&format!("{folder}/src"), &[".rs"]) {
+    let crates = protocols.chain(["core", "check", "sim"].map(|name| format!("crates/{name}")));
+    for folder in crates.map(|folder| format!("{folder}/src")).chain(["examples".into()]) {
+        for file in files(&folder, &[".rs"]) {
             if file.ends_with("tests.rs") || file.components().any(|part| part.as_os_str() == "tests") {
                 continue;
             }

@@ -1,8 +1,10 @@
 //! The `rumormill` command.
 
+mod examples;
+
 #[global_allocator]
 static ALLOCATOR: mimalloc::MiMalloc = mimalloc::MiMalloc;
 
 fn main() -> std::process::ExitCode {
-    rumormill::lab().main()
+    examples::add_to(rumormill::lab()).main()
 }

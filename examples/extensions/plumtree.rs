@@ -1,0 +1,222 @@
+//! Plumtree on [HyParView](super::hyparview) (Leitão, Pereira, Rodrigues, "Epidemic Broadcast Trees", SRDS 2007).
+//!
+//! A peer pushes payloads over its eager links, and only announces them over the others. The first broadcast floods, and
+//! each duplicate prunes its link, which leaves a tree. A peer that hears of a payload and does not get it grafts that link
+//! into the tree. Peer 1 is the source, and the contact through which the others join.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rumormill::core::property::World;
+use rumormill::prelude::*;
+
+use super::hyparview::{self, HyParView};
+
+const TICK: Duration = Duration::from_millis(100);
+/// The ticks before the first broadcast, and between two.
+const WARM_UP_TICKS: u32 = 12;
+const BROADCAST_TICKS: u32 = 2;
+/// The ticks that a peer waits for an announced payload. They must exceed the delay through the tree.
+const GRAFT_TICKS: u32 = 3;
+/// The ticks without a new payload after which a peer joins again, because its part of the overlay may be cut off.
+const REJOIN_TICKS: u32 = 20;
+
+pub struct Config {
+    broadcasts: u32,
+    /// The bug: announcements are ignored, so a broken tree stays broken.
+    never_grafts: bool,
+}
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+pub enum Message {
+    Payload(u32),
+    /// The sender has all broadcasts before this one. It is also the heartbeat, so a lost announcement is repeated.
+    Ihave(u32),
+    Graft(u32),
+    Prune,
+    Membership(hyparview::Message),
+}
+
+impl Wire for Message {
+    fn kind(&self) -> &'static str {
+        variant_name(self)
+    }
+}
+
+#[derive(Clone, Default, Serialize)]
+pub struct Plumtree {
+    me: u32,
+    membership: HyParView,
+    /// Whether each link is eager.
+    links: BTreeMap<u32, bool>,
+    delivered: BTreeSet<u32>,
+    /// The first broadcast that is missing, and the latest such announcement of each neighbor.
+    next: u32,
+    announced: BTreeMap<u32, u32>,
+    ticks: u32,
+    waiting_ticks: u32,
+    starved_ticks: u32,
+    /// The payloads that it has sent of each broadcast.
+    sent: BTreeMap<u32, u32>,
+}
+
+impl Protocol for Plumtree {
+    type Config = Config;
+    type Message = Message;
+    type Timer = ();
+    type Request = Never;
+    type Indication = Never;
+
+    fn on_start(&mut self, cx: &mut Context<'_, Self>) {
+        cx.show_role(if self.me == 1 { "source" } else { "" }, "");
+        cx.progress("broadcasts", 0, cx.config.broadcasts.into());
+        let phase = cx.rng.between(Duration::ZERO, 5 * TICK);
+        cx.set_timer(phase, ());
+    }
+
+    fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
+        let is_complete = self.next >= cx.config.broadcasts;
+        if self.links.is_empty() && self.ticks.is_multiple_of(5) || self.starved_ticks > REJOIN_TICKS {
+            self.starved_ticks = 0;
+            self.membership.join(1);
+        }
+        self.ticks += 1;
+        self.starved_ticks += u32::from(!is_complete);
+        self.membership.tick(&mut cx.rng);
+        self.follow_membership(cx);
+        if self.me == 1 && !is_complete && self.ticks >= WARM_UP_TICKS && self.ticks.is_multiple_of(BROADCAST_TICKS) {
+            self.deliver(cx, self.next, None);
+        }
+        self.graft_if_overdue(cx);
+        cx.send_all(cx.peer_ids(self.links.keys().copied()), &Message::Ihave(self.next));
+        cx.set_timer(TICK, ());
+    }
+
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
+        let Some(from) = cx.peer_number(from) else { return };
+        match message {
+            Message::Payload(id) if self.delivered.contains(&id) => {
+                self.set_eager(cx, from, false);
+                cx.send_to(from, Message::Prune);
+            }
+            Message::Payload(id) => {
+                self.set_eager(cx, from, true);
+                self.deliver(cx, id, Some(from));
+            }
+            Message::Ihave(next) => {
+                self.membership.heard(from);
+                self.announced.insert(from, next);
+            }
+            Message::Graft(first) => {
+                self.set_eager(cx, from, true);
+                let missed: Vec<u32> = self.delivered.range(first..).copied().collect();
+                missed.into_iter().for_each(|id| self.push(cx, from, id));
+            }
+            Message::Prune => self.set_eager(cx, from, false),
+            Message::Membership(message) => self.membership.receive(&mut cx.rng, from, message),
+        }
+        self.follow_membership(cx);
+    }
+}
+
+impl Plumtree {
+    fn deliver(&mut self, cx: &mut Context<'_, Self>, id: u32, from: Option<u32>) {
+        self.delivered.insert(id);
+        self.starved_ticks = 0;
+        while self.delivered.contains(&self.next) {
+            (self.next, self.waiting_ticks) = (self.next + 1, 0);
+        }
+        let children: Vec<u32> = self.linked(true).filter(|peer| Some(*peer) != from).collect();
+        cx.measure("payloads per broadcast", children.len() as u64);
+        children.into_iter().for_each(|peer| self.push(cx, peer, id));
+        cx.progress("broadcasts", self.delivered.len() as u64, cx.config.broadcasts.into());
+        if self.next >= cx.config.broadcasts {
+            cx.done();
+        }
+    }
+
+    fn push(&mut self, cx: &mut Context<'_, Self>, to: u32, id: u32) {
+        *self.sent.entry(id).or_default() += 1;
+        cx.send_to(to, Message::Payload(id));
+    }
+
+    fn graft_if_overdue(&mut self, cx: &mut Context<'_, Self>) {
+        let has_next = |peer: &u32| self.announced.get(peer).is_some_and(|next| *next > self.next);
+        let candidates: Vec<u32> = self.links.keys().copied().filter(has_next).collect();
+        let Some(&peer) = cx.rng.choose(&candidates).filter(|_| !cx.config.never_grafts) else { return };
+        self.waiting_ticks += 1;
+        if self.waiting_ticks >= GRAFT_TICKS {
+            self.waiting_ticks = 0;
+            self.set_eager(cx, peer, true);
+            cx.send_to(peer, Message::Graft(self.next));
+            cx.reach("a link is grafted");
+        }
+    }
+
+    /// Sends the membership's messages and adopts its active view. Unlike in the paper, a link that appears after the first
+    /// delivery starts lazy, so that it does not disturb the tree.
+    fn follow_membership(&mut self, cx: &mut Context<'_, Self>) {
+        self.membership.outbox.drain(..).for_each(|(to, message)| cx.send_to(to, Message::Membership(message)));
+        let neighbors = self.membership.neighbors();
+        if !self.links.keys().eq(&neighbors) {
+            let is_eager = |peer| self.links.get(&peer).copied().unwrap_or(self.delivered.is_empty());
+            self.links = neighbors.into_iter().map(|peer| (peer, is_eager(peer))).collect();
+            self.show(cx);
+        }
+    }
+
+    fn set_eager(&mut self, cx: &mut Context<'_, Self>, peer: u32, is_eager: bool) {
+        if let Some(link) = self.links.get_mut(&peer).filter(|link| **link != is_eager) {
+            *link = is_eager;
+            self.show(cx);
+        }
+    }
+
+    fn linked(&self, is_eager: bool) -> impl Iterator<Item = u32> {
+        self.links.iter().filter(move |(_, link)| **link == is_eager).map(|(peer, _)| *peer)
+    }
+
+    fn show(&self, cx: &mut Context<'_, Self>) {
+        cx.relate("eager", cx.peer_ids(self.linked(true)));
+        cx.relate("lazy", cx.peer_ids(self.linked(false)));
+    }
+}
+
+fn tree_has_no_redundancy(world: &World<'_, Plumtree>) -> Result<(), String> {
+    let last = world.config.broadcasts - 1;
+    let payloads: u32 = world.all().filter_map(|peer| peer.state.sent.get(&last)).sum();
+    if payloads < world.count() {
+        return Ok(());
+    }
+    Err(format!("the last broadcast took {payloads} payloads for {} peers", world.count()))
+}
+
+impl Launch for Plumtree {
+    fn config(parameters: &Parameters) -> Result<Config, ParameterError> {
+        Ok(Config {
+            broadcasts: parameters::count(parameters, "broadcasts", 25, 1..=1000)? as u32,
+            never_grafts: parameters::choice(parameters, "bug", &[((), "never-grafts")])?.is_some(),
+        })
+    }
+
+    fn peer(_: &Config, seat: Seat) -> Self {
+        Self { me: seat.peerid, membership: HyParView::new(seat.peerid), ..Self::default() }
+    }
+
+    fn properties() -> Vec<Property<Self>> {
+        vec![
+            Property::<Self>::eventually_each("all_delivered", "every peer has every broadcast", |peer| {
+                peer.state.next >= peer.config.broadcasts
+            }),
+            Property::eventually(
+                "tree_has_no_redundancy",
+                "the last broadcast takes N - 1 payloads",
+                tree_has_no_redundancy,
+            ),
+        ]
+    }
+
+    fn coverage() -> Vec<Coverage<Self>> {
+        vec![Coverage::reachable("a link is grafted")]
+    }
+}

@@ -1,0 +1,91 @@
+//! The ten examples, and the simulation of folder sync: each holds under its nemesis, shows its bug, and runs as processes.
+
+use rumormill_test_kit::is_full;
+use serde_json::Value;
+
+use crate::support::{folder, run};
+
+/// Checks that a search passes. Its seeds alternate among the experiment's variants.
+fn holds(name: &str, seeds: u32) {
+    let seeds = format!("1..{}", if is_full() { 100 * seeds } else { seeds });
+    let said = run(folder().path(), ["explore", name, "--seeds", &seeds]).expect(0);
+    assert!(said.out.contains("checked: ") && !said.out.contains("never reached"), "{}", said.out);
+}
+
+/// Checks that a search blames a bug on this property.
+fn finds(name: &str, bug: &str, property: &str) {
+    let bug = format!("bug={bug}");
+    let said = run(folder().path(), ["explore", name, "--seeds", "1..500", "--set", &bug]).expect(1);
+    assert!(said.out.contains(&format!("{property} at ")), "{}", said.out);
+}
+
+macro_rules! examples {
+    ($($test:ident: $name:literal, $seeds:literal, $bug:literal, $property:literal, $options:literal;)*) => {$(
+        mod $test {
+            use super::*;
+
+            #[test]
+            fn holds_and_its_bug_is_found() {
+                holds($name, $seeds);
+                finds($name, $bug, $property);
+            }
+
+            #[test]
+            fn runs_in_both_modes() {
+                run(folder().path(), ["run", $name, "--no-record"]).expect(0);
+                let options = if is_full() { "" } else { $options };
+                let arguments = ["run", $name, "--as=processes"].into_iter().chain(options.split_whitespace());
+                run(folder().path(), arguments).expect(0);
+            }
+        }
+    )*};
+}
+
+examples! {
+    topology: "topology", 10, "counts-to-infinity", "tree_spans_the_overlay", "--peers=3";
+    super_peers: "super-peers", 10, "resets-cursors", "delivered_once_in_order", "--peers=4 --gateways=2";
+    autoscale: "autoscale", 6, "no-hysteresis", "no_flapping", "--peers=3";
+    small_world: "small-world", 24, "ignores-dead-ends", "every_hop_gets_closer", "--peers=6";
+    rumor: "rumor", 12, "reinfects", "rumor_dies_out", "--peers=3 --k=1";
+    plumtree: "plumtree", 6, "never-grafts", "all_delivered", "--peers=4 --crashes=1 --broadcasts=25";
+    clock_sync: "clock-sync", 12, "ignores-delay", "error_is_bounded", "--peers=3 --duration=1s";
+    total_order: "total-order", 12, "no-tie-break", "one_order", "--peers=3";
+    snapshot: "snapshot", 12, "ignores-channels", "snapshots_are_consistent", "--peers=3";
+    transactions: "transactions", 12, "forgets-decision", "money_is_conserved", "--peers=3";
+}
+
+#[test]
+fn folder_sync_loses_no_edit_unless_a_bug_is_injected() {
+    holds("folder-sync", 40);
+    finds("folder-sync", "overwrites", "no_edit_is_lost");
+    for bug in ["bug=skips-flush", "bug=trusts-timestamps"] {
+        run(folder().path(), ["explore", "folder-sync", "--seeds", "1..500", "--set", bug]).expect(1);
+    }
+}
+
+/// The mean of what the peers have measured, for each value of a swept parameter.
+fn swept(arguments: &str, measure: &str) -> Vec<f64> {
+    let json = run(folder().path(), format!("run {arguments} --seeds=1..1 --json").split(' ')).expect(0).json();
+    let mean = |point: &Value| point["measures"][measure]["mean"].as_f64().unwrap_or_else(|| panic!("{point:#}"));
+    json["points"].as_array().unwrap().iter().map(mean).collect()
+}
+
+#[test]
+fn overlays_have_their_known_diameters() {
+    let arguments = "topology --peers=9 --crash-root=false --switch-to=none --sweep shape=ring,chord,grid,tree,star";
+    assert_eq!(swept(arguments, "diameter"), [4.0, 2.0, 4.0, 5.0, 2.0]);
+}
+
+#[test]
+fn greedy_routes_are_longer_when_the_long_links_are_too_short() {
+    let hops = swept("small-world --peers=400 --routes=1 --sweep exponent=2,6", "hops per 100 routes");
+    assert!(hops[0] < 0.75 * hops[1], "{hops:?}");
+}
+
+#[test]
+fn rumor_mongering_matches_demers() {
+    let part = if is_full() { &[][..] } else { &["push"] };
+    let json = run(folder().path(), [&["reproduce", "demers"], part, &["--quick", "--json"]].concat()).expect(0).json();
+    let traffic: Vec<f64> = json["tables"][0]["rows"].as_array().unwrap().iter().map(|row| row[4].as_f64().unwrap()).collect();
+    assert!((1.6..1.8).contains(&traffic[0]) && (6.4..7.0).contains(&traffic[4]), "{traffic:?}");
+}
