@@ -86,6 +86,7 @@ fn greedy_routes_are_longer_when_the_long_links_are_too_short() {
 fn rumor_mongering_matches_demers() {
     let part = if is_full() { &[][..] } else { &["push"] };
     let json = run(folder().path(), [&["reproduce", "demers"], part, &["--quick", "--json"]].concat()).expect(0).json();
-    let traffic: Vec<f64> = json["tables"][0]["rows"].as_array().unwrap().iter().map(|row| row[4].as_f64().unwrap()).collect();
+    let traffic: Vec<f64> =
+        json["tables"][0]["rows"].as_array().unwrap().iter().map(|row| row[4].as_f64().unwrap()).collect();
     assert!((1.6..1.8).contains(&traffic[0]) && (6.4..7.0).contains(&traffic[4]), "{traffic:?}");
 }

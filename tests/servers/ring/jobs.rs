@@ -47,7 +47,8 @@ fn the_result_equals_a_local_run_also_when_nodes_hang_or_die() {
     let asked = Node::start(folder, &[]);
     let mut workers = [(); 2].map(|()| Some(Node::start(folder, &["--allow-jobs", "--join", asked.address()])));
     let is_whole = |node: &Node| ring(folder, node, &["size"]).json()["nodes"] == 3;
-    eventually(Duration::from_secs(30), || workers.iter().flatten().chain([&asked]).all(is_whole).then_some(())).unwrap();
+    eventually(Duration::from_secs(30), || workers.iter().flatten().chain([&asked]).all(is_whole).then_some(()))
+        .unwrap();
     ring(folder, &asked, &["put", "text", "--key", "text"]).expect(0);
     let map = || {
         let result = ring(folder, &asked, &["map", &job, "text"]).expect(0).json();

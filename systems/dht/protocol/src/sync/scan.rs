@@ -21,7 +21,7 @@ impl Round<'_> {
             match found {
                 Found::Skipped => _ = self.skipped.insert(path.clone()),
                 Found::Directory => self.observe(path, Item::Directory, &pending),
-                Found::File(stamp) if self.state.stamps.get(path) == Some(&stamp) => {}
+                Found::File(stamp) if self.state.stamps.get(path) == Some(&stamp) && stamp.changed < now => {}
                 Found::File(stamp) => match self.folder.read(Place::Folder(path)) {
                     Ok(item @ Item::File { .. }) => {
                         new_contents.extend(item.content());

@@ -152,19 +152,21 @@ impl Client {
 
     /// Writes blocks under no key.
     pub(super) fn write_blocks(&self, blocks: &[Vec<u8>]) -> Result<(), ClientError> {
-        let mut body = Vec::new();
+        let mut body = Vec::with_capacity(blocks.iter().map(|block| 4 + block.len()).sum());
         blocks.iter().for_each(|block| write_frame(&mut body, block));
         self.post("/v1/blocks", &body).map(drop)
     }
 
     /// Reads blocks without verifying them. A missing one is empty.
-    pub(super) fn read_blocks(&self, hashes: &[Id]) -> Result<Vec<Vec<u8>>, ClientError> {
+    pub(super) fn read_blocks(&self, hashes: &[Id], mut visit: impl FnMut(Id, &[u8])) -> Result<(), ClientError> {
         let mut body =
             self.post("/v1/blocks/read", &hashes.iter().flat_map(|hash| hash.to_bytes()).collect::<Vec<_>>())?;
         let body = body.with_config().limit((hashes.len() * (4 + BLOCK_MAX) + 1) as u64).read_to_vec();
         let body = body.map_err(|error| self.0.silent(error))?;
         let blocks = frames(&body).filter(|blocks| blocks.len() == hashes.len());
-        Ok(blocks.ok_or_else(|| self.0.silent("unexpected response"))?.into_iter().map(Vec::from).collect())
+        let blocks = blocks.ok_or_else(|| self.0.silent("unexpected response"))?;
+        hashes.iter().zip(blocks).for_each(|(hash, block)| visit(*hash, block));
+        Ok(())
     }
 
     /// Starts a job, and returns the lines of its progress.

@@ -97,8 +97,10 @@ impl Protocol for FolderSync {
         let stops = (is_busy || self.quiet_rounds < ROUNDS_WITH_STOPS) && cx.rng.below(100) < config.stops;
         let indexes: Vec<&Index> = self.indexes.values().collect();
         let mut state = self.disk.state.clone();
+        let now = (cx.now.as_nanos() / TIMESTAMP_NANOS) as i64;
+        self.disk.latest = self.disk.latest.max(now);
         let mut model = Model {
-            now: (cx.now.as_nanos() / TIMESTAMP_NANOS) as i64,
+            now,
             ring: indexes
                 .iter()
                 .flat_map(|index| index.values())

@@ -33,6 +33,8 @@ pub(super) struct Disk {
     flushed: Files,
     pub state: State,
     inodes: u64,
+    /// The latest time that the clock has shown.
+    pub latest: i64,
     pub edits: u64,
     /// Every content that the user has written, and every one that the user has overwritten or deleted.
     pub written: BTreeSet<Id>,
@@ -90,8 +92,10 @@ impl Model<'_> {
                 self.disk.files.folder.entry(parent.into()).or_insert(directory);
             }
             let mut node = self.node(item);
-            // An edit in place within one tick of the clock leaves the stamp as it is.
-            node.stamp = old.map(|old| old.stamp).filter(|stamp| stamp.changed == self.now).unwrap_or(node.stamp);
+            // An edit in place within one tick of the clock leaves the stamp as it is. No scan could notice one for which the
+            // clock was set back to that tick, so that is left out.
+            let is_same_tick = |stamp: &Stamp| stamp.changed == self.now && self.now == self.disk.latest;
+            node.stamp = old.map(|old| old.stamp).filter(is_same_tick).unwrap_or(node.stamp);
             self.disk.files.folder.insert(path.into(), node);
             self.disk.written.extend(item.content().map(|content| content.hash));
         }

@@ -18,9 +18,12 @@ use super::download;
 use super::metadata::{Metadata, nanos};
 use super::transfer::Blocks;
 use super::tree::Tree;
+use crate::ring::Id;
 
 /// The patterns of the paths that are not synchronized, in the syntax of `.gitignore`.
 const IGNORE_FILE: &str = ".ringignore";
+/// The size of the files whose trees are kept, each of which takes about a hundredth of that.
+const TREES_OF_BYTES: u64 = 4 << 30;
 
 pub(super) struct RealFolder {
     pub root: PathBuf,
@@ -28,6 +31,9 @@ pub(super) struct RealFolder {
     pub blocks: Blocks,
     /// What the last scan skipped, and why.
     pub warnings: BTreeSet<(Path, String)>,
+    /// The trees of the large files that this round has read, so that an upload need not split them again.
+    pub trees: BTreeMap<Id, Tree>,
+    tree_bytes: u64,
     ignored: Gitignore,
 }
 
@@ -58,7 +64,15 @@ fn failed(what: &'static str) -> impl Fn(io::Error) -> String {
 
 impl RealFolder {
     pub fn new(root: PathBuf, metadata: Metadata, blocks: Blocks) -> Self {
-        Self { root, metadata, blocks, warnings: BTreeSet::new(), ignored: Gitignore::empty() }
+        Self {
+            root,
+            metadata,
+            blocks,
+            warnings: BTreeSet::new(),
+            trees: BTreeMap::new(),
+            tree_bytes: 0,
+            ignored: Gitignore::empty(),
+        }
     }
 
     pub fn at(&self, place: Place<'_>) -> PathBuf {
@@ -107,6 +121,7 @@ impl RealFolder {
         self.metadata.check()?;
         self.ignored = self.read_ignore_file()?;
         self.warnings.clear();
+        self.tree_bytes = 0;
         let (now, mut found) = (self.metadata.now()?, BTreeMap::new());
         let walked = fs::metadata(&self.root).and_then(|root| self.walk(b"", root.dev(), &mut found));
         self.metadata.check()?;
@@ -128,15 +143,21 @@ impl Folder for RealFolder {
     }
 
     fn read(&mut self, place: Place<'_>) -> Result<Item, String> {
+        let file = open(&self.at(place));
         let read = |file: File| {
-            let (before, content) = (file.metadata()?, Tree::read(&file)?.content());
+            let (before, tree) = (file.metadata()?, Tree::read(&file)?);
+            let content = tree.content();
+            if tree.root.is_listing && self.tree_bytes < TREES_OF_BYTES {
+                self.tree_bytes += content.size;
+                self.trees.insert(content.hash, tree);
+            }
             if stamp(&file.metadata()?) != stamp(&before) {
                 return Err(io::Error::other("it changed while it was read"));
             }
             let (modified, is_executable) = (nanos(before.mtime(), before.mtime_nsec()), before.mode() & 0o100 != 0);
             Ok(Item::File { modified, content, is_executable })
         };
-        match open(&self.at(place)).and_then(read) {
+        match file.and_then(read) {
             Err(error) if error.kind() == ErrorKind::NotFound => Ok(Item::Deleted),
             item => item.map_err(failed("read it")),
         }
@@ -155,7 +176,7 @@ impl Folder for RealFolder {
         let exchanged = match renameat_with(CWD, &file, CWD, &slot, RenameFlags::EXCHANGE) {
             // The file system lacks the flag, so the path is empty for a moment.
             Err(Errno::INVAL | Errno::NOTSUP) => {
-                let new = self.metadata.part(crate::ring::Id::default());
+                let new = self.metadata.part(Id::default());
                 fs::rename(&slot, &new).and_then(|()| fs::rename(&file, &slot)).and_then(|()| rename_new(&new, &file))
             }
             exchanged => exchanged.map_err(io::Error::from),

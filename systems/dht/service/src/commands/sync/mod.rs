@@ -150,8 +150,15 @@ impl Device {
         if report.problems.is_empty() {
             self.folder.metadata.remove_parts()?;
         }
-        let open = |path: &[u8]| Source::of_file(folder::open(&self.folder.root.join(OsStr::from_bytes(path)))?);
-        report.problems.extend(self.remote.publish(&mut self.folder.blocks, (state.device(), state.index()), &open)?);
+        let mut trees = std::mem::take(&mut self.folder.trees);
+        let open = &mut |path: &[u8], hash| {
+            let file = folder::open(&self.folder.root.join(OsStr::from_bytes(path)))?;
+            match trees.remove(&hash) {
+                Some(tree) => Ok(Source::of_scanned(file, tree)),
+                None => Source::of_file(file),
+            }
+        };
+        report.problems.extend(self.remote.publish(&mut self.folder.blocks, (state.device(), state.index()), open)?);
         self.state = Some(state);
         Ok(report)
     }

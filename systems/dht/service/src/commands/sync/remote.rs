@@ -134,7 +134,7 @@ impl Remote {
         &mut self,
         blocks: &mut Blocks,
         (device, index): (u64, &Index),
-        open: &dyn Fn(&[u8]) -> std::io::Result<Source>,
+        open: &mut dyn FnMut(&[u8], Id) -> std::io::Result<Source>,
     ) -> Result<Vec<(Path, String)>, ClientError> {
         if self.devices(device) != self.listed {
             let list: String = self.devices(device).iter().map(|device| format!("{device:016x}\n")).collect();
@@ -156,7 +156,7 @@ impl Remote {
             }
             let earlier = own.and_then(|own| own.index.get(path));
             let mut upload = || {
-                let source = open(path).map_err(anyhow::Error::from)?;
+                let source = open(path, content.hash).map_err(anyhow::Error::from)?;
                 if source.tree.content() != content {
                     return Err(anyhow!("it changed while it was read").into());
                 }

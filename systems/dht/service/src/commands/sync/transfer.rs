@@ -1,19 +1,21 @@
 //! Moves trees to and from the ring, without the blocks that the other side has.
 
-use std::collections::{BTreeMap, BTreeSet};
+use std::collections::{BTreeMap, BTreeSet, VecDeque};
 use std::fs::File;
 use std::io::{self, Write};
 use std::os::unix::fs::FileExt as _;
+use std::thread::{self, JoinHandle};
 
 use anyhow::{Context as _, anyhow, ensure};
 use rumormill_dht_protocol::content::{Block, Built, Expected};
 
-use super::tree::{self, CHUNK_MIN, Node, Tree};
+use super::tree::{self, CHUNK_MEAN, CHUNK_MIN, Node, Tree};
 use crate::commands::client::{Client, ClientError};
 use crate::ring::{BATCH_BLOCKS, Id};
 
-/// The bytes that one request carries, about.
-const BATCH_BYTES: usize = 4 << 20;
+/// The bytes that one request carries, about, and the requests in flight.
+const BATCH_BYTES: usize = 1 << 20;
+const REQUESTS: usize = 3;
 /// The most levels of listings. Each has at most half the nodes of the one below.
 const LEVELS_MAX: usize = 40;
 
@@ -31,6 +33,11 @@ enum Data {
 impl Source {
     pub fn of_file(file: File) -> io::Result<Self> {
         Ok(Self { tree: Tree::read(&file)?, data: Data::File(file) })
+    }
+
+    /// A file that had this tree when it was last read.
+    pub const fn of_scanned(file: File, tree: Tree) -> Self {
+        Self { tree, data: Data::File(file) }
     }
 
     pub fn of_bytes(bytes: Vec<u8>) -> io::Result<Self> {
@@ -67,26 +74,17 @@ pub(super) struct Blocks {
     pub traffic: Traffic,
     batch: Vec<Vec<u8>>,
     batch_bytes: usize,
+    writes: VecDeque<JoinHandle<Result<(), ClientError>>>,
 }
 
 impl Blocks {
     pub fn new(client: Client) -> Self {
-        Self { client, traffic: Traffic::default(), batch: Vec::new(), batch_bytes: 0 }
+        Self { client, traffic: Traffic::default(), batch: Vec::new(), batch_bytes: 0, writes: VecDeque::new() }
     }
 
     /// Returns the data of those of these blocks that the ring has.
-    pub fn get(&mut self, nodes: impl IntoIterator<Item = Node>) -> Result<BTreeMap<Id, Vec<u8>>, ClientError> {
-        let hashes: Vec<Id> = nodes.into_iter().map(|node| node.hash).collect::<BTreeSet<_>>().into_iter().collect();
-        let mut found = BTreeMap::new();
-        for hashes in hashes.chunks(BATCH_BLOCKS) {
-            for (&hash, bytes) in hashes.iter().zip(self.client.read_blocks(hashes)?) {
-                self.traffic.received += bytes.len() as u64;
-                if let Ok(Block::Data(_, data)) = Expected::from(hash).open(&bytes) {
-                    found.insert(hash, data.to_vec());
-                }
-            }
-        }
-        Ok(found)
+    pub fn get(&mut self, nodes: impl IntoIterator<Item = Node>) -> Result<Fetched, ClientError> {
+        fetch(&self.client, nodes).inspect(|found| self.traffic.count(found))
     }
 
     /// Replaces each listing by its children, which `known` has or else the ring.
@@ -129,16 +127,28 @@ impl Blocks {
         source: Option<&Source>,
         output: &mut dyn Write,
     ) -> Result<(), ClientError> {
-        for chunks in chunks.chunks(BATCH_BYTES / CHUNK_MIN) {
-            let local: Vec<_> = chunks.iter().map(|chunk| source?.chunk(*chunk).map(|(data, _)| data)).collect();
-            let fetched =
-                self.get(chunks.iter().zip(&local).filter(|(_, data)| data.is_none()).map(|(chunk, _)| *chunk))?;
-            for (chunk, local) in chunks.iter().zip(&local) {
-                let data = local.as_ref().or(fetched.get(&chunk.hash)).ok_or_else(|| unavailable(chunk.hash))?;
-                write_chunk(*chunk, data, output)?;
+        let (client, traffic) = (&self.client, &mut self.traffic);
+        let read = |chunks: &[Node]| {
+            let local: Fetched =
+                chunks.iter().filter_map(|chunk| Some((chunk.hash, source?.chunk(*chunk)?.0))).collect();
+            fetch(client, chunks.iter().copied().filter(|chunk| !local.contains_key(&chunk.hash))).map(|it| (local, it))
+        };
+        thread::scope(|scope| {
+            let batches = chunks.chunks(BATCH_BYTES / CHUNK_MEAN);
+            let mut reads = batches.clone().map(|chunks| scope.spawn(move || read(chunks)));
+            let mut in_flight = VecDeque::new();
+            for chunks in batches {
+                in_flight.extend(reads.by_ref().take(REQUESTS - in_flight.len()));
+                let Some(next) = in_flight.pop_front() else { break };
+                let (local, fetched) = next.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic))?;
+                traffic.count(&fetched);
+                for chunk in chunks {
+                    let data = local.get(&chunk.hash).or(fetched.get(&chunk.hash));
+                    write_chunk(*chunk, data.ok_or_else(|| unavailable(chunk.hash))?, output)?;
+                }
             }
-        }
-        Ok(())
+            Ok(())
+        })
     }
 
     /// Adds to `stored` the parts of an older tree on the ring that `new` may share.
@@ -183,17 +193,51 @@ impl Blocks {
         self.batch.push(block.bytes);
         stored.insert(node.hash);
         if self.batch.len() >= BATCH_BLOCKS || self.batch_bytes >= BATCH_BYTES {
-            self.flush()?;
+            self.send(REQUESTS - 1)?;
         }
         if node.is_listing { on_listing(self, node) } else { Ok(()) }
     }
 
     /// Waits until the queued blocks are on the disks of their replicas.
     pub fn flush(&mut self) -> Result<(), ClientError> {
-        let batch = std::mem::take(&mut self.batch);
-        self.traffic.sent += std::mem::take(&mut self.batch_bytes) as u64;
-        if batch.is_empty() { Ok(()) } else { self.client.write_blocks(&batch) }
+        self.send(0)
     }
+
+    /// Sends the queued blocks, and waits until at most `in_flight` requests remain. After an error none does.
+    fn send(&mut self, in_flight: usize) -> Result<(), ClientError> {
+        let (client, batch) = (self.client.clone(), std::mem::take(&mut self.batch));
+        self.traffic.sent += std::mem::take(&mut self.batch_bytes) as u64;
+        self.writes.extend((!batch.is_empty()).then(|| thread::spawn(move || client.write_blocks(&batch))));
+        let mut result = Ok(());
+        while (self.writes.len() > in_flight || result.is_err())
+            && let Some(write) = self.writes.pop_front()
+        {
+            result = result.and(write.join().unwrap_or_else(|panic| std::panic::resume_unwind(panic)));
+        }
+        result
+    }
+}
+
+/// The verified data of blocks.
+type Fetched = BTreeMap<Id, Vec<u8>>;
+
+impl Traffic {
+    fn count(&mut self, fetched: &Fetched) {
+        self.received += fetched.values().map(|data| data.len() as u64).sum::<u64>();
+    }
+}
+
+fn fetch(client: &Client, nodes: impl IntoIterator<Item = Node>) -> Result<Fetched, ClientError> {
+    let hashes: Vec<Id> = nodes.into_iter().map(|node| node.hash).collect::<BTreeSet<_>>().into_iter().collect();
+    let mut found = Fetched::new();
+    for hashes in hashes.chunks(BATCH_BLOCKS) {
+        client.read_blocks(hashes, |hash, bytes| {
+            if let Ok(Block::Data(_, data)) = Expected::from(hash).open(bytes) {
+                found.insert(hash, data.to_vec());
+            }
+        })?;
+    }
+    Ok(found)
 }
 
 pub(super) fn write_chunk(chunk: Node, data: &[u8], output: &mut dyn Write) -> anyhow::Result<()> {

@@ -15,7 +15,7 @@ use crate::ring::Id;
 
 /// The least and the mean length of a chunk. The greatest is that of a block, and a file that fits into one is not split.
 pub(super) const CHUNK_MIN: usize = 8 << 10;
-const CHUNK_MEAN: usize = 16 << 10;
+pub(super) const CHUNK_MEAN: usize = 16 << 10;
 /// The mean and the greatest number of entries of a listing, which fits into a block.
 const FANOUT_MEAN: u8 = 64;
 const FANOUT_MAX: usize = 512;

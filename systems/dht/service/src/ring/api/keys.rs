@@ -426,7 +426,8 @@ pub(super) async fn next(
 
 /// A whole body of at most `limit` bytes.
 pub(super) async fn whole(body: Body, limit: usize) -> Result<Vec<u8>, Problem> {
-    let (mut body, mut whole) = (body.into_data_stream(), Vec::new());
+    let mut whole = Vec::with_capacity(limit.min(axum::body::HttpBody::size_hint(&body).lower() as usize));
+    let mut body = body.into_data_stream();
     while let Some(bytes) = next(&mut body).await? {
         whole.extend_from_slice(&bytes);
         if whole.len() > limit {
