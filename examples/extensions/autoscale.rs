@@ -128,7 +128,7 @@ impl Protocol for Autoscale {
             *self = stored;
         }
         if self.me == 1 {
-            cx.place(0.5, 0.5);
+            cx.place_on_ring(0.94);
             cx.set_timer(TICK, ());
         } else {
             cx.place_on_ring(f64::from(Ring::position(self.me - 2)) / f64::from(u32::MAX));
@@ -147,7 +147,7 @@ impl Protocol for Autoscale {
         }
         cx.measure("load", load);
         cx.measure("capacity", CAPACITY * u64::from(self.ring.size));
-        cx.show_role("controller", format_args!("{load} requests, {} nodes", self.ring.size));
+        cx.show_role("controller", format_args!("load {load}"));
 
         if !self.is_resizing() {
             self.decide(cx, phase, load);
@@ -211,13 +211,13 @@ impl Autoscale {
         self.changes.push(Change { phase, from, to, moved: None });
         self.reports.clear();
         cx.save(b"state", self);
-        cx.begin_operation(self.ring.epoch, format_args!("resize from {from} to {to} virtual nodes"));
+        cx.begin_operation(self.ring.epoch, format_args!("{from} to {to} nodes"));
     }
 
     fn complete_change(&mut self, cx: &mut Context<'_, Self>) {
         let Some(change) = self.changes.last_mut() else { return };
         let moved = *change.moved.insert(self.reports.values().sum());
-        cx.end_operation(self.ring.epoch, format_args!("{moved} keys moved; the ideal is {}", change.ideal(cx.config)));
+        cx.end_operation(self.ring.epoch, format_args!("{moved} keys moved, ideal {}", change.ideal(cx.config)));
         cx.measure("keys moved", self.changes.iter().filter_map(|change| change.moved).sum());
         cx.measure("ideal", self.changes.iter().map(|change| change.ideal(cx.config)).sum());
     }
@@ -245,7 +245,7 @@ impl Autoscale {
     fn show_worker(&self, cx: &mut Context<'_, Self>) {
         let nodes = (self.me - 2..self.ring.size).step_by(cx.config.workers as usize);
         let role = if nodes.len() == 0 { "idle" } else { "worker" };
-        cx.show_role(role, format_args!("{} nodes, {} keys", nodes.len(), self.keys.len()));
+        cx.show_role(role, format_args!("{} keys", self.keys.len()));
         cx.cover(nodes.map(|node| self.ring.arc(node)));
     }
 }

@@ -7,7 +7,6 @@ use std::collections::{BTreeMap, VecDeque};
 
 use rumormill::core::Init;
 use rumormill::core::property::{Peer, World};
-use rumormill::core::view::View;
 use rumormill::prelude::*;
 
 /// The longest time that a peer takes to answer a poll.
@@ -126,7 +125,6 @@ impl Protocol for ClockSync {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         self.begin_event(cx, None);
-        cx.show_view(View::Metrics);
         cx.show_role(if self.is_server { "server" } else { "" }, format_args!("{} ppm", self.drift_ppm));
         cx.set_timer(cx.config.poll_every, Timer::Poll);
     }
@@ -215,11 +213,14 @@ impl ClockSync {
 
     fn show(&self, cx: &mut Context<'_, Self>) {
         let Some((error, bound)) = self.error(cx.config, cx.now) else { return };
-        for (name, value) in [("error µs", error), ("bound µs", bound)] {
+        for (name, value) in
+            [("uncorrected µs", self.oscillator - micros(cx.now)), ("error µs", error), ("bound µs", bound)]
+        {
             cx.measure(name, value.unsigned_abs());
             cx.show_cell("Clocks", name, value);
         }
-        cx.show_cell("Clocks", "HLC", format_args!("{} + {}", self.hlc.0, self.hlc.1));
+        cx.show_cell("Hybrid logical clocks", "ahead µs", self.hlc.0 - self.physical);
+        cx.show_cell("Hybrid logical clocks", "counter", self.hlc.1);
     }
 }
 

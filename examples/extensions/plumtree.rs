@@ -29,7 +29,8 @@ pub struct Config {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 pub enum Message {
-    Payload(u32),
+    /// A broadcast, and the sender's depth in the tree.
+    Payload(u32, u32),
     /// The sender has all broadcasts before this one. It is also the heartbeat, so a lost announcement is repeated.
     Ihave(u32),
     Graft(u32),
@@ -46,6 +47,7 @@ impl Wire for Message {
 #[derive(Clone, Default, Serialize)]
 pub struct Plumtree {
     me: u32,
+    depth: u32,
     membership: HyParView,
     /// Whether each link is eager.
     links: BTreeMap<u32, bool>,
@@ -69,6 +71,7 @@ impl Protocol for Plumtree {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         cx.show_role(if self.me == 1 { "source" } else { "" }, "");
+        self.place(cx);
         cx.progress("broadcasts", 0, cx.config.broadcasts.into());
         let phase = cx.rng.between(Duration::ZERO, 5 * TICK);
         cx.set_timer(phase, ());
@@ -95,11 +98,12 @@ impl Protocol for Plumtree {
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         let Some(from) = cx.peer_number(from) else { return };
         match message {
-            Message::Payload(id) if self.delivered.contains(&id) => {
+            Message::Payload(id, _) if self.delivered.contains(&id) => {
                 self.set_eager(cx, from, false);
                 cx.send_to(from, Message::Prune);
             }
-            Message::Payload(id) => {
+            Message::Payload(id, depth) => {
+                self.depth = depth + 1;
                 self.set_eager(cx, from, true);
                 self.deliver(cx, id, Some(from));
             }
@@ -123,6 +127,7 @@ impl Plumtree {
     fn deliver(&mut self, cx: &mut Context<'_, Self>, id: u32, from: Option<u32>) {
         self.delivered.insert(id);
         self.starved_ticks = 0;
+        self.place(cx);
         while self.delivered.contains(&self.next) {
             (self.next, self.waiting_ticks) = (self.next + 1, 0);
         }
@@ -137,7 +142,7 @@ impl Plumtree {
 
     fn push(&mut self, cx: &mut Context<'_, Self>, to: u32, id: u32) {
         *self.sent.entry(id).or_default() += 1;
-        cx.send_to(to, Message::Payload(id));
+        cx.send_to(to, Message::Payload(id, self.depth));
     }
 
     fn graft_if_overdue(&mut self, cx: &mut Context<'_, Self>) {
@@ -174,6 +179,12 @@ impl Plumtree {
 
     fn linked(&self, is_eager: bool) -> impl Iterator<Item = u32> {
         self.links.iter().filter(move |(_, link)| **link == is_eager).map(|(peer, _)| *peer)
+    }
+
+    /// Draws the tree from the top down.
+    fn place(&self, cx: &mut Context<'_, Self>) {
+        let x = if self.me == 1 { 0.5 } else { (f64::from(self.me) * 0.618).fract() };
+        cx.place(x, (f64::from(self.depth) / 6.0).min(1.0));
     }
 
     fn show(&self, cx: &mut Context<'_, Self>) {

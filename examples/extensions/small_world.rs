@@ -188,7 +188,8 @@ impl Protocol for SmallWorld {
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
         let id = self.results.len() + self.pending.len();
         if id < cx.config.routes {
-            let target = cx.rng.below(cx.config.graph.nodes().into()) as u32;
+            let nodes = cx.config.graph.nodes();
+            let target = (self.node + 1 + cx.rng.below(u64::from(nodes) - 1) as u32) % nodes;
             self.pending.insert(id, (Route { id, origin: self.node, target, hops: 0 }, 0));
             cx.begin_operation(id as u64, format_args!("route to {}", target + 1));
         }
@@ -253,7 +254,7 @@ fn every_hop_gets_closer(peer: &Peer<'_, SmallWorld>) -> Result<(), String> {
     if now + hops <= before {
         return Ok(());
     }
-    Err(format!("a route began {before} steps from peer {}, and is {now} from it after {hops} hops", target + 1))
+    Err(format!("a route to peer {} began at distance {before}, and is at {now} after hop {hops}", target + 1))
 }
 
 impl Launch for SmallWorld {

@@ -8,7 +8,6 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill::core::channels::{Channels, Packet};
 use rumormill::core::property::{Peer, World};
-use rumormill::core::view::View;
 use rumormill::prelude::*;
 
 const TICK: Duration = Duration::from_millis(40);
@@ -108,7 +107,6 @@ impl Protocol for Snapshot {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        cx.show_view(View::SpaceTime);
         cx.show_requests(&[("restore", "Roll all peers back to the last snapshot")]);
         self.disk = cx.load(b"disk").unwrap_or_default();
         self.on_request(cx, Restore);

@@ -189,8 +189,8 @@ impl Topology {
         }
         cx.relate("parent", cx.peer_ids(self.own.parent));
         cx.relate("link", cx.peer_ids(self.links.clone()));
-        let Route { root, distance } = self.route;
-        cx.show_role(if distance == 0 { "root" } else { "" }, format_args!("{distance} from {root}"));
+        let distance = self.route.distance;
+        cx.show_role(if distance == 0 { "root" } else { "" }, format_args!("depth {distance}"));
     }
 }
 

@@ -10,7 +10,7 @@ experiment(
     parameters = [
         count("peers", 12, min = 2, max = 100, help = "Number of peers"),
         choice("shape", "ring", choices = SHAPES, help = "The overlay at the start"),
-        choice("switch_to", "chord", choices = ["none"] + SHAPES, help = "The overlay after three seconds"),
+        choice("switch_to", "grid", choices = ["none"] + SHAPES, help = "The overlay after three seconds"),
         flag("crash_root", True, help = "Peer 1 crashes after one and a half seconds"),
         span("nemesis", "0s", max = "30s", help = "How long a nemesis causes random faults as well"),
         choice("bug", "none", choices = ["none", "counts-to-infinity"], help = "A known bug to inject"),

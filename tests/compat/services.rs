@@ -110,6 +110,28 @@ fn a_session_token_is_decoded() {
 }
 
 #[test]
+fn a_synchronized_folder_keeps_its_versions_and_its_content_on_the_ring() {
+    let directory = fixture::unpack("sync.tar.gz");
+    let node = Server::start(directory.path(), "ring node --listen 127.0.0.1:0 --json --dir node");
+    let sync = |folder: &str| {
+        run(directory.path(), format!("ring sync {folder} --once --json --server {}", node.http).split(' '))
+            .expect(0)
+            .json()
+    };
+    fs::create_dir(directory.path().join("new")).unwrap();
+    assert_eq!(sync("new --name notes")["remote_changes"], 3);
+    let numbers: String = (0..30_000).map(|number| format!("{number}\n")).collect();
+    assert!(fs::read_to_string(directory.path().join("new/sub/numbers")).unwrap() == numbers);
+
+    // Without the stored versions this edit would be a conflict, and with other chunks `numbers` would count as changed.
+    fs::write(directory.path().join("notes/greeting"), "edited").unwrap();
+    let report = sync("notes");
+    assert_eq!((&report["local_changes"], &report["conflicts"]), (&1.into(), &json!([])));
+    sync("new");
+    assert_eq!(fs::read_to_string(directory.path().join("new/greeting")).unwrap(), "edited");
+}
+
+#[test]
 fn ring_node_folders_serve_their_data_and_accept_their_invitation() {
     let directory = fixture::unpack("ring.tar.gz");
     let start =

@@ -41,6 +41,11 @@ impl Setup {
         Self { node: Node::start(root.path(), &["--dir", "node"]), root }
     }
 
+    fn restart_node(&mut self, options: &[&str]) {
+        _ = (self.node.child.kill(), self.node.child.wait());
+        self.node = Node::start(self.root.path(), &[&["--dir", "node"], options].concat());
+    }
+
     fn at(&self, path: impl AsRef<Path>) -> PathBuf {
         self.root.path().join(path)
     }
@@ -108,7 +113,8 @@ fn random(bytes: usize) -> Vec<u8> {
 #[test]
 fn files_names_and_deletions_go_both_ways_and_survive_garbage_collection() {
     let setup = Setup::new();
-    let names = ["empty", "with space/ž\n.txt", "-rf", &"n".repeat(255)].map(OsStr::new);
+    let longest = "n".repeat(255);
+    let names = ["empty", "with space/ž\n.txt", "-rf", &longest].map(OsStr::new);
     for (number, name) in names.into_iter().chain([OsStr::from_bytes(b"latin-1 \xe9")]).enumerate() {
         setup.write(Path::new("a").join(name), random(number * 32_768 / 2));
     }
@@ -243,11 +249,16 @@ fn ignored_paths_and_symbolic_links_are_left_alone() {
 }
 
 #[test]
-fn an_inserted_byte_moves_a_few_chunks_and_a_killed_download_resumes() {
-    let setup = Setup::new();
-    let mut content = random(if is_full() { 100_000_000 } else { 20_000_000 });
+fn an_inserted_byte_moves_a_few_chunks_and_interrupted_transfers_resume() {
+    let mut setup = Setup::new();
+    let mut content = random(if is_full() { 100_000_000 } else { 24_000_000 });
     setup.write("a/large", &content);
-    setup.sync("a");
+    setup.restart_node(&["--quota=21MB"]);
+    setup.once("a", &[]).expect(1).complains(&["quota"]);
+    setup.restart_node(&["--quota=0"]);
+    setup.ring(&["gc"]).expect(0);
+    assert!(setup.sync("a")["bytes_sent"].as_u64() < Some(content.len() as u64 - 16_000_000));
+
     let running = setup.watch("b");
     let part = || fs::read_dir(setup.at("b/.rumormill-sync/parts")).ok()?.next()?.ok()?.metadata().ok();
     let is_under_way = || (setup.at("b/large").exists() || part().is_some_and(|part| part.len() > 0)).then_some(());
@@ -275,7 +286,6 @@ fn watchers_follow_edits_also_when_the_node_has_restarted() {
     };
     arrives(&setup, "one", "a", "b");
     arrives(&setup, "two", "b", "a");
-    _ = (setup.node.child.kill(), setup.node.child.wait());
-    setup.node = Node::start(setup.root.path(), &["--dir", "node"]);
+    setup.restart_node(&[]);
     arrives(&setup, "three", "a", "b");
 }

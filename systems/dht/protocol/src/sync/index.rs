@@ -142,7 +142,7 @@ mod tests {
         for path in ["", "/etc", "a/", "a//b", "..", "a/../b", "./a", "a\0", "a/.Rumormill-Sync/state", &deep] {
             assert!(!is_valid(path.as_bytes()), "{path:?}");
         }
-        assert!(is_valid(b"..a/.b/\xff \n") && is_valid(deep[2..].as_bytes()));
+        assert!(is_valid(b"..a/.b/\xff \n") && is_valid(&deep.as_bytes()[2..]));
     }
 
     #[test]

@@ -173,9 +173,9 @@ impl Device {
         let failed = report.problems.iter().map(|(path, why)| format!("{} is not synchronized: {why}", shown(path)));
         let held = (report.held > 0).then(|| {
             format!(
-                "most files are missing ({}), and their deletion is held back; run this command with --confirm-deletions \
-                 or --restore-deleted",
-                output::count(report.held as u64)
+                "most files are missing, so the deletion of {} is held back; run this command with --confirm-deletions or \
+                 --restore-deleted",
+                output::plural(report.held as u64, "file")
             )
         });
         self.warn(skipped.chain(failed).chain(held).collect());

@@ -5,7 +5,6 @@
 
 use std::collections::BTreeSet;
 use std::io::Read as _;
-use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, anyhow};
 use rumormill_dht_protocol::content::{DATA_MAX, Kind};
@@ -19,8 +18,8 @@ use crate::ring::Id;
 /// What an encoded index begins with. The number is the version of all formats on the ring.
 const HEADER: &[u8] = b"rumormill-sync index 1\n";
 const INDEX_BYTES_MAX: u64 = 1 << 30;
-/// How often an upload records its progress; less often when there is much to record.
-const CHECKPOINT_EVERY: Duration = Duration::from_secs(1);
+/// An upload records its progress after this many bytes, or after more when there is much to record.
+const CHECKPOINT_BYTES: u64 = 16 << 20;
 
 /// A device's index, as the ring has it.
 struct Published {
@@ -181,8 +180,8 @@ impl Remote {
         let encoded = Source::of_bytes(encoded).map_err(anyhow::Error::from)?;
         let contents = Source::of_listings(Tree::over(contents.into_iter().collect()));
         for (position, source) in [&encoded, &contents].into_iter().enumerate() {
-            if let Some(own) = own {
-                blocks.note_shared(own.roots[position], &source.tree, &mut stored)?;
+            if let Some(old) = own.map(|own| own.roots[position]).filter(|old| !stored.contains(&old.hash)) {
+                blocks.note_shared(old, &source.tree, &mut stored)?;
             }
             blocks.put(source, source.tree.root, &mut stored, &mut |_, _| Ok(()))?;
         }
@@ -203,7 +202,8 @@ struct Checkpoint {
     done: Vec<Node>,
     /// The blocks that earlier checkpoints of this attempt have stored.
     written: BTreeSet<Id>,
-    saved_at: Instant,
+    /// The bytes that had been sent at the last checkpoint.
+    saved_at: u64,
     is_on_ring: bool,
 }
 
@@ -219,12 +219,12 @@ impl Checkpoint {
                 read => done = read.map(|()| postcard::from_bytes(&bytes).unwrap_or_default())?,
             }
         }
-        Ok(Self { key, done, written: BTreeSet::new(), saved_at: Instant::now(), is_on_ring })
+        Ok(Self { key, done, written: BTreeSet::new(), saved_at: blocks.traffic.sent, is_on_ring })
     }
 
     fn add(&mut self, blocks: &mut Blocks, node: Node) -> Result<(), ClientError> {
         self.done.push(node);
-        if self.saved_at.elapsed() < CHECKPOINT_EVERY.max(Duration::from_micros(10 * self.done.len() as u64)) {
+        if blocks.traffic.sent - self.saved_at < CHECKPOINT_BYTES.max(1000 * self.done.len() as u64) {
             return Ok(());
         }
         self.written.extend(self.done.iter().map(|node| node.hash));
@@ -235,7 +235,7 @@ impl Checkpoint {
             blocks.put(source, source.tree.root, &mut self.written, &mut |_, _| Ok(()))?;
         }
         write_listing(blocks, &self.key, &[list.tree.root, references.tree.root])?;
-        (self.saved_at, self.is_on_ring) = (Instant::now(), true);
+        (self.saved_at, self.is_on_ring) = (blocks.traffic.sent, true);
         Ok(())
     }
 }

@@ -15,7 +15,7 @@ use crate::ring::{BATCH_BLOCKS, Id};
 
 /// The bytes that one request carries, about, and the requests in flight.
 const BATCH_BYTES: usize = 1 << 20;
-const REQUESTS: usize = 3;
+const REQUESTS: usize = 6;
 /// The most levels of listings. Each has at most half the nodes of the one below.
 const LEVELS_MAX: usize = 40;
 

@@ -1,6 +1,7 @@
 //! Sends each piece's task to a node that holds the piece, with retries and backup tasks.
 
 use std::collections::BTreeMap;
+use std::pin::pin;
 use std::sync::{Arc, Mutex, PoisonError};
 use std::time::Duration;
 
@@ -94,21 +95,14 @@ impl Scheduler {
     async fn race(&self, key: Id, request: &[u8], why: &mut String) -> Result<Progress, String> {
         let (mut running, mut busy, mut refused, mut attempts) = (FuturesUnordered::new(), Vec::new(), Vec::new(), 0);
         loop {
-            let lookup = self.node.lookup(key);
-            tokio::pin!(lookup);
-            let (mut is_located, backup) = (false, sleep(BACKUP_AFTER));
-            tokio::pin!(backup);
+            let (mut lookup, mut is_located) = (pin!(self.node.lookup(key)), false);
+            let mut backup = pin!(sleep(BACKUP_AFTER));
             loop {
                 tokio::select! {
                     places = &mut lookup, if !is_located => {
                         is_located = true;
                         let places = places.inspect_err(|error| *why = error.to_string()).unwrap_or_default();
-                        let holders = &places[..places.len().min(self.node.copies())];
-                        if !holders.is_empty() && holders.iter().all(|place| refused.contains(&place.peer)) {
-                            return Err(format!("no node that holds the piece {key} runs jobs; start the nodes with --allow-jobs"));
-                        }
-                        let idle = holders.iter().filter(|place| !busy.contains(&place.peer) && !refused.contains(&place.peer));
-                        if let Some(&Place { peer, contact, .. }) = idle.min_by_key(|place| self.misses().get(&place.peer).copied()) {
+                        if let Some(Place { peer, contact, .. }) = self.choose(&places, &busy, &refused)? {
                             busy.push(peer);
                             attempts += 1;
                             let name = contact.map_or(peer.to_string(), |contact| contact.address.to_string());
@@ -139,6 +133,16 @@ impl Scheduler {
                 }
             }
         }
+    }
+
+    /// The holder with the fewest misses, among those that neither run the task nor have refused it.
+    fn choose(&self, places: &[Place], busy: &[PeerId], refused: &[PeerId]) -> Result<Option<Place>, String> {
+        let willing = places.iter().take(self.node.copies()).filter(|place| !refused.contains(&place.peer));
+        if !places.is_empty() && willing.clone().next().is_none() {
+            return Err("no node that holds a piece of the file runs jobs; start the nodes with --allow-jobs".into());
+        }
+        let idle = willing.filter(|place| !busy.contains(&place.peer));
+        Ok(idle.min_by_key(|place| self.misses().get(&place.peer).copied()).copied())
     }
 
     async fn attempt(&self, peer: PeerId, request: &[u8]) -> Response {
