@@ -10,7 +10,7 @@ pub use rumormill_run as run;
 mod tests {
     #[test]
     fn a_program_that_links_only_this_crate_has_the_built_in_systems() {
-        assert_eq!(super::Registry::new().names().count(), 9);
+        assert_eq!(super::Registry::new().names().count(), 10);
         assert!(super::experiment::Gallery::new().find("store-faults").is_ok());
     }
 }

@@ -41,7 +41,7 @@ pub(crate) fn frames(mut body: &[u8]) -> Option<Vec<&[u8]>> {
 ///
 /// They are garbage unless a key comes to refer to them: see `/v1/uploads`.
 #[utoipa::path(
-    post, path = "/v1/blocks", tag = "keys",
+    post, path = "/v1/blocks", operation_id = "write_blocks", tag = "keys",
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses((status = 204, description = "The blocks are on the disks of all their replicas."), BadBatch, Unavailable),
 )]
@@ -58,7 +58,7 @@ pub(super) async fn write(State(ApiState { node, .. }): State<ApiState>, body: B
 
 /// Read up to 1,024 blocks, given their hashes of 32 bytes each.
 #[utoipa::path(
-    post, path = "/v1/blocks/read", tag = "keys",
+    post, path = "/v1/blocks/read", operation_id = "read_blocks", tag = "keys",
     request_body(content = Binary, content_type = "application/octet-stream"),
     responses(
         (
