@@ -3,7 +3,6 @@
 mod autoscale;
 mod clock_sync;
 mod demers;
-mod hyparview;
 mod plumtree;
 mod rumor;
 mod small_world;

@@ -4,12 +4,15 @@
 //! each duplicate prunes its link, which leaves a tree. A peer that hears of a payload and does not get it grafts that link
 //! into the tree. Peer 1 is the source, and the contact through which the others join.
 
+#[path = "hyparview.rs"]
+mod hyparview;
+
 use std::collections::{BTreeMap, BTreeSet};
 
 use rumormill::core::property::World;
 use rumormill::prelude::*;
 
-use super::hyparview::{self, HyParView};
+use hyparview::HyParView;
 
 const TICK: Duration = Duration::from_millis(100);
 /// The ticks before the first broadcast, and between two.
@@ -21,6 +24,7 @@ const GRAFT_TICKS: u32 = 3;
 const REJOIN_TICKS: u32 = 20;
 
 pub struct Config {
+    peers: u32,
     broadcasts: u32,
     /// The bug: announcements are ignored, so a broken tree stays broken.
     never_grafts: bool,
@@ -183,7 +187,7 @@ impl Plumtree {
 
     /// Draws the tree from the top down.
     fn place(&self, cx: &mut Context<'_, Self>) {
-        let x = if self.me == 1 { 0.5 } else { (f64::from(self.me) * 0.618).fract() };
+        let x = if self.me == 1 { 0.5 } else { f64::from(self.me - 2) / f64::from(cx.config.peers) };
         cx.place(x, (f64::from(self.depth) / 6.0).min(1.0));
     }
 
@@ -205,6 +209,7 @@ fn tree_has_no_redundancy(world: &World<'_, Plumtree>) -> Result<(), String> {
 impl Launch for Plumtree {
     fn config(parameters: &Parameters) -> Result<Config, ParameterError> {
         Ok(Config {
+            peers: parameters::count(parameters, "peers", 24, 1..=1_000_000)? as u32,
             broadcasts: parameters::count(parameters, "broadcasts", 25, 1..=1000)? as u32,
             never_grafts: parameters::choice(parameters, "bug", &[((), "never-grafts")])?.is_some(),
         })

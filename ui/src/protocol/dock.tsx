@@ -15,7 +15,9 @@ export function Dock({ bench }: { bench: Bench }) {
   const { matrices, tables, operationsTotal } = bench.published;
   const panels: Panel[] = [];
   for (const [title, table] of matrices) panels.push([title, <Matrix {...{ bench, table }} />]);
-  for (const [title, table] of tables) panels.push([title, <PeerTable {...{ bench, table }} />]);
+  // Tables arrive in the order of their last change.
+  for (const [title, table] of [...tables].sort(([a], [b]) => a.localeCompare(b)))
+    panels.push([title, <PeerTable {...{ bench, table }} />]);
   if (operationsTotal > 0) panels.push(["Operations", <Operations bench={bench} />]);
   const shown = panels[chosen] ?? panels[0];
   if (!shown) return null;
