@@ -241,9 +241,9 @@ fn ignored_paths_and_symbolic_links_are_left_alone() {
     assert!(setup.contents("b").keys().eq([".ringignore", "keep.log"]) && setup.contents("outside").is_empty());
 
     // A file that becomes ignored is not deleted elsewhere.
-    setup.write("a/.ringignore", "*.log\nbuild");
+    setup.write("a/.ringignore", "*.log\rbuild");
     setup.sync("a b");
-    assert!(setup.at("b/keep.log").exists());
+    assert!(setup.contents("b").keys().eq([".ringignore", "keep.log"]));
     setup.write("a/.ringignore", "fine\n{unclosed");
     setup.once("a", &[]).expect(1).complains(&[".ringignore, line 2"]);
 }
