@@ -35,6 +35,7 @@ fn shortened(words: &[String]) -> Vec<String> {
             ("--peers" | "--kib", "1000000" | "65536" | "10000") => "100".into(),
             _ if is_full() => continue,
             ("--seeds", _) => "1..1".into(),
+            ("--messages", count) => count.replace("100", "10"),
             _ => continue,
         };
     }

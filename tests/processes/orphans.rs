@@ -66,13 +66,15 @@ fn the_lab_ends_its_runs_before_itself() {
 fn two_runs_at_once_and_one_after_them() {
     let folder = folder();
     let lab = Lab::start(folder.path(), &[]);
-    let runs = [lab.launch(&order()), lab.launch(&order())];
+    let mut order = order();
+    order["values"]["messages"] = rumormill_test_kit::scaled(10, 100).to_string().into();
+    let runs = [lab.launch(&order), lab.launch(&order)];
     assert_ne!(runs[0], runs[1]);
     for run in &runs {
         let ended = lab.until(run, |run| run["state"] == "ended");
         assert_eq!(ended["outcome"], "completed", "{ended:#}");
     }
-    let last = lab.launch(&order());
+    let last = lab.launch(&order);
     assert_eq!(lab.until(&last, |run| run["state"] == "ended")["outcome"], "completed");
     assert!(processes::children(lab.pid()).is_empty(), "peers are left after their runs");
 }

@@ -17,7 +17,17 @@ import { fileURLToPath } from "node:url";
 const HERE = fileURLToPath(new URL("./", import.meta.url));
 const SUFFIX = ".e2e.mjs";
 /** These take longest, so they start first. */
-const SLOW = ["store", "time", "graph", "break", "tracker", "spacetime"];
+const SLOW = [
+  "programs",
+  "charts",
+  "store",
+  "time",
+  "protocol",
+  "graph",
+  "break",
+  "tracker",
+  "spacetime",
+];
 const TIMEOUT_MS = 15 * 60_000;
 
 const jobs = Number(process.env.E2E_JOBS ?? availableParallelism() + 1);

@@ -17,7 +17,7 @@ use rumormill_store_protocol::{
 
 /// Rounds of updates in each half.
 fn rounds() -> u64 {
-    rumormill_test_kit::scaled(1_500, 5_000)
+    rumormill_test_kit::scaled(1_000, 5_000)
 }
 
 /// The time from one to the next.

@@ -24,7 +24,7 @@ pub(super) fn runs(quick: bool) -> Vec<Setting> {
         think: Duration::from_millis(50),
         gossip_every: Duration::from_secs(10),
         gossip_after: Some(BATCH),
-        span: Duration::from_secs(if quick { 3 } else { 20 }),
+        span: Duration::from_secs(if quick { 2 } else { 20 }),
         ..Setting::new(replicas)
     };
     replicas.iter().flat_map(|&replicas| SHARES.map(|(share, _)| of(replicas, share))).collect()

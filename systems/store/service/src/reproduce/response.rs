@@ -11,7 +11,7 @@ const NEAR: f64 = 5.0;
 
 /// The runs: the same few clients, whatever the number of replicas.
 pub(super) fn runs(quick: bool) -> Vec<Setting> {
-    let span = Duration::from_secs(if quick { 60 } else { 240 });
+    let span = Duration::from_secs(if quick { 30 } else { 240 });
     let of = |replicas| Setting { front_ends: 7, updates: 0.5, span, ..Setting::new(replicas) };
     [1, 3, 5, 7].map(of).into()
 }

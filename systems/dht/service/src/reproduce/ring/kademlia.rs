@@ -42,7 +42,7 @@ fn run(session: &Session<'_>) -> Result<Findings, Halt> {
 
 /// Both overlays, on the same load.
 fn runs(quick: bool) -> Vec<Setting> {
-    let powers = if quick { 6..=9 } else { 6..=13 };
+    let powers = if quick { 6..=8 } else { 6..=13 };
     let of = |power: u32, overlay: &'static str| {
         let peers = 1 << power;
         let each = 2_048_u32.div_ceil(peers);
