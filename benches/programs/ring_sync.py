@@ -1,7 +1,7 @@
 """Compares `ring sync` with Syncthing between two network namespaces. Usage: ring_sync.py RUMORMILL [ROUNDS]
 
-It needs `syncthing`, `ip`, `unshare` and `nsenter`. Each device of ours runs a ring node and `ring sync`. The time runs from a
-change in one folder until the other has it, and the bytes are those on the link between the two, in both directions.
+It needs `syncthing`, `ip`, `unshare` and `nsenter`. Each device of ours runs a ring node and `ring sync`. The time runs
+from a change in one folder until the other has it, and the bytes are those on their link, in both directions.
 """
 
 import contextlib
@@ -94,7 +94,8 @@ def start_syncthing(devices: Devices) -> Callable[[], object]:
 
 
 def link_bytes() -> int:
-    fields = next(line for line in Path("/proc/net/dev").read_text().splitlines() if "first:" in line).split(":")[1].split()
+    lines = Path("/proc/net/dev").read_text().splitlines()
+    fields = next(line for line in lines if "first:" in line).split(":")[1].split()
     return int(fields[0]) + int(fields[8])
 
 
