@@ -13,6 +13,7 @@ use starlark::values::structs::{AllocStruct, StructRef};
 use starlark::values::{Heap, Value};
 use starlark_syntax::syntax::ast::{AstStmt, StmtP};
 
+use super::cache::Cache;
 use super::data::{Parts, Stop};
 use super::{adaptive, bounded, call, durations, functions, precheck, programs, read, text};
 use crate::{Parameter, Problem};
@@ -28,6 +29,8 @@ const CALLS_MAX: usize = 50;
 
 /// Stack for parser and evaluator, which recurse with the depth of the text that [`guard`] allows.
 const STACK_BYTES: usize = 64 << 20;
+
+type Parameters = BTreeMap<String, Resolved>;
 
 /// What an experiment says without knowing the values of its parameters.
 #[derive(Clone, Debug)]
@@ -58,6 +61,11 @@ pub(crate) struct Scenario {
 
 /// Runs the file and returns what does not depend on parameters.
 pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
+    static CACHE: Cache<[String; 2], Definition> = Cache::new();
+    CACHE.get([file, source].map(String::from), || read_definition(file, source))
+}
+
+fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Problem> {
     run(file, source, |_, said, _| {
         let text = |name: &str| field(&said, name).and_then(Value::unpack_str).unwrap_or_default().to_string();
         let list = |name: &str| read::strings(name, field(&said, name));
@@ -82,7 +90,18 @@ pub(crate) fn define(file: &str, source: &str) -> Result<Definition, Problem> {
 }
 
 /// Runs the file and returns what holds for these values of its parameters.
-pub(crate) fn world(file: &str, source: &str, values: &BTreeMap<String, Resolved>) -> Result<Scenario, Problem> {
+pub(crate) fn world(file: &str, source: &str, values: &Parameters) -> Result<Scenario, Problem> {
+    static CACHE: Cache<([String; 2], Parameters), Scenario> = Cache::new();
+    let bytes = values.values().map(|value| match value {
+        Resolved::PerPeer(values) => size_of_val(&values[..]),
+        Resolved::Text(text) => text.len(),
+        _ => 0,
+    });
+    let read = || read_scenario(file, source, values).map(|(scenario, size)| (scenario, size + bytes.sum::<usize>()));
+    CACHE.get(([file, source].map(String::from), values.clone()), read)
+}
+
+fn read_scenario(file: &str, source: &str, values: &Parameters) -> Result<(Scenario, usize), Problem> {
     run(file, source, |eval, said, procedures| {
         let heap = eval.heap();
         let values = heap.alloc(AllocStruct(values.iter().map(|(name, value)| (name.as_str(), value_of(value, heap)))));
@@ -123,11 +142,13 @@ fn has_return(statement: &AstStmt, procedures: &mut Vec<String>) -> bool {
 }
 
 /// Runs the file on its own stack. `take` gets the arguments of `experiment()`, and the functions without a `return`.
+/// Also returns the bytes of the text and of its values.
 fn run<R: Send>(
     file: &str,
     source: &str,
     take: impl for<'v> FnOnce(&mut Evaluator<'v, '_, '_>, StructRef<'v>, &[String]) -> starlark::Result<R> + Send,
-) -> Result<R, Problem> {
+) -> Result<(R, usize), Problem> {
+    let text_bytes = source.len();
     let dialect = Dialect {
         enable_load: false,
         enable_keyword_only_arguments: true,
@@ -135,7 +156,7 @@ fn run<R: Send>(
         ..Dialect::Standard
     };
     let source = precheck::prepare(file, source, &dialect)?;
-    let evaluate = move || -> starlark::Result<Option<R>> {
+    let evaluate = move || -> starlark::Result<Option<(R, usize)>> {
         let mut ast = AstModule::parse(file, source, &dialect)?;
         let mut procedures = Vec::new();
         has_return(ast.statement(), &mut procedures);
@@ -148,10 +169,8 @@ fn run<R: Send>(
             eval.set_max_heap_size(HEAP_MAX).map_err(starlark::Error::new_other)?;
             eval.set_max_callstack_size(CALLS_MAX).map_err(starlark::Error::new_other)?;
             eval.eval_module(ast, globals())?;
-            match module.extra_value().and_then(StructRef::from_value) {
-                Some(said) => take(&mut eval, said, &procedures).map(Some),
-                None => Ok(None),
-            }
+            let Some(said) = module.extra_value().and_then(StructRef::from_value) else { return Ok(None) };
+            Ok(Some((take(&mut eval, said, &procedures)?, text_bytes + module.heap().allocated_bytes())))
         })
     };
     let unusual = |message: &str| Problem::new(message).in_file(file);

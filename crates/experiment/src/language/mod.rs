@@ -6,6 +6,7 @@
 
 mod adaptive;
 mod bounded;
+mod cache;
 mod call;
 mod data;
 mod durations;
