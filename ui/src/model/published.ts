@@ -136,3 +136,8 @@ function logOf([, first, committed, ...fields]: readonly string[]): Log {
     runs: runs.filter(({ count }) => count > 0),
   };
 }
+
+/** Logs, tables or matrices in a fixed order. They arrive in the order of their last change. */
+export function byTitle<T>(all: ReadonlyMap<string, T>): [title: string, T][] {
+  return [...all].sort(([a], [b]) => a.localeCompare(b));
+}

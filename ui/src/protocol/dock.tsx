@@ -2,6 +2,7 @@
 
 import type { ComponentChildren } from "preact";
 import { useState } from "preact/hooks";
+import { byTitle } from "../model/published";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { Operations } from "./operations";
@@ -14,9 +15,9 @@ export function Dock({ bench }: { bench: Bench }) {
   const [chosen, choose] = useState(0);
   const { matrices, tables, operationsTotal } = bench.published;
   const panels: Panel[] = [];
-  for (const [title, table] of matrices) panels.push([title, <Matrix {...{ bench, table }} />]);
-  // Tables arrive in the order of their last change.
-  for (const [title, table] of [...tables].sort(([a], [b]) => a.localeCompare(b)))
+  for (const [title, table] of byTitle(matrices))
+    panels.push([title, <Matrix {...{ bench, table }} />]);
+  for (const [title, table] of byTitle(tables))
     panels.push([title, <PeerTable {...{ bench, table }} />]);
   if (operationsTotal > 0) panels.push(["Operations", <Operations bench={bench} />]);
   const shown = panels[chosen] ?? panels[0];

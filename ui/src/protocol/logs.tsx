@@ -2,7 +2,7 @@
 
 import { kindColor } from "../graph/colors";
 import { isDown, roleWords } from "../model/caption";
-import type { Log } from "../model/published";
+import { byTitle, type Log } from "../model/published";
 import type { Bench } from "../model/run";
 import { watchRun } from "../state/bench";
 import { theme } from "../state/preferences";
@@ -11,7 +11,7 @@ import { PeerCell } from "./tables";
 
 export function Logs({ bench }: { bench: Bench }) {
   watchRun();
-  return [...bench.published.logs].map(([title, logs]) => (
+  return byTitle(bench.published.logs).map(([title, logs]) => (
     <SideBySide key={title} {...{ bench, title }} logs={[...logs].sort(([a], [b]) => a - b)} />
   ));
 }
