@@ -242,7 +242,8 @@ fn ignored_paths_and_symbolic_links_are_left_alone() {
 
     // A file that becomes ignored is not deleted elsewhere.
     setup.write("a/.ringignore", "*.log\rbuild");
-    setup.sync("a b");
+    // The new rules apply to b from the round after the one that brings them.
+    setup.sync("a b b");
     assert!(setup.contents("b").keys().eq([".ringignore", "keep.log"]));
     setup.write("a/.ringignore", "fine\n{unclosed");
     setup.once("a", &[]).expect(1).complains(&[".ringignore, line 2"]);

@@ -88,7 +88,7 @@ impl RealFolder {
             Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
             text => text.with_context(|| format!("cannot read {}, which must be UTF-8", path.display()))?,
         };
-        // As in git, a carriage return is otherwise part of a name.
+        // A lone carriage return ends a line only in a file without line feeds. Elsewhere it is part of the pattern.
         let text = if text.contains('\n') { text } else { text.replace('\r', "\n") };
         for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
             builder.add_line(None, line).with_context(|| format!("{}, line {number}", path.display()))?;
