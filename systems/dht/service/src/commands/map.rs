@@ -28,7 +28,7 @@ pub(crate) struct MapArgs {
     /// Where the input may be divided
     #[arg(long, value_name = "UNIT", value_enum, default_value = "lines")]
     split: Split,
-    /// The instructions that the job may execute for each piece, about
+    /// Approximately how many instructions the job may execute for each piece
     #[arg(long, value_name = "N", default_value_t = FUEL_MAX / 10, value_parser = clap::value_parser!(u64).range(1..=FUEL_MAX))]
     fuel: u64,
     /// Run the job in this process, on a local file
