@@ -2,7 +2,7 @@
 
 use std::fs;
 use std::io::{Read as _, Write as _};
-use std::net::{SocketAddr, TcpListener, TcpStream, UdpSocket};
+use std::net::{SocketAddr, TcpStream};
 
 use rumormill::protocols::store::Token;
 use rumormill_dht_service::ring::Invitation;
@@ -22,19 +22,14 @@ const SIGNED: &str = "d6ed711e8fd6e5fba3f5d3b497432bea023a7c334541c3f07369676e65
 /// The hash of the file that the founder shares.
 const SHARED: &str = "b2118aeaa52e8f61674e938890f576fc90e3a57321bbc287d00c82a31d377b3b";
 
-/// Replaces each address in a cluster file with a free one, and keeps the port reserved in `reserved`.
-fn replace_addresses(value: &mut Value, reserved: &mut Vec<(TcpListener, UdpSocket)>) {
+/// Replaces each address in a cluster file with a reserved one.
+fn replace_addresses(value: &mut Value) {
     match value {
-        Value::Array(values) => values.iter_mut().for_each(|value| replace_addresses(value, reserved)),
-        Value::Object(fields) => fields.values_mut().for_each(|value| replace_addresses(value, reserved)),
-        Value::String(text) if text.parse::<SocketAddr>().is_ok() => loop {
-            let tcp = TcpListener::bind("127.0.0.1:0").unwrap();
-            let address = tcp.local_addr().unwrap();
-            if let Ok(udp) = UdpSocket::bind(address) {
-                *text = address.to_string();
-                break reserved.push((tcp, udp));
-            }
-        },
+        Value::Array(values) => values.iter_mut().for_each(replace_addresses),
+        Value::Object(fields) => fields.values_mut().for_each(replace_addresses),
+        Value::String(text) if text.parse::<SocketAddr>().is_ok() => {
+            *text = rumormill_test_kit::reserve_address().to_string()
+        }
         _ => {}
     }
 }
@@ -43,7 +38,7 @@ fn unpack_store(name: &str) -> tempfile::TempDir {
     let directory = fixture::unpack(name);
     let file = directory.path().join("store/cluster.json");
     let mut cluster = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
-    replace_addresses(&mut cluster, &mut Vec::new());
+    replace_addresses(&mut cluster);
     fs::write(&file, cluster.to_string()).unwrap();
     directory
 }

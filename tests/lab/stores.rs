@@ -131,7 +131,7 @@ async fn what_is_no_front_end_is_said_to_be_none() {
 #[tokio::test(flavor = "multi_thread")]
 async fn a_store_that_is_away_is_a_calm_answer() {
     let lab = Lab::new().await;
-    let nobody = TcpListener::bind("127.0.0.1:0").await.unwrap().local_addr().unwrap();
+    let nobody = rumormill_test_kit::reserve_address();
     let told = lab.get(&status(&nobody.to_string())).await;
     assert_eq!(told["answers"], false);
     assert!(told["why"].as_str().unwrap().contains("connection refused"), "{told}");

@@ -1,6 +1,5 @@
 //! The guide's reporter example, run unmodified: the lab shows a program written in another language.
 
-use std::net::TcpListener;
 use std::process::Command;
 use std::time::Duration;
 
@@ -13,8 +12,7 @@ fn the_python_example_becomes_a_run() {
         rumormill_test_kit::skip("there is no python3");
         return;
     }
-    // A free port; nobody else takes it in the moment between.
-    let port = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port().to_string();
+    let port = rumormill_test_kit::reserve_address().port().to_string();
     let folder = folder();
     let lab = Lab::start(folder.path(), &["--reporter", &port]);
     let example = Command::new("python3").arg(root().join("examples/report.py")).args(["6", &port]).output().unwrap();

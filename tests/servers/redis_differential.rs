@@ -2,7 +2,7 @@
 
 use std::collections::BTreeSet;
 use std::io::{BufRead as _, BufReader, Read as _, Write as _};
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -138,7 +138,7 @@ fn words(line: &str) -> Vec<String> {
 fn every_supported_command_is_answered_as_by_redis() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--ack", "memory", "--token", "pw"]);
-    let address = TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
+    let address = rumormill_test_kit::reserve_address();
     let mut redis = Command::new("redis-server");
     redis.args(["--bind", "127.0.0.1", "--port", &address.port().to_string(), "--requirepass", "pw"]);
     redis.args(["--save", "", "--databases", "1"]).current_dir(folder.path()).stdout(Stdio::null());

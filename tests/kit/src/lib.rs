@@ -2,11 +2,13 @@
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 
 mod openapi;
+mod ports;
 pub mod world;
 
 use std::io::Write as _;
 
 pub use openapi::assert_openapi;
+pub use ports::reserve_address;
 
 /// The flood system's experiments, for tests of the workbench, which has none of its own.
 pub const FLOOD_EXPERIMENTS: &[(&str, &str)] = &[

@@ -4,10 +4,11 @@ use std::process::Command;
 use std::time::Duration;
 
 use rumormill_net::{Loopback, Node, NodeSettings};
+use rumormill_test_kit::reserve_address;
 use tokio::time::timeout;
 
 use crate::ping::{Ask, Ping, Said};
-use crate::system::{Side, System, free_address, local};
+use crate::system::{Side, System, local};
 
 async fn beside(loopback: &Loopback<Ping>, settings: NodeSettings) -> Side {
     let (node, said) = Node::start_beside(loopback, settings, ()).await.unwrap();
@@ -26,7 +27,7 @@ fn nodes_of_one_thread_need_no_link_and_no_answer_outruns_its_write() {
             let copy = system.folder.path().join(format!("copy-{number}"));
             let copied = Command::new("cp").arg("-r").arg(system.folder.path().join("2")).arg(&copy).status();
             assert!(copied.unwrap().success());
-            let mut left = Side::start(NodeSettings::new("ping", copy, 2, free_address())).await;
+            let mut left = Side::start(NodeSettings::new("ping", copy, 2, reserve_address())).await;
             assert_eq!(left.boot().await.0, number, "an answer outran its write");
         }
         let status = one.node.status().await.unwrap();

@@ -5,10 +5,11 @@ use std::time::Duration;
 
 use rumormill_core::Link;
 use rumormill_net::{Identity, Member, Node, NodeError, NodeSettings, RequestError};
+use rumormill_test_kit::reserve_address;
 use tokio::time::timeout;
 
 use crate::ping::{Ask, Ping, Said};
-use crate::system::{FOLDER, Process, Side, System, free_address, local};
+use crate::system::{FOLDER, Process, Side, System, local};
 
 #[test]
 fn three_nodes_talk_each_with_each() {
@@ -23,13 +24,23 @@ fn three_nodes_talk_each_with_each() {
                 assert!(sides[from - 1].ping(system.id(to as u32), 1).await.is_some(), "{from} to {to}");
             }
         }
-        let status = sides[0].node.status().await.unwrap();
-        // Two pings and two pongs each way; a connection may still replace another.
+        // Two nodes that dial each other at once keep one connection. A link may be down while it changes to that one.
+        let connected = async {
+            loop {
+                let status = sides[0].node.status().await.unwrap();
+                if status.links.iter().all(|link| link.connected) {
+                    break status;
+                }
+                tokio::time::sleep(Duration::from_millis(10)).await;
+            }
+        };
+        let status = timeout(Duration::from_secs(30), connected).await.expect("a link stays down");
+        // Two pings and two pongs each way.
         assert_eq!((status.sent, status.delivered, status.dropped, status.writes), (4, 4, 0, 2));
         assert!((1..=2).contains(&status.commits) && status.sent_bytes > 4, "{status:?}");
-        let mut numbers: Vec<_> = status.links.iter().map(|link| (link.number, link.connected)).collect();
+        let mut numbers: Vec<_> = status.links.iter().map(|link| link.number).collect();
         numbers.sort_unstable();
-        assert_eq!(numbers, [(Some(2), true), (Some(3), true)]);
+        assert_eq!(numbers, [Some(2), Some(3)]);
         assert_eq!(sides[0].node.id_of(3), Some(system.id(3)));
         assert_eq!((sides[0].node.me(), sides[0].node.number_of(system.id(2))), (system.id(1), Some(2)));
     });
@@ -358,7 +369,8 @@ fn a_node_on_its_own_thread_is_used_from_others() {
         assert!(one.hear(|said| (said == pong).then_some(())).await.is_some());
         other.stop().await.unwrap();
         one.node.stop().await.unwrap();
-        let refused = Node::<Ping>::start_on_thread(NodeSettings::new("ping", "/dev/null/node", 1, free_address()), ());
+        let refused =
+            Node::<Ping>::start_on_thread(NodeSettings::new("ping", "/dev/null/node", 1, reserve_address()), ());
         assert!(matches!(refused.await.err(), Some(NodeError::Folder { .. })));
     });
 }

@@ -1,12 +1,12 @@
 //! A test cluster of nodes: directories, ports, indications, and a node in its own process.
 
 use std::io::{BufRead as _, BufReader};
-use std::net::SocketAddr;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
 use rumormill_core::{Link, PeerId};
 use rumormill_net::{Identity, Indications, Member, Node, NodeHandle, NodeSettings};
+use rumormill_test_kit::reserve_address;
 use tempfile::TempDir;
 use tokio::task::LocalSet;
 use tokio::time::timeout;
@@ -28,17 +28,12 @@ pub struct System {
     pub members: Vec<Member>,
 }
 
-/// A port that was free just now.
-pub fn free_address() -> SocketAddr {
-    std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap()
-}
-
 impl System {
     pub fn new(nodes: u32) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let member = |number: u32| {
             let key = Identity::load_or_create(&folder.path().join(number.to_string())).unwrap().key();
-            Member { number, key, addresses: vec![free_address()] }
+            Member { number, key, addresses: vec![reserve_address()] }
         };
         let members = (1..=nodes).map(member).collect();
         Self { folder, members }

@@ -1,6 +1,6 @@
 //! A real RabbitMQ on loopback that can be stopped and restarted. The benchmarks use it too.
 
-use std::net::{TcpListener, TcpStream};
+use std::net::TcpStream;
 use std::os::unix::process::CommandExt as _;
 use std::path::Path;
 use std::process::{Child, Command, Stdio};
@@ -23,7 +23,7 @@ pub struct Rabbit {
 }
 
 pub fn free_port() -> u16 {
-    TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
+    rumormill_test_kit::reserve_address().port()
 }
 
 impl Rabbit {

@@ -1,0 +1,27 @@
+//! Ports for servers whose address must be known before they start.
+
+use std::net::{Ipv4Addr, SocketAddr, TcpListener, UdpSocket};
+
+/// Below the ephemeral ports, and below those that stores and BitDrizzle's nodes choose.
+const FIRST: u16 = 10_000;
+const PAIRS: u32 = 500;
+
+/// A loopback address that is free for TCP and UDP, and reserved until this process ends.
+///
+/// Binding port 0 and closing the socket would not do: the system may assign that port again before the server binds it.
+/// Holding the UDP port above keeps other tests away.
+#[must_use]
+pub fn reserve_address() -> SocketAddr {
+    let reserve = |port: u16| {
+        let lock = UdpSocket::bind((Ipv4Addr::LOCALHOST, port + 1)).ok()?;
+        let address = SocketAddr::from((Ipv4Addr::LOCALHOST, port));
+        let is_free = TcpListener::bind(address).is_ok() && UdpSocket::bind(address).is_ok();
+        is_free.then(|| {
+            std::mem::forget(lock);
+            address
+        })
+    };
+    // Starting elsewhere in each process avoids ports that a server of the previous test is still closing.
+    let pairs = (0..PAIRS).map(|nth| (std::process::id() * 7 + nth) % PAIRS);
+    pairs.map(|pair| FIRST + 2 * pair as u16).find_map(reserve).expect("a free port from 10000 to 10999")
+}
