@@ -9,7 +9,7 @@ use std::process::Command;
 use anyhow::{Context, Result, ensure};
 
 use crate::command::{PROFILE, Runner, cargo, target};
-use crate::install::{miros_python, redis_clients_folder, tool_path};
+use crate::install::{miros_python, path_with_python, redis_clients_folder, tool_path};
 use crate::steps::set_full;
 use crate::tally::{Tally, nextest_status};
 
@@ -30,7 +30,7 @@ pub fn tests(runner: &mut Runner, tally: &mut Tally, full: bool) -> Result<bool>
     let mut nextest = Command::new(tool_path("cargo-nextest"));
     nextest.args(["nextest", "run", "--color=never", "--cargo-profile", PROFILE]).args(PACKAGES);
     nextest.args(["--profile", if full { "full" } else { "default" }]).env("RUMORMILL_MIROS", miros_python());
-    nextest.env("RUMORMILL_REDIS_CLIENTS", redis_clients_folder());
+    nextest.env("RUMORMILL_REDIS_CLIENTS", redis_clients_folder()).env("PATH", path_with_python()?);
     // Tests of real processes mostly wait. nextest's configuration cannot express a multiple of the core count.
     if std::env::var_os("NEXTEST_TEST_THREADS").is_none() {
         let cores = std::thread::available_parallelism().map_or(1, NonZero::get);
