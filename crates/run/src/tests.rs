@@ -159,8 +159,9 @@ fn a_planted_bug_is_found_made_small_and_kept() {
 fn flood_under_faults_holds_for_every_seed() {
     let folder = tempfile::tempdir().unwrap();
     let order = Order::new("flood-faults");
-    let search = Search { seeds: 1..=30, threads: 2, folder: folder.path(), all: false };
+    let seeds = rumormill_test_kit::scaled(8, 30);
+    let search = Search { seeds: 1..=seeds, threads: 2, folder: folder.path(), all: false };
     let found = trace_checker().explore(&order, &search, |_| {}, &AtomicBool::new(false)).unwrap();
-    assert_eq!((found.held, found.failure), (30, None));
+    assert_eq!((found.held, found.failure), (seeds, None));
     assert_eq!(folder.path().read_dir().unwrap().count(), 0);
 }

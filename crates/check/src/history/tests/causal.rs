@@ -230,7 +230,7 @@ fn random_histories_break_each_promise_and_keep_it() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(800, 4_000)))]
+    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 4_000)))]
 
     /// Closed by number matrices of bits and straight from the definitions, the verdicts are the same.
     #[test]

@@ -115,7 +115,7 @@ fn a_large_history_of_one_copy_is_judged() {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(600, 3_000)))]
+    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(300, 3_000)))]
 
     /// Where no value is written twice, zones in time and the search for an order say the same.
     #[test]

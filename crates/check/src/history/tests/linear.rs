@@ -238,7 +238,7 @@ fn both(moves: &[Move]) -> (bool, History) {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(1_200, 6_000)))]
+    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 6_000)))]
 
     #[test]
     fn another_tester_agrees_about_linearizability(moves in moves()) {

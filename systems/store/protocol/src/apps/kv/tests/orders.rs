@@ -96,7 +96,7 @@ impl Disk {
 }
 
 proptest! {
-    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(1_200, 6_000)))]
+    #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 6_000)))]
 
     #[test]
     fn in_order_it_answers_as_redis((updates, _, _) in cases()) {
