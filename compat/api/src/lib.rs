@@ -1,14 +1,22 @@
-//! A compile test of the Rust API of release fd13aca, written as a downstream crate would use it.
+//! A compile test of the Rust API of the releases fd13aca and 6e0076a, written as a downstream crate would use it.
 //!
-//! `paths` was generated once from the release's rustdoc JSON. It names every public path of the twelve crates, calls
-//! every function with its argument types, and implements the traits. Do not edit it to follow a change: a compile
+//! `paths` and `paths_6e0076a` were each generated once from a release's rustdoc JSON. They name the public paths, call
+//! every function with its argument types, and implement the traits. Do not edit them to follow a change: a compile
 //! error here means that the change breaks users, so restore the old name as a deprecated alias.
 #![allow(deprecated)]
 
 #[macro_use]
 mod macros;
+mod exported_macros;
 mod paths;
+mod paths_6e0076a;
 mod template;
+
+// These crates have no public items. A program links them for what they register.
+use {
+    rumormill_charts_service as _, rumormill_flood_service as _, rumormill_membership_service as _,
+    rumormill_raft_service as _,
+};
 
 /// An expression of any type, for code that is type-checked and never run.
 fn value<T>() -> T {
