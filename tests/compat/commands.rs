@@ -1,11 +1,13 @@
-//! Every command, flag, positional argument, possible value and environment variable of the release is still accepted.
+//! Every command, flag, positional argument, possible value and environment variable of a release is still accepted.
 //!
 //! The tests ask the binary to parse command lines, so a name that has become a hidden alias passes.
 
 use std::collections::BTreeSet;
 use std::fs;
+use std::io::Write as _;
 use std::net::TcpListener;
 use std::path::Path;
+use std::process::Stdio;
 
 use crate::fixture;
 use crate::server::Server;
@@ -130,6 +132,37 @@ fn rumormill_log_sets_the_log_filter() {
     };
     assert!(log("debug").contains("DEBUG"));
     assert!(!log("warn").contains("DEBUG"));
+}
+
+#[test]
+fn token_interpreter_and_host_address_come_from_the_environment() {
+    let directory = folder();
+    let protocol = fixture::path("protocol.star");
+    let with = |variable: &str, value: &str, words: &[&str]| {
+        let mut command = rumormill(directory.path());
+        let mut child = command.env(variable, value).args(words).stdin(Stdio::piped()).spawn().unwrap();
+        // An agent's first line names its channel. The other commands may have exited already.
+        let _ = child.stdin.take().unwrap().write_all(b"stdio\n");
+        finish(child)
+    };
+    with("RUMORMILL_TOKEN", "not a token", &["ring", "restore", "f", "--dir=d"]).complains(&["RUMORMILL_TOKEN"]);
+    with("RUMORMILL_PYTHON", "no-such-python", &["run", protocol.to_str().unwrap()]).complains(&["no-such-python"]);
+    with("RUMORMILL_HOST_ADDRESS", "no address", &["agent"]).complains(&["RUMORMILL_HOST_ADDRESS"]);
+}
+
+#[test]
+fn a_launched_program_gets_five_arguments_and_a_scratch_directory() {
+    let directory = folder();
+    let experiment = r#"experiment(
+        title = "Launched",
+        protocol = program(["sh", "-c", 'test -d "$RUMORMILL_SCRATCH" && echo "$@" > arguments', "sh"]),
+        parameters = [count("peers", 1), expression("messages", "3")],
+    )"#;
+    fs::write(directory.path().join("launched.star"), experiment).unwrap();
+    // The run fails because the program exits before it reports.
+    run(directory.path(), ["run", "launched.star", "--no-record"]).expect(1);
+    let arguments = fs::read_to_string(directory.path().join("arguments")).unwrap();
+    assert!(arguments.trim().strip_prefix("1 1 3 3 ").is_some_and(|port| port.parse::<u16>().is_ok()), "{arguments}");
 }
 
 #[test]

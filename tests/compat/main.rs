@@ -1,6 +1,7 @@
-//! Compatibility with release fd13aca: its stored data, command lines, HTTP routes and simulation digests.
+//! Compatibility with the releases fd13aca and 6e0076a: their stored data, command lines, HTTP routes, JSON fields,
+//! experiment files, lock-step children and simulation digests.
 //!
-//! The files in `fixtures/` describe that release. A failure here means that a change breaks users: fix the change.
+//! The files in `fixtures/` describe those releases. A failure here means that a change breaks users: fix the change.
 #![allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
 #![allow(deprecated, reason = "the tests use the release's names")]
 
@@ -10,7 +11,11 @@ mod support;
 mod aliases;
 mod commands;
 mod digests;
+mod fields;
 mod fixture;
+mod functions;
+mod json;
+mod lock_step;
 mod routes;
 mod runs;
 mod server;

@@ -1,4 +1,4 @@
-//! Every HTTP route and method of the release is still served.
+//! Every HTTP route and method of a release is still served.
 
 use crate::fixture;
 use crate::server::Server;

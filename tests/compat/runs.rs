@@ -43,6 +43,21 @@ fn a_run_of_processes_is_read() {
 }
 
 #[test]
+fn runs_and_a_saved_failure_of_programs_are_read() {
+    let directory = fixture::unpack("programs.tar.gz");
+    for file in ["protocol.py", "protocol.star"] {
+        fs::copy(fixture::path(file), directory.path().join("experiments").join(file)).unwrap();
+    }
+    let shown = run(directory.path(), ["show", "maelstrom", "--json"]).expect(0).json();
+    assert_eq!((&shown["run"]["experiment"], &shown["summary"]["events"]), (&"maelstrom-echo".into(), &37.into()));
+    let stored = read(directory.path(), "python", 3);
+    let replay = run(directory.path(), ["replay", "python", "--json"]).expect(0).json();
+    assert_eq!(replay["replayed"].as_str().unwrap(), stored["digest"]);
+    let failed = run(directory.path(), ["run", "failure", "--no-record", "--json"]).expect(1).json();
+    assert_eq!(failed["violations"][0]["property"], "few_greetings");
+}
+
+#[test]
 fn a_saved_failure_fails_in_the_same_way() {
     let file = fixture::path("failure.star");
     let words = ["run", file.to_str().unwrap(), "--seed", "1", "--no-record", "--json"];

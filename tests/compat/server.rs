@@ -24,7 +24,8 @@ pub struct Server {
     pub ready: Value,
     /// Host and port of its HTTP interface.
     pub http: String,
-    token: String,
+    /// The lab's access token; empty for other servers.
+    pub token: String,
 }
 
 impl Server {

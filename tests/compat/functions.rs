@@ -1,0 +1,29 @@
+//! The functions of experiment files accept the same arguments, and give them the same meaning.
+
+use rumormill::core::plan::Plan;
+use rumormill::core::{Duration, Parameters, Topology};
+use rumormill::experiment::{Experiment, Values};
+
+use crate::fixture;
+
+#[test]
+fn every_function_resolves_to_the_same_plan() {
+    let path = fixture::path("functions.star");
+    let experiment = Experiment::read("functions", fixture::text("functions.star"), Some(path)).unwrap();
+    assert_eq!((experiment.topic().as_str(), experiment.seed()), ("Tests", Some(7)));
+    assert_eq!(experiment.variants(&Values::new()).len(), 2);
+    // These are also the JSON forms in run.json and in requests to the lab.
+    let (parameters, cases): (Parameters, Vec<(Topology, bool, u64, Plan)>) =
+        serde_json::from_str(&fixture::text("functions.json")).unwrap();
+    assert_eq!(experiment.resolve(&Values::new()).unwrap().parameters, parameters);
+    assert_eq!(cases.len(), 8);
+    for (case, (topology, targets_met, seconds, plan)) in cases.into_iter().enumerate() {
+        let setup = experiment.resolve(&Values::from_iter([("case".into(), case.into())])).unwrap();
+        let found = (setup.topology, setup.stop.targets_met, setup.stop.time_limit);
+        assert_eq!(found, (topology, targets_met, Duration::from_secs(seconds)), "case {case}");
+        for (found, frozen) in setup.plan.faults.iter().zip(&plan.faults) {
+            assert_eq!(found, frozen, "case {case}");
+        }
+        assert_eq!(setup.plan, plan, "case {case}");
+    }
+}
