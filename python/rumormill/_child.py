@@ -22,6 +22,7 @@ from types import MappingProxyType, ModuleType
 from typing import Any
 
 from rumormill import Call, Context, Property, Protocol, _encode, _Peer, _printable
+from rumormill._lint import Refusal, lint, refuse_lazy_result, refuse_truthy_result
 
 OK = '{"ok":true}'
 NO_EFFECTS = '{"effects":[]}'
@@ -133,7 +134,11 @@ class Child:
         self.printed = io.StringIO()
 
     def hello(self) -> str:
-        """Returns the first line."""
+        """Returns the first line, or exits if the protocol is refused."""
+        try:
+            warnings = lint(self.protocol)
+        except Refusal as refusal:
+            sys.exit(str(refusal))
         properties = []
         for name, it in self.properties:
             scope = "eventually" if it.at_end else "each" if it.of_each else "always"
@@ -145,6 +150,7 @@ class Child:
             "draws_operations": self.protocol.operation is not Protocol.operation,
             "batches": True,
             "test": 'def test_regression(): rumormill.testing.run("{file}.star")',
+            "warnings": [_printable(warning) for warning in warnings],
         }
         return _encode(hello)
 
@@ -181,7 +187,8 @@ class Child:
     def activate(self, handler: str, fields: list[Any], *arguments: Any) -> str:
         peer = self.peer(fields[0])
         cx = Context(peer, fields[1], fields[2])
-        getattr(peer.state, handler)(cx, *arguments)
+        if (result := getattr(peer.state, handler)(cx, *arguments)) is not None:
+            refuse_lazy_result(handler, getattr(peer.state, handler), result)
         return self.effects(cx)
 
     def effects(self, cx: Context) -> str:
@@ -206,7 +213,8 @@ class Child:
         handle, nanos, seed, sender, body = fields
         peer: Any = self.peers.get(handle) or self.peer(handle)
         cx = Context(peer, nanos, seed)
-        peer.state.on_message(cx, sender, body)
+        if (result := peer.state.on_message(cx, sender, body)) is not None:
+            refuse_lazy_result("on_message", peer.state.on_message, result)
         return self.effects(cx) if cx._effects or self.printed.tell() else NO_EFFECTS
 
     def timer(self, fields: list[Any]) -> str:
@@ -239,6 +247,8 @@ class Child:
         for number, case in cases.items():
             try:
                 holds = rule.check(case)
+                if holds is not True:
+                    refuse_truthy_result(name, rule.check, holds)
                 why = "" if holds else f"false: {about(name, rule)}"
                 if holds is None:
                     why = f"{name} returned None; return True or False"
@@ -284,6 +294,8 @@ def main(target: str) -> None:
             try:
                 if reply := methods[name](fields):
                     replies.append(reply)
+            except Refusal as refusal:
+                replies.append(_encode({"error": _printable(f"invalid program: {refusal}")}))
             except BaseException as error:
                 printed = child.take_printed()
                 replies.append(_encode({"error": describe(error) + (printed and f"\nIt printed: {printed}")}))

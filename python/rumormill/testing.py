@@ -10,23 +10,36 @@ import json
 import os
 import subprocess
 import sys
+import warnings
 from typing import Any
 
 __all__ = ["explore", "run"]
 
 
 def explore(experiment: str | os.PathLike[str], seeds: range = range(1, 101), **options: object) -> dict[str, Any]:
-    """Searches the seeds for a failure. Raises AssertionError with the shrunk one, or returns the JSON summary."""
+    """Searches the seeds for a failure, and returns the JSON summary.
+
+    Raises AssertionError with the shrunk failure, or with the reason why the search is inconclusive.
+    """
     __tracebackhide__ = True
+    if isinstance(seeds, int):
+        raise TypeError(f"seeds must be a range; for seeds 1 to {seeds}, write range(1, {seeds + 1})")
     if not seeds or seeds.step != 1:
         raise ValueError("seeds must be a range with step 1 that is not empty")
     found, passed = _command("explore", experiment, {"seeds": f"{seeds[0]}..{seeds[-1]}", **options})
     if failure := found["failure"]:
         why = _reason(failure["outcome"], [failure["violation"]], failure["error"])
-        lines = [f"seed {failure['seed']}: {why}", *failure["explanation"], f"To keep it as a test: {failure['test']}"]
+        branch = "" if failure.get("branched_at_s") is None else ", in a branch"
+        lines = [
+            f"seed {failure['seed']}{branch}: {why}",
+            *failure["explanation"],
+            f"To keep it as a test: {failure['test']}",
+        ]
         raise AssertionError("\n".join(lines))
     if differing := found["nondeterminism"]:
         raise AssertionError(f"seed {differing['seed']}: {differing['text']}")
+    if gap := found.get("inconclusive"):
+        raise AssertionError(f"inconclusive: {gap['text']}")
     if not passed or not found["checked"]:
         raise AssertionError("nothing was checked")
     return found
@@ -55,11 +68,14 @@ def _command(
     arguments = [os.environ.get("RUMORMILL", "rumormill"), name, os.fspath(experiment), "--json", *flags]
     for option, value in options.items():
         arguments.append(f"--{option.replace('_', '-')}={json.dumps(value) if isinstance(value, bool) else value}")
-    environment = {"RUMORMILL_PYTHON": sys.executable, **os.environ}
+    environment = {"RUMORMILL_PYTHON": sys.executable, **os.environ, "CLICOLOR_FORCE": "0"}
     try:
         done = subprocess.run(arguments, env=environment, capture_output=True, encoding="utf-8", check=False)
     except FileNotFoundError:
         raise RuntimeError(f"{arguments[0]} was not found; install it, or set RUMORMILL to its path") from None
-    if done.returncode not in (0, 1) or not done.stdout:
+    if done.returncode not in (0, 1, 3) or not done.stdout:
         raise RuntimeError(done.stderr.strip())
+    for line in done.stderr.splitlines():
+        if line.startswith("warning: "):
+            warnings.warn(line.removeprefix("warning: "), stacklevel=3)
     return json.loads(done.stdout), done.returncode == 0

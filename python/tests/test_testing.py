@@ -46,6 +46,30 @@ def test_a_search_that_checks_nothing_fails():
         rumormill.testing.explore(ABD, range(1, 2), check="none")
 
 
+def test_an_inconclusive_search_fails_and_warnings_reach_pytest():
+    Path("mute.py").write_text(
+        "from rumormill import Protocol, always_each\n"
+        "@always_each\n"
+        "def stray(self): return False\n"
+        "class Mute(Protocol):\n"
+        "    workload = 'register'\n"
+        "    def on_start(self, cx): cx.done()\n"
+        "    def on_request(self, cx, call): pass\n"
+    )
+    arguments = "parameters = [count('peers', 3)], faults = [at('0s', clients(3, '1s'))]"
+    Path("mute.star").write_text(f"experiment(title = 'mute', protocol = python('mute.py'), {arguments})")
+    with (
+        pytest.warns(UserWarning, match="stray is never checked"),
+        pytest.raises(AssertionError, match="inconclusive: no operation completed"),
+    ):
+        rumormill.testing.explore("mute.star", range(1, 3))
+
+
+def test_a_number_of_seeds_is_refused():
+    with pytest.raises(TypeError, match=r"range\(1, 101\)"):
+        rumormill.testing.explore(ABD, 100)
+
+
 def test_wrong_usage_is_an_error_and_no_failure():
     with pytest.raises(RuntimeError, match="no such parameter"):
         rumormill.testing.run(ABD, write_bak=False)

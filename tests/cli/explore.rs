@@ -17,8 +17,24 @@ fn the_summary_says_what_was_checked() {
     let explore = |options: &[&str]| {
         run(folder().path(), [&["explore", "flood", "--seeds", "1..2"], options].concat()).expect(0).out
     };
-    assert_eq!(explore(&[]), "2 seeds completed\nno property was checked; add --check all\n");
-    assert!(explore(&["--check", "all"]).contains("checked: "));
+    assert!(explore(&[]).contains("\nno property was checked; add --check all\nsimulated time: "));
+    assert!(explore(&["--check", "all"]).contains("\nchecked: "));
+}
+
+#[test]
+fn a_single_seed_is_not_taken_for_a_count_in_silence() {
+    let explore = |seeds| run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(0);
+    let said = explore("100").complains(&["runs only seed 100", "--seeds 1..100"]);
+    assert!(said.out.starts_with("1 seed completed"), "{said:#?}");
+    assert_eq!(explore("100..100").err, "");
+    let sweep = run(folder().path(), ["run", "flood", "--sweep", "peers=2,3", "--seeds", "5"]);
+    sweep.expect(0).complains(&["--seeds 1..5"]);
+}
+
+#[test]
+fn a_search_in_which_no_run_ended_is_inconclusive() {
+    let said = run(folder().path(), ["explore", "flood", "--time-budget", "1ns"]).expect(3);
+    assert!(said.out.contains("inconclusive: nothing was checked"), "{said:#?}");
 }
 
 #[test]

@@ -6,6 +6,7 @@ mod check;
 mod compare;
 mod documented;
 mod errors;
+mod evidence;
 mod examples;
 mod explore;
 mod help;

@@ -9,7 +9,7 @@ use crate::support::lab::Lab;
 use crate::support::{Said, folder, only_entry, root, run};
 
 /// Writes the experiment `e` for a class with this body.
-fn write(folder: &Path, body: &str, more: &str) {
+pub fn write(folder: &Path, body: &str, more: &str) {
     let body: String = body.lines().flat_map(|line| ["    ", line, "\n"]).collect();
     let head = "import os, random, sys, time\nfrom rumormill import *\nclass P(Protocol):\n";
     fs::create_dir_all(folder.join("experiments")).unwrap();

@@ -1,5 +1,8 @@
 //! A lab with the template's protocol linked in, and a lock-step child for built-in protocols.
 
+mod register;
+
+use register::Single;
 use rumormill::protocols::{flood::Flood, raft::ReplicatedLog};
 use rumormill::sim::lock_step::serve;
 
@@ -7,7 +10,8 @@ fn main() -> Result<std::process::ExitCode, String> {
     match std::env::args().nth(1).as_deref() {
         Some("serve-flood") => serve::<Flood>()?,
         Some("serve-raft") => serve::<ReplicatedLog>()?,
-        _ => return Ok(rumormill::lab().protocol::<gossip::Gossip>("gossip").main()),
+        Some("serve-register") => serve::<Single>()?,
+        _ => return Ok(rumormill::lab().protocol::<gossip::Gossip>("gossip").protocol::<Single>("register").main()),
     }
     Ok(std::process::ExitCode::SUCCESS)
 }

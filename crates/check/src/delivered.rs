@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::collections::{BTreeMap, VecDeque};
 
 use rumormill_core::PeerId;
-use rumormill_core::property::Monitor;
+use rumormill_core::property::{Evidence, Monitor};
 use rumormill_core::trace::{Event, EventId, Kind};
 
 /// The number of most recent sends that are remembered. Deliveries of older messages are not checked.
@@ -26,6 +26,7 @@ pub struct DeliveredWasSent {
     /// Of each peer: how far its trace is known, what is no longer remembered of it, and its last crash.
     known: BTreeMap<u32, Known>,
     pending: BTreeMap<EventId, Letter>,
+    has_delivery: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -46,6 +47,7 @@ impl Monitor for DeliveredWasSent {
     fn event(&mut self, event: &Event) -> Result<(), String> {
         let known = self.known.entry(event.id.peerid()).or_default();
         known.up_to = known.up_to.max(event.id);
+        self.has_delivery |= event.kind == Kind::Delivered;
         match event.kind {
             Kind::Sent => self.sent(event),
             Kind::Delivered => self.delivered(event),
@@ -64,6 +66,10 @@ impl Monitor for DeliveredWasSent {
             Some(letter) => Err(format!("{}, but the trace has no matching send", letter.arrived())),
             None => Ok(()),
         }
+    }
+
+    fn evidence(&self) -> Evidence {
+        Evidence::seen_if(self.has_delivery)
     }
 }
 

@@ -3,7 +3,7 @@
 use std::borrow::Cow;
 use std::collections::BTreeMap;
 
-use rumormill_core::property::Monitor;
+use rumormill_core::property::{Evidence, Monitor};
 use rumormill_core::trace::{Event, Kind};
 
 /// Checks at the end of the run that every peer that declared itself done meets its targets. Stores each peer's few
@@ -41,6 +41,10 @@ impl Monitor for DoneMeansTargetsMet {
 
     fn fork(&self) -> Option<Box<dyn Monitor + Send>> {
         Some(Box::new(self.clone()))
+    }
+
+    fn evidence(&self) -> Evidence {
+        Evidence::seen_if(self.peers.values().any(|peer| peer.is_done && !peer.targets.is_empty()))
     }
 
     fn end(&mut self) -> Result<(), String> {

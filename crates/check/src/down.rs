@@ -2,7 +2,7 @@
 
 use std::collections::BTreeMap;
 
-use rumormill_core::property::Monitor;
+use rumormill_core::property::{Evidence, Monitor};
 use rumormill_core::trace::{Event, EventId, Kind};
 
 /// Checks that a crashed peer does nothing until it restarts. Stores one event id for each peer that is down.
@@ -12,6 +12,7 @@ use rumormill_core::trace::{Event, EventId, Kind};
 #[derive(Debug, Default)]
 pub struct NobodyActsWhileDown {
     crashed: BTreeMap<u32, EventId>,
+    has_crash: bool,
 }
 
 impl Monitor for NobodyActsWhileDown {
@@ -32,6 +33,11 @@ impl Monitor for NobodyActsWhileDown {
                 }
             }
         }
+        self.has_crash |= !self.crashed.is_empty();
         Ok(())
+    }
+
+    fn evidence(&self) -> Evidence {
+        Evidence::seen_if(self.has_crash)
     }
 }

@@ -75,7 +75,8 @@ Examples:
     Run(RunArgs),
     /// Run an experiment with many seeds; the first that fails is shrunk and saved
     #[command(after_help = "\
-The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried.
+The exit code is 0 when every seed completed, 1 when one failed, 2 when none could be tried, and 3 when the runs
+exercised too little to count as a pass.
 
 Examples:
   rumormill explore flood-faults --seeds 1..1000
@@ -277,7 +278,7 @@ pub(crate) struct RunArgs {
     pub(crate) sweep: Option<String>,
     /// The seeds of a sweep, as in 1..20 (inclusive) [default: that of --seed]
     #[arg(long, value_name = "FIRST..LAST", requires = "sweep", value_parser = seeds)]
-    pub(crate) seeds: Option<(u64, u64)>,
+    pub(crate) seeds: Option<Seeds>,
     /// Write a sweep's results to this file, one row per run
     #[arg(long, value_name = "FILE", requires = "sweep")]
     pub(crate) csv: Option<PathBuf>,
@@ -314,7 +315,7 @@ pub(crate) struct ExploreArgs {
     pub(crate) choice: Choice,
     /// The seeds to try, as in 1..1000 (inclusive) [default: 1..100, or as many as the time budget allows]
     #[arg(long, value_name = "FIRST..LAST", value_parser = seeds)]
-    pub(crate) seeds: Option<(u64, u64)>,
+    pub(crate) seeds: Option<Seeds>,
     /// Stop searching after this much wall time, as in 60s
     #[arg(long, value_name = "DURATION", value_parser = positive_duration)]
     pub(crate) time_budget: Option<std::time::Duration>,
@@ -441,15 +442,19 @@ pub(crate) struct NewArgs {
     pub(crate) rev: Option<String>,
 }
 
-fn seeds(text: &str) -> Result<(u64, u64), String> {
-    let wrong = || "write for example 1..1000".to_string();
-    let (first, last) = match text.split_once("..") {
-        Some((first, last)) => (first, last.trim_start_matches('=')),
-        None => (text, text),
-    };
-    let first: u64 = first.trim().parse().map_err(|_| wrong())?;
-    let last: u64 = last.trim().parse().map_err(|_| wrong())?;
-    if first > last { Err("the first seed is greater than the last".into()) } else { Ok((first, last)) }
+/// The value of `--seeds`.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(crate) enum Seeds {
+    Single(u64),
+    /// The first and the last.
+    Range(u64, u64),
+}
+
+fn seeds(text: &str) -> Result<Seeds, &'static str> {
+    let number = |text: &str| text.trim().parse::<u64>().map_err(|_| "write for example 1..1000");
+    let Some((first, last)) = text.split_once("..") else { return number(text).map(Seeds::Single) };
+    let (first, last) = (number(first)?, number(last.trim_start_matches('='))?);
+    if first > last { Err("the first seed is greater than the last") } else { Ok(Seeds::Range(first, last)) }
 }
 
 pub(crate) fn positive_duration(text: &str) -> Result<std::time::Duration, &'static str> {
@@ -471,9 +476,9 @@ mod tests {
 
     #[test]
     fn seeds_are_a_range() {
-        assert_eq!(seeds("1..1000"), Ok((1, 1000)));
-        assert_eq!(seeds("3..=5"), Ok((3, 5)));
-        assert_eq!(seeds("7"), Ok((7, 7)));
+        assert_eq!(seeds("1..1000"), Ok(Seeds::Range(1, 1000)));
+        assert_eq!(seeds("3..=5"), Ok(Seeds::Range(3, 5)));
+        assert_eq!(seeds("7"), Ok(Seeds::Single(7)));
         assert!(seeds("9..1").is_err() && seeds("").is_err() && seeds("1..x").is_err());
     }
 }

@@ -56,7 +56,7 @@ impl Context {
     pub fn workbench(&self) -> Result<Workbench, Failure> {
         let peer = PeerCommand::this_program().map_err(Failure::run)?;
         let gallery = self.lab.gallery.clone().with_folder(&self.folders.experiments);
-        Ok(Workbench { gallery, registry: self.lab.registry.clone(), peer })
+        Ok(Workbench { gallery, registry: self.lab.registry.clone().on_warning(crate::output::warning), peer })
     }
 
     /// The workbench on another host, where the experiments in the working directory are not the user's.

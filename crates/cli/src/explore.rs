@@ -6,7 +6,7 @@ use clap::Command;
 use rumormill_run::cluster::Work;
 use rumormill_run::{Cause, Effort, Failure, Found, Search, Step, TRIES_MAX, Workbench};
 
-use super::args::{ExploreArgs, JsonArgs};
+use super::args::{ExploreArgs, JsonArgs, Seeds};
 use super::bar::Bar;
 use super::cluster::{self, args::ReportArgs};
 use super::interrupt::Interrupt;
@@ -16,7 +16,8 @@ use super::{CommandResult, Exit, check, output};
 /// Runs an experiment with many seeds.
 pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command) -> CommandResult {
     let order = chosen(&args.choice)?;
-    let (first, last) = args.seeds.unwrap_or((1, if args.time_budget.is_some() { u64::MAX } else { 100 }));
+    let (first, last) =
+        args.seeds.map(seed_range).unwrap_or((1, if args.time_budget.is_some() { u64::MAX } else { 100 }));
     workbench.gallery.find(&order.experiment).iter().for_each(|it| super::run::print_notes(it, &order.values));
     if args.cluster.on.is_some() || args.cluster.shard.is_some() {
         let work = Work::Explore { is_guided: !args.no_guidance, all: args.keep_going, time_budget: args.time_budget };
@@ -43,6 +44,24 @@ pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command
     report(&found.map_err(|problems| meant(problems, table))?, args.json, &interrupt)
 }
 
+/// The exit code of a search that found no failure and showed nothing.
+const INCONCLUSIVE: Exit = Exit::Code(3);
+
+/// The first and last of these seeds. A single number is easily taken for a count, so it gets a note.
+pub(crate) fn seed_range(seeds: Seeds) -> (u64, u64) {
+    match seeds {
+        Seeds::Range(first, last) => (first, last),
+        Seeds::Single(seed) => {
+            if seed > 1 {
+                output::note(&format!(
+                    "--seeds {seed} runs only seed {seed}; for seeds 1 to {seed}, write --seeds 1..{seed}"
+                ));
+            }
+            (seed, seed)
+        }
+    }
+}
+
 /// The threads for many runs: those that were asked for, or one for each core.
 pub(crate) fn threads(asked: Option<u32>) -> u32 {
     let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
@@ -66,7 +85,7 @@ pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> Co
     if json.json {
         output::json(found);
     } else if let Some(failure) = &found.failure {
-        counterexample(failure, found.held, has_several);
+        counterexample(failure, found, has_several);
     } else if let Some(found) = &found.nondeterminism {
         output::line(&format!("seed {}: {}", output::strong(&found.seed.to_string()), found.text));
     } else {
@@ -76,19 +95,30 @@ pub(crate) fn report(found: &Found, json: JsonArgs, interrupt: &Interrupt) -> Co
         _ if found.cancelled || interrupt.is_asked() => Ok(Exit::Interrupted),
         Some(_) => Ok(Exit::Failed),
         None if found.nondeterminism.is_some() => Ok(Exit::Failed),
-        None if found.held == 0 => {
-            Err(super::Failure::Run(anyhow::anyhow!("nothing was checked: no run ended in time; raise --time-budget")))
-        }
-        None => Ok(Exit::Success),
+        None if found.held == 0 => inconclusive("nothing was checked: no run ended in time; raise --time-budget", json),
+        None => found.inconclusive.as_ref().map_or(Ok(Exit::Success), |why| inconclusive(&why.text, json)),
     }
 }
 
+fn inconclusive(why: &str, json: JsonArgs) -> CommandResult {
+    let print = if json.json { output::note } else { output::line };
+    print(&format!("{}: {why}", output::strong("inconclusive")));
+    Ok(INCONCLUSIVE)
+}
+
 /// Prints a failure, its explanation, and how to run it again.
-fn counterexample(failure: &Failure, held: u64, has_several: bool) {
+fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
     let (seed, outcome) = (output::strong(&failure.seed.to_string()), output::outcome(failure.outcome));
     // With --keep-going, later seeds count too.
     let before = if has_several { "" } else { " before it" };
-    output::line(&format!("seed {seed}: {outcome}; {} completed{before}", output::plural(held, "seed")));
+    output::line(&match failure.branched_at_s {
+        Some(time) => format!(
+            "seed {seed}: {outcome} in a branch with other faults from {} on; the search had completed {}",
+            output::seconds(time),
+            runs(found)
+        ),
+        None => format!("seed {seed}: {outcome}; {} completed{before}", output::plural(found.held, "seed")),
+    });
     failure.violation.iter().for_each(check::violation);
     failure.error.iter().for_each(|error| output::line(error));
     let size = |size: rumormill_run::Size| {
@@ -119,17 +149,22 @@ pub(crate) fn shell_word(text: &str) -> String {
     if is_plain { text.into() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
-/// Says what a search without a failure has shown, and what not.
-fn summary(found: &Found) {
+/// The seeds and branches that completed.
+fn runs(found: &Found) -> String {
     let branches = Some(found.summary.branches).filter(|branches| *branches > 0);
     let branches = branches.map(|count| format!(" and {} branches", output::count(count))).unwrap_or_default();
-    output::line(&format!("{}{branches} completed", output::plural(found.held, "seed")));
-    if found.checked.is_empty() {
-        output::line("no property was checked; add --check all");
-    } else {
+    output::plural(found.held, "seed") + &branches
+}
+
+/// Says what a search without a failure has shown, and what not.
+fn summary(found: &Found) {
+    output::line(&format!("{} completed", runs(found)));
+    if !found.checked.is_empty() {
         output::line(&format!("checked: {}", found.checked.join(", ")));
-        output::line(&format!("{}; {}", output::plural(found.summary.events, "event"), found.summary.coverage()));
+    } else if found.summary.vacuous.is_empty() {
+        output::line("no property was checked; add --check all");
     }
+    found.summary.exercised().lines().for_each(output::line);
     let (planned, missed) = (found.faults_planned, found.faults_planned.saturating_sub(found.faults_applied));
     if missed > 0 {
         let (missed, planned) = (output::count(missed), output::plural(planned, "planned fault"));

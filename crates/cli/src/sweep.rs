@@ -29,7 +29,7 @@ pub(crate) fn sweep(
     table: &Command,
 ) -> CommandResult {
     let (parameter, points) = points(asked)?;
-    let (first, last) = args.seeds.unwrap_or((order.seed, order.seed));
+    let (first, last) = args.seeds.map_or((order.seed, order.seed), crate::explore::seed_range);
     workbench.gallery.find(&order.experiment).iter().for_each(|it| super::run::print_notes(it, &order.values));
     if args.cluster.on.is_some() || args.cluster.shard.is_some() {
         let job = workbench.job(&order, first..=last, Work::Sweep { parameter, points });

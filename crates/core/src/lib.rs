@@ -17,6 +17,7 @@ pub mod coverage;
 pub mod dynamic;
 mod effects;
 pub mod escape;
+mod evidence;
 mod id;
 mod launch;
 mod measure;

@@ -33,6 +33,27 @@ impl Outcome {
             Self::Failed => "failed",
         }
     }
+
+    /// Explains a [`Outcome::TimeLimit`] that only missing calls of `done` have caused. `running` has the number of each
+    /// peer that is up, whether it has called `done`, and whether it meets its targets. Only runtimes call this.
+    #[doc(hidden)]
+    pub fn waiting_for_done(running: &mut dyn Iterator<Item = (u32, bool, bool)>) -> Option<String> {
+        let (mut all, mut waiting) = (0, Vec::new());
+        for (peer, is_done, meets_targets) in running {
+            meets_targets.then_some(())?;
+            all += 1;
+            waiting.extend((!is_done).then_some(peer));
+        }
+        let cause = match waiting.len() {
+            0 => return None,
+            count if count == all => "no peer called done".into(),
+            _ => format!("{} did not call done", crate::plan::Peers::Numbers(waiting)),
+        };
+        Some(format!(
+            "{cause}, so the run could not complete. Call cx.done() when a peer has finished its work, also after a \
+             restart, or run for a fixed time with stop = time_limit(\"10s\") (StopRule::TimeLimit in Rust)"
+        ))
+    }
 }
 
 impl fmt::Display for Outcome {

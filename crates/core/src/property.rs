@@ -10,6 +10,7 @@ use std::sync::Arc;
 
 use serde::{Deserialize, Serialize};
 
+pub use crate::evidence::{Evidence, Gap};
 use crate::trace::{Event, EventId, Kind};
 use crate::{Instant, Protocol, Seat};
 
@@ -100,6 +101,12 @@ pub trait Monitor {
     /// Returns an independent copy, if it can be copied. A search then branches from snapshots instead of by replay.
     fn fork(&self) -> Option<Box<dyn Monitor + Send>> {
         None
+    }
+
+    /// Returns whether the events so far gave it anything to check. A monitor that got no event of a kind that it
+    /// [reads](Monitor::reads) never counts as having seen evidence.
+    fn evidence(&self) -> Evidence {
+        Evidence::Seen
     }
 }
 

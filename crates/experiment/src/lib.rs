@@ -132,6 +132,12 @@ impl Experiment {
         language::define(&self.file(), &self.source).ok()?.seed
     }
 
+    /// The file's `allow`: the gaps that do not make a search inconclusive.
+    #[must_use]
+    pub fn allowed_gaps(&self) -> Vec<rumormill_core::property::Gap> {
+        language::define(&self.file(), &self.source).map(|definition| definition.allow).unwrap_or_default()
+    }
+
     /// The values among which the seeds of a search alternate: `chosen`, with each combination of the file's `explore`
     /// for the other parameters.
     #[must_use]

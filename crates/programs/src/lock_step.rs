@@ -14,7 +14,7 @@ use std::sync::{Arc, Mutex, MutexGuard, PoisonError};
 use std::time::Duration;
 
 use rumormill_check::jepsen::Workload;
-use rumormill_sim::lock_step::wire::{Command, Handle, Hello, Reply};
+use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, Hello, Reply};
 
 use crate::Invocation;
 use connection::Connection;
@@ -30,6 +30,8 @@ type Shared = Arc<Mutex<Connection>>;
 pub struct Host {
     invocation: Invocation,
     hello: Hello,
+    warnings: Vec<String>,
+    reports_evidence: bool,
     workload: Option<Workload>,
     /// In milliseconds.
     timeout: Arc<AtomicU64>,
@@ -44,11 +46,18 @@ impl Host {
     /// When the program cannot start, exits, or does not speak the protocol. The text has its last lines.
     pub fn start(invocation: Invocation, timeout: Duration) -> Result<Arc<Self>, String> {
         let timeout = Arc::new(AtomicU64::new(timeout.as_millis().max(1) as u64));
-        let (connection, hello) = Connection::open(&invocation, Arc::clone(&timeout))?;
+        let (connection, Greeting { hello, warnings, reports_evidence, .. }) =
+            Connection::open(&invocation, Arc::clone(&timeout))?;
         let workload =
             hello.workload.as_deref().map(str::parse).transpose().map_err(|why| format!("workload: {why}"))?;
         let pool = Mutex::new(vec![Arc::new(Mutex::new(connection))]);
-        Ok(Arc::new(Self { invocation, hello, workload, timeout, pool }))
+        Ok(Arc::new(Self { invocation, hello, warnings, reports_evidence, workload, timeout, pool }))
+    }
+
+    /// Returns the program's warnings about its own source.
+    #[must_use]
+    pub fn warnings(&self) -> &[String] {
+        &self.warnings
     }
 
     /// Returns the source line that replays a counterexample as a test. `file` is its path without the extension.
@@ -65,8 +74,8 @@ impl Host {
             return Ok(Object::new(idle));
         }
         drop(pool);
-        let (connection, hello) = Connection::open(&self.invocation, Arc::clone(&self.timeout))?;
-        if hello != self.hello {
+        let (connection, greeting) = Connection::open(&self.invocation, Arc::clone(&self.timeout))?;
+        if greeting.hello != self.hello {
             return Err("the program has changed since this command began; start it again".into());
         }
         let child = Arc::new(Mutex::new(connection));

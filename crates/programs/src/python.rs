@@ -5,8 +5,9 @@ use std::path::Path;
 use crate::Invocation;
 
 /// The SDK's modules. A child uses this copy, so it needs no installed package and cannot have another version.
-const MODULES: [(&str, &str); 3] = [
+const MODULES: [(&str, &str); 4] = [
     ("rumormill", include_str!("../python/__init__.py")),
+    ("rumormill._lint", include_str!("../python/_lint.py")),
     ("rumormill._child", include_str!("../python/_child.py")),
     ("rumormill.testing", include_str!("../python/testing.py")),
 ];

@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use rumormill_core::Outcome;
 use rumormill_experiment::{Problem, Problems};
-use rumormill_sim::search::{self, Cause, Finding, Findings, Progress};
+use rumormill_sim::search::{self, Cause, Finding, Findings, Inconclusive, Progress};
 use rumormill_sim::testing::Summary;
 use rumormill_trace::Violation;
 use serde::Serialize;
@@ -59,9 +59,11 @@ pub struct Found {
     pub failure: Option<Failure>,
     /// In its place: the lowest seed whose runs differ from each other. It is not shrunk.
     pub nondeterminism: Option<Nondeterminism>,
+    /// Why the search is no pass, although seeds ran and none failed.
+    pub inconclusive: Option<Inconclusive>,
     /// The failures by cause. There is more than one only if all seeds are tried.
     pub causes: Vec<Cause>,
-    /// The names of the properties that were checked.
+    /// The names of the properties that were checked. Those that had nothing to check are in the summary.
     pub checked: Vec<String>,
     /// The faults in the plans of the seeds that were run and completed.
     pub faults_planned: u64,
@@ -91,8 +93,10 @@ pub struct Failure {
     pub outcome: Outcome,
     /// The property that did not hold in the small run, when that is why it failed.
     pub violation: Option<Violation>,
-    /// Why the small run could not continue, when its outcome is `failed`.
+    /// Why the small run could not continue, when its outcome is `failed`, or what it waited for at its time limit.
     pub error: Option<String>,
+    /// If it was found in a branch: the seconds from which its faults differed from those of the seed, which passed.
+    pub branched_at_s: Option<f64>,
     /// The small run, as an experiment file.
     pub file: PathBuf,
     /// Its number of peers.
@@ -150,7 +154,11 @@ impl Prepared {
     }
 
     pub(crate) fn search(&self, search: &Search<'_>, effort: Effort) -> Result<search::Search<'_>, Problem> {
-        Ok(search::Search::of(self.subject()?, search.seeds.clone(), |seed| self.variants.of_seed(seed).settings())
+        let allowed = self.variants.of_seed(0).experiment.allowed_gaps();
+        let settings = |seed| self.variants.of_seed(seed).settings();
+        Ok(allowed
+            .into_iter()
+            .fold(search::Search::of(self.subject()?, search.seeds.clone(), settings), search::Search::allow)
             .threads(search.threads)
             .all_seeds(search.all)
             .guided(effort.is_guided)
@@ -209,7 +217,7 @@ impl Workbench {
         run: &mut dyn FnMut(&search::Search<'_>) -> Findings,
     ) -> Result<Found, Problems> {
         let prepared = self.prepare_search(order, *search.seeds.start())?;
-        let Prepared { variants, protocol, checked } = &prepared;
+        let Prepared { variants, protocol, .. } = &prepared;
         let was = OnceLock::new();
         let report = |step: Progress<'_>| match step {
             Progress::Tried { seed, outcome } => progress(Step::Tried { seed, outcome }),
@@ -230,6 +238,7 @@ impl Workbench {
                     outcome: found.report.outcome,
                     violation: found.report.violations.first().map(crate::checks::recorded),
                     error: found.report.failure,
+                    branched_at_s: found.branched_at.map(|time| time.as_secs_f64()),
                     test: match protocol.test_line(&file.with_extension("")) {
                         Some(line) => line,
                         None => prepared.subject()?.test_line(&file.with_extension("json")),
@@ -257,7 +266,8 @@ impl Workbench {
             faults_planned: summary.faults_planned,
             faults_applied: summary.faults_applied,
             causes: findings.causes,
-            checked: checked.clone(),
+            inconclusive: findings.inconclusive,
+            checked: summary.properties.iter().map(ToString::to_string).collect(),
             summary,
         })
     }

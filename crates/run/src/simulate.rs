@@ -61,7 +61,10 @@ impl Running {
             let status = simulation.status();
             self.publish(status.now, self.progress(&status));
             if let Some(outcome) = ended {
-                return (outcome, simulation.report().failure.filter(|_| outcome == Outcome::Failed));
+                return (
+                    outcome,
+                    simulation.report().failure.filter(|_| matches!(outcome, Outcome::Failed | Outcome::TimeLimit)),
+                );
             }
             if let Some(error) = limits::out_of_memory() {
                 return (Outcome::Failed, Some(error));

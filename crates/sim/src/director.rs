@@ -77,6 +77,8 @@ pub(crate) struct Director {
     missed: u64,
     /// Not yet in the timeline.
     pub(crate) decided: Decided,
+    /// The id and text of each client's call among those.
+    pub(crate) calls: Vec<(u64, String)>,
     /// Why the run cannot continue.
     pub(crate) failure: Option<String>,
 }
@@ -106,6 +108,7 @@ impl Director {
             muted: (0, 0),
             missed: 0,
             decided: Vec::new(),
+            calls: Vec::new(),
             failure: None,
         };
         for Timed { at, fault } in faults {
@@ -171,8 +174,16 @@ impl Director {
             if is_hit { self.decided.push((time, fault)) } else { self.missed += 1 }
         }
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.wake(time, stage, &mut self.decided));
+        let mut call = |peer, rng: &mut Rng| {
+            let id = self.next_operation;
+            let text = stage.operation(rng, id)?;
+            self.next_operation += 1;
+            self.calls.push((id, text.clone()));
+            self.decided.push((time, Fault::Request { peers: one(peer), text }));
+            Some(id)
+        };
         for clients in &mut self.clients {
-            if clients.wake(time, stage, &mut self.next_operation, &mut self.decided).is_none() {
+            if clients.wake(time, stage, &mut call).is_none() {
                 self.failure =
                     Some("the plan has clients, but the protocol does not implement Launch::operation".into());
             }

@@ -20,7 +20,7 @@ use crate::inspection::Inspection;
 use crate::machine::{Control, FaultCounts, Machine, Simulable};
 use crate::network::Model;
 use crate::peers::keys::Keys;
-use crate::peers::{Cell, UP};
+use crate::peers::{Cell, DONE, UP};
 use crate::recording::{Kinds, Recording};
 use crate::report::{Report, Status};
 use crate::retrace::Found;
@@ -114,6 +114,16 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         let mut targets = BTreeMap::new();
         self.shards.iter().for_each(|shard| shard.targets.sum_into(&mut targets));
         targets
+    }
+
+    /// See [`Report::failure`].
+    fn failure(&self) -> Option<String> {
+        if self.scheduler.ended != Some(Outcome::TimeLimit) {
+            return self.shards.iter().find_map(|shard| shard.failure.clone()).or_else(|| self.scheduler.failure());
+        }
+        let books = (1..).zip(self.shards.iter().flat_map(|shard| &shard.cells).map(|cell| cell.book));
+        let running = books.filter(|(_, book)| book.is(UP));
+        Outcome::waiting_for_done(&mut running.map(|(peer, book)| (peer, book.is(DONE), book.unmet == 0)))
     }
 
     /// Peers boot at the start unless the plan lets them join later: once they have, it is too late for that.
@@ -298,7 +308,7 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
         let tally = self.tally();
         Report {
             outcome: self.scheduler.ended.unwrap_or(Outcome::Stopped),
-            failure: self.shards.iter().find_map(|shard| shard.failure.clone()).or_else(|| self.scheduler.failure()),
+            failure: self.failure(),
             virtual_time: Duration::from_nanos(self.scheduler.ended_at.unwrap_or_else(|| self.scheduler.now())),
             events: tally.events,
             messages: tally.messages,
@@ -338,9 +348,14 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
     fn fault_counts(&self) -> FaultCounts {
         let cells = self.shards.iter().flat_map(|shard| &shard.cells);
         let unapplied = self.shards[0].director.as_ref().map_or(0, |director| director.unapplied());
+        // Waits are no faults, and requests count only if they were left out.
+        let timeline = self.shards[0].timeline.iter().zip(&self.shards[0].happened);
+        let others =
+            timeline.filter(|(it, happened)| **happened && matches!(it.fault, Fault::Wait | Fault::Request { .. }));
+        let others = others.count() as u64;
         FaultCounts {
-            planned: self.shards[0].timeline.len() as u64 + unapplied,
-            applied: self.shards[0].faults,
+            planned: self.shards[0].timeline.len() as u64 + unapplied - others,
+            applied: self.shards[0].faults - others,
             crashes: cells.map(|cell| u64::from(cell.book.incarnation)).sum(),
         }
     }

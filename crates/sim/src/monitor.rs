@@ -7,7 +7,7 @@
 use std::borrow::Cow;
 
 use rumormill_core::dynamic::{self, Dynamic};
-use rumormill_core::property::{Invariant, Monitor, Peer, Peers, Property, Rule, Violation, World};
+use rumormill_core::property::{Evidence, Invariant, Monitor, Peer, Peers, Property, Rule, Violation, World};
 use rumormill_core::trace::{Event as TraceEvent, EventId, Kind};
 use rumormill_core::{Instant, PeerId, Protocol, Seat};
 
@@ -70,6 +70,8 @@ pub(crate) struct InvariantMonitor<P: Protocol> {
     invariants: Vec<(&'static str, Box<dyn Invariant<P>>)>,
     /// Of the first shard only: it reads the trace.
     trace_monitors: Vec<(&'static str, Box<dyn Monitor + Send>)>,
+    /// The kinds of events that the trace monitors were given, as a set of bits.
+    kinds_read: u32,
     /// When to look at all peers: at every so many activations, from this one on.
     every: u64,
     from: u64,
@@ -101,6 +103,7 @@ impl<P: Protocol> InvariantMonitor<P> {
             properties: checks.properties.clone(),
             invariants: checks.properties.iter().filter_map(invariant).collect(),
             trace_monitors: checks.properties.iter().filter_map(trace_monitor).collect(),
+            kinds_read: 0,
             every: if checks.exactly_from.is_some() { 1 } else { every },
             from: checks.exactly_from.unwrap_or(0),
             well_at: 0,
@@ -128,6 +131,25 @@ impl<P: Protocol> InvariantMonitor<P> {
     /// The kinds of events that its trace monitors read.
     pub(crate) fn kinds(&self) -> Kinds {
         Kinds::matching(|kind| self.trace_monitors.iter().any(|(_, monitor)| monitor.reads(kind)))
+    }
+
+    /// What the run so far has given each property to check. `peers_up` is the number of peers that are up.
+    pub(crate) fn evidence(&self, peers_up: u32) -> impl Iterator<Item = (&'static str, Evidence)> {
+        self.properties.iter().map(move |&Property { name, ref rule, .. }| {
+            let evidence = match (rule, self.trace_monitors.iter().find(|(known, _)| *known == name)) {
+                _ if self.violations.iter().any(|violation| violation.property == name) => Evidence::Seen,
+                (Rule::Eventually(_), _) => Evidence::seen_if(self.is_end_checked && peers_up > 0),
+                (Rule::Trace(_), Some((_, monitor))) => match monitor.evidence() {
+                    Evidence::Seen => {
+                        let was_read = |&kind: &Kind| self.kinds_read & 1 << kind as u32 != 0 && monitor.reads(kind);
+                        Evidence::seen_if(Kind::ALL.iter().any(was_read))
+                    }
+                    other => other,
+                },
+                _ => Evidence::Seen,
+            };
+            (name, evidence)
+        })
     }
 
     /// The time of the violation that ends the run.
@@ -175,6 +197,7 @@ impl<P: Protocol> InvariantMonitor<P> {
                 let (property, text) = (event.name.clone().into_owned(), event.text.clone());
                 return Some(Violation { property, time: event.time, event: event.cause, peer, text });
             }
+            self.kinds_read |= 1 << event.kind as u32;
             for (property, trace_monitor) in &mut self.trace_monitors {
                 if let Err(text) = checked(|| trace_monitor.event(event)) {
                     let (property, peer) = ((*property).to_string(), event.peer.0 as u32);

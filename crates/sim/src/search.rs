@@ -22,13 +22,17 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rumormill_core::Outcome;
+use rumormill_core::plan::words::span;
+pub use rumormill_core::property::Gap;
 
 use crate::explore::available_threads;
 use crate::testing::{Failure, Summary};
 use crate::{Report, Settings, Simulate};
 
+mod activity;
 mod case;
 mod corpus;
+mod evidence;
 mod explain;
 mod minimize;
 mod part;
@@ -36,7 +40,9 @@ mod recoveries;
 mod rounds;
 mod subject;
 
+pub use activity::{Activity, Handlers, Operations};
 pub(crate) use case::Case;
+pub use evidence::Inconclusive;
 pub use minimize::SHRINK_TRIES_MAX;
 pub use part::{Cause, Part};
 pub use subject::Subject;
@@ -57,6 +63,7 @@ pub struct Search<'a> {
     time_budget: Option<Duration>,
     is_guided: bool,
     tries_all_seeds: bool,
+    allowed: Vec<Gap>,
     folder: Option<PathBuf>,
 }
 
@@ -92,6 +99,8 @@ pub struct Findings {
     pub finding: Option<Finding>,
     /// The failures by cause. There is more than one only with [`Search::all_seeds`].
     pub causes: Vec<Cause>,
+    /// Why the search is no pass, although seeds ran and none failed.
+    pub inconclusive: Option<Inconclusive>,
     /// Whether the search was cancelled before its end.
     pub is_cancelled: bool,
 }
@@ -135,11 +144,17 @@ pub struct Counterexample {
     pub tries: u32,
     /// Whether it is a local minimum: no single shrinking step keeps the failure.
     pub is_minimal: bool,
+    /// If it was found in a branch: the time from which its faults differed from those of its seed, which passed.
+    pub branched_at: Option<Duration>,
 }
 
 impl fmt::Display for Counterexample {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        write!(f, "{}\nShrunk to {} peers in {} runs.", self.reason, self.settings.peers, self.tries)?;
+        writeln!(f, "{}", self.reason)?;
+        if let Some(time) = self.branched_at {
+            writeln!(f, "Found in a branch of this seed, with other faults from {} on.", span(time))?;
+        }
+        write!(f, "Shrunk to {} peers in {} runs.", self.settings.peers, self.tries)?;
         self.explanation.iter().try_for_each(|line| write!(f, "\n{line}"))
     }
 }
@@ -169,6 +184,7 @@ impl<'a> Search<'a> {
             time_budget: None,
             is_guided: true,
             tries_all_seeds: false,
+            allowed: Vec::new(),
             folder: None,
         }
     }
@@ -197,6 +213,13 @@ impl<'a> Search<'a> {
     #[must_use]
     pub fn all_seeds(self, tries_all_seeds: bool) -> Self {
         Self { tries_all_seeds, ..self }
+    }
+
+    /// Says that this gap is intended, so that it does not make the search inconclusive.
+    #[must_use]
+    pub fn allow(mut self, gap: Gap) -> Self {
+        self.allowed.push(gap);
+        self
     }
 
     /// Makes [`Search::check`] save a counterexample in this folder.
@@ -247,15 +270,15 @@ impl<'a> Search<'a> {
     /// Runs the search as a test.
     ///
     /// # Errors
-    /// When a run fails, or nothing was checked.
+    /// When a run fails, or the search is [inconclusive](Gap).
     pub fn check(&self) -> Result<Summary, Failure> {
         if self.subject.names().is_empty() && !self.seeds.is_empty() {
             return Err(Failure::NoProperties);
         }
-        let Findings { summary, finding, .. } = self.run();
+        let Findings { summary, finding, inconclusive, .. } = self.run();
         match finding {
             None if summary.seeds == 0 => Err(Failure::NoSeeds),
-            None => Ok(summary),
+            None => inconclusive.map_or(Ok(summary), |why| Err(Failure::Inconclusive(why))),
             Some(Finding::Nondeterminism { seed, text } | Finding::Invalid { seed, text }) => {
                 Err(Failure::Seed { seed, reason: text })
             }

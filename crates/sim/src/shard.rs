@@ -25,6 +25,7 @@ use crate::report::Messages;
 use crate::{Settings, shard::buffer::Effect, shard::probe::Probe};
 
 pub(crate) mod activate;
+pub(crate) mod activity;
 mod announce;
 pub(crate) mod buffer;
 mod churn;
@@ -117,6 +118,7 @@ pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     /// The time of the director's next turn.
     director_due: Option<u64>,
     pub(crate) coverage: Option<Box<coverage::CoverageRecorder<P>>>,
+    pub(crate) activity: Option<Box<activity::ActivityRecorder>>,
     /// If set: the random losses, delays and duplicates so far, as faults that each affect one message. With a
     /// constant latency, all time in transit beyond it counts as a delay.
     pub(crate) itemized: Option<(Vec<Timed>, Option<std::time::Duration>)>,
@@ -201,6 +203,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             director: None,
             director_due: None,
             coverage: None,
+            activity: None,
             itemized: None,
             parameters: settings.parameters.clone(),
             config,
@@ -262,6 +265,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             director: self.director.clone(),
             director_due: self.director_due,
             coverage: None,
+            activity: None,
             itemized: None,
         }
     }

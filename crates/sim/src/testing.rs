@@ -6,7 +6,7 @@ use std::path::{Path, PathBuf};
 
 use serde::Serialize;
 
-use crate::search::{Case, Search, Subject};
+use crate::search::{Activity, Case, Inconclusive, Search, Subject};
 use crate::{Report, Settings, Simulate};
 
 /// Simulates `P` once for each seed and checks all of its [`properties`](rumormill_core::Launch::properties).
@@ -36,7 +36,8 @@ use crate::{Report, Settings, Simulate};
 /// ```
 ///
 /// # Errors
-/// When a seed fails, the range is empty, or the protocol has no properties. The error names the lowest failing seed.
+/// When a seed fails, the range is empty, the protocol has no properties, or the runs
+/// [showed nothing](crate::search::Gap). The error names the lowest failing seed.
 pub fn check_seeds<P: Simulate>(
     seeds: RangeInclusive<u64>,
     settings: impl Fn(u64) -> Settings + Sync,
@@ -78,8 +79,12 @@ pub struct Summary {
     pub faults_planned: u64,
     /// Faults that were applied. A run that completes early does not reach its later faults.
     pub faults_applied: u64,
+    /// What the seeds exercised.
+    pub activity: Activity,
     /// The names of the properties that were checked.
     pub properties: Vec<&'static str>,
+    /// The names of the properties that no run gave anything to check.
+    pub vacuous: Vec<&'static str>,
     /// The distinct pairs of consecutive steps at a peer. A step is its state, the kinds of message that it received and
     /// sent, and whether it wrote.
     pub message_orders: u64,
@@ -94,6 +99,16 @@ impl Summary {
     #[must_use]
     pub fn never_reached(&self) -> Vec<&'static str> {
         self.assertions.iter().filter(|(_, runs)| *runs == 0).map(|(name, _)| *name).collect()
+    }
+
+    /// Describes what was exercised and what was not: the [`Activity`], the vacuous properties and the coverage.
+    #[must_use]
+    pub fn exercised(&self) -> String {
+        let mut text = String::new();
+        if !self.vacuous.is_empty() {
+            text += &format!("not checked, for lack of evidence: {}\n", self.vacuous.join(", "));
+        }
+        text + &format!("{}\n{} events; {}", self.activity, self.events, self.coverage())
     }
 
     /// Describes the coverage: one line, and a second one if an assertion was never satisfied.
@@ -119,19 +134,20 @@ impl Summary {
 
     pub(crate) fn add(&mut self, other: &mut Self) {
         self.totals().into_iter().zip(other.totals()).for_each(|(sum, count)| *sum += *count);
+        self.activity.add(&other.activity);
     }
 }
 
 impl fmt::Display for Summary {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let Self { seeds, events, sent, dropped, crashes, faults_planned, faults_applied, properties, .. } = self;
+        let Self { seeds, sent, dropped, crashes, faults_planned, faults_applied, properties, .. } = self;
         let branches = if self.branches > 0 { format!(" and {} branches", self.branches) } else { String::new() };
         write!(
             f,
-            "{seeds} seeds{branches} passed: {events} events, {dropped} of {sent} messages dropped, {crashes} crashes, \
+            "{seeds} seeds{branches} passed: {dropped} of {sent} messages dropped, {crashes} crashes, \
              {faults_applied} of {faults_planned} planned faults applied; properties checked: {}\n{}",
             properties.join(", "),
-            self.coverage()
+            self.exercised()
         )
     }
 }
@@ -146,6 +162,9 @@ pub enum Failure {
     /// The protocol has no properties.
     #[error("nothing was checked: the protocol has no properties; return at least one from Launch::properties")]
     NoProperties,
+    /// No run failed, but the runs did not exercise the protocol.
+    #[error("inconclusive: {0}")]
+    Inconclusive(Inconclusive),
     /// A run violated a property, did not complete, panicked, was nondeterministic or could not start.
     #[error("seed {seed} failed: {reason}")]
     Seed {

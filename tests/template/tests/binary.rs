@@ -62,3 +62,19 @@ fn runs_have_the_same_digests_and_violations() {
         }
     }
 }
+
+#[test]
+fn a_history_without_evidence_is_inconclusive_linked_and_in_lock_step() {
+    for protocol in ["'register'", &child(&[LAB, "serve-register"])] {
+        for (options, gap) in [
+            ("--clients 0", json!("no-clients")),
+            ("--ignores all", json!("no-success")),
+            ("--ignores reads", json!("no-success")),
+            ("--ignores none", Value::Null),
+        ] {
+            let found = command("register.star", protocol, &format!("explore --seeds 1..3 {options}"));
+            assert_eq!((&found["held"], &found["inconclusive"]["gap"]), (&json!(3), &gap), "{found:#}");
+            assert_eq!(found["checked"] == json!(["linearizable"]), gap.is_null(), "{found:#}");
+        }
+    }
+}

@@ -1,7 +1,7 @@
 //! Jepsen's models as workloads of a simulation.
 
 use rumormill_core::plan::words::REQUEST;
-use rumormill_core::property::{Monitor, Property};
+use rumormill_core::property::{Evidence, Monitor, Property};
 use rumormill_core::trace::{COMPLETED, Event, Kind};
 use rumormill_core::{Protocol, Rng};
 use serde::Deserialize;
@@ -84,7 +84,11 @@ impl Workload {
             }
             _ => ("valid_history", "the clients' history has no anomaly of its model"),
         };
-        Property::on_trace(name, about, move || Recorder { checker: checker.clone(), history: History::default() })
+        Property::on_trace(name, about, move || Recorder {
+            checker: checker.clone(),
+            history: History::default(),
+            is_decided: false,
+        })
     }
 }
 
@@ -93,6 +97,8 @@ impl Workload {
 struct Recorder {
     checker: Checker,
     history: History,
+    /// Whether the checker has reached a verdict.
+    is_decided: bool,
 }
 
 #[derive(Deserialize)]
@@ -128,6 +134,7 @@ impl Monitor for Recorder {
 
     fn end(&mut self) -> Result<(), String> {
         let analysis = self.checker.check(&self.history).map_err(|error| error.to_string())?;
+        self.is_decided = analysis.undecided.is_none();
         if let Some(anomaly) = analysis.anomalies.first() {
             let operations = anomaly.operations.iter().map(|&index| &self.history.operations[index]);
             let calls: Vec<String> = operations.map(|it| format!("#{} {}", it.process, it.label())).collect();
@@ -139,6 +146,15 @@ impl Monitor for Recorder {
             .undecided
             .filter(|_| analysis.checked > 0 && !is_set)
             .map_or(Ok(()), |why| Err(format!("undecided: {why}")))
+    }
+
+    fn evidence(&self) -> Evidence {
+        let successes = self.history.operations.iter().filter(|operation| operation.outcome == Outcome::Ok);
+        let observes = |f: &str| !["write", "put", "append", "add", "transfer"].contains(&f);
+        match Evidence::of_history(successes.map(|it| (observes(&it.f), !["read", "get"].contains(&&*it.f)))) {
+            Evidence::Seen if !self.is_decided => Evidence::NeedsOperations("a successful read after its updates"),
+            evidence => evidence,
+        }
     }
 
     fn reads(&self, kind: Kind) -> bool {

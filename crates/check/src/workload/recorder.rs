@@ -5,11 +5,11 @@ use std::sync::Arc;
 
 use rumormill_core::Instant;
 use rumormill_core::plan::words::REQUEST;
-use rumormill_core::property::Monitor;
+use rumormill_core::property::{Evidence, Monitor};
 use rumormill_core::trace::{COMPLETED, Event, Kind};
 
 use super::{Call, Record, Workload};
-use crate::history::OperationId;
+use crate::history::{self, OperationId};
 
 type Check<W> = dyn Fn(&[Record<W>]) -> Result<(), String> + Send + Sync;
 
@@ -73,6 +73,17 @@ impl<W: Workload> Monitor for Recorder<W> {
 
     fn end(&mut self) -> Result<(), String> {
         (self.check)(&self.records.values().cloned().collect::<Vec<_>>())
+    }
+
+    fn evidence(&self) -> Evidence {
+        use history::Kind::{Add, Insert, Members, Read, Remove, Total, Write};
+        Evidence::of_history(self.records.values().filter_map(|record| {
+            Some(match W::kind(&record.operation, Some(&record.completed.as_ref()?.1)) {
+                Some(Read { .. } | Total { .. } | Members { .. }) => (true, false),
+                Some(Write { .. } | Add { .. } | Insert { .. } | Remove { .. }) => (false, true),
+                _ => (true, true),
+            })
+        }))
     }
 
     fn reads(&self, kind: Kind) -> bool {

@@ -29,6 +29,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         #[starlark(require = named)] modes: Option<Value<'v>>,
         #[starlark(require = named)] seed: Option<Value<'v>>,
         #[starlark(require = named)] explore: Option<Value<'v>>,
+        #[starlark(require = named)] allow: Option<Value<'v>>,
         eval: &mut Evaluator<'v, '_, '_>,
     ) -> anyhow::Result<NoneType> {
         anyhow::ensure!(!title.is_empty(), "the experiment needs a title");
@@ -37,6 +38,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
         read::explore(explore, &read::parameters(Some(parameters))?)?;
         super::programs::protocol(protocol)?;
         read::seed(seed)?;
+        read::allow(allow)?;
         read::strings("modes", modes)?;
         read::strings("check", check)?;
         now(network, read::network)?;
@@ -63,6 +65,7 @@ pub(super) fn experiment_function(builder: &mut GlobalsBuilder) {
             ("modes", or_none(modes)),
             ("seed", or_none(seed)),
             ("explore", or_none(explore)),
+            ("allow", or_none(allow)),
         ]));
         eval.module().set_extra_value(said);
         Ok(NoneType)

@@ -45,6 +45,7 @@ pub(crate) struct Definition {
     pub(crate) check: Vec<String>,
     pub(crate) seed: Option<u64>,
     pub(crate) explore: read::Alternatives,
+    pub(crate) allow: Vec<rumormill_core::property::Gap>,
 }
 
 /// The fields of an experiment that may depend on its parameter values.
@@ -74,6 +75,7 @@ fn read_definition(file: &str, source: &str) -> Result<(Definition, usize), Prob
         Ok(Definition {
             seed: read::seed(field(&said, "seed"))?,
             explore: read::explore(field(&said, "explore"), &parameters)?,
+            allow: read::allow(field(&said, "allow"))?,
             title: text("title"),
             about: text("about"),
             topic: text("topic"),

@@ -1,6 +1,7 @@
 //! Converts Starlark values to Rust data, with errors that name the expected type.
 
 use rumormill_core::plan::{Churn, Conditions, Disk, Fault, Peers, Regions, Timed};
+use rumormill_core::property::Gap;
 use rumormill_core::{Duration, Topology};
 use starlark::values::dict::DictRef;
 use starlark::values::list_or_tuple::UnpackListOrTuple;
@@ -174,6 +175,17 @@ pub(super) fn explore(value: Option<Value<'_>>, parameters: &[Parameter]) -> any
     );
     all.sort_by(|(one, _), (other, _)| one.cmp(other));
     Ok(all)
+}
+
+/// The gaps that do not make a search inconclusive.
+pub(super) fn allow(value: Option<Value<'_>>) -> anyhow::Result<Vec<Gap>> {
+    let named = |name: &String| {
+        Gap::ALL.iter().copied().find(|gap| gap.name() == name).ok_or_else(|| {
+            let names: Vec<_> = Gap::ALL.iter().map(|gap| gap.name()).collect();
+            anyhow::anyhow!("allow: there is no gap {name:?}; choose from {}", names.join(", "))
+        })
+    };
+    strings("allow", value)?.iter().map(named).collect()
 }
 
 /// A rule for the end.

@@ -79,6 +79,9 @@ impl Exploring {
         if let Some(failure) = found.failure {
             self.show(job, workbench, &failure, places);
         }
+        if let Some(why) = found.inconclusive {
+            return Err(format!("Inconclusive: {why}"));
+        }
         found.nondeterminism.map_or(Ok(()), |found| Err(format!("seed {}: {}", found.seed, found.text)))
     }
 
@@ -110,7 +113,10 @@ impl Exploring {
         let violation = file.as_ref().and_then(|file| file.violations.first());
         let text = match (violation, failure.outcome) {
             (Some(violation), _) => format!("{}: {}", violation.property, violation.text),
-            (None, Outcome::TimeLimit) => "the time limit was reached before every target was met".into(),
+            (None, Outcome::TimeLimit) => {
+                let why = failure.error.as_deref().unwrap_or("not every target was met");
+                format!("the time limit was reached: {why}")
+            }
             (None, outcome) => format!("outcome: {outcome}"),
         };
         let event = violation.and_then(|violation| violation.event);

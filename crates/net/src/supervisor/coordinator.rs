@@ -168,8 +168,14 @@ impl Coordinator {
             return Some((Outcome::Failed, Some(failure.clone())));
         }
         if self.clock.now() >= limit {
-            let asked_for = self.launch.until_time_limit;
-            return Some((if asked_for { Outcome::Completed } else { Outcome::TimeLimit }, None));
+            if self.launch.until_time_limit {
+                return Some((Outcome::Completed, None));
+            }
+            let running =
+                (1..=self.launch.peers).filter(|&peerid| matches!(self.peer(peerid).condition, Condition::Up));
+            let mut running =
+                running.map(|peerid| (peerid, self.tally.is_done(peerid), self.tally.meets_targets(peerid)));
+            return Some((Outcome::TimeLimit, Outcome::waiting_for_done(&mut running)));
         }
         let mut someone = false;
         for peerid in 1..=self.launch.peers {

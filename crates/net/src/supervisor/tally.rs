@@ -48,9 +48,15 @@ impl Tally {
 
     /// Has the peer said, in its present life, that it is done, and met all its targets?
     pub fn complete(&self, peerid: u32) -> bool {
-        self.peers
-            .get(peerid as usize - 1)
-            .is_some_and(|Reported { status, .. }| status.done && status.targets.iter().all(met))
+        self.is_done(peerid) && self.meets_targets(peerid)
+    }
+
+    pub fn is_done(&self, peerid: u32) -> bool {
+        self.peers.get(peerid as usize - 1).is_some_and(|reported| reported.status.done)
+    }
+
+    pub fn meets_targets(&self, peerid: u32) -> bool {
+        self.peers.get(peerid as usize - 1).is_some_and(|reported| reported.status.targets.iter().all(met))
     }
 
     /// Writes the sums into a report.

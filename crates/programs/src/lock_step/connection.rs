@@ -8,7 +8,7 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::sync::{Arc, Mutex, mpsc};
 use std::time::{Duration, Instant};
 
-use rumormill_sim::lock_step::wire::{Command, Handle, Hello, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
+use rumormill_sim::lock_step::wire::{Command, Greeting, Handle, LINE_BYTES_MAX, Octets, Query, Reply, VERSION};
 use rustix::event::PollFlags;
 use rustix::process::Signal;
 use serde::de::DeserializeOwned;
@@ -48,7 +48,7 @@ pub(super) struct Connection {
 }
 
 impl Connection {
-    pub(super) fn open(invocation: &Invocation, timeout: Arc<AtomicU64>) -> Result<(Self, Hello), String> {
+    pub(super) fn open(invocation: &Invocation, timeout: Arc<AtomicU64>) -> Result<(Self, Greeting), String> {
         let failed = |error| format!("cannot connect to {}: {error}", invocation.program());
         let (ours, theirs) = UnixStream::pair().map_err(failed)?;
         let (mut reader, writer) = std::io::pipe().map_err(failed)?;
@@ -81,11 +81,11 @@ impl Connection {
             early: BTreeMap::new(),
             failure: None,
         };
-        let hello = connection.greet(invocation.program())?;
-        Ok((connection, hello))
+        let greeting = connection.greet(invocation.program())?;
+        Ok((connection, greeting))
     }
 
-    fn greet(&mut self, program: &str) -> Result<Hello, String> {
+    fn greet(&mut self, program: &str) -> Result<Greeting, String> {
         let began = Instant::now();
         let is_ready = |timeout| ready([(self.socket.get_ref().as_fd(), PollFlags::IN)].into_iter(), timeout)[0];
         if !is_ready(Duration::from_secs(3)) {
@@ -97,13 +97,13 @@ impl Connection {
                 }
             }
         }
-        let hello: Hello = self.read()?;
-        if hello.lock_step != VERSION {
-            let why =
-                format!("the program speaks version {} of the lock-step protocol, not {VERSION}", hello.lock_step);
-            return Err(self.fail(why));
+        let greeting: Greeting = self.read()?;
+        match greeting.hello.lock_step {
+            VERSION => Ok(greeting),
+            other => {
+                Err(self.fail(format!("the program speaks version {other} of the lock-step protocol, not {VERSION}")))
+            }
         }
-        Ok(hello)
     }
 
     pub(super) fn is_broken(&self) -> bool {

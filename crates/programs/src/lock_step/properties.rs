@@ -4,7 +4,7 @@ use std::borrow::Cow;
 use std::sync::Arc;
 
 use rumormill_core::Instant;
-use rumormill_core::property::{Invariant, Monitor, Peer, Property, Rule, World};
+use rumormill_core::property::{Evidence, Invariant, Monitor, Peer, Property, Rule, World};
 use rumormill_core::trace::{Event, Kind};
 use rumormill_sim::lock_step::wire::{Check, Command, Handle, Reply, Scope};
 
@@ -106,6 +106,18 @@ impl Monitor for RemoteMonitor {
 
     fn end(&mut self) -> Result<(), String> {
         self.send(None)
+    }
+
+    fn evidence(&self) -> Evidence {
+        let memory = self.memory.as_ref().filter(|_| self.host.reports_evidence);
+        match memory.map(|memory| memory.call(&Command::State(memory.handle))) {
+            None => Evidence::Seen,
+            Some(Ok(Reply::State(state))) => match state["needs_operations"].as_str().map(intern) {
+                Some(which) => Evidence::NeedsOperations(which.unwrap_or("other operations")),
+                None => Evidence::seen_if(state == "seen"),
+            },
+            Some(_) => Evidence::Absent,
+        }
     }
 
     fn reads(&self, kind: Kind) -> bool {

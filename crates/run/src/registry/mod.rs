@@ -4,7 +4,7 @@ mod checks;
 mod lookup;
 mod program;
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::sync::{Arc, Mutex};
 
 use rumormill_check::{RUNTIME_PROPERTIES, TraceChecker};
@@ -30,6 +30,9 @@ pub struct Registry {
     protocols: BTreeMap<&'static str, Arc<dyn Runnable>>,
     /// The programs that experiment files have named in this process.
     programs: Arc<Mutex<BTreeMap<String, Program>>>,
+    /// Shows a program's warning, and those that it has shown.
+    warn: Option<fn(&str)>,
+    warned: Arc<Mutex<BTreeSet<String>>>,
     /// Where their real processes run, if not on this machine.
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
@@ -82,6 +85,12 @@ impl Registry {
         self
     }
 
+    /// Calls `warn` once with each warning of a program that is started, such as a misspelled handler.
+    #[must_use]
+    pub fn on_warning(self, warn: fn(&str)) -> Self {
+        Self { warn: Some(warn), ..self }
+    }
+
     /// All names.
     pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
         self.protocols.keys().copied()
@@ -121,6 +130,11 @@ pub trait Runnable: Send + Sync {
     /// # Errors
     /// When they do not.
     fn check(&self, parameters: &Parameters) -> Result<(), ParameterError>;
+
+    /// A program's warnings about its own source.
+    fn warnings(&self) -> &[String] {
+        &[]
+    }
 
     /// The statechart that the protocol publishes.
     fn chart(&self) -> Option<Chart>;

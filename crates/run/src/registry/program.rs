@@ -61,6 +61,19 @@ impl External {
         all
     }
 
+    /// Replaces the simulator's advice about Rust's `Launch` for a Python protocol.
+    fn in_own_terms(&self, mut error: SettingsError) -> SettingsError {
+        if let SettingsError::Value { why, .. } = &mut error
+            && self.program.kind == ProgramKind::Python
+            && why.contains("Launch::")
+        {
+            *why = "clients need a protocol with the handler on_request(self, cx, call), and with a workload such as \
+                    \"register\" or a static method operation(random, unique)"
+                .into();
+        }
+        error
+    }
+
     /// All peers are in one child, so more threads would only wait for each other.
     fn settings(&self, parameters: &Parameters, settings: Settings) -> Settings {
         let community = rumormill_programs::lock_step::intern(&self.program.name).unwrap_or("program");
@@ -89,7 +102,7 @@ impl Runnable for External {
 
     fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError> {
         match self.config(&settings.parameters, false) {
-            Ok(config) => settings.validate_against::<Remote>(&config),
+            Ok(config) => settings.validate_against::<Remote>(&config).map_err(|error| self.in_own_terms(error)),
             Err(_) => settings.validate(),
         }
     }
@@ -149,6 +162,10 @@ impl Runnable for External {
 
     fn program(&self) -> Option<&Program> {
         Some(&self.program)
+    }
+
+    fn warnings(&self) -> &[String] {
+        self.host.as_ref().map_or(&[], |host| host.warnings())
     }
 
     fn test_line(&self, file: &Path) -> Option<String> {

@@ -1,9 +1,9 @@
 //! Closed-loop clients: each has at most one operation in flight.
 
-use rumormill_core::plan::{Clients, Fault};
+use rumormill_core::plan::Clients;
 use rumormill_core::{Rng, time::nanos};
 
-use super::{Decided, Stage, log_uniform, one};
+use super::{Stage, log_uniform};
 
 #[derive(Clone)]
 pub(super) struct ActiveClients {
@@ -44,17 +44,22 @@ impl ActiveClients {
         self.clients.iter().map(|(next, _)| *next).filter(|next| *next < self.until).min()
     }
 
-    /// Makes the calls that are due. Returns `None` if the protocol has no operations.
-    pub(super) fn wake(&mut self, time: u64, stage: &dyn Stage, next_id: &mut u64, out: &mut Decided) -> Option<()> {
+    /// Makes the calls that are due. `call` sends an operation to a peer and returns its id. Returns `None` if the
+    /// protocol has no operations.
+    pub(super) fn wake(
+        &mut self,
+        time: u64,
+        stage: &dyn Stage,
+        call: &mut dyn FnMut(u32, &mut Rng) -> Option<u64>,
+    ) -> Option<()> {
         for client in self.clients.iter_mut().filter(|(next, _)| *next <= time && *next < self.until) {
             // A connection to a peer that is down is refused at once.
             let Some(&peer) = self.rng.choose(&self.peers).filter(|&&peer| stage.is_up(peer)) else {
                 *client = (time + 1 + self.rng.below(self.pause), None);
                 continue;
             };
-            *client = (time + self.timeout, Some(*next_id));
-            out.push((time, Fault::Request { peers: one(peer), text: stage.operation(&mut self.rng, *next_id)? }));
-            *next_id += 1;
+            *client = (time + self.timeout, None);
+            client.1 = Some(call(peer, &mut self.rng)?);
         }
         Some(())
     }

@@ -14,7 +14,7 @@ use serde::de::DeserializeOwned;
 use serde_json::value::RawValue;
 
 use super::effects::{Collector, QueryHost, Timers};
-use super::wire::{Check, Command, Handle, Hello, Octets, PropertyInfo, Query, Reply, Scope, VERSION};
+use super::wire::{Check, Command, Greeting, Handle, Hello, Octets, PropertyInfo, Query, Reply, Scope, VERSION};
 use crate::catch_panic;
 
 /// Serves a protocol to the `rumormill` that started this program, until that one is done with it. Call it from `main`,
@@ -37,7 +37,7 @@ pub fn serve<P: Launch + Clone + Serialize>() -> Result<(), String> {
         monitors: BTreeMap::new(),
         error: None,
     };
-    channel.write(&server.hello())?;
+    channel.write(&Greeting { hello: server.hello(), warnings: Vec::new(), reports_evidence: true })?;
     while let Some(command) = channel.read()? {
         let expects_reply = !matches!(
             command,
@@ -160,6 +160,9 @@ impl<P: Launch + Clone + Serialize> Server<P> {
             }
             Command::Check(check) => self.check(&check)?,
             Command::Event { property, memory, event } => self.monitor(property, memory, event.as_deref())?,
+            Command::State(memory) if let Some(monitor) = self.monitors.get(&memory) => {
+                return Ok(Reply::State(serde_json::json!(monitor.evidence())));
+            }
             Command::State(peer) => {
                 return Ok(Reply::Tree(crate::tree::tree(&self.peers.get(&peer).ok_or(UNKNOWN)?.state)));
             }

@@ -17,10 +17,27 @@ pub const VERSION: u32 = 1;
 /// The maximum length of a line from the child.
 pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
+/// What an error begins with if it is about the program's source and not about the run. A search then ends without a
+/// counterexample.
+pub const REFUSED: &str = "invalid program: ";
+
 /// Names an object in the child: a configuration, a peer, or a property's memory. The host chooses it.
 pub type Handle = u64;
 
 /// The child's first line.
+#[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
+#[serde(default)]
+#[non_exhaustive]
+pub struct Greeting {
+    #[serde(flatten)]
+    pub hello: Hello,
+    /// What the user should know about the program's source.
+    pub warnings: Vec<String>,
+    /// Whether [`Command::State`] of a trace property's memory returns its evidence.
+    pub reports_evidence: bool,
+}
+
+/// The fields of a [`Greeting`] that every host reads.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Hello {

@@ -38,9 +38,9 @@ pub(super) fn confirm(
     settings: Settings,
     digest: Digest,
     events: u64,
-    is_cancelled: &dyn Fn() -> bool,
+    branched_at: Option<Duration>,
 ) -> Option<Finding> {
-    let (seed, subject) = (settings.seed, &search.subject);
+    let (seed, subject, is_cancelled) = (settings.seed, &search.subject, &|| search.is_cancelled());
     let found = guarded(|| {
         let mut run = subject.start(&settings, Purpose::Audit)?;
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, is_cancelled) else { return Ok(None) };
@@ -69,7 +69,7 @@ pub(super) fn confirm(
         let (reason, explanation) = explain::explain(subject, &settings)?;
         let json = Case::json(subject, &settings, &report, &reason);
         Ok(Some(Finding::Counterexample(
-            Counterexample { settings, report, reason, explanation, json, tries, is_minimal }.into(),
+            Counterexample { settings, report, reason, explanation, json, tries, is_minimal, branched_at }.into(),
         )))
     });
     found.unwrap_or_else(|text| Some(Finding::Invalid { seed, text }))

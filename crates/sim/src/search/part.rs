@@ -8,7 +8,9 @@ use rumormill_core::{Parameters, Topology};
 use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, Covered};
-use super::{Finding, Findings, Search, minimize};
+use super::evidence::{self, Witnessed};
+use super::{Activity, Finding, Findings, Search, minimize};
+use crate::lock_step::wire::REFUSED;
 use crate::machine::{CheckedEngine, Control};
 use crate::testing::Summary;
 use crate::{Digest, Settings, StopRule};
@@ -20,6 +22,8 @@ const SEEDS_MAX: usize = 10;
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Part {
     pub(super) totals: [u64; 8],
+    pub(super) activity: Activity,
+    pub(super) witnessed: Witnessed,
     pub(super) covered: Covered,
     pub(super) failure: Option<Failed>,
     pub(super) causes: Vec<Cause>,
@@ -68,6 +72,7 @@ pub(super) enum Failed {
 pub(super) struct FailedRun {
     cause: String,
     digest: [u64; 2],
+    branched_at: Option<Duration>,
     seed: u64,
     peers: u32,
     topology: Topology,
@@ -79,14 +84,19 @@ pub(super) struct FailedRun {
 }
 
 impl Failed {
-    pub(super) fn of(run: &CheckedEngine) -> Self {
+    pub(super) fn of(run: &CheckedEngine, branched_at: Option<Duration>) -> Self {
         let Settings { seed, peers, topology, parameters, time_limit, stop, check_codec, .. } = run.settings.clone();
         let (report, plan) = (run.report(), run.concrete_plan());
+        let mut texts = report.violations.iter().map(|violation| &violation.text).chain(&report.failure);
+        if let Some(text) = texts.find_map(|text| text.split_once(REFUSED)).map(|(_, why)| why.into()) {
+            return Self::Invalid { seed, text };
+        }
         let cause = report.violations.first().map_or(report.outcome.name(), |violation| &violation.property).into();
         let digest = report.digest.0;
         Self::Run(Box::new(FailedRun {
             cause,
             digest,
+            branched_at,
             seed,
             peers,
             topology,
@@ -110,16 +120,21 @@ impl Failed {
 
 pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
     let mut parts = parts.into_iter();
-    let mut summary = Summary { properties: search.subject.names(), ..Summary::default() };
+    let (mut summary, mut witnessed) = (Summary::default(), Witnessed::default());
     let (mut corpus, mut failure, mut causes) = (Corpus::default(), None, Vec::new());
     while (failure.is_none() || search.tries_all_seeds)
         && let Some(part) = parts.next()
     {
         summary.totals().into_iter().zip(part.totals).for_each(|(sum, count)| *sum += count);
+        summary.activity.add(&part.activity);
+        witnessed.merge(part.witnessed);
         corpus.absorb(part.covered);
         part.causes.into_iter().for_each(|cause| cause.add_to(&mut causes));
         failure = failure.or(part.failure);
     }
+    (summary.properties, summary.vacuous) =
+        search.subject.names().into_iter().partition(|name| witnessed.is_seen(name));
+    let inconclusive = (failure.is_none() && summary.seeds > 0).then(|| evidence::judge(search, &summary, &witnessed));
     summary.message_orders = corpus.values(0);
     for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {
         match coverage.probe {
@@ -129,7 +144,19 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
     }
     let finding = failure.and_then(|failure| match failure {
         Failed::Run(run) => {
-            let FailedRun { digest, seed, peers, topology, plan, parameters, time_limit, stop, check_codec, .. } = *run;
+            let FailedRun {
+                digest,
+                branched_at,
+                seed,
+                peers,
+                topology,
+                plan,
+                parameters,
+                time_limit,
+                stop,
+                check_codec,
+                ..
+            } = *run;
             let community = search.settings_of(seed).community;
             let settings = Settings {
                 seed,
@@ -143,10 +170,10 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
                 community,
                 check_codec,
             };
-            minimize::confirm(search, settings, Digest(digest), summary.events, &|| search.is_cancelled())
+            minimize::confirm(search, settings, Digest(digest), summary.events, branched_at)
         }
         Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
         Failed::Invalid { seed, text } => Some(Finding::Invalid { seed, text }),
     });
-    Findings { summary, finding, causes, is_cancelled: search.is_cancelled() }
+    Findings { summary, finding, causes, inconclusive: inconclusive.flatten(), is_cancelled: search.is_cancelled() }
 }

@@ -7,9 +7,10 @@ use std::sync::{Arc, Mutex, PoisonError};
 use rumormill_core::coverage::Probe;
 use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::Fault;
-use rumormill_core::{Instant, Outcome, Rng};
+use rumormill_core::{Duration, Instant, Outcome, Rng};
 
 use super::corpus::{Corpus, Path, Turn};
+use super::evidence::Witnessed;
 use super::part::{Failed, Part};
 use super::subject::{Purpose, advance, guarded};
 use super::{Progress, Search};
@@ -45,9 +46,17 @@ enum Job {
 #[derive(Default)]
 struct Done {
     totals: Summary,
+    witnessed: Witnessed,
     /// Each run's path, coverage, and the times at which faults were possible.
     runs: Vec<(Path, Vec<Hit>, Range<u64>)>,
     failure: Option<Failed>,
+}
+
+impl Done {
+    fn witness(&mut self, run: &CheckedEngine) {
+        let shard = &run.shards[0];
+        shard.monitor.iter().for_each(|monitor| self.witnessed.add(monitor.evidence(shard.tally.up)));
+    }
 }
 
 pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
@@ -62,7 +71,7 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
         && guarded(|| Ok(has_nemesis(search.settings_of(*search.seeds.start())))) == Ok(true);
     // The numbers of peers of the last round's seeds, among which its branches are shared.
     let (mut corpus, mut sizes) = (Corpus::default(), Vec::new());
-    let (mut summary, mut causes) = (Summary::default(), Vec::new());
+    let (mut summary, mut witnessed, mut causes) = (Summary::default(), Witnessed::default(), Vec::new());
     let (mut failure, mut seed_events, mut branches_are_next) = (None, 0, false);
     while (failure.is_none() || search.tries_all_seeds) && !is_over() {
         let jobs: Vec<Job> = if branches_are_next {
@@ -80,6 +89,7 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
         };
         for mut done in run_jobs(search, &jobs, &is_over) {
             summary.add(&mut done.totals);
+            witnessed.merge(done.witnessed);
             if is_guided && !branches_are_next {
                 seed_events += done.totals.events;
                 sizes.extend(done.runs.iter().map(|(path, ..)| path.peers));
@@ -90,7 +100,8 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
         }
         branches_are_next = is_guided && !branches_are_next;
     }
-    Part { totals: summary.totals().map(|count| *count), covered: corpus.covered(), failure, causes }
+    let totals = summary.totals().map(|count| *count);
+    Part { totals, activity: summary.activity, witnessed, covered: corpus.covered(), failure, causes }
 }
 
 /// Returns the results of the jobs in order, up to the first failure unless all seeds are wanted.
@@ -130,18 +141,21 @@ impl Search<'_> {
     fn run_seed(&self, seed: u64, done: &mut Done, is_over: &dyn Fn() -> bool) -> Result<(), String> {
         let settings = self.settings_of(seed);
         let mut run = self.subject.start(&settings, Purpose::Search)?;
+        run.shards[0].activity = Some(Box::default());
         let window = fault_window(&run);
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, is_over) else { return Ok(()) };
         let report = run.report();
         let mut outcome = report.outcome;
+        done.witness(&run);
         if outcome != Outcome::Completed {
-            done.failure = Some(Failed::of(&run));
+            done.failure = Some(Failed::of(&run, None));
         } else if (seed - self.seeds.start()).is_multiple_of(RERUN_EVERY) {
             let mut again = self.subject.start(&settings, Purpose::Audit)?;
             let Some(()) = advance(&mut again, Instant::MAX, &mut |_| {}, is_over) else { return Ok(()) };
             outcome = again.report().outcome;
+            done.witness(&again);
             if outcome != Outcome::Completed {
-                done.failure = Some(Failed::of(&again));
+                done.failure = Some(Failed::of(&again, None));
             } else if again.report().digest != report.digest {
                 let text = self.subject.describe_nondeterminism(&settings);
                 (outcome, done.failure) = (Outcome::Failed, Some(Failed::Nondeterminism { seed, text }));
@@ -154,6 +168,7 @@ impl Search<'_> {
             (totals.seeds, totals.sent, totals.dropped) = (1, report.messages.sent, report.messages.dropped);
             (totals.crashes, totals.faults_planned, totals.faults_applied) =
                 (faults.crashes, faults.planned, faults.applied);
+            totals.activity = run.shards[0].take_activity(report.virtual_time);
             done.runs.push((Path { seed, peers: settings.peers, turns: Vec::new() }, take_hits(&mut run), window));
         }
         Ok(())
@@ -201,8 +216,10 @@ impl Search<'_> {
                 healing_events += run.events() - faulty_events;
             }
             done.totals.events += run.events().saturating_sub(trunk.events());
+            done.witness(&run);
             if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
-                done.failure = Some(Failed::of(&run));
+                let first_turn = path.turns.first().unwrap_or(&turn);
+                done.failure = Some(Failed::of(&run, Some(Duration::from_nanos(first_turn.time))));
                 break;
             }
             done.totals.branches += 1;

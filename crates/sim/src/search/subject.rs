@@ -22,6 +22,8 @@ pub struct Subject {
     audit: Checks<Dynamic>,
     /// The protocol's properties that are not checked.
     pub(super) unchecked: Vec<&'static str>,
+    /// Those that are checked, without the ones that every protocol has.
+    pub(super) own: Vec<&'static str>,
     pub(super) coverage: Arc<[Coverage<Dynamic>]>,
 }
 
@@ -45,12 +47,14 @@ impl Subject {
     #[must_use]
     pub fn new<P: Simulate>(properties: Vec<Property<P>>) -> Self {
         let checks = Checks::new(properties).erase();
-        let is_unchecked = |name: &&str| checks.properties.iter().all(|property| property.name != *name);
+        let is_checked = |name: &&str| checks.properties.iter().any(|property| property.name == *name);
+        let (own, unchecked) = P::properties().iter().map(|property| property.name).partition(is_checked);
         Self {
             type_name: std::any::type_name::<P>(),
             configure: Box::new(|parameters| P::config(parameters).map(Config::new::<P>)),
             clone: None,
-            unchecked: P::properties().iter().map(|property| property.name).filter(is_unchecked).collect(),
+            unchecked,
+            own,
             audit: Checks::new(checks.properties.clone()),
             checks,
             coverage: P::coverage().into_iter().map(dynamic::coverage).collect(),
@@ -66,9 +70,13 @@ impl Subject {
         properties: &[Property<P>],
     ) -> Self {
         let checked = self.names();
-        let unchecked =
-            properties.iter().map(|property| property.name).filter(|name| !checked.contains(name)).collect();
-        Self { configure: Box::new(move |parameters| configure(parameters).map(Config::new::<P>)), unchecked, ..self }
+        let (own, unchecked) = properties.iter().map(|property| property.name).partition(|name| checked.contains(name));
+        Self {
+            configure: Box::new(move |parameters| configure(parameters).map(Config::new::<P>)),
+            unchecked,
+            own,
+            ..self
+        }
     }
 
     /// Lets a search branch from snapshots. `P` must be the subject's protocol.
@@ -178,10 +186,10 @@ pub(crate) fn reason(run: &CheckedEngine) -> String {
             lines.collect::<Vec<_>>().join("\n")
         }
         Outcome::TimeLimit => format!(
-            "the time limit of {time:?} was reached with {} of {} peers done; if the protocol never calls \
-             Context::done, set Settings::stop to StopRule::TimeLimit",
+            "the time limit of {time:?} was reached with {} of {} peers done: {}",
             report.done,
-            run.status().expected
+            run.status().expected,
+            report.failure.as_deref().unwrap_or("the others are down or do not meet their targets")
         ),
         outcome => format!("{outcome} at {time:?}: {}", report.failure.as_deref().unwrap_or("no reason was given")),
     }

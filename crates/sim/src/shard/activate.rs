@@ -71,6 +71,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         if F::Recorder::ON && self.monitor.is_some() {
             self.look(&trigger);
         }
+        if let Some(activity) = self.activity.as_mut().filter(|_| F::Recorder::ON) {
+            activity.activated(entry, content);
+        }
         if F::Recorder::ON && self.coverage.is_some() {
             self.cover(time, index, input, wrote);
         }

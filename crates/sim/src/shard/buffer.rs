@@ -3,6 +3,7 @@
 use std::time::Duration;
 
 use rumormill_core::trace::{COMPLETED, Kind, POSITION, RANGES, REACHED, ranges_text, related_text};
+use rumormill_core::view::{FAILED, INVOKED, RETURNED};
 use rumormill_core::{Effects, Host, Observation, PeerId, Protocol, Signature};
 
 use crate::peers::Sparse;
@@ -139,6 +140,8 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     fn observe(&mut self, observation: Observation<'_>) {
         let skippable = match observation {
             Observation::Placed { .. } | Observation::Covers { .. } | Observation::Note(_) => Some(Kind::Note),
+            // A search counts operations.
+            Observation::Published { name: INVOKED | RETURNED | FAILED, .. } if RECORDING => None,
             Observation::Published { .. } => Some(Kind::Note),
             Observation::Measured { .. } => Some(Kind::Measured),
             Observation::Related { .. } => Some(Kind::Related),

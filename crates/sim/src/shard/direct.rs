@@ -31,6 +31,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     pub(crate) fn direct(&mut self, call: impl FnOnce(&mut Director, &Self)) {
         let Some(mut director) = self.director.take() else { return };
         call(&mut director, self);
+        for (id, text) in director.calls.drain(..) {
+            self.activity.iter_mut().for_each(|activity| activity.requested(Some(id), &text));
+        }
         for (at, fault) in director.decided.drain(..) {
             self.add_fault(Arc::new(Moment::new(at, fault, self.shared.seed, self.shared.peers)));
         }

@@ -34,6 +34,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                 if observed.kind == Kind::Note && observed.name == COMPLETED {
                     self.direct(|director, _| director.completed(trigger.time, observed.value));
                 }
+                if let Some(activity) = self.activity.as_mut().filter(|_| observed.kind == Kind::Note) {
+                    activity.noted(number, &observed);
+                }
                 self.recorder.write(trigger.time, number, observed.kind, trigger.cause, |event| {
                     event.name = Cow::Owned(observed.name);
                     event.text = observed.text;

@@ -33,6 +33,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.network.apply(&moment);
         match &moment.fault {
             Fault::Set { parameters } => self.set(parameters),
+            Fault::Request { text, .. } => self.activity.iter_mut().for_each(|it| it.requested(None, text)),
             Fault::Wait => (self.waits, self.tally.done_at) = (self.waits.saturating_sub(1), time),
             Fault::DropInFlight | Fault::Nat { .. } => {
                 self.cells.iter_mut().for_each(|cell| cell.book.set(INTERCEPTED, true))

@@ -94,7 +94,9 @@ fn a_nemesis_varies_its_faults_and_recovers_from_all() {
 #[test]
 fn branches_reach_what_more_seeds_do_not() {
     let guided = Search::new::<Ladder<7>>(1..=1000, settings).run();
-    assert!(guided.summary.branches > 0 && matches!(guided.finding, Some(Finding::Counterexample(_))), "{guided:?}");
+    assert!(guided.summary.branches > 0, "{guided:?}");
+    let Some(Finding::Counterexample(found)) = &guided.finding else { panic!("{guided:?}") };
+    assert!(found.to_string().contains("Found in a branch of this seed, with other faults from "), "{found}");
     let random = Search::new::<Ladder<7>>(1..=1000, settings).guided(false).check().unwrap();
     assert!(random.branches == 0 && random.events > guided.summary.events, "{random}\n{}", guided.summary);
 }

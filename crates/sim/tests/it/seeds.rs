@@ -4,9 +4,11 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use std::time::Duration;
 
 use rumormill_core::plan::{Fault, Peers, Plan};
-use rumormill_core::property::{Peer, Property};
+use rumormill_core::property::{Monitor, Peer, Property};
+use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Value, Wire};
 use rumormill_sim::Settings;
+use rumormill_sim::search::{Activity, Gap, Search, Subject};
 use rumormill_sim::testing::{Failure, check_seeds};
 use serde::{Deserialize, Serialize};
 
@@ -33,7 +35,7 @@ impl Protocol for Rumor {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        if cx.me == PeerId(1) {
+        if cx.me == PeerId(1) || cx.config == "done at once" {
             self.on_message(cx, cx.me, Tell);
         }
     }
@@ -111,6 +113,9 @@ fn a_correct_protocol_passes_and_the_summary_counts_its_faults() {
     let summary = check_seeds::<Rumor>(1..=20, |seed| settings(seed, "none")).unwrap();
     assert_eq!((summary.seeds, summary.crashes, summary.faults_applied, summary.faults_planned), (20, 60, 80, 100));
     assert!(0 < summary.dropped && summary.dropped < summary.sent, "{summary}");
+    let Activity { handlers, faults, .. } = &summary.activity;
+    assert_eq!((handlers.start, handlers.start + handlers.message + handlers.timer), (20 * 23, summary.events));
+    assert_eq!(*faults, ["crash", "heal", "partition", "restart"].map(|name| (name.to_string(), 20)).into());
     let text = summary.to_string();
     assert!(text.starts_with("20 seeds passed: ") && text.contains("properties checked: once, heard\n"), "{text}");
     assert_eq!(check_seeds::<Rumor>(1..=20, |_| settings(0, "none")), Ok(summary), "the range decides the seed");
@@ -134,7 +139,10 @@ fn a_liveness_violation_is_found_and_its_seed_reproduces_it() {
 #[test]
 fn a_run_that_does_not_complete_fails() {
     let fails_with = |text: String, expected: &str| assert!(text.contains(expected), "{text}");
-    fails_with(failure(|seed| settings(seed, "never done")), "time limit of 3s was reached with 0 of 2 peers done");
+    fails_with(
+        failure(|seed| settings(seed, "never done")),
+        "time limit of 3s was reached with 0 of 2 peers done: no peer called done",
+    );
     fails_with(failure(|seed| settings(seed, "panic")), "no_panic was violated at 0ns on peer 1: panicked at ");
     fails_with(failure(|seed| Settings::new(seed, 20)), "invalid Settings::parameters: bug: ");
     let with_plan = |plan: Plan| failure(|seed| Settings { plan: plan.clone(), ..settings(seed, "none") });
@@ -169,4 +177,38 @@ fn checking_nothing_is_not_a_pass() {
     let empty = std::ops::RangeInclusive::new(1, 0);
     assert_eq!(check_seeds::<Rumor>(empty, |seed| settings(seed, "none")), Err(Failure::NoSeeds));
     assert_eq!(check_seeds::<Beacon>(1..=3, |seed| Settings::new(seed, 4)), Err(Failure::NoProperties));
+}
+
+#[test]
+fn runs_that_end_at_time_zero_are_inconclusive_unless_allowed() {
+    let settings = |seed| Settings { plan: Plan::default(), ..settings(seed, "done at once") };
+    let error = check_seeds::<Rumor>(1..=3, settings).unwrap_err();
+    assert!(matches!(&error, Failure::Inconclusive(why) if why.gap == Gap::Idle), "{error}");
+    assert!(error.to_string().contains("Search::allow(Gap::Idle)"), "{error}");
+    let allowed = Search::of(Subject::new(Rumor::properties()), 1..=3, settings).allow(Gap::Idle).check().unwrap();
+    assert_eq!(allowed.activity.ended_at_zero, 3);
+}
+
+#[test]
+fn a_trace_property_without_its_events_is_not_checked() {
+    struct Restarts;
+
+    impl Monitor for Restarts {
+        fn event(&mut self, _: &Event) -> Result<(), String> {
+            Ok(())
+        }
+
+        fn reads(&self, kind: Kind) -> bool {
+            kind == Kind::Restarted
+        }
+    }
+
+    let search = |plan: Plan| {
+        let subject = Subject::new::<Rumor>(vec![Property::on_trace("restarts", "", || Restarts)]);
+        Search::of(subject, 1..=2, move |seed| Settings { plan: plan.clone(), ..settings(seed, "none") }).run()
+    };
+    let calm = search(Plan::default());
+    assert_eq!((calm.summary.vacuous, calm.inconclusive.unwrap().gap), (vec!["restarts"], Gap::NoEvidence));
+    let faulty = search(settings(0, "none").plan);
+    assert_eq!((faulty.summary.properties, faulty.inconclusive), (vec!["restarts"], None));
 }

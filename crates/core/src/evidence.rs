@@ -1,0 +1,65 @@
+//! Whether a property had anything to check, and the ways in which a search can show nothing.
+
+use serde::{Deserialize, Serialize};
+
+/// What one run gave a property to check. A search reports a property as checked only if some run gave it evidence.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
+#[serde(rename_all = "snake_case")]
+#[non_exhaustive]
+pub enum Evidence {
+    /// The run had events that the property is about.
+    Seen,
+    /// It had none, so the property holds vacuously.
+    Absent,
+    /// The clients' history lacks these operations, such as "a successful read". If that is so in every run, the search is
+    /// inconclusive.
+    NeedsOperations(&'static str),
+}
+
+impl Evidence {
+    /// Returns `Seen` or `Absent`.
+    #[must_use]
+    pub const fn seen_if(is_seen: bool) -> Self {
+        if is_seen { Self::Seen } else { Self::Absent }
+    }
+
+    /// Returns the evidence in a history, given for each successful operation whether it observes the state and whether it
+    /// updates it. Without both, any history is consistent.
+    pub fn of_history(successes: impl IntoIterator<Item = (bool, bool)>) -> Self {
+        match successes.into_iter().fold((false, false), |any, it| (any.0 || it.0, any.1 || it.1)) {
+            (true, true) => Self::Seen,
+            _ => Self::NeedsOperations("a successful read and a successful update"),
+        }
+    }
+}
+
+/// What all runs of a search lacked, which makes it inconclusive unless it is allowed.
+#[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
+#[serde(rename_all = "kebab-case")]
+#[non_exhaustive]
+pub enum Gap {
+    /// A property checks the clients' history, but no client made a call.
+    NoClients,
+    /// No operation succeeded, or not those that a property of the history needs.
+    NoSuccess,
+    /// The runs ended at time zero with timers or messages pending, or never got beyond the peers' starts.
+    Idle,
+    /// None of the protocol's properties had anything to check.
+    NoEvidence,
+}
+
+impl Gap {
+    /// All gaps.
+    pub const ALL: &[Self] = &[Self::NoClients, Self::NoSuccess, Self::Idle, Self::NoEvidence];
+
+    /// Returns the name in experiments and in JSON.
+    #[must_use]
+    pub const fn name(self) -> &'static str {
+        match self {
+            Self::NoClients => "no-clients",
+            Self::NoSuccess => "no-success",
+            Self::Idle => "idle",
+            Self::NoEvidence => "no-evidence",
+        }
+    }
+}

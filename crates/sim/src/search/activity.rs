@@ -1,0 +1,111 @@
+//! What the runs of a search exercised.
+
+use std::collections::BTreeMap;
+use std::fmt;
+use std::time::Duration;
+
+use rumormill_core::plan::words::span;
+use serde::{Deserialize, Serialize};
+
+/// The most kinds of operations that are told apart. Further ones count as `other`.
+const KINDS_MAX: usize = 16;
+
+/// What happened in the seeds that passed, without their branches.
+#[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Activity {
+    /// The simulated time of all runs together.
+    pub virtual_time: Duration,
+    /// The calls of each handler.
+    pub handlers: Handlers,
+    /// Operations by kind: the clients' calls, or in a run without any, those that peers
+    /// [began](rumormill_core::Context::begin_operation).
+    pub operations: BTreeMap<String, Operations>,
+    /// The faults that were applied, by [name](rumormill_core::plan::Fault::name).
+    pub faults: BTreeMap<String, u64>,
+    /// The runs that ended at time zero with timers or messages pending.
+    pub ended_at_zero: u64,
+}
+
+/// The number of calls of each handler of a [`Protocol`](rumormill_core::Protocol).
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Handlers {
+    /// `on_start`, also after a restart.
+    pub start: u64,
+    /// `on_message`.
+    pub message: u64,
+    /// `on_timer`.
+    pub timer: u64,
+    /// `on_request`.
+    pub request: u64,
+    /// `on_stop`.
+    pub stop: u64,
+}
+
+/// The operations of one kind. The outcome of those that neither succeeded nor failed is unknown.
+#[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
+#[non_exhaustive]
+pub struct Operations {
+    /// All operations.
+    pub invoked: u64,
+    /// Those that completed with a result.
+    pub succeeded: u64,
+    /// Those that completed with a refusal.
+    pub failed: u64,
+}
+
+impl Operations {
+    const fn add(&mut self, other: Self) {
+        self.invoked += other.invoked;
+        self.succeeded += other.succeeded;
+        self.failed += other.failed;
+    }
+}
+
+impl Activity {
+    /// Returns the operations of all kinds together.
+    #[must_use]
+    pub fn all_operations(&self) -> Operations {
+        let mut all = Operations::default();
+        self.operations.values().for_each(|counts| all.add(*counts));
+        all
+    }
+
+    pub(crate) fn operations_of(&mut self, kind: &str) -> &mut Operations {
+        let has_room = self.operations.len() < KINDS_MAX || self.operations.contains_key(kind);
+        self.operations.entry(if has_room { kind } else { "other" }.into()).or_default()
+    }
+
+    pub(crate) fn add(&mut self, other: &Self) {
+        self.virtual_time = self.virtual_time.saturating_add(other.virtual_time);
+        self.handlers.start += other.handlers.start;
+        self.handlers.message += other.handlers.message;
+        self.handlers.timer += other.handlers.timer;
+        self.handlers.request += other.handlers.request;
+        self.handlers.stop += other.handlers.stop;
+        other.operations.iter().for_each(|(kind, counts)| self.operations_of(kind).add(*counts));
+        other.faults.iter().for_each(|(name, count)| *self.faults.entry(name.clone()).or_default() += count);
+        self.ended_at_zero += other.ended_at_zero;
+    }
+}
+
+/// Formats one line each for the time, the handlers, the operations and the faults.
+impl fmt::Display for Activity {
+    fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
+        let list = |items: Vec<String>, between| if items.is_empty() { "none".into() } else { items.join(between) };
+        let Handlers { start, message, timer, request, stop } = self.handlers;
+        let stop = if stop > 0 { format!(", {stop} on_stop") } else { String::new() };
+        writeln!(f, "simulated time: {}", span(self.virtual_time))?;
+        writeln!(
+            f,
+            "handler calls: {start} on_start, {message} on_message, {timer} on_timer, {request} on_request{stop}"
+        )?;
+        let operations = self.operations.iter().map(|(kind, Operations { invoked, succeeded, failed })| {
+            format!("{kind} {invoked} invoked, {succeeded} succeeded, {failed} failed")
+        });
+        writeln!(f, "operations: {}", list(operations.collect(), "; "))?;
+        let faults = self.faults.iter().map(|(name, count)| format!("{count} {name}"));
+        write!(f, "faults applied: {}", list(faults.collect(), ", "))
+    }
+}

@@ -1,0 +1,155 @@
+//! `rumormill explore` says what it exercised, and does not pass a protocol that did nothing.
+
+use serde_json::json;
+
+use crate::python::write;
+use crate::support::lab::Lab;
+use crate::support::{Said, folder, run};
+
+const CLIENTS: &str = "faults = [at('0s', clients(2, '1s'))]";
+
+/// A register on one peer, without its `on_request`.
+const REGISTER: &str = "workload = 'register'\nvalue = None\ndef on_start(self, cx): cx.done()\n";
+
+const SERVE: &str = "\
+def on_request(self, cx, call):
+    if call.f == 'write': self.value = call.value
+    cx.complete(call, self.value)";
+
+const TIMER: &str = "def on_start(self, cx): cx.set_timer(0.01)\ndef on_timer(self, cx, timer): cx.done()\n";
+
+/// Explores one peer of a Python class with this body, in an experiment with these further arguments.
+fn explore(body: &str, more: &str, options: &[&str]) -> Said {
+    let folder = folder();
+    write(folder.path(), body, more);
+    run(folder.path(), [&["explore", "e", "--seeds", "1..3", "--peers", "1"], options].concat())
+}
+
+#[track_caller]
+fn prints(said: Said, words: &[&str]) {
+    assert!(words.iter().all(|word| said.out.contains(word)), "{words:?} in {said:#?}");
+}
+
+#[test]
+fn a_pass_states_operations_time_handlers_and_faults() {
+    let (body, faults) = (format!("{REGISTER}{SERVE}"), "faults = [at('0s', clients(2, '1s')), at('1ms', heal())]");
+    let found = explore(&body, faults, &["--json"]).expect(0).json();
+    let (summary, activity) = (&found["summary"], &found["summary"]["activity"]);
+    let [reads, writes] = ["read", "write"].map(|kind| &activity["operations"][kind]);
+    assert!([reads, writes].iter().all(|it| it["succeeded"] == it["invoked"] && it["failed"] == 0), "{found:#}");
+    let calls = reads["invoked"].as_u64().unwrap() + writes["invoked"].as_u64().unwrap();
+    assert_eq!(activity["handlers"], json!({"start": 3, "message": 0, "timer": 0, "request": calls, "stop": 0}));
+    assert_eq!(activity["virtual_time"], json!({"secs": 4, "nanos": 500_000_000}));
+    assert_eq!((&activity["faults"], &found["faults_applied"]), (&json!({"heal": 3}), &json!(3)));
+    assert_eq!(found["checked"], json!(["linearizable"]));
+    assert_eq!(summary["vacuous"], json!(["delivered_was_sent", "down_is_silent", "done_means_targets_met"]));
+    let lines = ["checked: linearizable\nnot checked", "time: 4.5 s", "3 on_start", "operations: read ", ": 3 heal"];
+    prints(explore(&body, faults, &[]).expect(0), &lines);
+}
+
+#[test]
+fn a_search_that_exercised_nothing_is_inconclusive_unless_that_is_allowed() {
+    let register = |handler: &str| format!("{REGISTER}def on_request(self, cx, call):\n    {handler}");
+    let early = |start: &str| format!("def on_start(self, cx): {start}; cx.done()");
+    let begun = "def on_start(self, cx): cx.begin_operation(1, 'get a'); cx.set_timer(1)\n\
+                 def on_timer(self, cx, timer): cx.fail_operation(1, 'timeout'); cx.done()";
+    let cases = [
+        (register("pass"), CLIENTS, "no-success", "no operation completed successfully"),
+        (register("cx.fail(call)"), CLIENTS, "no-success", "failed and 0 got no reply"),
+        (
+            register("cx.complete(call) if call.f == 'write' else cx.fail(call)"),
+            CLIENTS,
+            "no-success",
+            "successful read",
+        ),
+        (register("if call.f == 'read': cx.complete(call)"), CLIENTS, "no-success", "successful update"),
+        (begun.into(), "faults = []", "no-success", "of 3 invoked, 3 failed"),
+        (format!("workload = 'register'\n{TIMER}"), "faults = []", "no-clients", "no client made a call"),
+        (early("cx.set_timer(0.01)"), "faults = []", "idle", "ended at 0 s with timers or messages pending"),
+        (early("cx.send(1, 'ping')"), "faults = []", "idle", "ended at 0 s with timers or messages pending"),
+        (early("cx.set_timer(9)"), "stop = time_limit('1s')", "idle", "no run got beyond on_start"),
+        (TIMER.into(), "faults = []", "no-evidence", "anything to check"),
+    ];
+    for (body, more, gap, cause) in cases {
+        let said = explore(&body, more, &["--json"]).expect(3).complains(&[cause, &format!("allow = [\"{gap}\"]")]);
+        assert_eq!(said.json()["inconclusive"]["gap"], gap, "{body}");
+        explore(&body, &format!("{more}, allow = ['{gap}']"), &[]).expect(0);
+    }
+    explore(TIMER, "allow = ['idle']", &[]).expect(3);
+    explore(TIMER, "allow = ['idel']", &[]).expect(2).complains(&["no gap \"idel\"", "no-clients, no-success, idle"]);
+}
+
+#[test]
+fn shards_and_the_lab_are_inconclusive_too() {
+    let folder = folder();
+    write(folder.path(), &format!("{REGISTER}def on_request(self, cx, call): pass"), CLIENTS);
+    for shard in ["1/2", "2/2"] {
+        run(folder.path(), ["explore", "e", "--seeds", "1..4", "--shard", shard]).expect(0);
+    }
+    let merged = run(folder.path(), ["merge", "e-1-of-2.shard", "e-2-of-2.shard"]).expect(3);
+    prints(merged, &["12 on_start", "inconclusive: no operation completed"]);
+    let lab = Lab::start(folder.path(), &[]);
+    let job = lab.post("/api/explore", &json!({"experiment": "e", "seeds": [1, 2]})).json()["job"].take();
+    let path = format!("/api/explore/{}", job.to_string().trim_matches('"'));
+    let error = || lab.get(&path).json()["error"].as_str().map(String::from);
+    let error = crate::support::eventually(std::time::Duration::from_secs(60), error);
+    assert!(error.unwrap().starts_with("Inconclusive: no operation completed"));
+}
+
+#[test]
+fn code_that_would_never_run_is_refused() {
+    let check = |body: &str| format!("{TIMER}@always_each\n{body}");
+    let cases = [
+        ("async def on_request(self, cx, call): pass".into(), "p.py:4: on_request is a coroutine"),
+        ("def on_start(self, cx): yield".into(), "on_start is a generator"),
+        ("async def on_timer(self, cx, timer): yield".into(), "on_timer is a coroutine"),
+        ("def on_start(self, cx): self.greet(cx)\nasync def greet(self, cx): pass".into(), "p.py:4: greet is a coroutine"),
+        ("def on_start(self, cx): return self.greet()\nasync def greet(self): pass".into(), "on_start returned a coroutine"),
+        (
+            "def on_start(self, cx): cx.send(1, 0)\ndef on_message(self, cx, sender, _): return (cx.done() for _ in 'a')".into(),
+            "on_message returned a generator",
+        ),
+        (check("async def holds(self): return False"), "holds is a coroutine"),
+        (format!("{TIMER}@always\n@staticmethod\ndef holds(peers): yield False"), "holds is a generator"),
+        (check("def holds(self): return (False for _ in 'a')"), "holds returned a generator"),
+        (check("def holds(self): return False, 'why'"), "holds returned a tuple, which is always true"),
+        (check("def holds(self): return self.on_timer"), "holds returned a method, which is always true"),
+    ];
+    for (body, cause) in cases {
+        explore(&body, "", &[]).expect(2).complains(&[cause]);
+    }
+}
+
+#[test]
+fn a_misspelled_handler_is_named() {
+    let said = explore(&format!("{REGISTER}def on_call(self, cx, call): pass"), CLIENTS, &[]).expect(2);
+    let said = said.complains(&["p.py:7: on_call is not a handler", "did you mean on_request?", "on_request(self, cx"]);
+    assert!(!said.err.contains("Launch") && said.err.matches("on_call").count() == 1, "{said:#?}");
+    let warnings = |member: &str| explore(&format!("{TIMER}{member}"), "", &["--check", "none"]).expect(0).err;
+    for (member, meant) in [
+        ("def on_mesage(self, cx, sender, message): pass", "on_message"),
+        ("def receive(self, cx, sender, body): pass", "on_message"),
+        ("def onStop(self, cx): pass", "on_stop"),
+        ("worklaod = 'register'", "workload"),
+    ] {
+        assert!(warnings(member).contains(&format!("did you mean {meant}?")), "{member}");
+    }
+    for call in ["self.on_vote(*args)", "getattr(self, 'on_' + 'vote')"] {
+        let said = warnings(&format!("def on_vote(self, cx, peer, _): pass\ndef on_link(self, *args): {call}"));
+        assert!(!said.contains("did you mean"), "{said}");
+    }
+}
+
+#[test]
+fn a_time_limit_says_who_did_not_call_done() {
+    let folder = folder();
+    let stop = "stop = targets_met(within = '1s')";
+    write(folder.path(), "pass", stop);
+    prints(run(folder.path(), ["explore", "e"]).expect(1), &["time-limit", "no peer called done", "time_limit("]);
+    write(folder.path(), "def on_start(self, cx):\n    if cx.me != 2: cx.done()", stop);
+    run(folder.path(), ["run", "e"]).expect(1).complains(&["peer 2 did not call done"]);
+    // A real peer may not even have started by then.
+    run(folder.path(), ["run", "e", "--as", "processes"]).expect(1).complains(&["Call cx.done()"]);
+    write(folder.path(), "def on_start(self, cx): cx.progress('work', 0, 1)", stop);
+    assert!(run(folder.path(), ["run", "e", "--json"]).expect(1).json()["error"].is_null(), "the target is the cause");
+}
