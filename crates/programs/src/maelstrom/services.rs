@@ -21,7 +21,7 @@ pub(super) struct Services {
 
 #[derive(Default)]
 struct Sequential {
-    /// The number of writes.
+    /// The number of the newest state.
     latest: u64,
     /// The recent values of each key, with the states in which they were written.
     versions: BTreeMap<Datum, VecDeque<(u64, Datum)>>,
@@ -80,12 +80,14 @@ impl Sequential {
         *seen = oldest + rng.below(self.latest - oldest + 1);
         let versions = self.versions.entry(key.clone()).or_default();
         let at = |state| versions.iter().rev().find(|(written, _)| *written <= state).map(|(_, value)| value);
-        if let (reply, None) = execute(body, at(*seen), true)? {
+        // Whatever leaves an old state as it is can run on it: a read, a failed cas, or an update to the same value.
+        let (reply, written) = execute(body, at(*seen), true)?;
+        if written.is_none() || written.as_ref() == at(*seen) {
             return Some(reply);
         }
         let (reply, written) = execute(body, at(self.latest), true)?;
+        self.latest += 1;
         if let Some(value) = written {
-            self.latest += 1;
             versions.push_back((self.latest, value));
             versions.drain(..versions.len().saturating_sub(STATES as usize));
         }
@@ -110,7 +112,7 @@ impl Replica {
 fn execute(body: &Datum, value: Option<&Datum>, may_create: bool) -> Option<(Value, Option<Datum>)> {
     let field = |name| body.get(name).unwrap_or(&Datum::Nil);
     let error = |code: u32, text: String| (json!({ "type": "error", "code": code, "text": text }), None);
-    let creates = may_create && *field("create_if_not_exists") == Datum::Bool(true);
+    let creates = may_create && !matches!(field("create_if_not_exists"), Datum::Nil | Datum::Bool(false));
     Some(match (field("type").text()?, value) {
         ("read", Some(value)) => (json!({ "type": "read_ok", "value": value }), None),
         ("write", _) => (json!({ "type": "write_ok" }), Some(field("value").clone())),
@@ -145,6 +147,25 @@ mod tests {
         assert_eq!(ask(services, "lin-kv", 2, json!({"type": "read", "key": 0.5}), 0)["value"], value);
         assert_eq!(ask(services, "lin-kv", 2, json!({"type": "ts"}), 0), Value::Null);
         assert_eq!([1, 2].map(|node| ask(services, "lin-tso", node, json!({"type": "ts"}), 0)["ts"].clone()), [0, 1]);
+    }
+
+    #[test]
+    fn on_seq_kv_only_an_update_that_changes_nothing_runs_on_an_old_state() {
+        let is_ever_stale = |update: Value| {
+            (0..50).any(|seed| {
+                let services = &mut Services::default();
+                for value in 1..=3 {
+                    ask(services, "seq-kv", 1, json!({"type": "write", "key": "k", "value": value}), 0);
+                }
+                let is_done = ask(services, "seq-kv", 2, update.clone(), seed)["type"] != "error";
+                // The newest state still has the last of the three writes.
+                is_done && services.sequential.versions[&"k".into()].back().unwrap().1 == Datum::Int(3)
+            })
+        };
+        assert!(is_ever_stale(json!({"type": "cas", "key": "k", "from": 1, "to": 1})));
+        assert!(is_ever_stale(json!({"type": "write", "key": "k", "value": 1})));
+        assert!(!is_ever_stale(json!({"type": "cas", "key": "k", "from": 1, "to": 2})));
+        assert!(!is_ever_stale(json!({"type": "write", "key": "k", "value": 4})));
     }
 
     #[test]
