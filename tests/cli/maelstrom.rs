@@ -1,9 +1,10 @@
 //! `rumormill maelstrom test`: every workload with a correct and a broken node, the nemesis, and nodes that misbehave.
 
 use std::fs;
+use std::os::unix::fs::{PermissionsExt, symlink};
 use std::path::Path;
 
-use serde_json::Value;
+use serde_json::{Value, json};
 
 use crate::support::{Said, finish, folder, root, rumormill, run};
 
@@ -62,6 +63,11 @@ fn the_nemesis_and_latency_act_and_everything_is_recorded() {
     let sent = ["clients", "servers"].map(|kind| results["messages"][kind].as_u64().unwrap()).iter().sum::<u64>();
     assert_eq!(csv.matches(",sent,").count() as u64, sent);
     assert!(csv.contains(",pause,") && csv.contains(",heal,"));
+    let history = fs::read_to_string(folder.path().join(recorded).join("history.edn")).unwrap();
+    assert!(history.lines().zip(0..).all(|(line, index)| line.starts_with(&format!("{{:index {index},"))), "{history}");
+    for f in ["start-partition", "stop-partition", "pause", "resume"] {
+        assert!(history.contains(&format!(":process :nemesis, :type :info, :f :{f},")), "{f}: {history}");
+    }
     run(folder.path(), ["check", "--model", "set-full", &format!("{recorded}/history.edn")]).expect(0);
 }
 
@@ -75,31 +81,209 @@ fn a_kill_loses_memory_and_availability_but_not_the_services() {
     assert_eq!(anomalies(&finish(forgetful).expect(1).json()), ["lost"]);
 }
 
-/// Tests a node that answers `init`, and then runs `code` for each request `m`.
+/// The start of a node in Python: `init` is its first message, and `me` its name.
+const PRELUDE: &str = "\
+import json, sys, time
+def send(dest, **body): print(json.dumps(dict(src=me, dest=dest, body=body)))
+def reply(m, **body): send(m['src'], **{'type': m['body']['type'] + '_ok', 'in_reply_to': m['body']['msg_id'], **body})
+init = json.loads(input())
+me, nodes, seen = init['dest'], init['body']['node_ids'], []
+";
+
+/// A node that answers `init` and `topology`, and runs `code` for each other message `m`, with the body `b` and the number `n`.
+fn script(code: &str) -> String {
+    let head = "reply(init)\nfor n, m in enumerate(map(json.loads, sys.stdin)):\n b = m['body']";
+    format!("{PRELUDE}{head}\n if b['type'] == 'topology': reply(m); continue\n {}", code.replace('\n', "\n "))
+}
+
+/// Runs a short test of a [`script`].
+fn scripted(flags: &str, code: &str) -> Said {
+    finish(start(folder().path(), &format!("{SHORT} {flags}"), &["-c", &script(code)]))
+}
+
+/// Every client gets its first operation at once, however busy the machine is.
+const SHORT: &str = "--time-limit 0.3 --recovery-time 0.1 --concurrency 20 --rate 2000";
+
+/// For a test that needs several operations of one client.
+const ROUNDS: &str = "--time-limit 1.5 --rate 100";
+
+const ECHO: &str = "reply(m, echo=b['echo'])";
+
 fn misbehaving(code: &str) -> Said {
-    let program = format!(
-        "import json, sys\n\
-         def reply(m, **body): print(json.dumps(dict(src=m['dest'], dest=m['src'], body=dict(in_reply_to=m['body']['msg_id'], **body))))\n\
-         reply(json.loads(input()), type='init_ok')\n\
-         for m in map(json.loads, sys.stdin): {code}"
-    );
-    finish(start(folder().path(), "-w echo --node-count 1 --time-limit 0.3", &["-c", &program]))
+    scripted("-w echo --node-count 1 --rate 200", code)
+}
+
+fn text(results: &Value) -> &str {
+    results["anomalies"][0]["text"].as_str().unwrap()
 }
 
 #[test]
 fn a_node_that_misbehaves_is_named_with_its_line() {
-    let echo = "reply(m, type='echo_ok', echo=m['body']['echo'])";
     for (code, words) in [
-        (&*format!("print('hello'); {echo}"), ["line 2 from node n0 is not JSON", "hello"]),
-        (&format!("reply(dict(m, src='n7')); {echo}"), ["line 2 from node n0 has an unknown dest", "n7"]),
+        (&*format!("print('hello'); {ECHO}"), ["line 2 from node n0 is not JSON", "hello"]),
+        (&format!("reply(dict(m, src='n7')); {ECHO}"), ["line 2 from node n0 has an unknown dest", "n7"]),
         ("reply(m, type='echo_ok')", ["a reply from node n0 needs a value in the field echo", "echo_ok"]),
         ("1 / 0", ["node n0 ended (exit status: 1)", "ZeroDivisionError"]),
     ] {
         let results = misbehaving(code).expect(1).json();
-        let text = results["anomalies"][0]["text"].as_str().unwrap();
-        assert!(words.iter().all(|word| text.contains(word)), "{text}");
+        assert!(words.iter().all(|word| text(&results).contains(word)), "{results:#}");
     }
-    assert_eq!(misbehaving("reply(m, type='error', code=11)").expect(2).json()["undecided"], "no echo succeeded");
+}
+
+#[test]
+fn a_node_that_no_broadcast_reaches_fails_even_without_a_client() {
+    let code = "\
+if b['type'] == 'read': reply(m, messages=seen); continue
+seen.append(b['message'])
+if b['type'] == 'broadcast': [send(to, type='gossip', message=b['message']) for to in nodes if to not in (me, 'n2')]; reply(m)";
+    for concurrency in [1, 8] {
+        let flags = format!("-w broadcast --node-count 4 --concurrency {concurrency} {ROUNDS}");
+        let results = scripted(&flags, code).expect(1).json();
+        assert!(text(&results).starts_with("the final read of node n2 lacks"), "{results:#}");
+    }
+}
+
+#[test]
+fn echo_requires_every_reply_from_a_node_that_is_up() {
+    for code in [11, 13] {
+        let results =
+            scripted("-w echo", &format!("reply(m, type='error', code={code}) if n == 1 else {ECHO}")).expect(1).json();
+        assert_eq!(anomalies(&results), ["missing-echo"]);
+    }
+    let killed = scripted("-w echo --nemesis kill --time-limit 1 --concurrency 200 --rate 100", ECHO).expect(0).json();
+    assert!(killed["operations"]["echo"]["info"].as_u64() > Some(0), "{killed:#}");
+}
+
+#[test]
+fn what_was_never_exercised_is_not_valid() {
+    let refuse = "reply(m, type='error', code=11)";
+    let only_n0 = |code: &str| format!("if me == 'n1': {refuse}; continue\n{code}");
+    let set = only_n0("if b['type'] == 'add': seen.append(b['element']); reply(m)\nelse: reply(m, value=seen)");
+    let counter = only_n0("if b['type'] == 'add': seen.append(b['delta']); reply(m)\nelse: reply(m, value=sum(seen))");
+    let log = "\
+if b['type'] == 'send': seen.append((b['key'], b['msg'])); reply(m, offset=len(seen))
+elif b['type'] == 'poll': reply(m, msgs={k: [(o, v) for o, (key, v) in enumerate(seen, 1) if key == k and o >= at] for k, at in b['offsets'].items()})
+else: reply(m, offsets={})";
+    let empty_log = format!("if me == 'n1' and b['type'] == 'poll': reply(m, msgs={{}}); continue\n{}", only_n0(log));
+    let read_only = format!("reply(m, txn=b['txn']) if all(step[0] == 'r' for step in b['txn']) else {refuse}");
+    for (flags, code, why) in [
+        ("-w unique-ids", refuse, "no generate succeeded"),
+        ("-w unique-ids --rate 0.001", "reply(m, id=1)", "only one id"),
+        ("-w g-counter --time-limit 0", "reply(m, value=0)", "no add was invoked"),
+        ("-w g-counter", &*format!("{refuse} if b.get('delta') else reply(m, value=0)"), "only additions of 0"),
+        (&format!("-w g-set --concurrency 1 {ROUNDS}"), &set, "no final read succeeded on n1"),
+        ("-w pn-counter", &counter, "no final read succeeded on n1"),
+        (&format!("-w kafka {ROUNDS}"), &only_n0(log), "no final poll succeeded on n1"),
+        (&format!("-w kafka {ROUNDS}"), &empty_log, "no poll on n1 returned a message"),
+        ("-w txn-list-append", &read_only, "no transaction read what another one wrote"),
+        ("-w txn-rw-register", &read_only, "no transaction read what another one wrote"),
+        ("-w echo --node-count 1 --nemesis partition", ECHO, "never started a partition; it takes at least two nodes"),
+    ] {
+        let results = scripted(flags, code).expect(2).json();
+        assert!(results["undecided"].as_str().unwrap().contains(why), "{flags}: {results:#}");
+    }
+}
+
+#[test]
+fn a_failed_final_read_is_repeated() {
+    // Only n0 has a client, so n1's first message is its final read. Both take the count from a file.
+    let code = "\
+if me == 'n1' and n == 0: reply(m, type='error', code=11)
+elif b['type'] == 'add': open('count', 'a').write('1' * b['delta']); reply(m)
+else: reply(m, value=open('count', 'a').tell())";
+    let results = scripted(&format!("-w g-counter --concurrency 1 --recovery-time 2 {ROUNDS}"), code).expect(0).json();
+    assert_eq!(results["operations"]["read"]["fail"], 1);
+}
+
+#[test]
+fn a_store_that_denies_a_written_key_is_not_linearizable() {
+    let results = scripted(
+        &format!("-w lin-kv --concurrency 4 {ROUNDS}"),
+        "reply(m) if b['type'] == 'write' else reply(m, type='error', code=20)",
+    );
+    assert_eq!(anomalies(&results.expect(1).json()), ["nonlinearizable"]);
+}
+
+#[test]
+fn an_error_without_a_code_is_indefinite_and_oddities_get_warnings() {
+    let code = "\
+send('lin-kv', type='delete')
+reply(m, type='error', text='timed out') if n == 1 else reply(m, id=n, note='x')";
+    let said = scripted(&format!("-w unique-ids --concurrency 1 {ROUNDS}"), code).expect(0);
+    let results = said.json();
+    assert_eq!(results["operations"]["generate"]["info"], 1);
+    assert_eq!(results["warnings"].as_array().unwrap().len(), 3, "{results:#}");
+    said.complains(&[
+        "generate_ok has the unknown field \"note\"",
+        "the type \"delete\"",
+        "no operation succeeded on n1",
+    ]);
+}
+
+#[test]
+fn each_requested_fault_acts_and_is_listed() {
+    let (folder, node) = (folder(), script(ECHO));
+    let flags = "maelstrom test -w echo --node-count 2 --time-limit 0.4 --nemesis partition,pause --seed 40 --bin python3 -- -c";
+    let said = run(folder.path(), flags.split(' ').chain([&*node])).expect(0);
+    for step in ["s: start-partition n", "s: stop-partition", "s: pause n", "s: resume n"] {
+        assert!(said.out.contains(step), "{}", said.out);
+    }
+    let results =
+        scripted("-w echo --nemesis partition", ECHO).expect(0).complains(&["no partition dropped a message"]).json();
+    assert_eq!(results["nemesis"][0]["value"], json!({ "n0": ["n1"], "n1": ["n0"] }));
+}
+
+#[test]
+fn messages_between_nodes_wait_until_all_have_answered_init() {
+    // n0 greets n1 at once. n1 first makes a round trip to a service, whose reply must be its next message.
+    let node = format!(
+        "{PRELUDE}\
+if me == 'n0': reply(init); send('n1', type='hello')
+else:
+ time.sleep(0.5); send('lin-tso', type='ts', msg_id=1)
+ assert json.loads(input())['body']['type'] == 'ts_ok'
+ reply(init)
+ assert json.loads(input())['body']['type'] == 'hello'
+for m in map(json.loads, sys.stdin): reply(m, echo=m['body']['echo'])"
+    );
+    let results = finish(start(folder().path(), &format!("-w echo {SHORT}"), &["-c", &node])).expect(0).json();
+    assert_eq!(results["messages"]["servers"], 3);
+}
+
+#[test]
+fn a_rate_of_zero_only_runs_the_nodes() {
+    let results = scripted("-w lin-kv --rate 0", "1 / 0").expect(0).json();
+    assert_eq!((&results["idle"], &results["valid"]), (&json!(true), &Value::Null));
+    let exits = format!("{PRELUDE}reply(init)");
+    let results = finish(start(folder().path(), "--rate 0 --time-limit 60", &["-c", &exits])).expect(1).json();
+    assert_eq!(anomalies(&results), ["node-exited"]);
+}
+
+#[test]
+fn a_linked_script_and_jepsens_flags_work() {
+    let folder = folder();
+    let path = |name| folder.path().join(name);
+    fs::create_dir(path("real")).unwrap();
+    fs::write(path("real/node.py"), script(ECHO)).unwrap();
+    fs::write(path("real/start"), "#!/bin/sh\nexec python3 \"$(dirname \"$0\")/node.py\"\n").unwrap();
+    fs::set_permissions(path("real/start"), fs::Permissions::from_mode(0o755)).unwrap();
+    symlink("real/start", path("link")).unwrap();
+    fs::write(path("names"), "\u{feff}left\r\n\r\n right \n").unwrap();
+    let flags = "maelstrom test -w echo --bin link --time-limit 0.2 --json --nodes-file names -n third --no-ssh --username u \
+                 --password p --ssh-private-key k --strict-host-key-checking --leave-db-running --logging-json";
+    let results = run(folder.path(), flags.split(' ')).expect(0).json();
+    let logs = folder.path().join(results["run"].as_str().unwrap()).join("node-logs");
+    let mut names: Vec<_> = fs::read_dir(logs).unwrap().map(|log| log.unwrap().file_name()).collect();
+    names.sort();
+    assert_eq!(names, ["left.log", "right.log", "third.log"]);
+}
+
+#[test]
+fn serve_listens_on_the_given_port() {
+    let taken = std::net::TcpListener::bind("127.0.0.1:0").unwrap();
+    let port = taken.local_addr().unwrap().port();
+    let flags = format!("maelstrom serve --no-open --host localhost --port {port}");
+    run(folder().path(), flags.split(' ')).expect(2).complains(&[&format!("port {port} is in use")]);
 }
 
 #[test]
@@ -113,6 +297,8 @@ fn bad_arguments_exit_as_in_maelstrom() {
         ("--bin sh --concurrency 0", "--concurrency"),
         ("--bin sh --node-count 100000", "--node-count"),
         ("--bin sh --nodes n1,../n2", "--nodes"),
+        ("--bin sh --nodes-file missing", "cannot read missing"),
+        ("--bin sh --nodes-file plain", "name 1 to 200 nodes"),
     ] {
         run(folder.path(), ["maelstrom", "test"].into_iter().chain(flags.split(' '))).expect(254).complains(&[word]);
     }

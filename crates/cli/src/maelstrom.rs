@@ -7,7 +7,7 @@ use std::path::Path;
 use anyhow::{Context as _, anyhow};
 use rumormill_core::Outcome;
 use rumormill_core::plan::{Latency, Network, Plan};
-use rumormill_programs::maelstrom::{Options, Results, run};
+use rumormill_programs::maelstrom::{Options, Report, Results, run_with_report};
 use rumormill_trace::{Messages, Mode, Recorder, RunFile, Violation};
 use serde_json::{Value, json};
 
@@ -16,13 +16,16 @@ use crate::{CommandResult, Context, Exit, history, output, serve};
 pub(crate) use args::Maelstrom;
 use args::TestArgs;
 
+/// The most steps of the nemesis that the summary lists.
+const STEPS_MAX: usize = 12;
+
 const UNKNOWN: u8 = 2;
 pub(crate) const BAD_ARGUMENTS: u8 = 254;
 const INTERNAL_ERROR: u8 = 255;
 
 pub(crate) fn command(command: Maelstrom, context: &Context) -> CommandResult {
     let tested = match command {
-        Maelstrom::Serve(args) => return serve::lab(&args, context.workbench()?, &context.folders),
+        Maelstrom::Serve(args) => return serve::lab(&args.lab(), context.workbench()?, &context.folders),
         Maelstrom::Test(args) => match args.options() {
             Ok(options) => test_all(&args, options, &context.folders.runs).map_err(|error| (error, INTERNAL_ERROR)),
             Err(error) => Err((error, BAD_ARGUMENTS)),
@@ -39,7 +42,7 @@ fn test_all(args: &TestArgs, mut options: Options, runs: &Path) -> anyhow::Resul
     let (interrupt, mut last) = (Interrupt::listen(), Value::Null);
     for _ in 0..args.test_count {
         last = test(&options, runs, !args.json.json, &interrupt)?;
-        if last["valid"] != true {
+        if !has_passed(&last) {
             break;
         }
         options.seed = options.seed.wrapping_add(1);
@@ -49,10 +52,15 @@ fn test_all(args: &TestArgs, mut options: Options, runs: &Path) -> anyhow::Resul
     }
     Ok(match last["valid"].as_bool() {
         _ if interrupt.is_asked() => Exit::Interrupted,
-        Some(true) => Exit::Success,
-        Some(false) => Exit::Failed,
+        _ if has_passed(&last) => Exit::Success,
+        Some(_) => Exit::Failed,
         None => Exit::Code(UNKNOWN),
     })
+}
+
+/// As in Maelstrom, `--rate 0` succeeds if the nodes keep running.
+fn has_passed(document: &Value) -> bool {
+    document["valid"] == true || document["idle"] == true
 }
 
 /// Runs and records one test, and returns its results as JSON.
@@ -76,29 +84,35 @@ fn test(options: &Options, runs: &Path, prints: bool, interrupt: &Interrupt) -> 
         output::plural(nodes as u64, "node"),
         options.time_limit
     ));
-    let results = match run(options, &folder.join("node-logs"), &mut recorder, &|| interrupt.is_asked()) {
-        Ok(results) => results,
+    let report = match run_with_report(options, &folder.join("node-logs"), &mut recorder, &|| interrupt.is_asked()) {
+        Ok(report) => report,
         Err(error) => {
             recorder.finish(RunFile { outcome: Some(Outcome::Failed), error: Some(error.clone()), ..file })?;
             return Err(anyhow!(error));
         }
     };
-    let Results { history, analysis, .. } = &results;
-    let mut document = json!(results);
+    let Results { history, analysis, valid, .. } = &report.results;
+    let mut document = json!(report);
     (document["run"], document["seed"]) = (json!(folder), options.seed.into());
     history::add_witnesses(&mut document, history, analysis);
-    for (name, text) in [("history.edn", history.to_edn()), ("results.json", format!("{document:#}\n"))] {
+    for (name, text) in [("history.edn", report.history_edn()), ("results.json", format!("{document:#}\n"))] {
         rumormill_fs::replace(&folder.join(name), text).with_context(|| format!("cannot write {name}"))?;
     }
     let timeline = history::write_timeline(folder.join("timeline.html"), &file.title, history, analysis);
-    describe(&mut file, &results);
-    if interrupt.is_asked() && results.valid.is_none() {
+    describe(&mut file, &report.results);
+    if report.idle {
+        (file.outcome, file.error) = (Some(Outcome::Completed), None);
+    } else if interrupt.is_asked() && valid.is_none() {
         (file.outcome, file.error) = (Some(Outcome::Stopped), None);
     }
     recorder.finish(file)?;
+    report.warnings.iter().for_each(|warning| output::warning(warning));
     if prints {
-        statistics(&results, &folder);
-        history::show(history, analysis, timeline.as_deref());
+        statistics(&report, &folder);
+        match analysis.undecided.as_ref().filter(|_| report.idle) {
+            Some(why) => output::line(&format!("{}: {why}", output::strong("not checked"))),
+            None => history::show(history, analysis, timeline.as_deref()),
+        }
     }
     Ok(document)
 }
@@ -120,7 +134,7 @@ fn describe(file: &mut RunFile, results: &Results) {
     file.error = analysis.undecided.as_ref().filter(|_| results.valid.is_none()).map(|why| format!("undecided: {why}"));
 }
 
-fn statistics(results: &Results, folder: &Path) {
+fn statistics(Report { results, nemesis, .. }: &Report, folder: &Path) {
     let mut table = output::plain_table();
     let mut row = |name: &str, value: String| _ = table.add_row([output::quiet_cell(name), value.into()]);
     for (f, counts) in &results.operations {
@@ -135,6 +149,13 @@ fn statistics(results: &Results, folder: &Path) {
     if !results.stable_latencies.is_empty() {
         let quantiles = results.stable_latencies.iter().map(|(quantile, ms)| format!("{quantile}: {ms} ms"));
         row("stable-latencies", quantiles.collect::<Vec<_>>().join(", "));
+    }
+    for (index, step) in nemesis.iter().take(STEPS_MAX).enumerate() {
+        let text = format!("{:.2} s: {} {}", step.time as f64 / 1e9, step.f, step.text);
+        row(if index == 0 { "nemesis" } else { "" }, text.trim_end().into());
+    }
+    if nemesis.len() > STEPS_MAX {
+        row("", format!("and {} more in history.edn", nemesis.len() - STEPS_MAX));
     }
     row("recorded", folder.display().to_string());
     output::print(&table);

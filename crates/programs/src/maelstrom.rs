@@ -4,16 +4,18 @@
 
 mod analysis;
 mod clients;
+mod evidence;
 mod kafka;
 mod nemesis;
 mod network;
 mod node;
 mod options;
+mod report;
 mod services;
 mod test;
 mod workloads;
 
-pub use analysis::{Counts, Results};
 pub use network::{Traffic, fuzz};
 pub use options::{Distribution, FaultKind, NODES_MAX, Options, Topology, WORKERS_MAX, Workload};
-pub use test::run;
+pub use report::{Counts, Report, Results, Step};
+pub use test::{run, run_with_report};

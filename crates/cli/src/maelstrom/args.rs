@@ -1,5 +1,8 @@
 //! The flags of `rumormill maelstrom`.
 
+use std::fs::File;
+use std::io::Read;
+use std::net::{IpAddr, Ipv4Addr};
 use std::os::unix::fs::PermissionsExt;
 use std::path::{Path, PathBuf};
 use std::time::{Duration, SystemTime};
@@ -12,6 +15,9 @@ use rumormill_programs::maelstrom::{Distribution, FaultKind, NODES_MAX, Options,
 use crate::args::{JsonArgs, LabArgs};
 use crate::history::named;
 
+/// The longest file of node names.
+const NODES_FILE_BYTES_MAX: u64 = 1 << 20;
+
 #[derive(clap::Subcommand, Debug)]
 pub(crate) enum Maelstrom {
     /// Run a workload against nodes, check the history, and record the run
@@ -20,6 +26,9 @@ pub(crate) enum Maelstrom {
         after_help = "\
 The exit code is 0 when the test passed, 1 when it is invalid or a node failed, 2 when the result is
 unknown, 254 for bad arguments, and 255 when the test could not run.
+
+These flags of Jepsen are accepted and have no effect: --no-ssh, --username, --password,
+--ssh-private-key, --strict-host-key-checking, --leave-db-running and --logging-json.
 
 Examples:
   rumormill maelstrom test -w broadcast --bin ./node --node-count 5 --time-limit 20 --rate 10
@@ -30,8 +39,47 @@ Examples:
     /// Open the lab, which lists the recorded tests
     #[command(after_help = "\
 Examples:
-  rumormill maelstrom serve")]
-    Serve(LabArgs),
+  rumormill maelstrom serve
+  rumormill maelstrom serve --port 8080")]
+    Serve(ServeArgs),
+}
+
+#[derive(clap::Args, Debug)]
+pub(crate) struct ServeArgs {
+    /// Replaces the host of --listen; it must be a loopback address
+    #[arg(long, short = 'b', value_parser = host)]
+    host: Option<IpAddr>,
+    /// Replaces the port of --listen
+    #[arg(long, short)]
+    port: Option<u16>,
+    #[command(flatten)]
+    lab: LabArgs,
+}
+
+impl ServeArgs {
+    pub(super) fn lab(self) -> LabArgs {
+        let listen = (self.host.unwrap_or(self.lab.listen.ip()), self.port.unwrap_or(self.lab.listen.port()));
+        LabArgs { listen: listen.into(), ..self.lab }
+    }
+}
+
+/// Flags that every Jepsen test has, and that mean nothing for local processes.
+#[derive(clap::Args, Debug)]
+struct IgnoredArgs {
+    #[arg(long = "no-ssh", hide = true)]
+    _no_ssh: bool,
+    #[arg(long = "username", value_name = "USER", hide = true)]
+    _username: Option<String>,
+    #[arg(long = "password", value_name = "PASS", hide = true)]
+    _password: Option<String>,
+    #[arg(long = "ssh-private-key", value_name = "FILE", hide = true)]
+    _ssh_private_key: Option<PathBuf>,
+    #[arg(long = "strict-host-key-checking", hide = true)]
+    _strict_host_key_checking: bool,
+    #[arg(long = "leave-db-running", hide = true)]
+    _leave_db_running: bool,
+    #[arg(long = "logging-json", hide = true)]
+    _logging_json: bool,
 }
 
 #[derive(clap::Args, Debug)]
@@ -45,16 +93,19 @@ pub(crate) struct TestArgs {
     /// The number of nodes, named n0, n1 and so on; overrides --nodes
     #[arg(long, value_name = "N", value_parser = value_parser!(u32).range(1..=NODES_MAX as i64))]
     node_count: Option<u32>,
-    /// The names of the nodes, separated by commas
-    #[arg(long, short, alias = "node", value_name = "NAMES", value_delimiter = ',', default_value = "n1,n2,n3,n4,n5")]
+    /// The names of the nodes, separated by commas [default: n1,n2,n3,n4,n5]
+    #[arg(long, short, alias = "node", value_name = "NAMES", value_delimiter = ',')]
     nodes: Vec<String>,
+    /// A file with the names of nodes, one on each line; --nodes adds to them
+    #[arg(long, value_name = "FILE")]
+    nodes_file: Option<PathBuf>,
     /// How long operations are generated
     #[arg(long, value_name = "SECONDS", default_value = "60", value_parser = seconds)]
     time_limit: Duration,
     /// How long nodes can converge before the final reads; Maelstrom always waits 10 s
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
     recovery_time: Duration,
-    /// Operations per second, of all clients together
+    /// Operations per second, of all clients together; 0 only runs the nodes
     #[arg(long, default_value_t = 5.0)]
     rate: f64,
     /// The number of clients; 2n is two for each node
@@ -69,7 +120,7 @@ pub(crate) struct TestArgs {
     /// The faults to inject, separated by commas
     #[arg(long, value_name = "FAULTS", value_delimiter = ',', value_parser = named(FaultKind::ALL))]
     nemesis: Vec<FaultKind>,
-    /// The mean time between the nemesis's steps
+    /// The mean time between the nemesis's steps, for each kind of fault
     #[arg(long, value_name = "SECONDS", default_value = "10", value_parser = seconds)]
     nemesis_interval: Duration,
     /// The neighbors that broadcast suggests
@@ -107,25 +158,42 @@ pub(crate) struct TestArgs {
     seed: Option<u64>,
     #[command(flatten)]
     pub(super) json: JsonArgs,
+    #[command(flatten)]
+    _ignored: IgnoredArgs,
     /// Arguments for the node
     #[arg(value_name = "ARGS")]
     arguments: Vec<String>,
 }
 
 impl TestArgs {
-    pub(super) fn options(&self) -> anyhow::Result<Options> {
-        let nodes: Vec<String> = match self.node_count {
-            Some(count) => (0..count).map(|index| format!("n{index}")).collect(),
-            None => self.nodes.iter().map(|name| name.trim().into()).collect(),
-        };
-        ensure!(nodes.len() <= NODES_MAX, "--nodes: there may be at most {NODES_MAX}");
+    fn nodes(&self) -> anyhow::Result<Vec<String>> {
+        if let Some(count) = self.node_count {
+            return Ok((0..count).map(|index| format!("n{index}")).collect());
+        }
+        let (mut text, flag) = (String::new(), if self.nodes_file.is_some() { "--nodes-file" } else { "--nodes" });
+        if let Some(path) = &self.nodes_file {
+            let read = File::open(path).and_then(|file| file.take(NODES_FILE_BYTES_MAX + 1).read_to_string(&mut text));
+            let length = read.with_context(|| format!("{flag}: cannot read {}", path.display()))?;
+            ensure!(length as u64 <= NODES_FILE_BYTES_MAX, "{flag}: {} has more than 1 MiB", path.display());
+        } else if self.nodes.is_empty() {
+            return Ok((1..=5).map(|number| format!("n{number}")).collect());
+        }
+        let lines = text.trim_start_matches('\u{feff}').lines().filter(|line| !line.trim().is_empty());
+        let nodes: Vec<String> =
+            lines.chain(self.nodes.iter().map(String::as_str)).map(|name| name.trim().into()).collect();
+        ensure!((1..=NODES_MAX).contains(&nodes.len()), "{flag}: name 1 to {NODES_MAX} nodes, not {}", nodes.len());
         for (index, name) in nodes.iter().enumerate() {
             let is_plain =
                 !name.is_empty() && name.chars().all(|letter| letter.is_alphanumeric() || "-_.".contains(letter));
             let is_client = name.strip_prefix('c').is_some_and(|number| number.parse::<u64>().is_ok());
             let is_taken = is_client || name.ends_with("-kv") || name == "lin-tso" || nodes[..index].contains(name);
-            ensure!(is_plain && !is_taken, "--nodes: {name:?} is not a free name of letters and digits, such as n1");
+            ensure!(is_plain && !is_taken, "{flag}: {name:?} is not a free name of letters and digits, such as n1");
         }
+        Ok(nodes)
+    }
+
+    pub(super) fn options(&self) -> anyhow::Result<Options> {
+        let nodes = self.nodes()?;
         let (count, factor) =
             self.concurrency.strip_suffix('n').map_or((&*self.concurrency, 1), |count| (count, nodes.len()));
         let concurrency = count.parse::<usize>().ok().map(|count| count.saturating_mul(factor));
@@ -169,13 +237,23 @@ fn program(bin: &Path) -> anyhow::Result<String> {
     let path = std::env::var_os("PATH").filter(|_| bin.components().count() == 1).unwrap_or_default();
     let mut candidates = [bin.into()].into_iter().chain(std::env::split_paths(&path).map(|folder| folder.join(bin)));
     let file = candidates.find(|file: &PathBuf| file.is_file());
-    let file = file.with_context(|| format!("--bin: there is no file {}", bin.display()))?;
+    let link = bin.read_link().map(|target| format!(", which is a link to {}", target.display())).unwrap_or_default();
+    let file = file.with_context(|| format!("--bin: there is no file {}{link}", bin.display()))?;
     ensure!(
         file.metadata()?.permissions().mode() & 0o111 != 0,
         "--bin: {0} is not executable; run chmod +x {0}",
         file.display()
     );
-    Ok(std::path::absolute(file)?.to_string_lossy().into())
+    // A script finds the files beside it through its path, so links are resolved, as in Maelstrom. A binary keeps its
+    // path, by which the `python` of a virtual environment finds that.
+    let mut start = [0; 2];
+    let is_script = File::open(&file).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == *b"#!";
+    Ok(if is_script { file.canonicalize() } else { std::path::absolute(file) }?.to_string_lossy().into())
+}
+
+fn host(text: &str) -> Result<IpAddr, &'static str> {
+    let address = if text == "localhost" { Some(Ipv4Addr::LOCALHOST.into()) } else { text.parse().ok() };
+    address.ok_or("write localhost, or a loopback address such as 127.0.0.1")
 }
 
 fn seconds(text: &str) -> Result<Duration, &'static str> {

@@ -2,85 +2,49 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use rumormill_check::jepsen::{Analysis, Checker, History, Model, Outcome};
-use rumormill_core::plan::Timed;
-use serde::Serialize;
+use rumormill_check::jepsen::{Analysis, Checker, Datum, History, Model, Outcome};
 
-use super::{Options, Traffic, Workload, kafka};
+use super::evidence::Evidence;
+use super::{Counts, FaultKind, Options, Report, Results, Step, Traffic, Workload, kafka};
 
 /// The quantiles of stable latencies that Maelstrom reports.
 const QUANTILES: [f64; 5] = [0.0, 0.5, 0.95, 0.99, 1.0];
 
-/// The numbers of operations with each outcome.
-#[derive(Clone, Copy, Debug, Default, Serialize)]
-pub struct Counts {
-    /// Succeeded.
-    pub ok: u64,
-    /// Failed.
-    pub fail: u64,
-    /// Unknown.
-    pub info: u64,
+/// What a test leaves to be analyzed.
+pub(super) struct Observed {
+    pub(super) history: History,
+    /// The number of operations before the final ones, if the test got that far.
+    pub(super) finals: Option<usize>,
+    pub(super) steps: Vec<Step>,
+    /// What the nodes did wrong apart from the history.
+    pub(super) found: Analysis,
+    pub(super) warnings: Vec<String>,
+    pub(super) messages: Traffic,
 }
 
-/// The results of a test.
-#[derive(Clone, Debug, Default, Serialize)]
-pub struct Results {
-    /// Whether the test passed, or `None` if that is unknown.
-    pub valid: Option<bool>,
-    /// What is wrong with the history or the nodes.
-    #[serde(flatten)]
-    pub analysis: Analysis,
-    /// By function.
-    pub operations: BTreeMap<String, Counts>,
-    /// The fraction of operations that succeeded.
-    pub availability: f64,
-    /// The numbers of messages.
-    pub messages: Traffic,
-    /// All messages divided by all operations.
-    pub msgs_per_op: f64,
-    /// The same for the messages among nodes and services.
-    pub server_msgs_per_op: f64,
-    /// For a set: quantiles of the time until an element was in all later reads, in milliseconds.
-    pub stable_latencies: BTreeMap<String, u64>,
-    /// The duration of the test.
-    pub seconds: f64,
-    /// The number of peers in the trace.
-    #[serde(skip)]
-    pub peers: u32,
-    /// What the nemesis did.
-    #[serde(skip)]
-    pub faults: Vec<Timed>,
-    /// What the clients saw.
-    #[serde(skip)]
-    pub history: History,
-}
-
-/// Checks a history whose final operations begin at index `finals`, and adds what was `found` during the test.
-pub(super) fn analyze(
-    options: &Options,
-    history: History,
-    finals: usize,
-    found: Analysis,
-    messages: Traffic,
-) -> Result<Results, String> {
+pub(super) fn analyze(options: &Options, observed: Observed) -> Result<Report, String> {
+    let Observed { history, finals, steps, found, mut warnings, messages } = observed;
+    let evidence = Evidence { options, operations: &history.operations, finals, steps: &steps };
     let check = |model| {
         let mut checker = Checker::new(model);
         checker.consistency.clone_from(&options.consistency);
         checker.check(&history).map_err(|error| error.to_string())
     };
     let mut analysis = match options.workload {
-        Workload::Echo | Workload::UniqueIds => replies(&history),
-        Workload::GCounter | Workload::PnCounter => counter(&history, finals),
+        Workload::Echo => echoes(&evidence),
+        Workload::UniqueIds => unique_ids(&evidence),
+        Workload::GCounter | Workload::PnCounter => counter(&evidence),
         Workload::Kafka => kafka::check(&history),
-        Workload::Broadcast | Workload::GSet => check(Model::SetFull)?,
+        Workload::Broadcast | Workload::GSet => set(&evidence, check(Model::SetFull)?),
         Workload::LinKv => check(Model::CasRegister)?,
         Workload::ListAppend => check(Model::ListAppend)?,
         Workload::RwRegister => check(Model::RwRegister)?,
     };
-    // Without the final reads, an element that is only late would count as lost.
-    if finals == usize::MAX {
-        analysis.anomalies.retain(|anomaly| !["lost", "unseen"].contains(&&*anomaly.name));
+    // Without the final polls, a message that is only late would count as lost.
+    if finals.is_none() {
+        analysis.anomalies.retain(|anomaly| anomaly.name != "unseen");
     }
+    let has_ended = found.is_valid() == Some(true);
     analysis.anomalies.splice(..0, found.anomalies);
     let mut operations = BTreeMap::<String, Counts>::new();
     for operation in &history.operations {
@@ -91,9 +55,16 @@ pub(super) fn analyze(
             Outcome::Info => &mut counts.info,
         } += 1;
     }
-    let never = operations.iter().find(|(_, counts)| counts.ok == 0).map(|(f, _)| format!("no {f} succeeded"));
-    let empty = operations.is_empty().then(|| "no operation was invoked".into());
-    analysis.undecided = found.undecided.or(never).or(empty).or(analysis.undecided);
+    let is_idle = has_ended && options.rate == 0.0;
+    let unchecked =
+        is_idle.then(|| "--rate 0 generates no operations; the nodes answered init and kept running".into());
+    analysis.undecided = found.undecided.or(unchecked).or_else(|| evidence.missing()).or(analysis.undecided);
+    if analysis.is_valid() == Some(true) {
+        warnings.extend(evidence.untested_nodes());
+        if !steps.is_empty() && messages.dropped == 0 && options.nemesis == [FaultKind::Partition] {
+            warnings.push("no partition dropped a message; clients and services are never cut off".into());
+        }
+    }
     let per_operation = |count: u64| count as f64 / history.operations.len().max(1) as f64;
     let availability = per_operation(operations.values().map(|counts| counts.ok).sum());
     if let Some(required) = options.availability.filter(|&required| availability < required && !operations.is_empty()) {
@@ -107,7 +78,8 @@ pub(super) fn analyze(
         let index = ((latencies.len() as f64 * quantile) as usize).min(latencies.len().checked_sub(1)?);
         Some((quantile.to_string(), latencies[index] / 1_000_000))
     };
-    Ok(Results {
+    let idle = is_idle && analysis.anomalies.is_empty();
+    let results = Results {
         valid: analysis.is_valid(),
         stable_latencies: QUANTILES.into_iter().filter_map(quantile).collect(),
         msgs_per_op: per_operation(messages.clients + messages.servers),
@@ -118,28 +90,72 @@ pub(super) fn analyze(
         messages,
         history,
         ..Results::default()
-    })
+    };
+    Ok(Report { results, nemesis: steps, warnings, idle })
 }
 
-/// An echo must equal its request, and a generated id must be new.
-fn replies(history: &History) -> Analysis {
+/// Every request must be echoed, unless the nemesis killed or paused its node.
+fn echoes(evidence: &Evidence<'_>) -> Analysis {
+    let (mut analysis, mut unanswered) = (Analysis::default(), Vec::new());
+    for (index, echo) in evidence.operations.iter().enumerate().filter(|(_, echo)| echo.completed.is_some()) {
+        if echo.outcome == Outcome::Ok {
+            analysis.checked += 1;
+            if echo.result != echo.argument {
+                analysis.report("wrong-echo", [index], || format!("the request was {}", echo.argument));
+            }
+        } else if !evidence.is_disturbed(echo) {
+            unanswered.push(index);
+        }
+    }
+    if let Some(&first) = unanswered.first() {
+        let (count, all, node) =
+            (unanswered.len(), evidence.operations.len(), evidence.node(&evidence.operations[first]));
+        analysis.report("missing-echo", [first], || {
+            format!("{count} of {all} requests got an error or no reply in time, the first from node {node}")
+        });
+    }
+    analysis
+}
+
+fn unique_ids(evidence: &Evidence<'_>) -> Analysis {
     let (mut analysis, mut ids) = (Analysis::default(), BTreeMap::new());
-    for (index, operation) in history.operations.iter().enumerate().filter(|(_, it)| it.outcome == Outcome::Ok) {
+    for (index, generate) in evidence.succeeded(0) {
         analysis.checked += 1;
-        if operation.f == "echo" && operation.result != operation.argument {
-            analysis.report("wrong-echo", [index], || format!("the request was {}", operation.argument));
-        } else if operation.f == "generate" && *ids.entry(&operation.result).or_insert(index) != index {
-            analysis
-                .report("duplicate-id", [ids[&operation.result], index], || "two operations got the same id".into());
+        let first = *ids.entry(&generate.result).or_insert(index);
+        if first != index {
+            analysis.report("duplicate-id", [first, index], || "two operations got the same id".into());
+        }
+    }
+    analysis
+}
+
+/// Each final read must have every element that was acknowledged or read before the recovery ended. This replaces the
+/// `lost` of `set-full`, which knows neither the nodes nor when they have had their time to converge.
+fn set(evidence: &Evidence<'_>, mut analysis: Analysis) -> Analysis {
+    analysis.anomalies.retain(|anomaly| anomaly.name != "lost");
+    let mut known = BTreeMap::<&Datum, usize>::new();
+    for (index, operation) in evidence.succeeded(0).take_while(|(index, _)| Some(*index) < evidence.finals) {
+        let added = std::slice::from_ref(&operation.argument);
+        for element in if operation.f == "read" { operation.result.items().unwrap_or_default() } else { added } {
+            known.entry(element).or_insert(index);
+        }
+    }
+    for (index, read) in evidence.final_reads() {
+        let members: BTreeSet<&Datum> = read.result.items().unwrap_or_default().iter().collect();
+        let mut lost = known.iter().filter(|(element, _)| !members.contains(**element));
+        if let Some((first, &proof)) = lost.next() {
+            let (node, count, all, first) = (evidence.node(read), 1 + lost.count(), known.len(), first.brief());
+            let text = || format!("the final read of node {node} lacks {count} of {all} elements, such as {first}");
+            analysis.report("lost", [proof, index], text);
         }
     }
     analysis
 }
 
 /// Each final read must be the sum of the acknowledged additions and of some with an unknown outcome.
-fn counter(history: &History, finals: usize) -> Analysis {
+fn counter(evidence: &Evidence<'_>) -> Analysis {
     let (mut certain, mut possible) = (0, BTreeSet::from([0]));
-    for operation in &history.operations {
+    for operation in evidence.operations {
         match (operation.argument.int(), operation.outcome) {
             (Some(delta), Outcome::Ok) => certain += delta,
             (Some(delta), Outcome::Info) => possible.extend(possible.iter().map(|sum| sum + delta).collect::<Vec<_>>()),
@@ -147,15 +163,18 @@ fn counter(history: &History, finals: usize) -> Analysis {
         }
     }
     let mut analysis = Analysis::default();
-    for (index, read) in history.operations.iter().enumerate().skip(finals).filter(|(_, it)| it.outcome == Outcome::Ok)
-    {
+    for (index, read) in evidence.final_reads() {
         analysis.checked += 1;
         if !read.result.int().is_some_and(|value| possible.contains(&value.saturating_sub(certain))) {
             let more =
                 if possible.len() > 1 { ", and no choice of the unacknowledged ones explains the rest" } else { "" };
-            analysis.report("wrong-count", [index], || format!("the acknowledged additions sum to {certain}{more}"));
+            let (node, value) = (evidence.node(read), read.result.brief());
+            analysis.report("wrong-count", [index], || {
+                format!(
+                    "the final read of node {node} is {value}, but the acknowledged additions sum to {certain}{more}"
+                )
+            });
         }
     }
-    analysis.undecided = (analysis.checked == 0).then(|| "no final read succeeded".into());
     analysis
 }

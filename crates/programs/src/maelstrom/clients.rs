@@ -4,7 +4,7 @@ use rumormill_check::jepsen::{Datum, History, Outcome};
 use rumormill_core::{Duration, Instant, Rng};
 use serde_json::Value;
 
-use super::network::{Network, Owner, Packet};
+use super::network::{Network, Owner};
 use super::workloads::{self, Call, Generator};
 use super::{Options, Workload};
 
@@ -12,6 +12,9 @@ const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// The errors after which an operation has certainly not taken effect.
 const DEFINITE: [i64; 9] = [1, 10, 11, 12, 14, 20, 21, 22, 30];
+
+/// The error that answers a read of a key without a value.
+const KEY_DOES_NOT_EXIST: i64 = 20;
 
 /// The mean lifetime of a `kafka` client.
 const KAFKA_LIFETIME: Duration = Duration::from_secs(30);
@@ -58,7 +61,7 @@ impl<'a> Clients<'a> {
             crashes_at: Instant::ZERO + rng.between(Duration::ZERO, 2 * KAFKA_LIFETIME),
             is_final: false,
         };
-        let (workers, idle) = ((0..options.concurrency).map(worker).collect(), (0..options.concurrency).collect());
+        let (workers, idle) = ((0..options.workers()).map(worker).collect(), (0..options.concurrency).collect());
         Self {
             options,
             generator: Generator::new(options),
@@ -71,7 +74,7 @@ impl<'a> Clients<'a> {
     }
 
     pub(super) fn is_idle(&self) -> bool {
-        self.idle.len() == self.workers.len()
+        self.workers.iter().all(|worker| worker.pending.is_none())
     }
 
     /// Returns when [`Clients::generate`] has something to do.
@@ -96,9 +99,9 @@ impl<'a> Clients<'a> {
         }
     }
 
-    /// Gives every idle worker its next final operation.
-    pub(super) fn finalize(&mut self, network: &mut Network<'_>) {
-        for index in self.idle.clone() {
+    /// Gives each worker of these nodes its next final operation. All workers must be idle.
+    pub(super) fn finalize(&mut self, nodes: &[usize], network: &mut Network<'_>) {
+        for index in (0..self.workers.len()).filter(|&index| nodes.contains(&self.options.node_of(index as i64))) {
             let is_first = !std::mem::replace(&mut self.workers[index].is_final, true);
             if is_first && self.options.workload == Workload::Kafka {
                 self.workers[index].process += self.workers.len() as i64;
@@ -126,7 +129,7 @@ impl<'a> Clients<'a> {
         let request = body["type"].as_str().unwrap_or_default().into();
         worker.pending = Some(Pending { call, request, deadline: network.emitter.now + timeout, result });
         // A request that the network refuses times out.
-        _ = network.send(worker.address, index % self.options.nodes.len(), body.to_string());
+        _ = network.send(worker.address, self.options.node_of(worker.process), body.to_string());
     }
 
     /// Ends the operations whose time is up.
@@ -138,23 +141,34 @@ impl<'a> Clients<'a> {
         }
     }
 
-    /// Handles a message to a worker. Late replies are ignored. The error says what is wrong with a reply.
-    pub(super) fn receive(&mut self, index: usize, packet: &Packet, network: &mut Network<'_>) -> Result<(), String> {
-        let body: Datum = serde_json::from_str(&packet.body).map_err(|error| format!("is unreadable: {error}"))?;
+    /// Handles a message to one of a worker's addresses. Late replies are ignored. The error says what is wrong with a reply.
+    pub(super) fn receive(
+        &mut self,
+        index: usize,
+        address: usize,
+        body: &Datum,
+        network: &mut Network<'_>,
+    ) -> Result<(), String> {
         let worker = &mut self.workers[index];
         let answered = body.get("in_reply_to").and_then(Datum::int).ok_or("has no integer in_reply_to")?;
-        let is_awaited = packet.to == worker.address && answered == worker.last_id;
+        let is_awaited = address == worker.address && answered == worker.last_id;
         let Some(Pending { call, request, result, .. }) = worker.pending.take_if(|_| is_awaited) else { return Ok(()) };
         let kind = body.get("type").and_then(Datum::text).unwrap_or_default();
         let (mut outcome, is_first) = (Outcome::Info, result.is_none());
-        let result = match body.get("code").and_then(Datum::int) {
-            Some(code) if kind == "error" => {
+        // Maelstrom's Go library omits the code 0.
+        let code = body.get("code").filter(|code| **code != Datum::Nil).map_or(Some(0), Datum::int);
+        let result = match code.filter(|_| kind == "error") {
+            // As a mere failure, it would hide that a store has lost the key.
+            Some(KEY_DOES_NOT_EXIST) if self.options.workload == Workload::LinKv && call.0 == "read" => {
+                outcome = Outcome::Ok;
+                Ok(call.1.clone())
+            }
+            Some(code) => {
                 outcome = if DEFINITE.contains(&code) { Outcome::Fail } else { Outcome::Info };
                 Ok(Datum::Nil)
             }
             _ if kind.strip_suffix("_ok") == Some(&request) => {
-                let result =
-                    result.map_or_else(|| workloads::result(self.options.workload, call.0, &call.1, &body), Ok);
+                let result = result.map_or_else(|| workloads::result(self.options.workload, call.0, &call.1, body), Ok);
                 result.inspect(|_| outcome = Outcome::Ok)
             }
             _ => Err(format!("the type {request}_ok, or error with an integer code")),

@@ -29,6 +29,11 @@ fn unseen(history: &History) -> impl Iterator<Item = (usize, &Datum, i64)> {
         .filter_map(move |(index, sent, offset)| Some((index, sent.0, offset.filter(|_| !polled.contains(&sent))?)))
 }
 
+/// Whether an operation is a poll that returned a message.
+pub(super) fn has_messages(poll: &Operation) -> bool {
+    batches(poll).any(|(_, batch)| !batch.is_empty())
+}
+
 pub(super) fn has_unseen(history: &History) -> bool {
     unseen(history).next().is_some()
 }
@@ -114,6 +119,7 @@ pub(super) fn check(history: &History) -> Analysis {
         }
     }
     analysis.checked = operations.iter().filter(|operation| operation.outcome == Outcome::Ok).count();
+    analysis.notes.push("as in Maelstrom, the offsets that list_committed_offsets returns are not checked".into());
     analysis
 }
 

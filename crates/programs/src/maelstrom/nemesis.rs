@@ -1,71 +1,119 @@
-//! Maelstrom's nemesis: at random times, it starts a fault of one kind or ends it.
+//! Maelstrom's nemesis: for each kind of fault, it starts one and ends it in turn, at random times.
 
 use rumormill_core::plan::{DiskFate, Fault, Peers};
 use rumormill_core::{Duration, Instant, Rng};
 
 use super::{FaultKind, Options};
 
-pub(super) struct Nemesis {
-    /// For each kind, the fault that ends it while it is active.
-    kinds: Vec<(FaultKind, Option<Fault>)>,
-    interval: Duration,
-    nodes: u32,
-    pub(super) next: Instant,
+/// The start or the end of a fault.
+#[derive(Clone, Debug)]
+pub(super) struct Action {
+    pub(super) kind: FaultKind,
+    pub(super) is_start: bool,
+    /// The indexes of the nodes that are killed or paused, or of one side of a partition. For a ring, all in its order.
+    pub(super) targets: Vec<usize>,
+    pub(super) faults: Vec<Fault>,
+}
+
+/// The schedule of one kind of fault.
+struct Schedule {
+    kind: FaultKind,
+    next: Instant,
+    /// What ends the fault, while it is active.
+    recovery: Option<Action>,
+    /// Each kind has its own, so that a seed gives the same faults in whatever order the kinds become due.
     rng: Rng,
+}
+
+#[derive(Default)]
+pub(super) struct Nemesis {
+    schedules: Vec<Schedule>,
+    interval: Duration,
+    nodes: usize,
 }
 
 impl Nemesis {
     pub(super) fn new(options: &Options, now: Instant) -> Self {
-        let (mut rng, interval) = (Rng::new(!options.seed), options.nemesis_interval);
-        let kinds: Vec<_> = options.nemesis.iter().map(|&kind| (kind, None)).collect();
-        // The first fault comes within the test, however short that is.
-        let first = rng.between(Duration::ZERO, interval.min(options.time_limit / 2));
-        let next = if kinds.is_empty() { Instant::MAX } else { now + first };
-        Self { kinds, interval, nodes: options.nodes.len() as u32, next, rng }
+        let (interval, nodes) = (options.nemesis_interval, options.nodes.len());
+        let schedule = |&kind: &FaultKind| {
+            let mut rng = Rng::new(!options.seed ^ ((kind as u64) << 32));
+            // The first fault of each kind comes within the test, however short that is.
+            let next = now + rng.between(Duration::ZERO, interval.min(options.time_limit / 2));
+            Schedule { kind, next, recovery: None, rng }
+        };
+        let possible = options.nemesis.iter().filter(|&&kind| kind != FaultKind::Partition || nodes > 1);
+        Self { schedules: possible.map(schedule).collect(), interval, nodes }
     }
 
-    /// Returns the faults that are due.
-    pub(super) fn poll(&mut self, now: Instant) -> Vec<Fault> {
-        if now < self.next {
-            return Vec::new();
-        }
-        self.next = now + self.rng.between(Duration::ZERO, 2 * self.interval);
-        let index = self.rng.below(self.kinds.len() as u64) as usize;
-        let (kind, recovery) = &mut self.kinds[index];
-        if let Some(recovery) = recovery.take() {
-            return vec![recovery];
-        }
-        let mut order: Vec<u32> = (1..=self.nodes).collect();
+    /// Returns when [`Nemesis::poll`] has something to do.
+    pub(super) fn due(&self) -> Option<Instant> {
+        self.schedules.iter().map(|schedule| schedule.next).min()
+    }
+
+    /// Returns the actions that are due.
+    pub(super) fn poll(&mut self, now: Instant) -> Vec<Action> {
+        let act = |schedule: &mut Schedule| {
+            schedule.next = now + schedule.rng.between(Duration::ZERO, 2 * self.interval);
+            schedule.recovery.take().unwrap_or_else(|| schedule.start(self.nodes))
+        };
+        self.schedules.iter_mut().filter(|schedule| schedule.next <= now).map(act).collect()
+    }
+
+    /// Stops the nemesis, and returns the actions that end the active faults.
+    pub(super) fn stop(&mut self) -> Vec<Action> {
+        self.schedules.drain(..).filter_map(|schedule| schedule.recovery).collect()
+    }
+}
+
+impl Schedule {
+    /// Draws a fault among `count` nodes, with Jepsen's choices of targets.
+    fn start(&mut self, count: usize) -> Action {
+        let (kind, mut order) = (self.kind, (0..count).collect::<Vec<_>>());
         self.rng.shuffle(&mut order);
-        let (count, some) = (order.len(), |nodes: &[u32]| Peers::Numbers(nodes.into()));
-        let sizes =
-            [1, (count - 1) / 3, (count - 1) / 2, count / 2 + 1, count, 1 + self.rng.below(count as u64) as usize];
-        let choice = self.rng.below(if *kind == FaultKind::Partition { 4 } else { 6 }) as usize;
-        let (chosen, rest) = order.split_at(sizes[choice].max(1));
+        let any = 1 + self.rng.below(count as u64) as usize;
+        let sizes: &[usize] = match kind {
+            // All nodes stand for a ring, which takes four.
+            FaultKind::Partition => &[1, (count - 1) / 3, count / 2, if count > 3 { count } else { 1 }],
+            _ => &[1, (count - 1) / 3, (count - 1) / 2, count / 2 + 1, count, any],
+        };
+        let (chosen, rest) = order.split_at(sizes[self.rng.below(sizes.len() as u64) as usize].max(1));
+        let some = |nodes: &[usize]| Peers::Numbers(nodes.iter().map(|&node| node as u32 + 1).collect());
+        let cut = |from: &[usize], to: &[usize]| Fault::Cut { from: some(from), to: some(to), both: true };
         let peers = some(chosen);
-        let (faults, ends) = match kind {
+        let (faults, recovery) = match kind {
             FaultKind::Kill => {
                 (vec![Fault::Crash { peers: peers.clone() }], Fault::Restart { peers, disk: DiskFate::Kept })
             }
             FaultKind::Pause => (vec![Fault::Pause { peers: peers.clone() }], Fault::Resume { peers }),
             // A ring in which each node reaches a different majority.
-            FaultKind::Partition if choice == 3 && count > 3 => {
+            FaultKind::Partition if rest.is_empty() => {
                 let reach = (count / 2).div_ceil(2);
                 let far = |index: usize| &order[(index + reach + 1).min(count)..(index + count - reach).min(count)];
                 let cuts = (0..count).filter(|&index| !far(index).is_empty());
-                let cut = |index| Fault::Cut { from: some(&order[index..=index]), to: some(far(index)), both: true };
-                (cuts.map(cut).collect(), Fault::Heal)
+                (cuts.map(|index| cut(&order[index..=index], far(index))).collect(), Fault::Heal)
             }
-            FaultKind::Partition if rest.is_empty() => return Vec::new(),
-            FaultKind::Partition => (vec![Fault::Cut { from: peers, to: some(rest), both: true }], Fault::Heal),
+            FaultKind::Partition => (vec![cut(chosen, rest)], Fault::Heal),
         };
-        *recovery = Some(ends);
-        faults
+        self.recovery = Some(Action { kind, is_start: false, targets: chosen.into(), faults: vec![recovery] });
+        Action { kind, is_start: true, targets: chosen.into(), faults }
     }
+}
 
-    /// Stops the nemesis, and returns the faults that end the active ones.
-    pub(super) fn stop(&mut self) -> Vec<Fault> {
-        self.next = Instant::MAX;
-        self.kinds.iter_mut().filter_map(|(_, recovery)| recovery.take()).collect()
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_partition_always_separates_nodes() {
+        for (count, seed) in (2..10).flat_map(|count| (0..100).map(move |seed| (count, seed))) {
+            let (kind, rng) = (FaultKind::Partition, Rng::new(seed));
+            let faults = Schedule { kind, next: Instant::ZERO, recovery: None, rng }.start(count).faults;
+            let separates = |fault: &Fault| {
+                let Fault::Cut { from, to, .. } = fault else { return false };
+                let [from, to] = [from, to].map(|side| side.resolve(0, count as u32));
+                !from.is_empty() && !to.is_empty() && from.iter().all(|node| !to.contains(node))
+            };
+            assert!(!faults.is_empty() && faults.iter().all(separates), "{count} nodes, seed {seed}: {faults:?}");
+        }
     }
 }

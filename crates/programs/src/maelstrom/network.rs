@@ -34,6 +34,15 @@ struct Address {
     peer: Option<u32>,
 }
 
+/// What happens to a message that has arrived.
+pub(super) enum Admission {
+    Deliver,
+    /// It waits for [`Network::release`].
+    Hold,
+    /// Its receiver is down.
+    Drop,
+}
+
 /// A message in flight, between indexes of addresses.
 pub(super) struct Packet {
     id: u64,
@@ -71,6 +80,8 @@ pub(super) struct Network<'a> {
     indexes: BTreeMap<String, usize>,
     clients: usize,
     in_flight: BTreeMap<(Instant, u64), Packet>,
+    /// Messages that have arrived and wait for their receiver's setup. They count as in flight.
+    held: BTreeMap<(Instant, u64), Packet>,
     in_flight_bytes: usize,
     latency: (Duration, Distribution),
     rng: Rng,
@@ -105,6 +116,7 @@ impl<'a> Network<'a> {
             indexes: BTreeMap::new(),
             clients: 0,
             in_flight: BTreeMap::new(),
+            held: BTreeMap::new(),
             in_flight_bytes: 0,
             latency,
             rng: Rng::new(seed),
@@ -199,16 +211,31 @@ impl<'a> Network<'a> {
         self.in_flight.first_key_value().map(|((arrival, _), _)| *arrival)
     }
 
-    /// Delivers the next message that has arrived, and drops those before it that cannot be delivered.
-    pub(super) fn deliver(&mut self, is_down: impl Fn(usize) -> bool) -> Option<Packet> {
+    /// Lets the held messages arrive again, in their order.
+    pub(super) fn release(&mut self) {
+        self.in_flight.append(&mut self.held);
+    }
+
+    pub(super) fn holds_from(&self, address: usize) -> bool {
+        self.held.values().any(|packet| packet.from == address)
+    }
+
+    /// Delivers the next message that has arrived, and holds or drops those before it that cannot be delivered. `admit`
+    /// gets the sender and the receiver.
+    pub(super) fn deliver(&mut self, admit: impl Fn(Owner, Owner) -> Admission) -> Option<Packet> {
         loop {
-            let packet = self.in_flight.first_entry().filter(|first| first.key().0 <= self.emitter.now)?.remove();
-            self.in_flight_bytes -= packet.body.len() + size_of::<Packet>();
-            let reason = match self.owner(packet.to) {
-                Owner::Node(node) if is_down(node) => "its receiver is down",
+            let first = self.in_flight.first_entry().filter(|first| first.key().0 <= self.emitter.now)?;
+            let (key, packet) = first.remove_entry();
+            let reason = match admit(self.owner(packet.from), self.owner(packet.to)) {
+                Admission::Hold => {
+                    self.held.insert(key, packet);
+                    continue;
+                }
+                Admission::Drop => "its receiver is down",
                 _ if self.cut.contains(&(packet.from, packet.to)) => "a partition separates the nodes",
-                _ => "",
+                Admission::Deliver => "",
             };
+            self.in_flight_bytes -= packet.body.len() + size_of::<Packet>();
             let (sender, receiver) = (self.peer(packet.from), self.peer(packet.to));
             let (kind, count) = match reason {
                 "" => (Kind::Delivered, &mut self.traffic.delivered),
@@ -244,7 +271,7 @@ pub fn fuzz(bytes: &[u8]) {
     let mut services = services::Services::default();
     for line in bytes.split(|&byte| byte == b'\n') {
         _ = network.send_line(line);
-        while let Some(packet) = network.deliver(|_| false) {
+        while let Some(packet) = network.deliver(|_, _| Admission::Deliver) {
             assert!(serde_json::from_str::<Envelope<'_>>(&network.line(&packet).to_string()).is_ok());
             let Ok(body) = serde_json::from_str(&packet.body) else { continue };
             services.handle(network.name(packet.to), 1, &body, &mut Rng::new(packet.id));

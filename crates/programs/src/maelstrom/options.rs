@@ -54,6 +54,30 @@ named! {
     Topology { Grid = "grid", Line = "line", Tree = "tree", Tree2 = "tree2", Tree3 = "tree3", Tree4 = "tree4", Total = "total" }
 }
 
+impl Workload {
+    /// The functions of its operations.
+    pub(super) const fn functions(self) -> &'static [&'static str] {
+        match self {
+            Self::Echo => &["echo"],
+            Self::UniqueIds => &["generate"],
+            Self::Broadcast => &["broadcast", "read"],
+            Self::GSet | Self::GCounter | Self::PnCounter => &["add", "read"],
+            Self::LinKv => &["write", "cas", "read"],
+            Self::ListAppend | Self::RwRegister => &["txn"],
+            Self::Kafka => &["assign", "send", "poll"],
+        }
+    }
+
+    /// The function with which every node is read after the recovery, if the workload has one.
+    pub(super) const fn final_function(self) -> Option<&'static str> {
+        match self {
+            Self::Broadcast | Self::GSet | Self::GCounter | Self::PnCounter => Some("read"),
+            Self::Kafka => Some("poll"),
+            Self::Echo | Self::UniqueIds | Self::LinKv | Self::ListAppend | Self::RwRegister => None,
+        }
+    }
+}
+
 impl Topology {
     /// Returns whether two of `count` nodes, numbered from 0, are neighbors.
     pub(super) fn links(self, count: usize, one: usize, other: usize) -> bool {
@@ -97,6 +121,18 @@ pub struct Options {
     pub log_net_send: bool,
     pub log_net_recv: bool,
     pub seed: u64,
+}
+
+impl Options {
+    /// The number of workers. Those beyond `concurrency` only make the final reads of nodes that have no other.
+    pub(super) fn workers(&self) -> usize {
+        self.concurrency.max(self.nodes.len())
+    }
+
+    /// Returns the index of the node that a process asks. A worker's processes are [`Options::workers`] apart.
+    pub(super) fn node_of(&self, process: i64) -> usize {
+        process as usize % self.workers() % self.nodes.len()
+    }
 }
 
 #[cfg(test)]

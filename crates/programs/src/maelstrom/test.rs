@@ -1,5 +1,6 @@
 //! The course of a test: initialization, load, recovery and final reads.
 
+use std::collections::BTreeSet;
 use std::io::Write;
 use std::path::Path;
 
@@ -9,12 +10,14 @@ use rumormill_core::trace::{Kind, Sink};
 use rumormill_core::{Duration, Instant, Rng};
 use serde_json::{Value, json};
 
+use super::analysis::{Observed, analyze};
 use super::clients::Clients;
-use super::nemesis::Nemesis;
-use super::network::{Network, Owner, Packet};
+use super::evidence::Evidence;
+use super::nemesis::{Action, Nemesis};
+use super::network::{Admission, Network, Owner, Packet};
 use super::node::Node;
 use super::services::Services;
-use super::{Options, Results, Workload, analysis, kafka};
+use super::{Options, Report, Results, Step, Workload, kafka, workloads};
 use crate::Invocation;
 use crate::emitter::Emitter;
 use crate::process::{excerpt, ready};
@@ -22,6 +25,12 @@ use crate::process::{excerpt, ready};
 /// The time for all nodes to answer `init` and `topology`, and for the final polls of `kafka`.
 const SETUP_TIMEOUT: Duration = Duration::from_secs(10);
 const FINAL_POLLS: Duration = Duration::from_secs(10);
+
+/// The pause before a failed final read is repeated.
+const RETRY_PAUSE: Duration = Duration::from_millis(200);
+
+/// The most warnings about messages. Further ones are dropped.
+const WARNINGS_MAX: usize = 20;
 
 /// How often timeouts, exits and interruptions are looked for.
 const TICK: Duration = Duration::from_millis(20);
@@ -41,21 +50,24 @@ struct Test<'a> {
     nodes: Vec<Option<Node>>,
     /// For each node, the type of the setup request that it has not answered.
     setups: Vec<Option<&'static str>>,
+    /// Whether all nodes have answered their first `init`.
+    is_initialized: bool,
     network: Network<'a>,
     services: Services,
     clients: Clients<'a>,
-    nemesis: Option<Nemesis>,
-    faults: Vec<Timed>,
+    nemesis: Nemesis,
+    steps: Vec<Step>,
     /// What the nodes did wrong apart from the history.
     found: Analysis,
-    /// The number of operations before the final ones.
-    finals: usize,
+    warnings: BTreeSet<String>,
+    /// The number of operations before the final ones, once those have begun.
+    finals: Option<usize>,
     rng: Rng,
     chunk: Vec<u8>,
     is_interrupted: &'a dyn Fn() -> bool,
 }
 
-/// Runs a test. The nodes' standard error goes to `logs/NODE.log`.
+/// Like [`run_with_report`], but returns only the results.
 ///
 /// # Errors
 /// When a node cannot be started.
@@ -65,6 +77,19 @@ pub fn run(
     sink: &mut dyn Sink,
     is_interrupted: &dyn Fn() -> bool,
 ) -> Result<Results, String> {
+    run_with_report(options, logs, sink, is_interrupted).map(|report| report.results)
+}
+
+/// Runs a test. The nodes' standard error goes to `logs/NODE.log`.
+///
+/// # Errors
+/// When a node cannot be started.
+pub fn run_with_report(
+    options: &Options,
+    logs: &Path,
+    sink: &mut dyn Sink,
+    is_interrupted: &dyn Fn() -> bool,
+) -> Result<Report, String> {
     let folder = tempfile::tempdir().map_err(|error| format!("cannot create a temporary directory: {error}"))?;
     let emitter = Emitter::new(sink, options.workload.name().into());
     let mut network = Network::new(emitter, &options.nodes, (options.latency, options.latency_dist), options.seed);
@@ -80,13 +105,15 @@ pub fn run(
         logs,
         nodes: options.nodes.iter().map(|_| None).collect(),
         setups: vec![None; options.nodes.len()],
+        is_initialized: false,
         clients: Clients::new(options, &mut network),
         network,
         services: Services::default(),
-        nemesis: None,
-        faults: Vec::new(),
+        nemesis: Nemesis::default(),
+        steps: Vec::new(),
         found: Analysis::default(),
-        finals: usize::MAX,
+        warnings: BTreeSet::new(),
+        finals: None,
         rng: Rng::new(options.seed ^ 2),
         chunk: vec![0; 1 << 16],
         is_interrupted,
@@ -96,11 +123,17 @@ pub fn run(
         Err(Abort::Interrupted) => test.found.undecided = Some("the test was interrupted".into()),
         Err(Abort::NodeFailed) | Ok(()) => {}
     }
-    let Test { nodes, network, clients, faults, found, finals, .. } = test;
+    let Test { nodes, network, clients, steps, found, warnings, finals, .. } = test;
     drop(nodes);
-    let mut results = analysis::analyze(options, clients.history, finals, found, network.traffic)?;
-    (results.peers, results.faults, results.seconds) = (network.peers, faults, network.emitter.now.as_secs_f64());
-    Ok(results)
+    let (history, warnings, messages) = (clients.history, warnings.into_iter().collect(), network.traffic);
+    let mut report = analyze(options, Observed { history, finals, steps, found, warnings, messages })?;
+    let Report { results, nemesis, .. } = &mut report;
+    (results.peers, results.seconds) = (network.peers, network.emitter.now.as_secs_f64());
+    for Step { time, action, .. } in nemesis.iter() {
+        let timed = |fault: &Fault| Timed { at: Duration::from_nanos(*time), fault: fault.clone() };
+        results.faults.extend(action.faults.iter().map(timed));
+    }
+    Ok(report)
 }
 
 impl Test<'_> {
@@ -112,31 +145,39 @@ impl Test<'_> {
         setups.iter().enumerate().try_for_each(|(index, &client)| self.start(index, client))?;
         self.network.emitter.tick();
         self.await_setup()?;
-        self.nemesis = Some(Nemesis::new(self.options, self.now()));
+        self.nemesis = Nemesis::new(self.options, self.now());
         self.clients.next = (self.options.rate > 0.0).then(|| self.now());
         self.run(self.options.time_limit, |_| false)?;
         self.clients.next = None;
-        self.nemesis
-            .take()
-            .into_iter()
-            .flat_map(|mut nemesis| nemesis.stop())
-            .try_for_each(|fault| self.apply(fault))?;
+        self.nemesis.stop().into_iter().try_for_each(|action| self.act(action))?;
         self.run(Duration::MAX, |test| test.clients.is_idle())?;
-        use Workload::{Broadcast, GCounter, GSet, Kafka, PnCounter};
-        if !matches!(self.options.workload, Broadcast | GSet | GCounter | PnCounter | Kafka) {
-            return Ok(());
-        }
         self.await_setup()?;
-        self.run(self.options.recovery_time, |_| false)?;
-        self.finals = self.clients.history.operations.len();
-        let deadline = self.now() + FINAL_POLLS;
+        if self.options.workload.final_function().is_some() {
+            self.run(self.options.recovery_time, |_| false)?;
+            self.read_all_nodes()?;
+        }
+        self.supervise()
+    }
+
+    /// Makes the final reads. Those that fail are repeated, for as long as the recovery took.
+    fn read_all_nodes(&mut self) -> Result<(), Abort> {
+        self.finals = Some(self.clients.history.operations.len());
+        let (began, all) = (self.now(), (0..self.nodes.len()).collect::<Vec<_>>());
+        let mut unread = all.clone();
         loop {
-            self.clients.finalize(&mut self.network);
+            self.clients.finalize(&unread, &mut self.network);
             self.run(Duration::MAX, |test| test.clients.is_idle())?;
-            if self.options.workload != Kafka || self.now() >= deadline || !kafka::has_unseen(&self.clients.history) {
+            let (history, elapsed) = (&self.clients.history, self.now().since(began));
+            let Self { options, finals, .. } = *self;
+            unread = Evidence { options, operations: &history.operations, finals, steps: &self.steps }.unread();
+            if options.workload == Workload::Kafka && elapsed < FINAL_POLLS && kafka::has_unseen(history) {
+                unread.clone_from(&all);
+                self.run(TICK, |_| false)?;
+            } else if !unread.is_empty() && elapsed < options.recovery_time {
+                self.run(RETRY_PAUSE, |_| false)?;
+            } else {
                 return Ok(());
             }
-            self.run(TICK, |_| false)?;
         }
     }
 
@@ -158,8 +199,12 @@ impl Test<'_> {
         self.run(SETUP_TIMEOUT, |test| test.setups.iter().all(Option::is_none))?;
         match self.setups.iter().enumerate().find_map(|(index, kind)| Some((index, (*kind)?))) {
             Some((index, kind)) => {
-                let why =
-                    format!("did not answer {kind} with {kind}_ok within {SETUP_TIMEOUT:?}; does it flush its output?");
+                let hint = if self.network.holds_from(index) {
+                    "its messages to other nodes are held until all have answered init, so it must not wait for them"
+                } else {
+                    "does it flush its output?"
+                };
+                let why = format!("did not answer {kind} with {kind}_ok within {SETUP_TIMEOUT:?}; {hint}");
                 Err(self.fail(index, "no-init", &why))
             }
             None => Ok(()),
@@ -173,20 +218,20 @@ impl Test<'_> {
         Abort::NodeFailed
     }
 
+    fn warn(&mut self, text: String) {
+        if self.warnings.len() < WARNINGS_MAX {
+            self.warnings.insert(text);
+        }
+    }
+
     /// Runs everything for this long, or until a condition holds.
     fn run(&mut self, duration: Duration, is_over: impl Fn(&Self) -> bool) -> Result<(), Abort> {
         let (end, mut tick) = (self.now() + duration, self.now() + TICK);
         while !is_over(self) && self.now() < end {
-            let due =
-                [self.network.next_arrival(), self.clients.due(), self.nemesis.as_ref().map(|nemesis| nemesis.next)];
+            let due = [self.network.next_arrival(), self.clients.due(), self.nemesis.due()];
             self.read(due.into_iter().flatten().fold(end.min(tick), Instant::min))?;
             let now = self.now();
-            self.nemesis
-                .as_mut()
-                .map(|it| it.poll(now))
-                .into_iter()
-                .flatten()
-                .try_for_each(|fault| self.apply(fault))?;
+            self.nemesis.poll(now).into_iter().try_for_each(|action| self.act(action))?;
             self.clients.generate(&mut self.network);
             self.deliver_arrived()?;
             self.nodes.iter_mut().flatten().for_each(Node::flush);
@@ -231,7 +276,17 @@ impl Test<'_> {
     }
 
     fn deliver_arrived(&mut self) -> Result<(), Abort> {
-        while let Some(packet) = self.network.deliver(|index| self.nodes[index].is_none()) {
+        while let Some(packet) = self.network.deliver(|from, to| match (from, to) {
+            (_, Owner::Node(to)) if self.nodes[to].is_none() => Admission::Drop,
+            // Many nodes fail on a message from a peer that overtakes their handler of `init`.
+            (Owner::Node(from), Owner::Node(to))
+                if from != to && (!self.is_initialized || self.setups[to] == Some("init")) =>
+            {
+                Admission::Hold
+            }
+            (Owner::Worker(_), Owner::Node(to)) if self.setups[to].is_some() => Admission::Hold,
+            _ => Admission::Deliver,
+        }) {
             self.deliver(&packet)?;
         }
         Ok(())
@@ -241,27 +296,45 @@ impl Test<'_> {
         if self.options.log_net_recv {
             log(format_args!("recv {}", self.network.line(packet)));
         }
-        let body = || serde_json::from_str::<Datum>(&packet.body).unwrap_or_default();
+        let body = || serde_json::from_str::<Datum>(&packet.body).map_err(|error| format!("is unreadable: {error}"));
         let handled = match self.network.owner(packet.to) {
             Owner::Node(index) => {
                 let pushed = self.nodes[index].as_mut().map_or(Ok(()), |node| node.push(self.network.line(packet)));
                 return pushed.map_err(|why| self.fail(index, "overloaded", &why));
             }
-            Owner::Worker(index) => self.clients.receive(index, packet, &mut self.network),
-            Owner::Service(name) => {
-                let body = body();
-                self.services.handle(name, packet.from as u32, &body, &mut self.rng).map_or(Ok(()), |mut reply| {
-                    reply["in_reply_to"] = json!(body.get("msg_id"));
-                    self.network.send(packet.to, packet.from, reply.to_string())
-                })
-            }
-            Owner::Setup(index) => self.continue_setup(index, packet.to, &body()),
+            Owner::Worker(index) => body().and_then(|body| {
+                self.check_fields(&body);
+                self.clients.receive(index, packet.to, &body, &mut self.network)
+            }),
+            Owner::Service(name) => self.serve(name, packet, &body().unwrap_or_default()),
+            Owner::Setup(index) => body().and_then(|body| {
+                self.check_fields(&body);
+                self.continue_setup(index, packet.to, &body)
+            }),
         };
         if let Err(why) = handled {
             let (name, body) = (self.network.name(packet.from), excerpt(&packet.body));
             self.found.report("bad-reply", [], || format!("a reply from node {name} {why}: {body}"));
         }
         Ok(())
+    }
+
+    fn check_fields(&mut self, reply: &Datum) {
+        for field in workloads::unknown_fields(self.options.workload, reply) {
+            let (kind, field) =
+                (reply.get("type").and_then(Datum::text).unwrap_or_default(), Datum::from(field).brief());
+            self.warn(format!("{kind} has the unknown field {field}; Maelstrom rejects such a reply"));
+        }
+    }
+
+    fn serve(&mut self, service: &str, packet: &Packet, body: &Datum) -> Result<(), String> {
+        let Some(mut reply) = self.services.handle(service, packet.from as u32, body, &mut self.rng) else {
+            let kind = body.get("type").unwrap_or(&Datum::Nil).brief();
+            self.warn(format!("the service {service} does not answer requests of the type {kind}"));
+            return Ok(());
+        };
+        reply["in_reply_to"] = json!(body.get("msg_id"));
+        self.network.send(packet.to, packet.from, reply.to_string())
     }
 
     fn continue_setup(&mut self, index: usize, client: usize, reply: &Datum) -> Result<(), String> {
@@ -274,6 +347,8 @@ impl Test<'_> {
             return Err(format!("needs the type {asked}_ok and in_reply_to {id}"));
         }
         self.setups[index] = None;
+        self.is_initialized |= !self.setups.contains(&Some("init"));
+        self.network.release();
         let Options { workload, nodes, topology, .. } = self.options;
         if asked == "init" && *workload == Workload::Broadcast {
             let all = || nodes.iter().enumerate();
@@ -303,14 +378,21 @@ impl Test<'_> {
         if (self.is_interrupted)() { Err(Abort::Interrupted) } else { Ok(()) }
     }
 
-    fn apply(&mut self, fault: Fault) -> Result<(), Abort> {
-        // A node that restarts must read `init` first, so what has arrived by now is lost.
+    fn act(&mut self, action: Action) -> Result<(), Abort> {
+        // A node that restarts must read `init` first, so what has arrived by now is lost, even if it was held.
+        self.network.release();
         self.deliver_arrived()?;
-        self.faults.push(Timed { at: self.now().since(Instant::ZERO), fault: fault.clone() });
-        self.network.emitter.fault(&fault);
+        let now = self.now();
+        action.faults.iter().try_for_each(|fault| self.apply(fault))?;
+        self.steps.push(Step::record(action, now, &self.options.nodes, &self.network.cut, &mut self.clients.history));
+        Ok(())
+    }
+
+    fn apply(&mut self, fault: &Fault) -> Result<(), Abort> {
+        self.network.emitter.fault(fault);
         let count = self.nodes.len() as u32;
         let indexes = |peers: &Peers| peers.resolve(0, count).into_iter().map(|number| number as usize - 1);
-        match &fault {
+        match fault {
             Fault::Cut { from, to, .. } => {
                 let pairs =
                     indexes(from).flat_map(|one| indexes(to).flat_map(move |other| [(one, other), (other, one)]));

@@ -41,7 +41,7 @@ impl<'a> Generator<'a> {
             next: count,
             keys: (0..count).map(|key| (key, 0)).collect(),
             crashes: BTreeMap::new(),
-            offsets: vec![BTreeMap::new(); options.concurrency],
+            offsets: vec![BTreeMap::new(); options.workers()],
         }
     }
 
@@ -197,6 +197,25 @@ pub(super) fn request(workload: Workload, (f, argument): &Call) -> Value {
 pub(super) fn follow_up(f: &str, result: &Datum) -> Option<Value> {
     let offsets = Datum::map(last_offsets(result).map(|(key, last)| (key.clone(), last.into())));
     (f == "poll" && offsets != Datum::Map([].into())).then(|| json!({ "type": "commit_offsets", "offsets": offsets }))
+}
+
+/// Returns the fields of a reply that Maelstrom's schema for its type does not allow.
+pub(super) fn unknown_fields(workload: Workload, body: &Datum) -> impl Iterator<Item = &str> {
+    let own = match body.get("type").and_then(Datum::text).unwrap_or_default() {
+        "echo_ok" => Some("echo"),
+        "generate_ok" => Some("id"),
+        "read_ok" if workload == Workload::Broadcast => Some("messages"),
+        "read_ok" => Some("value"),
+        "txn_ok" => Some("txn"),
+        "send_ok" => Some("offset"),
+        "poll_ok" => Some("msgs"),
+        "list_committed_offsets_ok" => Some("offsets"),
+        "topology_ok" | "broadcast_ok" | "add_ok" | "write_ok" | "cas_ok" | "commit_offsets_ok" => Some("type"),
+        // `error` and `init_ok` have no schema.
+        _ => None,
+    };
+    let names = body.entries().unwrap_or_default().iter().filter_map(|(name, _)| name.text());
+    names.filter(move |name| own.is_some_and(|own| ![own, "type", "in_reply_to", "msg_id"].contains(name)))
 }
 
 /// Returns the result that a successful reply gives, or what the reply should have had.

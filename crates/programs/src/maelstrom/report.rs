@@ -1,0 +1,148 @@
+//! What a test reports: its results, the nemesis's steps, and warnings.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rumormill_check::jepsen::{Analysis, Datum, History, Outcome};
+use rumormill_core::Instant;
+use rumormill_core::plan::Timed;
+use serde::Serialize;
+
+use super::nemesis::Action;
+use super::{FaultKind, Traffic};
+
+/// The numbers of operations with each outcome.
+#[derive(Clone, Copy, Debug, Default, Serialize)]
+pub struct Counts {
+    /// Succeeded.
+    pub ok: u64,
+    /// Failed.
+    pub fail: u64,
+    /// Unknown.
+    pub info: u64,
+}
+
+/// The results of a test.
+#[derive(Clone, Debug, Default, Serialize)]
+pub struct Results {
+    /// Whether the test passed, or `None` if that is unknown.
+    pub valid: Option<bool>,
+    /// What is wrong with the history or the nodes.
+    #[serde(flatten)]
+    pub analysis: Analysis,
+    /// By function.
+    pub operations: BTreeMap<String, Counts>,
+    /// The fraction of operations that succeeded.
+    pub availability: f64,
+    /// The numbers of messages.
+    pub messages: Traffic,
+    /// All messages divided by all operations.
+    pub msgs_per_op: f64,
+    /// The same for the messages among nodes and services.
+    pub server_msgs_per_op: f64,
+    /// For a set: quantiles of the time until an element was in all later reads, in milliseconds.
+    pub stable_latencies: BTreeMap<String, u64>,
+    /// The duration of the test.
+    pub seconds: f64,
+    /// The number of peers in the trace.
+    #[serde(skip)]
+    pub peers: u32,
+    /// What the nemesis did.
+    #[serde(skip)]
+    pub faults: Vec<Timed>,
+    /// What the clients saw.
+    #[serde(skip)]
+    pub history: History,
+}
+
+/// Everything that a test reports.
+#[derive(Clone, Debug, Serialize)]
+#[non_exhaustive]
+pub struct Report {
+    /// The verdict and the statistics.
+    #[serde(flatten)]
+    pub results: Results,
+    /// The nemesis's steps, in order.
+    pub nemesis: Vec<Step>,
+    /// What deserves attention but does not affect the verdict.
+    pub warnings: Vec<String>,
+    /// Whether the rate was 0 and the nodes ran to the end without an anomaly. The workload then has no verdict.
+    pub idle: bool,
+}
+
+/// A step of the nemesis: the start or the end of a fault.
+#[derive(Clone, Debug, Serialize)]
+pub struct Step {
+    /// Jepsen's name for it: `start-partition`, `stop-partition`, `kill`, `start`, `pause` or `resume`.
+    pub f: &'static str,
+    /// The affected nodes. For a partition, a map from each node to those that it cannot reach.
+    pub value: Datum,
+    /// The same for people to read.
+    pub text: String,
+    /// Nanoseconds since the test began.
+    pub time: u64,
+    /// The index of the first of its two events in the history.
+    pub index: usize,
+    #[serde(skip)]
+    pub(super) action: Action,
+}
+
+impl Step {
+    /// Describes an action after which the pairs in `cut` are separated, and reserves its events in the history.
+    pub(super) fn record(
+        action: Action,
+        now: Instant,
+        nodes: &[String],
+        cut: &BTreeSet<(usize, usize)>,
+        history: &mut History,
+    ) -> Self {
+        let (time, targets) = (now.as_nanos(), &action.targets);
+        let side = |is_target| (0..nodes.len()).filter(move |node| targets.contains(node) == is_target);
+        let list = |some: &mut dyn Iterator<Item = usize>| Datum::list(some.map(|node| &*nodes[node]));
+        let words =
+            |some: &mut dyn Iterator<Item = usize>| some.map(|node| &*nodes[node]).collect::<Vec<_>>().join(" ");
+        let f = match (action.kind, action.is_start) {
+            (FaultKind::Partition, true) => "start-partition",
+            (FaultKind::Partition, false) => "stop-partition",
+            (FaultKind::Kill, true) => "kill",
+            (FaultKind::Kill, false) => "start",
+            (FaultKind::Pause, true) => "pause",
+            (FaultKind::Pause, false) => "resume",
+        };
+        let (value, text) = match action.kind {
+            FaultKind::Partition if action.is_start => {
+                let unreachable = |node| list(&mut cut.range((node, 0)..(node + 1, 0)).map(|pair| pair.1));
+                let text = if targets.len() == nodes.len() {
+                    format!("ring {}", words(&mut targets.iter().copied()))
+                } else {
+                    format!("{} | {}", words(&mut side(true)), words(&mut side(false)))
+                };
+                (Datum::map(nodes.iter().enumerate().map(|(node, name)| (&**name, unreachable(node)))), text)
+            }
+            FaultKind::Partition => (Datum::Nil, String::new()),
+            _ => (list(&mut side(true)), words(&mut side(true))),
+        };
+        // As in Jepsen, a step takes two indexes. It is no client's operation, so the checkers must not see it.
+        let index = history.invoke(-1, f, Datum::Nil, time).invoked;
+        history.complete(-1, Outcome::Info, Datum::Nil, time);
+        history.operations.pop();
+        Self { f, value, text, time, index, action }
+    }
+}
+
+impl Report {
+    /// Formats the history as EDN, with the nemesis's steps among the clients' events.
+    #[must_use]
+    pub fn history_edn(&self) -> String {
+        let clients = self.results.history.to_edn();
+        let (mut lines, mut edn, mut written) = (clients.split_inclusive('\n'), String::new(), 0);
+        for Step { f, value, time, index, .. } in &self.nemesis {
+            edn.extend(lines.by_ref().take(index.saturating_sub(written)));
+            written = index + 2;
+            edn.extend((*index..written).map(|index| {
+                format!("{{:index {index}, :time {time}, :process :nemesis, :type :info, :f :{f}, :value {value}}}\n")
+            }));
+        }
+        edn.extend(lines);
+        edn
+    }
+}
