@@ -64,10 +64,12 @@ fn the_session_checks_of_the_guide() {
 
 /// Runs a script in `clients` against a store with a password, and returns the lines that it prints.
 fn libraries(script: &str, interpreter: impl Fn(&Path) -> PathBuf) -> Option<String> {
-    let Some(installed) = std::env::var_os("RUMORMILL_REDIS_CLIENTS").map(PathBuf::from) else {
-        rumormill_test_kit::skip("RUMORMILL_REDIS_CLIENTS is not set; `cargo xtask test` installs the libraries");
+    let usual = root().join("target/redis-clients");
+    let installed = std::env::var_os("RUMORMILL_REDIS_CLIENTS").map_or(usual, PathBuf::from);
+    if !installed.exists() {
+        rumormill_test_kit::skip("the Redis libraries are missing; `cargo xtask test` installs them");
         return None;
-    };
+    }
     let folder = folder();
     let store = Store::up(folder.path(), &["--token", "pw"]);
     let mut command = Command::new(interpreter(&installed));
@@ -86,6 +88,35 @@ fn python_cache_and_session_libraries_work_with_their_defaults() {
 fn node_clients_and_connect_redis_work_with_their_defaults() {
     let Some(passed) = libraries("libraries.mjs", |_| "node".into()) else { return };
     assert_eq!(passed, "node-redis\nioredis\nconnect-redis\n");
+}
+
+/// The commands that the libraries above depend on, for a machine without them.
+#[test]
+fn the_commands_of_cache_and_session_libraries_work() {
+    let folder = folder();
+    let store = Store::up(folder.path(), &["--token", "pw"]);
+    let mut client = Client::to(&store.redis(0));
+    for (command, reply) in [
+        ("AUTH pw", "+OK"),
+        ("CLIENT SETINFO LIB-NAME library", "+OK"),
+        ("MULTI", "+OK"),
+        ("INCRBY n 2", "+QUEUED"),
+        ("LPUSH list x", "-ERR unknown command"),
+        ("EXEC", "-EXECABORT"),
+        ("SETNX n 1", ":1"),
+        ("SET n 2 NX", "(nil)"),
+        ("INCRBY n 2", ":3"),
+        ("SETEX session 1000 data", "+OK"),
+        ("EXPIRE session 2000", ":1"),
+        ("PERSIST session", ":1"),
+        ("TTL session", ":-1"),
+        ("UNLINK session", ":1"),
+        ("FLUSHDB", "+OK"),
+        ("DBSIZE", ":0"),
+    ] {
+        let answered = client.ask(&command.split(' ').collect::<Vec<_>>());
+        assert!(answered.starts_with(reply), "{command}: {answered}");
+    }
 }
 
 #[test]

@@ -2,7 +2,7 @@
 // total, start real processes, see who talks to whom, and the run end with all targets met.
 
 import { full } from "./sandbox.mjs";
-import { finish, holds, id } from "./steps.mjs";
+import { finish, holds, id, skip } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
 const EXPRESSION = "100 if peerid == 1 else 0";
@@ -152,6 +152,7 @@ async function many(lab) {
 async function tests(lab) {
   for (const part of [form, processes, views, stopAndReturn]) await part(lab);
   if (full) await many(lab);
+  else skip("a flood of 200 peers", "only cargo xtask test --full runs it");
 }
 
 await finish(() => visit(tests, { reducedMotion: "no-preference" }));

@@ -5,7 +5,7 @@ import { readFile } from "node:fs/promises";
 import { join } from "node:path";
 import { large } from "./large.mjs";
 import { full, runs } from "./sandbox.mjs";
-import { finish, flush, holds, id, Lab } from "./steps.mjs";
+import { finish, flush, holds, id, Lab, skip } from "./steps.mjs";
 import { eventsOf, make, record } from "./truth.mjs";
 import { visit } from "./visit.mjs";
 
@@ -417,6 +417,7 @@ async function tests({ page, url }) {
   for (const part of [ring, places, tree, force, groups, hands, link, sides, cells])
     await part(graph, world, trace);
   if (full) await large(graph);
+  else skip("very large graphs", "only cargo xtask test --full runs them");
 }
 
 await finish(() => visit(tests));

@@ -1,15 +1,14 @@
-//! `ring node --wire bitdrizzle`: alone, and in one ring with BitDrizzle's own nodes.
+//! `ring node --wire bitdrizzle`: alone, and in one ring with BitDrizzle's nodes or with a model of them.
 
 mod nodes;
 
 use std::net::{TcpListener, TcpStream};
-use std::path::PathBuf;
-use std::process::Command;
+use std::path::Path;
 use std::time::Duration;
 
 use rumormill_dht_service::drizzle::{DrizzleError, LocalPort};
 
-use crate::support::{eventually, folder, run};
+use crate::support::{eventually, folder, root, run};
 use nodes::{Ours, Theirs, tell};
 
 /// How long a ring may take to close around a node that died.
@@ -70,28 +69,27 @@ fn what_cannot_be_is_refused() {
     node(&["--listen", "127.0.0.1:0", "--join", "127.0.0.1:1"]).expect(1).complains(&["no BitDrizzle node answers"]);
 }
 
-/// A checkout of BitDrizzle, when there is one, and Python to run it.
-fn bitdrizzle() -> Option<PathBuf> {
-    let Some(source) = std::env::var_os("RUMORMILL_BITDRIZZLE").map(PathBuf::from) else {
-        rumormill_test_kit::skip("RUMORMILL_BITDRIZZLE does not name a folder with BitDrizzle's source");
-        return None;
+#[test]
+fn three_nodes_of_bitdrizzle_and_three_of_ours_are_one_ring() {
+    let Some(source) = std::env::var_os("RUMORMILL_BITDRIZZLE") else {
+        return rumormill_test_kit::skip("RUMORMILL_BITDRIZZLE does not name a folder with BitDrizzle's source");
     };
-    assert!(source.join("bit_drizzle_cmd_line.py").is_file(), "BitDrizzle is not in {}", source.display());
-    if Command::new("python3").arg("--version").output().is_err() {
-        rumormill_test_kit::skip("there is no python3 to run BitDrizzle");
-        return None;
-    }
-    Some(source)
+    mixed_ring(Path::new(&source));
 }
 
 #[test]
-fn three_nodes_of_bitdrizzle_and_three_of_ours_are_one_ring() {
-    let Some(source) = bitdrizzle() else { return };
+fn three_models_of_bitdrizzle_and_three_of_ours_are_one_ring() {
+    mixed_ring(&root().join("tests/servers/drizzle/model"));
+}
+
+/// Three nodes that run this source and three of ours form a ring, share values, leave and crash.
+fn mixed_ring(source: &Path) {
+    assert!(source.join("bit_drizzle_cmd_line.py").is_file(), "BitDrizzle is not in {}", source.display());
     let (folder, ports) = (folder(), Ports::claim());
     // One after the other: it joins whom it finds first, also somebody who is in no network yet.
-    let mut theirs = vec![Theirs::start(&source, ports.first)];
+    let mut theirs = vec![Theirs::start(source, ports.first)];
     for _ in 0..2 {
-        let mut node = Theirs::start(&source, ports.first);
+        let mut node = Theirs::start(source, ports.first);
         assert!(node.say("FN").starts_with("Found network at: 127.0.0.1,"));
         assert!(node.say("JN").starts_with("Joined at: 127.0.0.1,"));
         theirs.push(node);

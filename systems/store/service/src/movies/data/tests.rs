@@ -132,17 +132,62 @@ fn a_folder_is_read_with_its_progress() {
 fn all_of_movielens_is_read_and_averages_are_exact() {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("../../../../shared/data/movielens-latest-small");
     if !folder.exists() {
-        return rumormill_test_kit::skip("MovieLens' ml-latest-small is not beside the checkout");
+        return rumormill_test_kit::skip("MovieLens' ml-latest-small is not in ../shared/data/movielens-latest-small");
     }
     let data = Data::read(&folder, &mut |_, _| {}).unwrap();
     let summary = data.summary();
     assert_eq!((summary.movies, summary.ratings, summary.users), (9_742, 100_836, 610));
     assert_eq!((summary.unrated, summary.strangers, summary.without_year), (18, 0, 13));
-    let state = imported(&data);
+    let state = imported_exactly(&data);
     let Answer::Movies { found, total } = state.query(&Query::Find("Toy Story (1995)".into())) else {
         panic!("not found")
     };
     assert_eq!((found[0].1.to_string().as_str(), found[0].1.count, total), ("3.92", 215, 1));
+    assert!(matches!(state.query(&Query::Find("Emma (1996)".into())), Answer::Movies { total: 2, .. }));
+}
+
+/// Generated files with the irregularities of ml-latest-small: quoted and accented titles, titles without a year or with a
+/// trailing space, a repeated title, unrated movies, and gaps between the ids.
+#[test]
+fn all_of_a_generated_data_set_is_read_and_averages_are_exact() {
+    let movie = |nth: u32| {
+        let (id, year) = (nth * nth + 1, 1900 + nth % 120);
+        match nth % 6 {
+            _ if nth >= 298 => format!("{id},Twin (1996),Drama\r\n"),
+            0 => format!("{id},\"Voyage {nth}, The ({year})\",Adventure|Sci-Fi\r\n"),
+            1 => format!("{id},\"The \"\"{nth}\"\" Affair ({year})\",Crime\r\n"),
+            2 => format!("{id},Summer {nth} (Été {nth}) ({year}),Drama|Romance\r\n"),
+            3 => format!("{id},Harbor {nth} ({year}) ,Comedy\r\n"),
+            4 => format!("{id},Untitled {nth},(no genres listed)\r\n"),
+            _ => format!("{id},{nth} Bridges ({year}),Film-Noir\r\n"),
+        }
+    };
+    let rating = |(user, nth): (u32, u32)| {
+        format!(
+            "{user},{},{:.1},{}\r\n",
+            nth * nth + 1,
+            f64::from((user + nth) % 10 + 1) / 2.0,
+            900_000_000 + user * nth
+        )
+    };
+    let pairs = (1..=20).flat_map(|user| (0..290).map(move |nth| (user, nth)));
+    let (catalogue, rows): (String, String) = ((0..300).map(movie).collect(), pairs.map(rating).collect());
+    let folder = tempfile::tempdir().unwrap();
+    fs::write(folder.path().join(MOVIES), format!("movieId,title,genres\r\n{catalogue}")).unwrap();
+    fs::write(folder.path().join(RATINGS), format!("userId,movieId,rating,timestamp\r\n{rows}")).unwrap();
+    let data = Data::read(folder.path(), &mut |_, _| {}).unwrap();
+    let summary = data.summary();
+    assert_eq!((summary.movies, summary.ratings, summary.users), (300, 5_800, 20));
+    assert_eq!((summary.unrated, summary.strangers, summary.without_year), (10, 0, 49));
+    let state = imported_exactly(&data);
+    // Each rated movie has each score from 0.5 to 5 twice.
+    assert_eq!(state.query(&Query::Average(MovieId(50))), Answer::Average(Average { sum: 20 * 275, count: 20 }));
+    assert!(matches!(state.query(&Query::Find("Twin (1996)".into())), Answer::Movies { total: 2, .. }));
+}
+
+/// Imports the data, and checks that every movie has its exact average and is found by its title.
+fn imported_exactly(data: &Data) -> Ratings {
+    let state = imported(data);
     let mut sums: BTreeMap<MovieId, Average> = BTreeMap::new();
     for row in &data.ratings {
         let sum = sums.entry(row.movie).or_default();
@@ -154,7 +199,7 @@ fn all_of_movielens_is_read_and_averages_are_exact() {
         let Answer::Movies { found, .. } = state.query(&Query::Find(movie.to_string())) else { panic!("{movie}") };
         assert!(found.iter().any(|(found, _)| found == movie), "{movie} is found by its title");
     }
-    assert!(matches!(state.query(&Query::Find("Emma (1996)".into())), Answer::Movies { total: 2, .. }));
+    state
 }
 
 #[test]
