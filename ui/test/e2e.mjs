@@ -64,8 +64,12 @@ async function run(name) {
   // A file that crashes or times out prints no counts, and is one failure.
   const [line = "", ...counts] = /^(\d+) passed, (\d+) failed, (\d+) skipped\n/m.exec(output) ?? [];
   const [passed = 0, failed = 1, skipped = 0] = counts.map(Number);
-  console.log(`\n${name}${SUFFIX}\n${output.replace(line, "").trimEnd()}`);
-  if (!line) console.log(`FAILED  it ended without a result (${signal ?? `exit code ${code}`})`);
+  const report = line
+    ? output.replace(line, "")
+    : `FAILED  it ended without a result (${signal ?? `exit code ${code}`})\n${output.replace(/^/gm, "  ")}`;
+  // `cargo xtask test` repeats each FAILED line with the indented lines that follow it.
+  const file = name + SUFFIX;
+  console.log(`\n${file}\n${report.replace(/^FAILED {2}/gm, `$&${file}: `).trimEnd()}`);
   const seconds = (Date.now() - start) / 1000;
   return { name, passed, failed: Math.max(failed, code === 0 ? 0 : 1), skipped, seconds };
 }

@@ -23,6 +23,12 @@ export async function until(condition, wait_ms = WAIT_MS) {
   }
 }
 
+/** Counts and prints a failure. The further lines of its message are indented. */
+function fail(message) {
+  counts.failed += 1;
+  console.log(`FAILED  ${message.trimEnd().replaceAll("\n", "\n        ")}`);
+}
+
 /** One check: passes as soon as `condition` is truthy. With `wait_ms` 0 it is evaluated once. */
 export async function holds(what, condition, wait_ms = WAIT_MS) {
   try {
@@ -30,8 +36,7 @@ export async function holds(what, condition, wait_ms = WAIT_MS) {
     counts.passed += 1;
     console.log(`ok      ${what}`);
   } catch (error) {
-    counts.failed += 1;
-    console.log(`FAILED  ${what}: ${error.message.split("\n")[0]}`);
+    fail(`${what}: ${error.message}`);
   }
 }
 
@@ -138,8 +143,7 @@ export async function finish(main) {
   try {
     await main();
   } catch (error) {
-    counts.failed += 1;
-    console.log(`FAILED  ${error.stack}`);
+    fail(error.stack ?? String(error));
   }
   console.log(`${counts.passed} passed, ${counts.failed} failed, ${counts.skipped} skipped`);
   process.exit(counts.failed === 0 ? 0 : 1);

@@ -7,6 +7,8 @@ use std::time::Duration;
 
 use anyhow::{Context, Result, ensure};
 
+use crate::failures::{self, Failure};
+
 /// The profile in which tests are built; see Cargo.toml.
 pub const PROFILE: &str = "suite";
 
@@ -50,6 +52,8 @@ pub struct Runner {
     pub buffer: Option<String>,
     /// User and system time of the programs so far, including the descendants that they waited for.
     pub cpu: Duration,
+    /// The failures in the output of the programs that failed.
+    pub failures: Vec<Failure>,
 }
 
 impl Runner {
@@ -73,13 +77,18 @@ impl Runner {
         self.print(&format!("$ {}", display(command)));
         let mut child = timed(command).spawn().with_context(|| format!("cannot start `{}`", display(command)))?;
         let output = BufReader::new(child.stdout.take().context("the output is not piped")?);
+        let mut text = String::new();
         for bytes in output.split(b'\n').map_while(Result::ok) {
             let line = String::from_utf8_lossy(&bytes);
             self.print(&line);
             on_line(&line);
+            text.extend([&line, "\n"]);
         }
         let ended = child.wait_with_output()?;
         self.cpu += cpu_time(&String::from_utf8_lossy(&ended.stderr));
+        if !ended.status.success() {
+            self.failures.extend(failures::find(&display(command), &text));
+        }
         Ok(ended.status.success())
     }
 }
@@ -125,7 +134,7 @@ mod tests {
     use std::process::Command;
     use std::time::Duration;
 
-    use super::{Runner, cpu_time};
+    use super::{Failure, Runner, cpu_time, display};
 
     #[test]
     fn user_and_system_times_are_added() {
@@ -141,5 +150,6 @@ mod tests {
         assert_eq!(runner.read(&mut command, |line| lines.push(line.to_owned())).ok(), Some(false));
         assert_eq!(lines, ["two  words", "error"]);
         assert!(runner.buffer.is_some_and(|buffer| buffer.ends_with("two  words\nerror\n")));
+        assert_eq!(runner.failures, [Failure::from_text(&format!("{}\ntwo  words\nerror", display(&command)))]);
     }
 }

@@ -40,8 +40,8 @@ pub struct Needs {
     pub browser: bool,
 }
 
-/// Installs what these tests need. One failed installation does not prevent the others; returns whether all succeeded.
-pub fn all(runner: &mut Runner, needs: Needs) -> bool {
+/// Installs what these tests need. One failed installation does not prevent the others.
+pub fn all(runner: &mut Runner, needs: Needs) -> Result<()> {
     let mut results = vec![debian(runner, &missing_packages(needs))];
     if needs.rust {
         results.push(cargo_tool(runner, "cargo-nextest"));
@@ -61,9 +61,9 @@ pub fn all(runner: &mut Runner, needs: Needs) -> bool {
     {
         runner.print(&format!("warning: tests that need Perfetto will be skipped: {error:#}"));
     }
-    let errors: Vec<_> = results.into_iter().filter_map(Result::err).collect();
-    errors.iter().for_each(|error| runner.print(&format!("error: {error:#}")));
-    errors.is_empty()
+    let errors: Vec<_> = results.into_iter().filter_map(Result::err).map(|error| format!("{error:#}")).collect();
+    ensure!(errors.is_empty(), "{}", errors.join("\n"));
+    Ok(())
 }
 
 /// The path of a cargo tool: on `PATH`, or else where [`cargo_tool`] installs it.

@@ -1,6 +1,7 @@
 //! Development tasks. `cargo xtask test` installs missing test dependencies and runs every test.
 
 mod command;
+mod failures;
 mod install;
 mod package;
 mod page;
@@ -23,7 +24,8 @@ Usage: cargo xtask test [OPTIONS]
        cargo xtask deny
        cargo xtask package [git | registry]
 
-test   Runs every test, prints the time of each step, and ends with `N passed, N failed, N skipped`.
+test   Runs every test, prints the time of each step, and ends with the failing tests, their messages
+       and `N passed, N failed, N skipped`.
        Missing dependencies (cargo-nextest, Node.js, Chromium, Redis and its clients, RabbitMQ, iproute2, miros,
        npm packages, ruff, mypy, pytest) are installed while Rust compiles.
 deny   Checks the licences and sources of all crates against deny.toml. Installs cargo-deny if it is missing.
@@ -108,5 +110,10 @@ fn deny() -> Result<bool> {
     let mut runner = Runner::default();
     install::cargo_tool(&mut runner, "cargo-deny")?;
     let mut deny = Command::new(install::tool_path("cargo-deny"));
-    runner.read(deny.args(["--workspace", "--locked", "check", "licenses", "bans", "sources"]), |_| {})
+    let passed = runner.read(deny.args(["--workspace", "--locked", "check", "licenses", "bans", "sources"]), |_| {})?;
+    if !passed {
+        let failures: Vec<_> = runner.failures.into_iter().map(|failure| ("deny".into(), failure)).collect();
+        println!("\n{}", failures::report(&failures));
+    }
+    Ok(passed)
 }

@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 use std::fs;
 use std::path::Path;
 
-use anyhow::{Context, Result};
+use anyhow::{Context, Result, ensure};
 
 use crate::command::{PROFILE, Runner, npm, root, target};
 use crate::steps::set_full;
@@ -24,14 +24,14 @@ pub fn rebuild(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {
     runner.run(npm().args(["run", "build", "--", "--emptyOutDir", "--outDir"]).arg(&fresh))?;
     let committed = files(&root().join(DIST))?;
     let differences = differences(&committed, &files(&fresh)?);
-    if differences.is_empty() {
-        runner.print(&format!("{DIST} is up to date: {} files", committed.len()));
-        tally.passed += 1;
-    } else {
-        runner.print(&format!("{DIST} is out of date; run `npm run build` in ui/ and commit the result:"));
-        differences.iter().for_each(|difference| runner.print(&format!("  {difference}")));
-    }
-    Ok(differences.is_empty())
+    ensure!(
+        differences.is_empty(),
+        "{DIST} is out of date; run `npm run build` in ui/ and commit the result:\n{}",
+        differences.join("\n")
+    );
+    runner.print(&format!("{DIST} is up to date: {} files", committed.len()));
+    tally.passed += 1;
+    Ok(true)
 }
 
 /// Runs the browser tests against the binary of the build step. Each test file starts its own lab.

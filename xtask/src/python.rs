@@ -34,16 +34,14 @@ pub fn check(runner: &mut Runner, tally: &mut Tally) -> Result<bool> {
         command.env("RUMORMILL", target().join(PROFILE).join("rumormill")).env("PYTHONDONTWRITEBYTECODE", "1");
         command
     };
-    runner.run(tool("ruff").args(["check", "--no-cache"]))?;
-    runner.run(tool("ruff").args(["format", "--no-cache", "--check"]))?;
-    runner.run(
-        tool("mypy")
-            .args(["--strict", "--follow-untyped-imports", "--cache-dir"])
-            .arg(target().join("mypy"))
-            .args(SOURCES),
-    )?;
-    runner.read(tool("pytest").args(["--verbose", "-p", "no:cacheprovider", "python/tests"]), |line| {
-        let counts = [(" PASSED", &mut tally.passed), (" FAILED", &mut tally.failed), (" SKIPPED", &mut tally.skipped)];
-        counts.into_iter().for_each(|(word, count)| *count += u64::from(line.contains(word)));
-    })
+    let mut mypy = tool("mypy");
+    mypy.args(["--strict", "--follow-untyped-imports", "--cache-dir"]).arg(target().join("mypy")).args(SOURCES);
+    let pytest = ["--verbose", "--tb=short", "-rs", "-p", "no:cacheprovider", "python/tests"];
+    let passed = [
+        runner.read(tool("ruff").args(["check", "--no-cache"]), |_| {})?,
+        runner.read(tool("ruff").args(["format", "--no-cache", "--check"]), |_| {})?,
+        runner.read(&mut mypy, |_| {})?,
+        runner.read(tool("pytest").args(pytest), |line| tally.read(line))?,
+    ];
+    Ok(!passed.contains(&false))
 }

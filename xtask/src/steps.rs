@@ -6,6 +6,7 @@ use std::time::{Duration, Instant};
 use anyhow::{Context, Result};
 
 use crate::command::Runner;
+use crate::failures::{self, Failure};
 use crate::install::{self, Needs};
 use crate::tally::Tally;
 use crate::{page, python, rust};
@@ -141,7 +142,8 @@ impl Plan {
                 }
             });
         }
-        summarize(&outcomes, start.elapsed())
+        println!("{}", summary(&outcomes, start.elapsed()));
+        outcomes.iter().all(|outcome| outcome.tally.failed == 0)
     }
 
     fn run_step(&self, step: Step, buffered: bool) -> Outcome {
@@ -151,7 +153,7 @@ impl Plan {
         runner.print(&format!("\n== {}: {}", step.name(), step.about()));
         let result = match step {
             Step::Build => rust::build(&mut runner),
-            Step::Install => Ok(install::all(&mut runner, self.needs())),
+            Step::Install => install::all(&mut runner, self.needs()).map(|()| true),
             Step::Page => page::check(&mut runner, &mut tally),
             Step::Dist => page::rebuild(&mut runner, &mut tally),
             Step::Rust => rust::tests(&mut runner, &mut tally, self.full),
@@ -163,6 +165,7 @@ impl Plan {
         };
         if let Err(error) = &result {
             runner.print(&format!("error: {error:#}"));
+            runner.failures.push(Failure::from_text(&format!("{error:#}")));
         }
         // A failure outside any test, such as a compile error, counts as one failed test.
         if !result.unwrap_or(false) {
@@ -184,17 +187,21 @@ impl Plan {
     }
 }
 
-/// Prints the skipped tests, the table of steps and the closing line. Returns whether nothing failed.
-fn summarize(outcomes: &[Outcome], wall: Duration) -> bool {
+/// The skipped tests, the table of steps, the failures and the closing line.
+fn summary(outcomes: &[Outcome], wall: Duration) -> String {
+    let mut lines = Vec::new();
     if outcomes.iter().any(|outcome| !outcome.tally.skips.is_empty()) {
-        println!("\nSkipped tests:");
-        outcomes.iter().flat_map(|outcome| &outcome.tally.skips).for_each(|skip| println!("  {skip}"));
+        lines.push("\nSkipped tests:".into());
+        lines.extend(outcomes.iter().flat_map(|outcome| &outcome.tally.skips).map(|skip| format!("  {skip}")));
     }
     let row = |name: &str, [passed, failed, skipped]: [u64; 3], wall: Duration, cpu: Duration, note: &str| {
         let (wall, cpu) = (wall.as_secs_f64(), cpu.as_secs_f64());
-        println!("{name:<9} {passed:>7} {failed:>7} {skipped:>7} {wall:>8.1} {cpu:>8.1}{note}");
+        format!("{name:<9} {passed:>7} {failed:>7} {skipped:>7} {wall:>8.1} {cpu:>8.1}{note}")
     };
-    println!("\n{:<9} {:>7} {:>7} {:>7} {:>8} {:>8}", "step", "passed", "failed", "skipped", "wall s", "CPU s");
+    lines.push(format!(
+        "\n{:<9} {:>7} {:>7} {:>7} {:>8} {:>8}",
+        "step", "passed", "failed", "skipped", "wall s", "CPU s"
+    ));
     for Outcome { step, tally, wall, runner } in outcomes {
         let note = match step {
             _ if runner.buffer.is_some() => "  (concurrent)",
@@ -202,18 +209,39 @@ fn summarize(outcomes: &[Outcome], wall: Duration) -> bool {
             Step::Browser => "  (CPU time omits most of Chromium's)",
             _ => "",
         };
-        row(&step.name(), [tally.passed, tally.failed, tally.skipped], *wall, runner.cpu, note);
+        lines.push(row(&step.name(), [tally.passed, tally.failed, tally.skipped], *wall, runner.cpu, note));
     }
     let sum = |count: fn(&Tally) -> u64| outcomes.iter().map(|outcome| count(&outcome.tally)).sum();
     let [passed, failed, skipped] = [sum(|tally| tally.passed), sum(|tally| tally.failed), sum(|tally| tally.skipped)];
-    row("total", [passed, failed, skipped], wall, outcomes.iter().map(|outcome| outcome.runner.cpu).sum(), "");
-    println!("\n{passed} passed, {failed} failed, {skipped} skipped");
-    failed == 0
+    let cpu = outcomes.iter().map(|outcome| outcome.runner.cpu).sum();
+    lines.push(row("total", [passed, failed, skipped], wall, cpu, ""));
+    if failed > 0 {
+        // A step that passed may have recovered from a failed command, such as an installation.
+        let failing = outcomes.iter().filter(|outcome| outcome.tally.failed > 0);
+        let failures =
+            failing.flat_map(|it| it.runner.failures.iter().map(|failure| (it.step.name(), failure.clone())));
+        lines.push(format!("\n{}", failures::report(&failures.collect::<Vec<_>>())));
+    }
+    lines.push(format!("\n{passed} passed, {failed} failed, {skipped} skipped"));
+    lines.join("\n")
 }
 
 #[cfg(test)]
 mod tests {
-    use super::{Plan, Step};
+    use super::{Duration, Failure, Outcome, Plan, Runner, Step, Tally, summary};
+
+    #[test]
+    fn a_failed_run_ends_with_the_failures_of_its_failed_steps() {
+        let outcome = |step, failed, text| Outcome {
+            step,
+            tally: Tally { passed: 2, failed, ..Tally::default() },
+            wall: Duration::ZERO,
+            runner: Runner { failures: vec![Failure::from_text(text)], ..Runner::default() },
+        };
+        let text =
+            summary(&[outcome(Step::Install, 0, "recovered"), outcome(Step::Rust, 1, "a::b\nwhy")], Duration::ZERO);
+        assert!(text.ends_with("0.0\n\nFAILED rust: a::b\n  why\n\n4 passed, 1 failed, 0 skipped"), "{text}");
+    }
 
     #[test]
     fn only_a_full_run_includes_the_digests() {

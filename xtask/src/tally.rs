@@ -14,7 +14,7 @@ pub struct Tally {
 }
 
 impl Tally {
-    /// Reads one line of libtest, nextest, vitest or the browser test runner.
+    /// Reads one line of libtest, nextest, pytest, vitest or the browser test runner.
     pub fn read(&mut self, line: &str) {
         let line = strip_colors(line);
         if let Some(skip) = skip(&line) {
@@ -25,8 +25,8 @@ impl Tally {
         for pair in words.windows(2) {
             match (pair[0].parse::<u64>(), pair[1]) {
                 (Ok(count), "passed") => self.passed += count,
-                // nextest also reports "timed out" and "exec failed".
-                (Ok(count), "failed" | "timed" | "exec") => self.failed += count,
+                // nextest also reports "timed out" and "exec failed", and pytest errors outside a test's body.
+                (Ok(count), "failed" | "timed" | "exec" | "error" | "errors") => self.failed += count,
                 (Ok(count), "skipped" | "ignored" | "todo") => self.skipped += count,
                 _ => {}
             }
@@ -52,7 +52,9 @@ impl Tally {
 fn summary(line: &str) -> Option<&str> {
     let nextest = || Some(line.trim().strip_prefix("Summary [")?.split_once(" run: ")?.1);
     let browser = || (line.starts_with(|c: char| c.is_ascii_digit()) && line.contains(" passed, ")).then_some(line);
-    line.strip_prefix("test result:").or_else(|| line.trim().strip_prefix("Tests ")).or_else(nextest).or_else(browser)
+    let pytest = || line.strip_prefix("==")?.strip_suffix("==");
+    let vitest = || line.trim().strip_prefix("Tests ");
+    line.strip_prefix("test result:").or_else(vitest).or_else(nextest).or_else(pytest).or_else(browser)
 }
 
 /// The test that a line reports as skipped.
@@ -74,7 +76,7 @@ pub fn nextest_status(line: &str) -> Option<(&str, Option<f64>, &str)> {
 }
 
 /// Removes ECMA-48 colour sequences.
-fn strip_colors(line: &str) -> String {
+pub fn strip_colors(line: &str) -> String {
     let mut plain = String::with_capacity(line.len());
     let mut rest = line;
     while let Some((before, after)) = rest.split_once("\x1b[") {
@@ -111,6 +113,7 @@ mod tests {
             (6, 3, 4)
         );
         assert_eq!(count("9 passed, 0 failed, 1 skipped"), (9, 0, 1));
+        assert_eq!(count("===== 1 failed, 7 passed, 3 skipped, 1 warning, 2 errors in 0.12s ====="), (7, 3, 3));
     }
 
     #[test]
