@@ -3,7 +3,7 @@
 
 import { connect } from "node:net";
 import { cursorOf, press, runInAddress, seekTo, startEndless } from "./runs.mjs";
-import { addExperiment, startLab } from "./sandbox.mjs";
+import { addExperiment, reservePort, startLab } from "./sandbox.mjs";
 import { finish, flush, holds, id, until } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
@@ -150,7 +150,7 @@ async function restart(lab, server) {
 }
 
 addExperiment("mine", 'experiment(\n    title = = "Mine",\n)\n');
-await finish(() =>
+await finish(async () =>
   visit(
     async (lab, { server }) => {
       for (const part of [firstVisit, mistakes, pointer, keyboard, communities, restart])
@@ -159,6 +159,7 @@ await finish(() =>
     {
       colorScheme: "dark",
       args: ["--reporter", "0"],
+      port: await reservePort(),
       expected: /status of 40[14]|net::ERR_|WebSocket connection/,
     },
   ),

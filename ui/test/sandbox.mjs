@@ -2,6 +2,7 @@
 // Test files run concurrently, so they share nothing.
 
 import { spawn } from "node:child_process";
+import { createSocket } from "node:dgram";
 import { once } from "node:events";
 import { mkdirSync, mkdtempSync, rmSync, writeFileSync } from "node:fs";
 import { createServer } from "node:net";
@@ -32,6 +33,27 @@ process.on("exit", () => rmSync(sandbox, { recursive: true, force: true, maxRetr
 /** Adds an experiment to the lab's gallery. */
 export function addExperiment(name, source) {
   writeFileSync(join(experiments, `${name}.star`), source);
+}
+
+/**
+ * A loopback port for a server that restarts, reserved until this process exits. The system could
+ * assign an ephemeral port to another program while the server is down. As in the Rust tests
+ * (tests/kit/src/ports.rs), holding the UDP port above keeps other tests away.
+ */
+export async function reservePort() {
+  for (let nth = 0; nth < 500; nth += 1) {
+    const port = 10_000 + 2 * ((process.pid * 7 + nth) % 500);
+    const [lock, probe] = [createSocket("udp4").unref(), createServer()];
+    try {
+      await once(lock.bind(port + 1, "127.0.0.1"), "listening");
+      await once(probe.listen(port, "127.0.0.1"), "listening");
+      await once(probe.close(), "close");
+      return port;
+    } catch {
+      lock.close();
+    }
+  }
+  throw new Error("no port from 10000 to 10999 is free");
 }
 
 /** Starts a lab. `stop` shuts it down and `kill` crashes it; both wait for it to exit. */

@@ -6,7 +6,7 @@ import { connect } from "node:net";
 import { join } from "node:path";
 import { createInterface } from "node:readline";
 import { setTimeout as sleep } from "node:timers/promises";
-import { bin, deadServer, full, sandbox } from "./sandbox.mjs";
+import { bin, deadServer, full, reservePort, sandbox } from "./sandbox.mjs";
 import { boxOf, finish, holds, id } from "./steps.mjs";
 import { visit } from "./visit.mjs";
 
@@ -17,18 +17,17 @@ const EPOCH_MS = 2000;
 class Tracker {
   constructor(folder) {
     this.folder = folder;
-    this.http = "127.0.0.1:0";
   }
 
   async up() {
+    this.http ??= `127.0.0.1:${await reservePort()}`;
     const places = ["--listen", "127.0.0.1:0", "--http", this.http, "--dir", this.folder];
     const args = ["tracker", "--json", "--epoch", `${EPOCH_MS}ms`, ...places];
     this.process = spawn(bin, args, { stdio: ["ignore", "pipe", "ignore"] });
     this.ended = new Promise((done) => this.process.on("close", done));
     for await (const line of createInterface({ input: this.process.stdout })) {
-      const { address, http } = JSON.parse(line);
+      const { address } = JSON.parse(line);
       this.port = Number(address.split(":")[1]);
-      this.http = http.replace("http://", "");
       return;
     }
     throw new Error("the tracker did not come up");

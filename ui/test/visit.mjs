@@ -8,11 +8,11 @@ import { holds, Lab } from "./steps.mjs";
  * Starts a lab, opens its page, runs `tests`, and checks that the console shows no errors.
  *
  * `tests` receives the page and `{ server, open }`; `open` creates another page with empty storage.
- * `expected` matches the console errors that the tests provoke, `args` are passed to the lab, and
- * the remaining options go to `openPage`.
+ * `expected` matches the console errors that the tests provoke, `args` and `port` are passed to
+ * the lab, and the remaining options go to `openPage`.
  */
-export async function visit(tests, { expected, args, ...options } = {}) {
-  const server = await startLab({ args });
+export async function visit(tests, { expected, args, port, ...options } = {}) {
+  const server = await startLab({ args, port });
   let browser;
   try {
     browser = await openBrowser();
