@@ -161,6 +161,7 @@ pub(super) async fn establish(
         boot: hello.boot,
         stream: RefCell::new(Some(sender)),
         used: Cell::new(tokio::time::Instant::now()),
+        received: Cell::new(0),
     });
     let before = slot.current();
     if slot.offer(&established, inner.me, remote) {
@@ -379,8 +380,11 @@ impl Inner {
         });
     }
 
-    /// May this connection be closed because nothing goes over it? Only who dialled it says so.
+    /// Whether to close this connection as idle, which only the dialling side does. A connection on which not even a
+    /// keep-alive has arrived since the previous call is left to time out, so that the protocol gets [`Link::Down`].
     pub(super) fn rests(&self, link: &Established) -> bool {
-        link.dialler == self.me && link.used.get().elapsed() >= REST
+        let received = link.connection.stats().udp_rx.datagrams;
+        let is_alive = link.received.replace(received) < received;
+        is_alive && link.dialler == self.me && link.used.get().elapsed() >= REST
     }
 }

@@ -17,6 +17,8 @@ pub(super) struct Established {
     pub stream: RefCell<Option<quinn::SendStream>>,
     /// When something last went over it.
     pub used: Cell<tokio::time::Instant>,
+    /// The number of UDP datagrams received, as of the last check for idleness.
+    pub received: Cell<u64>,
 }
 
 impl Established {

@@ -11,7 +11,7 @@ use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
 use super::endpoint::NEAR_PACKET;
-use super::{Goodbye, Input, Links, MAX_INBOX, MAX_QUEUED, Outgoing, Setup};
+use super::{Goodbye, Input, Links, MAX_INBOX, MAX_QUEUED, Outgoing, REST, Setup};
 use crate::book::{AddressBook, Origin};
 use crate::clock::{RunClock, monotonic_ns};
 use crate::emitter::{Outbox, TraceEmitter};
@@ -340,5 +340,22 @@ fn links_hint_when_they_come_up_and_break() {
             }
         }
         assert_eq!(hints, [(one.id(), Link::Up), (one.id(), Link::Down)]);
+    });
+}
+
+#[test]
+fn an_unused_connection_is_closed_as_idle_only_while_its_peer_responds() {
+    local(async {
+        let (mut one, mut two) = (side(1), side(2));
+        one.knows(&two);
+        one.send(&two, b"ping");
+        two.message().await.unwrap();
+        two.send(&one, b"pong");
+        one.message().await.unwrap();
+        let link = one.links.0.slot(two.id()).unwrap().current().unwrap();
+        link.used.set(tokio::time::Instant::now() - REST);
+        assert!(one.links.0.rests(&link));
+        // No packet can arrive between the two calls, as if the peer had crashed.
+        assert!(!one.links.0.rests(&link));
     });
 }
