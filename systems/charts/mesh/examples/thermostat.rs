@@ -5,6 +5,7 @@
 
 use std::collections::BTreeMap;
 use std::error::Error;
+use std::pin::pin;
 use std::process::{Child, Command, Stdio};
 use std::time::Duration;
 
@@ -97,11 +98,13 @@ async fn run_thermostat() -> Outcome {
     let node = NetworkedChart::start(&thermostat()?, Rooms::new(), settings("thermostat", links, "thermostat", &key)?);
     let sensors = ROOMS.map(|room| start(room, &key, &join));
     let mut state = node.state();
+    // One listener for the whole loop: a new one for each iteration would miss a signal that arrives with a change of state.
+    let mut interrupted = pin!(tokio::signal::ctrl_c());
     loop {
         println!("{}", *state.borrow_and_update());
         tokio::select! {
             changed = state.changed() => changed?,
-            _ = tokio::signal::ctrl_c() => break,
+            _ = &mut interrupted => break,
         }
     }
     for sensor in sensors {
