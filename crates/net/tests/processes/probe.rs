@@ -8,6 +8,10 @@ use serde::{Deserialize, Serialize};
 /// How often a peer pings each neighbor.
 pub const EVERY: Duration = Duration::from_millis(20);
 
+/// The number of pings to each neighbor that carry ballast. An endless stream of them would saturate a busy machine, and
+/// the pongs would be dropped from full link queues.
+const BALLAST_PINGS: u64 = 10;
+
 /// The key under which a peer counts its boots.
 const BOOTS: &[u8] = b"boots";
 
@@ -15,7 +19,7 @@ const BOOTS: &[u8] = b"boots";
 pub struct Config {
     /// The target of each peer: so many pongs since its boot.
     pub pongs: u64,
-    /// Bytes that a ping carries.
+    /// Bytes that each of the first [`BALLAST_PINGS`] pings carries.
     pub ballast: usize,
     /// Pings and pongs may be lost.
     pub lossy: bool,
@@ -109,7 +113,8 @@ impl Protocol for Probe {
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, number: u64) {
         cx.note(format_args!("clock {}", cx.now.as_nanos()));
-        let (lossy, ballast) = (cx.config.lossy, vec![7; cx.config.ballast]);
+        let bytes = if number < BALLAST_PINGS { cx.config.ballast } else { 0 };
+        let (lossy, ballast) = (cx.config.lossy, vec![7; bytes]);
         cx.send_all(cx.neighbors.iter().copied(), &Message::Ping { number, ballast, lossy });
         cx.set_timer(EVERY, number + 1);
     }
