@@ -3,7 +3,7 @@
 import { cpSync } from "node:fs";
 import { join } from "node:path";
 import { fileURLToPath } from "node:url";
-import { cursorOf, post, recordingOf, runInAddress, setDetails } from "./runs.mjs";
+import { cursorOf, recordingOf, setDetails } from "./runs.mjs";
 import { experiments } from "./sandbox.mjs";
 import { finish, holds, id, until } from "./steps.mjs";
 import { byId, simulate } from "./truth.mjs";
@@ -34,19 +34,20 @@ const logsShown = (page) =>
 const isLeader = (row) => row.role.startsWith("leader");
 const termOf = (row) => Number(/term (\d+)/.exec(row.role)[1]);
 
-const setSpeed = (page, speed) => post(page, `runs/${runInAddress(page)}/speed`, { speed });
-
 /** Three clicks: the experiment, the leader, Isolate. The page follows the live run. */
 async function raft(lab) {
   const { page } = lab;
+  // The experiment's own faults begin after 2 s, and would race with the clicks on a busy machine.
+  // So the run starts slowly and without them; a nemesis replaces the partition.
+  const values = { crashes: 0, lose_disk: false, nemesis: "1ms" };
+  await page.route("**/api/runs", (route) => {
+    const order = route.request().postDataJSON();
+    return route.continue(order ? { postData: { ...order, values, speed: "0.3" } } : {});
+  });
   await lab.click("experiment-raft");
-  await page.waitForSelector(id("run-speed"));
-  // Not one of the user's interactions: a slow machine must not click after the run's own partition.
-  await setSpeed(page, "0.3");
   const old = await until(async () => (await logsShown(page)).rows.find(isLeader));
   await page.click(`${id(`log-${old.peer}`)} button`);
   await lab.click("isolate");
-  await setSpeed(page, "1");
   const isNewLeader = (row) => isLeader(row) && row.peer !== old.peer && row.diverging.length > 0;
   const { rows, diverge } = await until(async () => {
     const shown = await logsShown(page);

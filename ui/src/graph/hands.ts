@@ -37,7 +37,8 @@ export function attachHands(on: HTMLElement, stage: Stage, listener: HandsListen
   };
 
   const down = (event: PointerEvent) => {
-    if (event.button !== 0) return;
+    // Capturing the pointer would take the click away from a button on the picture.
+    if (event.button !== 0 || (event.target as Element).closest("button")) return;
     const at = place(event);
     on.setPointerCapture(event.pointerId);
     const lasso = event.shiftKey ? [at] : null;
