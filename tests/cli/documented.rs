@@ -25,12 +25,26 @@ fn is_simulation(words: &[String]) -> bool {
     ["run", "explore"].contains(&words[0].as_str()) && !words.iter().any(|word| word == "--on")
 }
 
+/// Whether a command injects a bug, or turns off a defence.
+fn has_bug(words: &[String]) -> bool {
+    let has = |part| words.iter().any(|word| word.contains(part));
+    has("bug=") || has("write-back") || has("entropy") || has("attack=") && !has("signed=true")
+}
+
+fn is_bug_search(words: &[String]) -> bool {
+    words[0] == "explore" && is_simulation(words) && has_bug(words)
+}
+
+/// Makes the paths of the checkout's experiments absolute, because the commands run in a temporary folder.
+fn resolved(word: &str) -> String {
+    if word.ends_with(".star") { root().join(word).display().to_string() } else { word.into() }
+}
+
 /// Makes a command end soon: fewer peers, smaller files, and outside of a full run one seed.
 fn shortened(words: &[String]) -> Vec<String> {
-    let mut words: Vec<String> = words.iter().filter(|word| *word != "--watch").cloned().collect();
+    let mut words: Vec<String> = words.iter().filter(|word| *word != "--watch").map(|word| resolved(word)).collect();
     for place in 1..words.len() {
         words[place] = match (words[place - 1].as_str(), words[place].as_str()) {
-            (_, file) if file.ends_with(".star") => root().join(file).display().to_string(),
             (_, "peers=10,100,1000") => "peers=10,20".into(),
             ("--peers" | "--kib", "1000000" | "65536" | "10000") => "100".into(),
             _ if is_full() => continue,
@@ -56,21 +70,57 @@ fn shortened(words: &[String]) -> Vec<String> {
 
 #[test]
 fn runs_and_searches_succeed_unless_they_inject_a_bug() {
-    let commands: Vec<_> = commands().into_iter().filter(|words| is_simulation(words)).collect();
-    assert!(commands.len() > 30, "{commands:?}");
+    let commands: Vec<_> =
+        commands().into_iter().filter(|words| is_simulation(words) && !is_bug_search(words)).collect();
+    assert!(commands.len() > 20, "{commands:?}");
     let mut wrong = Vec::new();
     for words in commands {
-        let has = |part| words.iter().any(|word| word.contains(part));
-        let has_bug = has("bug=") || has("write-back") || has("entropy") || has("attack=") && !has("signed=true");
-        // Finding and shrinking a bug is left to a full run.
-        let is_unchecked = has_bug && words[0] == "explore" && !is_full();
-        let words = [shortened(&words), if is_unchecked { vec!["--check=none".into()] } else { Vec::new() }].concat();
-        let said = run(folder().path(), &words);
-        if said.code != Some(has_bug.into()) && !(is_unchecked && said.code == Some(0)) {
-            wrong.push(format!("{}\n{said:#?}", words.join(" ")));
+        let said = run(folder().path(), shortened(&words));
+        if said.code != Some(has_bug(&words).into()) {
+            wrong.push(format!("{}\n{said:#?}", shortened(&words).join(" ")));
         }
     }
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
+}
+
+/// Each search for a bug, exactly as written, finds and saves a counterexample. The slowest are tests of their own.
+mod bug_searches {
+    use super::*;
+
+    const SLOWEST: [&str; 3] = ["raft", "dht", "examples/python/abd.star"];
+
+    fn find_their_bugs(is_chosen: impl Fn(&str) -> bool) {
+        let searches: Vec<_> =
+            commands().into_iter().filter(|words| is_bug_search(words) && is_chosen(&words[1])).collect();
+        assert!(!searches.is_empty());
+        for words in searches {
+            let folder = folder();
+            let said = run(folder.path(), words.iter().map(|word| resolved(word)));
+            let is_saved = fs::read_dir(folder.path().join("failures")).is_ok_and(|files| files.count() > 0);
+            let is_found = said.code == Some(1) && said.out.contains("violated") && is_saved;
+            assert!(is_found, "{}\n{said:#?}", words.join(" "));
+        }
+    }
+
+    #[test]
+    fn raft() {
+        find_their_bugs(|experiment| experiment == SLOWEST[0]);
+    }
+
+    #[test]
+    fn dht() {
+        find_their_bugs(|experiment| experiment == SLOWEST[1]);
+    }
+
+    #[test]
+    fn python() {
+        find_their_bugs(|experiment| experiment == SLOWEST[2]);
+    }
+
+    #[test]
+    fn others() {
+        find_their_bugs(|experiment| !SLOWEST.contains(&experiment));
+    }
 }
 
 /// These need servers, earlier runs or placeholders filled in. The tests of each command run them.
