@@ -1,14 +1,15 @@
 //! Measures how long each way of searching takes to find each known bug, and that correct versions raise no alarm.
 //!
-//! Usage: `cargo bench -p rumormill-bugs -- [FILTER..] [--listed=S] [--random=S] [--guided=S] [--starts=N] [--explain]`.
+//! Usage: `cargo bench -p rumormill-bugs -- [FILTER..] [--listed=S] [--random=S] [--guided=S] [--starts=N] [--explain] [--save]`.
 //! A filter is part of a name such as `raft/forgets-votes`. S is the time budget of one search in seconds, 60 by
-//! default; 0 skips the strategy.
+//! default; 0 skips the strategy. `--save` writes the first counterexample of each bug to `counterexamples/`, from which
+//! the tests replay the bugs that take long to find.
 
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use rumormill_bugs::{Strategy, System, systems};
+use rumormill_bugs::{Strategy, System, counterexample_file, systems};
 use rumormill_core::plan::Fault;
 use rumormill_sim::search::{Finding, Progress};
 
@@ -49,6 +50,10 @@ fn search(system: &System, bug: &str, strategy: Strategy, start: u64, budget: f6
     };
     if bug == "none" || std::env::args().any(|word| word == "--explain") {
         println!("seed {}: {counterexample}", counterexample.settings.seed);
+    }
+    if !findings.is_cancelled && std::env::args().any(|word| word == "--save") {
+        let file = counterexample_file(system.name, bug);
+        std::fs::write(&file, &counterexample.json).unwrap_or_else(|error| panic!("{}: {error}", file.display()));
     }
     let faults = counterexample.settings.plan.faults.iter().filter(|timed| timed.fault != Fault::Wait).count();
     let size = (counterexample.settings.peers, faults, counterexample.report.virtual_time.as_secs_f64());

@@ -1,6 +1,7 @@
 //! A catalogue of known bugs, from the literature and from this project's history. All bugs of one protocol are searched
 //! with the same settings: for a built-in system, those of `rumormill explore`.
 
+use std::path::{Path, PathBuf};
 use std::time::Duration;
 
 use rumormill_check::{RUNTIME_PROPERTIES, general};
@@ -114,6 +115,12 @@ pub fn systems() -> Vec<System> {
             experiment::<Communities>(include_str!("../../../systems/community/service/experiments/community.star")),
         ),
     ]
+}
+
+/// The saved counterexample of a bug that takes long to find.
+#[must_use]
+pub fn counterexample_file(system: &str, bug: &str) -> PathBuf {
+    Path::new(env!("CARGO_MANIFEST_DIR")).join(format!("counterexamples/{system}-{bug}.json"))
 }
 
 impl System {

@@ -1,30 +1,90 @@
 //! The search finds the catalogue's bugs, and raises no alarm without them.
 
+use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 
 use rumormill_sim::search::{Finding, Progress};
-use rumormill_test_kit::{is_full, scaled};
+use rumormill_sim::testing::replay;
+use rumormill_test_kit::{is_full, scaled, skip};
 
 use super::*;
 
-/// The bugs that take more than about 50,000 events. Only a full run searches for them.
-const SLOW: &str = "forgets-votes counts-old-terms reuses-incarnations compares-log-lengths counts-stale-votes \
-    commits-unchecked-entries acknowledges-early overlaps-changes forgets-promises accept-keeps-promise \
-    counts-stale-promises reuses-ballots counts-duplicates answers-alone";
+fn assert_found(system: &System, bug: &str) {
+    let cancel = &AtomicBool::new(false);
+    let skip_shrinking = |progress: Progress<'_>| {
+        let is_found = matches!(progress, Progress::Shrinking { .. });
+        cancel.fetch_or(is_found, Ordering::Relaxed);
+    };
+    let finding = system.search(bug, Strategy::Guided, 1..=20_000).watch(skip_shrinking, cancel).run().finding;
+    assert!(matches!(finding, Some(Finding::Counterexample(_))), "{}/{bug}: {finding:?}", system.name);
+}
+
+/// The saved counterexample violates the same property again, and passes without the bug.
+fn assert_replays<P: Simulate>(system: &str, bug: &str) {
+    let file = counterexample_file(system, bug);
+    let mut case: serde_json::Value = serde_json::from_slice(&fs::read(&file).unwrap()).unwrap();
+    assert_eq!(case["parameters"]["bug"]["text"], bug);
+    let violation = format!("property {} was violated", case["property"].as_str().unwrap());
+    let result = replay::<P>(&file).map(|report| report.outcome);
+    assert!(
+        result.as_ref().is_err_and(|failure| failure.to_string().contains(&violation)),
+        "{result:?}\nIf the protocol's timing has changed, save a new counterexample:\n\
+         cargo bench -p rumormill-bugs -- {system}/{bug} --save --starts=1 --listed=0 --random=0 --guided=600"
+    );
+    case["parameters"]["bug"]["text"] = "none".into();
+    let corrected = tempfile::NamedTempFile::new().unwrap();
+    fs::write(&corrected, case.to_string()).unwrap();
+    replay::<P>(&corrected).unwrap();
+}
+
+fn system_named(name: &str) -> System {
+    systems().into_iter().find(|system| system.name == name).unwrap()
+}
+
+/// Declares the bugs that take more than 200,000 events to find from seed 1.
+macro_rules! slow_bugs {
+    ($($test:ident: $protocol:ty, $system:literal, $bug:literal;)*) => {
+        const SLOW: &[(&str, &str)] = &[$(($system, $bug)),*];
+
+        $(mod $test {
+            use super::*;
+
+            #[test]
+            fn is_replayed() {
+                assert_replays::<$protocol>($system, $bug);
+            }
+
+            #[test]
+            fn is_found() {
+                if !is_full() {
+                    return skip("this search runs only with --full; a saved counterexample is replayed instead");
+                }
+                assert_found(&system_named($system), $bug);
+            }
+        })*
+    };
+}
+
+slow_bugs! {
+    raft_forgets_votes: ReplicatedLog, "raft", "forgets-votes";
+    raft_counts_old_terms: ReplicatedLog, "raft", "counts-old-terms";
+    raft_counts_stale_votes: ReplicatedLog, "raft", "counts-stale-votes";
+    raft_overlaps_changes: ReplicatedLog, "raft", "overlaps-changes";
+    paxos_accept_keeps_promise: paxos::Paxos, "paxos", "accept-keeps-promise";
+    paxos_reuses_ballots: paxos::Paxos, "paxos", "reuses-ballots";
+    abd_counts_duplicates: abd::Abd, "abd", "counts-duplicates";
+}
 
 #[test]
-fn known_bugs_are_found() {
+fn all_other_bugs_are_found() {
+    let mut found = 0;
     for system in systems() {
-        for bug in system.bugs.iter().filter(|bug| is_full() || !SLOW.contains(*bug)) {
-            let cancel = &AtomicBool::new(false);
-            let skip_shrinking = |progress: Progress<'_>| {
-                let is_found = matches!(progress, Progress::Shrinking { .. });
-                cancel.fetch_or(is_found, Ordering::Relaxed);
-            };
-            let finding = system.search(bug, Strategy::Guided, 1..=20_000).watch(skip_shrinking, cancel).run().finding;
-            assert!(matches!(finding, Some(Finding::Counterexample(_))), "{}/{bug}: {finding:?}", system.name);
+        for bug in system.bugs.iter().filter(|bug| !SLOW.contains(&(system.name, **bug))) {
+            assert_found(&system, bug);
+            found += 1;
         }
     }
+    assert_eq!(found + SLOW.len(), 35, "the number of bugs in README.md and docs/figures.md");
 }
 
 #[test]
@@ -38,6 +98,5 @@ fn correct_versions_raise_no_alarm() {
 /// A front end crashes between writing a call's end and its client's token.
 #[test]
 fn a_torn_write_of_a_synthetic_client_is_no_violation() {
-    let store = systems().into_iter().find(|system| system.name == "store").unwrap();
-    store.search("none", Strategy::Random, 1200..=1200).check().unwrap();
+    system_named("store").search("none", Strategy::Random, 1200..=1200).check().unwrap();
 }
