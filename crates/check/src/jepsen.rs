@@ -4,33 +4,42 @@
 //! simulations ([`Workload`]) all use these checkers. The guide "Checking histories" (`docs/histories.md`) defines each
 //! model and anomaly.
 
+mod checker;
 mod counts;
 mod datum;
-mod edn;
+mod events;
+mod evidence;
 mod history;
+mod keys;
 mod linear;
+mod log;
+mod order;
 mod read;
 mod sets;
+mod syntax;
 #[cfg(test)]
 mod tests;
 mod timeline;
 mod txn;
 mod workload;
 
-use std::collections::BTreeMap;
-
 use serde::Serialize;
 
+pub use checker::Checker;
 pub use datum::Datum;
-pub use edn::DEPTH_MAX;
+pub use events::EventCounts;
 pub use history::{BadInput, History, Operation, Outcome};
+pub use order::Order;
 pub use read::{BYTES_MAX, fuzz};
+pub use syntax::DEPTH_MAX;
 pub use timeline::timeline;
 pub use txn::Consistency;
 pub use workload::Workload;
 
 /// The most operations of a witness that an explanation lists.
 const LISTED_MAX: usize = 20;
+
+const RAISE_LIMIT: &str = "; `rumormill check` raises the limit with --scale-limits";
 
 /// What the operations of a history mean.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
@@ -54,11 +63,19 @@ pub enum Model {
     RwRegister,
     /// Transactions that read and append to lists.
     ListAppend,
+    /// A linearizable register with `read` and `write`.
+    Register,
+    /// Linearizable transactions that read and write registers. Values may be written more than once.
+    MultiRegister,
 }
 
 impl Model {
+    /// The first nine models with their names.
+    #[deprecated(note = "use `Model::NAMED`, which has every model")]
+    pub const ALL: [(&str, Self); 9] = *Self::NAMED.first_chunk().expect("there are more than nine models");
+
     /// Every model with its name.
-    pub const ALL: [(&str, Self); 9] = [
+    pub const NAMED: &[(&str, Self)] = &[
         ("cas-register", Self::CasRegister),
         ("kv", Self::Kv),
         ("mutex", Self::Mutex),
@@ -68,32 +85,27 @@ impl Model {
         ("bank", Self::Bank),
         ("rw-register", Self::RwRegister),
         ("list-append", Self::ListAppend),
+        ("register", Self::Register),
+        ("multi-register", Self::MultiRegister),
     ];
+
+    fn is_register(self) -> bool {
+        matches!(self, Self::Register | Self::CasRegister | Self::Kv)
+    }
+
+    fn is_transactional(self) -> bool {
+        matches!(self, Self::RwRegister | Self::ListAppend | Self::MultiRegister)
+    }
 }
 
 impl std::str::FromStr for Model {
     type Err = String;
 
     fn from_str(name: &str) -> Result<Self, String> {
-        let found = Self::ALL.into_iter().find(|(known, _)| *known == name).map(|(_, model)| model);
-        found.ok_or_else(|| format!("unknown model {name:?}; choose {}", Self::ALL.map(|(name, _)| name).join(", ")))
+        let found = Self::NAMED.iter().find(|(known, _)| *known == name).map(|(_, model)| *model);
+        let names = || Self::NAMED.iter().map(|(name, _)| *name).collect::<Vec<_>>().join(", ");
+        found.ok_or_else(|| format!("unknown model {name:?}; choose {}", names()))
     }
-}
-
-/// A model and its options.
-#[derive(Clone, Debug)]
-#[non_exhaustive]
-pub struct Checker {
-    /// The model.
-    pub model: Model,
-    /// Transactions must satisfy all of these. The default is strict serializability.
-    pub consistency: Vec<Consistency>,
-    /// Whether every value is a pair `[key value]`, and each key is checked by itself. For registers this is detected.
-    pub is_independent: bool,
-    /// The sum of a bank's balances. The default is that of the first read.
-    pub total: Option<i64>,
-    /// Whether a bank's balances may be negative.
-    pub allows_negative_balances: bool,
 }
 
 /// The result of a check.
@@ -106,11 +118,14 @@ pub struct Analysis {
     pub anomalies: Vec<Anomaly>,
     /// Why the check is incomplete, if it is.
     pub undecided: Option<String>,
-    /// Remarks that do not affect the verdict.
+    /// What was ignored or assumed, and what the checker could not rule out.
     pub notes: Vec<String>,
     /// For `set-full`: the nanoseconds until each element was in all later reads, in ascending order.
     #[serde(skip)]
     pub stable_latencies: Vec<u64>,
+    /// Whether it is undecided because of a limit.
+    #[serde(skip)]
+    is_over_limit: bool,
 }
 
 /// A violation of the model.
@@ -148,6 +163,17 @@ impl Analysis {
         }
     }
 
+    fn give_up(&mut self, why: &str) {
+        (self.undecided, self.is_over_limit) = (Some(format!("{why}{RAISE_LIMIT}")), true);
+    }
+
+    /// Adds a note, unless another key has added it.
+    fn note(&mut self, text: String) {
+        if !self.notes.contains(&text) {
+            self.notes.push(text);
+        }
+    }
+
     fn has(&self, name: &str) -> bool {
         self.anomalies.iter().any(|anomaly| anomaly.name == name)
     }
@@ -179,75 +205,54 @@ struct Entry<'a> {
     result: &'a Datum,
 }
 
-impl Entry<'_> {
+/// A step of a transaction: whether it writes, its key and its value.
+type Step<'a> = (bool, &'a Datum, &'a Datum);
+
+impl<'a> Entry<'a> {
     fn is_ok(&self) -> bool {
         self.operation.outcome == Outcome::Ok
     }
 
-    fn expected(&self, what: &str) -> BadInput {
-        let text = format!("{}: expected {what}; is this the right model?", self.operation);
-        BadInput { line: 0, text }
-    }
-}
-
-impl Checker {
-    /// Creates a checker with the default options.
-    #[must_use]
-    pub fn new(model: Model) -> Self {
-        let consistency = vec![Consistency::STRICT_SERIALIZABLE];
-        Self { model, consistency, is_independent: false, total: None, allows_negative_balances: false }
-    }
-
-    /// Checks a history.
-    ///
-    /// # Errors
-    /// When an operation does not belong to the model.
-    pub fn check(&self, history: &History) -> Result<Analysis, BadInput> {
-        let mut analysis = Analysis::default();
-        let is_txn = matches!(self.model, Model::RwRegister | Model::ListAppend);
-        if history.is_unordered && (!is_txn || self.consistency.iter().any(|model| model.is_real_time())) {
-            let text = "the history has no invocations, so its real-time order is unknown; add them, or check \
-                        transactions against a model such as serializable";
-            return Err(BadInput { line: 0, text: text.into() });
-        }
-        for entries in self.partition(history)?.values() {
-            match self.model {
-                Model::CasRegister | Model::Kv | Model::Mutex => linear::check(self.model, entries, &mut analysis),
-                Model::Counter => counts::counter(entries, &mut analysis),
-                Model::Bank => counts::bank(self, entries, &mut analysis),
-                Model::Set | Model::SetFull => sets::check(self.model, entries, &mut analysis),
-                Model::RwRegister | Model::ListAppend => txn::check(self, entries, &mut analysis),
-            }?;
-        }
-        if history.operations.iter().all(|operation| operation.outcome != Outcome::Ok) {
-            analysis.undecided = Some("no operation succeeded, so there is nothing to check".into());
-        } else if analysis.checked == 0 && analysis.undecided.is_none() {
-            analysis.notes.push("no read succeeded, so the history is valid only vacuously".into());
-        }
-        analysis.stable_latencies.sort_unstable();
-        Ok(analysis)
-    }
-
-    /// Groups the operations by key.
-    fn partition<'a>(&self, history: &'a History) -> Result<BTreeMap<Option<&'a Datum>, Vec<Entry<'a>>>, BadInput> {
-        let is_keyed = |operation: &Operation| match (operation.argument.pair(), &*operation.f) {
-            (Some((_, value)), "cas") => value.pair().is_some(),
-            (Some((_, value)), "read" | "get") => *value == Datum::Nil,
-            (pair, _) => pair.is_some(),
+    /// Returns an update's value: as in Knossos, that of its successful completion, unless that only acknowledges it.
+    fn value(&self) -> &'a Datum {
+        let is_acknowledgement = match self.result {
+            Datum::Nil => true,
+            Datum::Bool(true) => !matches!(self.argument, Datum::Bool(_)),
+            other => other.text().is_some_and(|text| text.eq_ignore_ascii_case("ok")),
         };
-        let is_independent = self.is_independent
-            || matches!(self.model, Model::CasRegister | Model::Kv) && history.operations.iter().all(is_keyed);
-        let mut parts: BTreeMap<_, Vec<_>> = BTreeMap::new();
-        for (index, operation) in history.operations.iter().enumerate() {
-            let mut entry = Entry { index, operation, argument: &operation.argument, result: &operation.result };
-            let mut key = operation.key.as_ref();
-            if is_independent {
-                let (own, argument) = entry.argument.pair().ok_or_else(|| entry.expected("a pair [key value]"))?;
-                let result = entry.result.pair().filter(|(key, _)| *key == own).map(|(_, result)| result);
-                (key, entry.argument, entry.result) = (Some(own), argument, result.unwrap_or(entry.result));
+        if self.is_ok() && (!is_acknowledgement || *self.argument == Datum::Nil) { self.result } else { self.argument }
+    }
+
+    /// Returns a transaction's steps, given the names of a write. `[:r key]` is a read of nil.
+    fn steps(&self, write: &[&str]) -> Result<impl Iterator<Item = Result<Step<'a>, BadInput>>, BadInput> {
+        let malformed = move || self.expected(&format!("a list of [:r key value] and [:{} key value]", write[0]));
+        let parse = move |step: &'a Datum| {
+            let (f, key, value) = match step.items()? {
+                [f, key] => (f, key, None),
+                [f, key, value] => (f, key, Some(value)),
+                _ => return None,
+            };
+            match f.text()?.trim_start_matches(':') {
+                "r" | "read" => Some((false, key, value.unwrap_or(&Datum::Nil))),
+                f => value.filter(|_| write.contains(&f)).map(|value| (true, key, value)),
             }
-            parts.entry(key).or_default().push(entry);
+        };
+        let invoked = self.argument.items().unwrap_or_default();
+        let steps = self.value().items().ok_or_else(malformed)?;
+        let is_unanswered = self.is_ok() && std::ptr::eq(self.value(), self.argument);
+        if steps.len() < invoked.len() || is_unanswered && steps.iter().filter_map(parse).any(|(writes, ..)| !writes) {
+            return Err(
+                self.refuse("its completion must have the steps of its invocation, with the values that they read")
+            );
         }
-        Ok(parts)
+        Ok(steps.iter().map(move |step| parse(step).ok_or_else(malformed)))
+    }
+
+    fn refuse(&self, why: &str) -> BadInput {
+        BadInput { line: 0, text: format!("{}: {why}", self.operation) }
+    }
+
+    fn expected(&self, what: &str) -> BadInput {
+        self.refuse(&format!("expected {what}; is this the right model?"))
     }
 }

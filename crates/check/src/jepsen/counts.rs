@@ -3,14 +3,15 @@
 use super::{Analysis, BadInput, Checker, Datum, Entry, Outcome};
 
 /// A read must include every addition that completed before it began, and may include those that overlap it.
-pub(super) fn counter(entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
+pub(super) fn counter(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
+    let initial = i128::from(checker.initial.int().unwrap_or(0));
     let (mut invoked, mut completed, mut reads) = (Vec::new(), Vec::new(), Vec::new());
     for entry in entries {
         let integer = |value: &Datum| value.int().map(i128::from).ok_or_else(|| entry.expected("an integer"));
         match (&*entry.operation.f, entry.operation.acknowledged()) {
             ("add", _) if entry.operation.outcome == Outcome::Fail => {}
             ("add", acknowledged) => {
-                let delta = integer(entry.argument)?;
+                let delta = integer(entry.value())?;
                 invoked.push((entry.operation.invoked, delta));
                 completed.extend(acknowledged.map(|at| (at, delta)));
             }
@@ -23,11 +24,15 @@ pub(super) fn counter(entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<
     let (invoked, completed) = (Sums::new(invoked), Sums::new(completed));
     for (entry, end, value) in reads {
         let (possible, certain) = (invoked.before(end), completed.before(entry.operation.invoked));
-        let (least, most) = (certain.increments + possible.decrements, possible.increments + certain.decrements);
+        let (least, most) =
+            (initial + certain.increments + possible.decrements, initial + possible.increments + certain.decrements);
         analysis.checked += 1;
         if !(least..=most).contains(&value) {
             analysis.report("out-of-bounds", [entry.index], || format!("the additions allow only {least} to {most}"));
         }
+    }
+    if analysis.anomalies.is_empty() {
+        analysis.note("not ruled out: nonlinearizable reads within the bounds that concurrent additions allow".into());
     }
     Ok(())
 }
@@ -59,6 +64,7 @@ impl Sums {
 /// Transfers keep the total, so every read must see it.
 pub(super) fn bank(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
     let mut expected = checker.total.map(|total| (i128::from(total), None));
+    let mut reads = 0;
     for entry in entries {
         match &*entry.operation.f {
             "read" if entry.is_ok() => analysis.checked += 1,
@@ -66,7 +72,9 @@ pub(super) fn bank(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Anal
             _ => return Err(entry.expected("read or transfer")),
         }
         let mut total = 0;
-        for (account, balance) in entry.result.entries().ok_or_else(|| entry.expected("a map of balances"))? {
+        let balances = entry.result.entries().ok_or_else(|| entry.expected("a map of balances"))?;
+        reads += usize::from(!balances.is_empty());
+        for (account, balance) in balances {
             let mut report = |name| analysis.report(name, [entry.index], || format!("account {account} has {balance}"));
             match balance {
                 Datum::Nil => report("nil-balance"),
@@ -81,6 +89,15 @@ pub(super) fn bank(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Anal
             let witness = first.into_iter().chain([entry.index]);
             analysis.report("wrong-total", witness, || format!("the balances add up to {total}, not {expected}"));
         }
+    }
+    match expected {
+        Some((_, Some(_))) if reads < 2 => {
+            analysis.undecided = Some("fewer than two reads have balances to compare; give --total-amount".into());
+        }
+        Some((total, Some(_))) => {
+            analysis.note(format!("the total of {total} is that of the first read; see --total-amount"))
+        }
+        _ => {}
     }
     Ok(())
 }

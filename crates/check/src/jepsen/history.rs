@@ -5,7 +5,8 @@ use std::fmt;
 
 use serde::{Deserialize, Serialize};
 
-use super::Datum;
+use super::events::Source;
+use super::{Datum, EventCounts};
 
 /// How an operation ended.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -55,9 +56,16 @@ pub struct Operation {
     pub times: [u64; 2],
     /// The line of the invocation in its file, or 0.
     pub line: usize,
+    /// Whether it has the field `final?`.
+    #[serde(skip)]
+    pub(super) is_final: bool,
 }
 
 impl Operation {
+    pub(super) fn is_read(&self) -> bool {
+        matches!(&*self.f, "read" | "get")
+    }
+
     /// Returns the index of the event from which on the operation has certainly taken effect.
     #[must_use]
     pub fn acknowledged(&self) -> Option<usize> {
@@ -90,19 +98,35 @@ pub struct BadInput {
 }
 
 /// The operations of all clients.
-#[derive(Clone, Debug, Default, PartialEq, Eq)]
+#[derive(Clone, Debug, Default)]
 pub struct History {
     /// The operations in the order of their invocations.
     pub operations: Vec<Operation>,
     /// The number of events, including those of the nemesis.
     pub(super) events: usize,
     /// The operation in flight of each process.
-    pending: BTreeMap<i64, usize>,
+    pub(super) pending: BTreeMap<i64, usize>,
     /// Whether the file had completions only, so that the real-time order is unknown.
     pub(super) is_unordered: bool,
+    pub(super) source: Source,
 }
 
+/// Histories are equal if their events are, whatever else their files had.
+impl PartialEq for History {
+    fn eq(&self, other: &Self) -> bool {
+        (&self.operations, self.events, self.is_unordered) == (&other.operations, other.events, other.is_unordered)
+    }
+}
+
+impl Eq for History {}
+
 impl History {
+    /// Returns how many events of its file were read, used and ignored.
+    #[must_use]
+    pub fn event_counts(&self) -> EventCounts {
+        self.source.counts
+    }
+
     /// Appends an invocation. An operation that the process still has in flight keeps its unknown outcome.
     pub fn invoke(&mut self, process: i64, f: &str, argument: Datum, time: u64) -> &mut Operation {
         let index = self.operations.len();
@@ -118,6 +142,7 @@ impl History {
             completed: None,
             times: [time; 2],
             line: 0,
+            is_final: false,
         });
         self.events += 1;
         &mut self.operations[index]

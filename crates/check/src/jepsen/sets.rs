@@ -12,6 +12,8 @@ struct Element<'a> {
     /// The latest reads, by their invocations, that had it and that did not.
     present: Option<&'a Entry<'a>>,
     absent: Option<&'a Entry<'a>>,
+    /// The latest final read that did not have it.
+    finally_absent: Option<&'a Entry<'a>>,
 }
 
 pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
@@ -19,8 +21,8 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
     for entry in entries {
         match &*entry.operation.f {
             "add" | "broadcast" if entry.operation.outcome != Outcome::Fail => {
-                let new = Element { add: entry, known: None, present: None, absent: None };
-                let element = elements.entry(entry.argument).or_insert(new);
+                let new = Element { add: entry, known: None, present: None, absent: None, finally_absent: None };
+                let element = elements.entry(entry.value()).or_insert(new);
                 element.known = earlier(element.known, entry);
             }
             "read" if entry.is_ok() => reads.push(entry),
@@ -28,8 +30,17 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
             _ => return Err(entry.expected("add or read")),
         }
     }
+    let mut finals = final_reads(model, entries);
+    if let Some(failed) = finals.values().find(|read| !read.is_ok()) {
+        analysis.note(format!("not every final read succeeded: {}", failed.operation));
+    }
+    finals.retain(|_, read| read.is_ok());
     if model == Model::Set {
-        reads.drain(..reads.len().saturating_sub(1));
+        let early = reads.len() - finals.len().max(1).min(reads.len());
+        reads.drain(..early);
+        if early > 0 {
+            analysis.note("reads before the end of the additions are ignored; set-full checks them".into());
+        }
     }
     for &read in &reads {
         let mut members: Vec<&Datum> = read.result.items().ok_or_else(|| read.expected("a list"))?.iter().collect();
@@ -43,34 +54,57 @@ pub(super) fn check(model: Model, entries: &[Entry<'_>], analysis: &mut Analysis
             analysis.report("unexpected", [read.index], || format!("{} was read, but not added before", value.brief()));
         }
         let mut members = members.into_iter().peekable();
+        let as_final = finals.get(&read.index).copied();
         for (value, element) in &mut elements {
             match members.next_if_eq(value) {
                 Some(_) => (element.present, element.known) = (Some(read), earlier(element.known, read)),
-                None => element.absent = Some(read),
+                None => (element.absent, element.finally_absent) = (Some(read), as_final.or(element.finally_absent)),
             }
         }
     }
     analysis.checked += reads.len();
     let invoked = |read: Option<&Entry<'_>>| read.map(|read| read.operation.invoked);
     let (mut lost, mut stable) = (Vec::new(), 0);
-    for (value, &Element { known, present, absent, .. }) in &elements {
+    for (value, &Element { known, present, absent, finally_absent, .. }) in &elements {
         let Some(known) = known else { continue };
-        if invoked(present) > invoked(absent) {
+        let is_in_last = invoked(present) > invoked(absent);
+        let lacking = if is_in_last { finally_absent } else { absent };
+        if let Some(read) = lacking.filter(|_| invoked(lacking) > known.operation.completed) {
+            lost.push((value, [known.index, read.index]));
+        } else if is_in_last {
             stable += 1;
             let missed_until = absent.map_or(0, |read| read.operation.times[0]);
             analysis.stable_latencies.push(missed_until.saturating_sub(known.operation.times[1]));
-        } else if let Some(absent) = absent.filter(|_| invoked(absent) > known.operation.completed) {
-            lost.push((value, [known.index, absent.index]));
         }
     }
     if let Some((value, witness)) = lost.first() {
         let (count, all) = (lost.len(), elements.len());
         analysis
-            .report("lost", *witness, || format!("the last read lacks {}; {count} of {all} are lost", value.brief()));
-    } else if reads.is_empty() || model == Model::SetFull && stable == 0 {
-        analysis.undecided = Some("no element was read; end the history with a read".into());
+            .report("lost", *witness, || format!("a final read lacks {}; {count} of {all} are lost", value.brief()));
+    } else if finals.is_empty() {
+        let why = "no final read succeeded; end the history with a read that begins after the last addition";
+        analysis.undecided = Some(why.into());
+    } else if model == Model::SetFull && stable == 0 {
+        analysis.undecided = Some("no element was read, so there is nothing to check".into());
     }
     Ok(())
+}
+
+/// Returns the reads that must have every element, by index: those that begin after the last addition has settled.
+///
+/// `set-full` lets elements be late. So only the last such read of each process is final, or those that the history marks.
+fn final_reads<'a>(model: Model, entries: &'a [Entry<'a>]) -> BTreeMap<usize, &'a Entry<'a>> {
+    let additions = entries.iter().map(|entry| entry.operation).filter(|operation| !operation.is_read());
+    let settled = additions.map(|add| add.acknowledged().unwrap_or(add.invoked)).max();
+    let reads = entries.iter().filter(|entry| entry.operation.is_read() && Some(entry.operation.invoked) > settled);
+    let mut reads: Vec<&Entry<'_>> = reads.collect();
+    if model == Model::SetFull && reads.iter().any(|read| read.operation.is_final) {
+        reads.retain(|read| read.operation.is_final);
+    } else if model == Model::SetFull {
+        let last: BTreeMap<_, _> = reads.iter().map(|&read| (read.operation.process, read)).collect();
+        reads = last.into_values().collect();
+    }
+    reads.into_iter().map(|read| (read.index, read)).collect()
 }
 
 /// Returns the one that was acknowledged first, if any was.

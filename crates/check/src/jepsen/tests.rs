@@ -1,6 +1,8 @@
 //! Parsing, each anomaly by example, and agreement with brute force.
 
 mod brute_force;
+mod damage;
+mod verdicts;
 
 use super::*;
 
@@ -67,6 +69,8 @@ fn bad_input_names_its_line() {
         ("{:process 0 :type :ok :f :read", "was the file cut off"),
         ("{:process 0 :type :okay}", "needs a type"),
         ("{:type :ok}", "needs a process"),
+        ("{:process \"c1\" :type :ok}", "an integer or nemesis"),
+        ("{:process 0 :type :ok :value 1 :value 2}", "`value` twice"),
         ("{:process 1 :type :ok}", "process 1 completes without an invocation"),
         ("{:process 0 :type :ok :f :write}", "must first complete its read of line 1"),
         (first, "must first complete its read of line 1"),
@@ -113,7 +117,7 @@ fn counters_sets_and_banks() {
     for (model, history, expected) in [
         ("counter", "add 2 | add -5 | read -3", &[][..]),
         ("counter", "add 2 | add -5 | read 2", &["out-of-bounds"]),
-        ("set", "add 1 | read [] | add 2 | read [2 1] | add 3", &[]),
+        ("set", "add 1 | read [] | add 2 | read [2 1]", &[]),
         ("set", "add 1 | add 2 | read [2]", &["lost"]),
         ("set", "add 2 | read [1 2]", &["unexpected"]),
         ("set-full", "add 1 | read [] | read [1]", &[]),

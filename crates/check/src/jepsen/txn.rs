@@ -10,7 +10,9 @@ use std::collections::BTreeMap;
 
 use super::{Analysis, BadInput, Checker, Datum, Entry, Model, Outcome};
 pub use consistency::Consistency;
-use cycles::Graph;
+use cycles::{EDGES_MAX, Graph};
+
+const CYCLIC_VERSIONS: &str = "cyclic-versions";
 
 /// A micro-operation.
 #[derive(Clone, Copy)]
@@ -28,6 +30,8 @@ struct Writer {
     rank: u32,
     /// Whether this is its last write to the key.
     is_final: bool,
+    /// The number of the write among all.
+    version: u32,
 }
 
 /// Transactions, numbered like `entries`, and what is inferred about them.
@@ -38,51 +42,61 @@ struct Txns<'a> {
     keys: Vec<&'a Datum>,
     /// For each key, by value.
     writers: Vec<BTreeMap<&'a Datum, Writer>>,
+    /// The key and the transaction of each write.
+    versions: Vec<(u32, u32)>,
     /// Whether each transaction succeeded, or has an unknown outcome and a write that was read.
     is_committed: Vec<bool>,
     graph: Graph,
     /// All anomalies, whether or not the consistency models allow them.
     found: Analysis,
+    /// What the inferred dependencies cannot rule out.
+    unknown: Option<String>,
 }
 
 pub(super) fn check(checker: &Checker, entries: &[Entry<'_>], analysis: &mut Analysis) -> Result<(), BadInput> {
-    let mut txns = Txns::new(checker.model, entries)?;
+    let mut txns = Txns::new(checker, entries)?;
     if checker.model == Model::ListAppend {
         append::infer(&mut txns)
     } else {
-        register::infer(&mut txns)
+        register::infer(&mut txns, checker)
     }
-    let Txns { keys, mut graph, found, .. } = txns;
-    for anomaly in found.anomalies {
+    let Txns { keys, mut graph, found, unknown, .. } = txns;
+    let (cyclic, others): (Vec<_>, _) = found.anomalies.into_iter().partition(|it| it.name == CYCLIC_VERSIONS);
+    for anomaly in others {
         if checker.consistency.iter().any(|model| model.forbids(&anomaly.name)) {
             analysis.report(&anomaly.name, anomaly.operations, || anomaly.text);
         }
     }
-    analysis.notes.extend(found.notes);
-    analysis.checked += entries.iter().filter(|entry| entry.is_ok()).count();
-    if graph.is_full() {
-        analysis.undecided = Some("there are too many dependencies; use more keys, with fewer writes to each".into());
+    analysis.checked += entries.iter().filter(|entry| entry.is_ok() && entry.value().items() != Some(&[])).count();
+    if graph.is_incomplete {
+        analysis.give_up("there are too many dependencies; use more keys, with fewer writes to each");
     }
     graph.add_client_orders(entries);
     graph.report_cycles(&checker.consistency, entries, &keys, analysis);
+    // A cycle of transactions explains the same anomaly better.
+    if analysis.anomalies.is_empty() {
+        analysis.anomalies = cyclic;
+    }
+    if let Some(unknown) = unknown.filter(|_| analysis.anomalies.is_empty()) {
+        analysis.note(format!("not ruled out: {unknown}"));
+    }
     Ok(())
 }
 
 impl<'a> Txns<'a> {
-    fn new(model: Model, entries: &'a [Entry<'a>]) -> Result<Self, BadInput> {
-        let write = if model == Model::ListAppend { "append" } else { "w" };
+    fn new(checker: &Checker, entries: &'a [Entry<'a>]) -> Result<Self, BadInput> {
+        let is_list = checker.model == Model::ListAppend;
         let (mut numbers, mut keys, mut writers, mut all) = (BTreeMap::new(), Vec::new(), Vec::new(), Vec::new());
+        let mut versions = Vec::new();
         for (entry, txn) in entries.iter().zip(0..) {
-            let malformed = || entry.expected(&format!("a list of [:r key value] and [:{write} key value]"));
             let mut steps = Vec::new();
-            let listed = if entry.is_ok() { entry.result } else { entry.argument };
-            for step in listed.items().ok_or_else(malformed)? {
-                let Some([f, key, value]) = step.items() else { return Err(malformed()) };
-                let is_write = match f.text().map(|f| f.trim_start_matches(':')) {
-                    Some("r") if model == Model::RwRegister || value.items().is_some() => false,
-                    Some(f) if f == write && *value != Datum::Nil => true,
-                    _ => return Err(malformed()),
-                };
+            for step in entry.steps(if is_list { &["append"] } else { &["w", "write"] })? {
+                let (is_write, key, value) = step?;
+                if is_write && (*value == Datum::Nil || value == checker.initial_of(key)) {
+                    return Err(entry.expected("writes that differ from nil and from the initial value"));
+                } else if !is_write && is_list && value.items().is_none() {
+                    return Err(entry.expected("reads of lists"));
+                }
                 let key = *numbers.entry(key).or_insert_with(|| {
                     keys.push(key);
                     writers.push(BTreeMap::new());
@@ -96,7 +110,8 @@ impl<'a> Txns<'a> {
                 let writes = of_key.iter().filter(|step| step.is_write);
                 let count = writes.clone().count() as u32;
                 for (step, rank) in writes.zip(0..) {
-                    let writer = Writer { txn, rank, is_final: rank + 1 == count };
+                    let writer = Writer { txn, rank, is_final: rank + 1 == count, version: versions.len() as u32 };
+                    versions.push((step.key, txn));
                     if writers[step.key as usize].insert(step.value, writer).is_some() {
                         let (value, key) = (step.value.brief(), keys[step.key as usize].brief());
                         return Err(
@@ -108,8 +123,9 @@ impl<'a> Txns<'a> {
             all.push(steps);
         }
         let is_committed = entries.iter().map(Entry::is_ok).collect();
-        let (graph, found) = (Graph::new(entries.len()), Analysis::default());
-        Ok(Self { entries, steps: all, keys, writers, is_committed, graph, found })
+        let graph = Graph::new(entries.len(), EDGES_MAX.saturating_mul(checker.limit_scale));
+        let found = Analysis::default();
+        Ok(Self { entries, steps: all, keys, writers, versions, is_committed, graph, found, unknown: None })
     }
 
     /// Removes the steps, so that they can be read while the rest changes.

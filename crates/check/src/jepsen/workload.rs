@@ -6,7 +6,7 @@ use rumormill_core::trace::{COMPLETED, Event, Kind};
 use rumormill_core::{Protocol, Rng};
 use serde::Deserialize;
 
-use super::{Checker, Datum, History, Model, Outcome};
+use super::{Checker, Datum, History, Model, Outcome, RAISE_LIMIT};
 
 /// Random operations of a model, and the property that checks their history.
 ///
@@ -15,23 +15,21 @@ use super::{Checker, Datum, History, Model, Outcome};
 #[derive(Clone, Debug)]
 pub struct Workload {
     checker: Checker,
-    has_cas: bool,
 }
 
-/// Parses a model's name or `register`, followed by consistency models: `list-append snapshot-isolation`.
+/// Parses a model's name, followed by consistency models: `list-append snapshot-isolation`.
 impl std::str::FromStr for Workload {
     type Err = String;
 
     fn from_str(text: &str) -> Result<Self, String> {
         let mut words = text.split_whitespace();
         let name = words.next().unwrap_or_default();
-        let model = if name == "register" { Ok(Model::CasRegister) } else { name.parse::<Model>() };
-        let mut checker = Checker::new(model.map_err(|why| why + ", register")?);
+        let mut checker = Checker::new(name.parse()?);
         let consistency = words.map(str::parse).collect::<Result<Vec<_>, _>>()?;
         if !consistency.is_empty() {
             checker.consistency = consistency;
         }
-        Ok(Self { checker, has_cas: name != "register" })
+        Ok(Self { checker })
     }
 }
 
@@ -42,7 +40,7 @@ impl Workload {
         let (unique, is_read) = (Datum::Int(id as i64), rng.chance(0.5));
         let mut below = |bound| rng.below(bound) as i64;
         let (f, value) = match self.checker.model {
-            Model::CasRegister if !is_read && !self.has_cas => ("write", unique),
+            Model::Register if !is_read => ("write", unique),
             Model::CasRegister if !is_read && below(2) == 0 => ("write", below(5).into()),
             Model::CasRegister if !is_read => ("cas", Datum::list([below(5), below(5)])),
             Model::Kv => {
@@ -52,6 +50,13 @@ impl Workload {
                 (f, Datum::list([below(3).into(), value]))
             }
             Model::Mutex => (if is_read { "acquire" } else { "release" }, Datum::Nil),
+            Model::MultiRegister => {
+                let steps = (0..=below(3)).map(|_| {
+                    let (f, value) = if below(2) == 0 { ("read", Datum::Nil) } else { ("write", below(5).into()) };
+                    Datum::list([f.into(), below(3).into(), value])
+                });
+                ("txn", Datum::list(steps))
+            }
             Model::RwRegister | Model::ListAppend => {
                 let write = if self.checker.model == Model::ListAppend { "append" } else { "w" };
                 let steps = (0..=below(4)).map(|step| {
@@ -79,7 +84,7 @@ impl Workload {
     pub fn property<P: Protocol>(&self) -> Property<P> {
         let checker = self.checker.clone();
         let (name, about) = match checker.model {
-            Model::CasRegister | Model::Kv | Model::Mutex => {
+            Model::Register | Model::CasRegister | Model::MultiRegister | Model::Kv | Model::Mutex => {
                 ("linearizable", "every operation appears to take effect at one instant between its call and its reply")
             }
             _ => ("valid_history", "the clients' history has no anomaly of its model"),
@@ -121,6 +126,9 @@ impl Monitor for Recorder {
         if event.kind == Kind::Note && event.name == COMPLETED {
             let unreadable = |error| format!("the reply to #{} is unreadable: {error}", event.value);
             let Completion { r#type, value } = serde_json::from_str(&event.text).map_err(unreadable)?;
+            // An update did what it was asked to do, whatever its reply says.
+            let update = self.history.in_flight(event.value as i64).filter(|it| !it.is_read() && it.f != "txn");
+            let value = update.map_or(value, |update| update.argument.clone());
             self.history.complete(event.value as i64, r#type, value, time);
         } else if event.kind == Kind::Fault
             && let Some((_, call)) = event.text.split_once(REQUEST)
@@ -141,11 +149,8 @@ impl Monitor for Recorder {
             return Err(format!("{}: {}: {}", anomaly.name, anomaly.text, calls.join(", ")));
         }
         // A short run may read nothing, which is no failure. A search that gave up is one.
-        let is_set = matches!(self.checker.model, Model::Set | Model::SetFull);
-        analysis
-            .undecided
-            .filter(|_| analysis.checked > 0 && !is_set)
-            .map_or(Ok(()), |why| Err(format!("undecided: {why}")))
+        let why = analysis.undecided.filter(|_| analysis.is_over_limit);
+        why.map_or(Ok(()), |why| Err(format!("undecided: {}", why.trim_end_matches(RAISE_LIMIT))))
     }
 
     fn evidence(&self) -> Evidence {

@@ -1,5 +1,7 @@
 //! The checkers against a search through all orders, on small random histories.
 
+use std::collections::BTreeMap;
+
 use rumormill_core::Rng;
 
 use super::super::*;
@@ -13,8 +15,8 @@ fn execute(model: Model, state: &mut State, f: &str, argument: &Datum) -> Option
             let [f, key, value] = step.items().unwrap() else { unreachable!() };
             let stored = state.entry(key.clone()).or_default();
             match f.text().unwrap() {
-                "r" => return Datum::list([f.clone(), key.clone(), stored.clone()]),
-                "w" => *stored = value.clone(),
+                "r" | "read" => return Datum::list([f.clone(), key.clone(), stored.clone()]),
+                "w" | "write" => *stored = value.clone(),
                 _ => *stored = Datum::list(stored.items().unwrap().iter().chain([value]).cloned()),
             }
             step.clone()
@@ -24,6 +26,9 @@ fn execute(model: Model, state: &mut State, f: &str, argument: &Datum) -> Option
     let (key, value) = if model == Model::Kv { argument.pair().unwrap() } else { (&Datum::Nil, argument) };
     let stored = state.entry(key.clone()).or_default();
     let (from, to) = match f {
+        "read" if model == Model::Counter => return Some(stored.int().unwrap_or(0).into()),
+        "add" if model == Model::Counter => (stored.clone(), (stored.int().unwrap_or(0) + value.int().unwrap()).into()),
+        "add" => (stored.clone(), Datum::list(stored.items().unwrap().iter().chain([value]).cloned())),
         "read" | "get" => return Some(stored.clone()),
         "write" | "put" => (stored.clone(), value.clone()),
         "append" => (stored.clone(), (stored.text().unwrap_or("").to_string() + value.text().unwrap()).as_str().into()),
@@ -36,7 +41,7 @@ fn execute(model: Model, state: &mut State, f: &str, argument: &Datum) -> Option
 }
 
 /// Three clients of a store that sometimes works on an old state, loses a reply, or reports a failure wrongly.
-fn random_history(name: &str, seed: u64) -> History {
+pub(super) fn random_history(name: &str, seed: u64) -> History {
     let (workload, model) = (name.parse::<Workload>().unwrap(), name.parse().unwrap());
     let (mut rng, mut history, mut states) = (Rng::new(seed), History::default(), vec![State::new()]);
     let mut results = BTreeMap::new();
@@ -78,7 +83,7 @@ fn has_order(model: Model, state: &State, rest: &[&Operation], is_real_time: boo
 #[test]
 fn the_checkers_agree_with_brute_force() {
     let (strict, seeds) = ("strict-serializable", rumormill_test_kit::scaled(600, 100_000));
-    let linear = ["cas-register", "kv", "mutex"].map(|name| (name, strict));
+    let linear = ["cas-register", "register", "multi-register", "kv", "mutex"].map(|name| (name, strict));
     let txns = [strict, "serializable"].into_iter().flat_map(|level| [("list-append", level), ("rw-register", level)]);
     for (name, level) in linear.into_iter().chain(txns) {
         let checker = Checker { consistency: vec![level.parse().unwrap()], ..Checker::new(name.parse().unwrap()) };
@@ -95,6 +100,11 @@ fn the_checkers_agree_with_brute_force() {
             let agrees = is_reported == exists || exists && checker.model == Model::RwRegister;
             assert!(agrees, "{name} {level}, seed {seed}: {analysis:?}\n{}", history.to_edn());
             invalid += u64::from(is_reported);
+            if linear.contains(&(name, level)) && !exists {
+                // Without any search, only the necessary conditions report anomalies.
+                let unsearched = Checker { limit_scale: 0, ..checker.clone() }.check(&history).unwrap();
+                assert!(unsearched.anomalies.is_empty(), "{name}, seed {seed}: {unsearched:?}\n{}", history.to_edn());
+            }
         }
         assert!((seeds / 100..seeds * 9 / 10).contains(&invalid), "{name} {level}: {invalid} of {seeds} are invalid");
     }

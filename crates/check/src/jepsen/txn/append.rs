@@ -24,6 +24,9 @@ pub(super) fn infer(txns: &mut Txns<'_>) {
         let unobserved = txns.writers[key as usize].iter().filter(|(value, _)| !observed.contains(*value));
         let later: Vec<u32> =
             unobserved.map(|(_, writer)| writer.txn).filter(|&txn| txns.is_committed[txn as usize]).collect();
+        if later.len() > 1 {
+            txns.unknown = Some("anomalies that depend on the order of appends that no read saw".into());
+        }
         let successors = |txns: &mut Txns<'_>, from, length: usize, kind| match writers.get(length) {
             Some(Some(next)) => txns.graph.add(from, next.txn, kind, key),
             Some(None) => {}

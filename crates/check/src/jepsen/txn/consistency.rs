@@ -40,6 +40,15 @@ impl Consistency {
         self.orders & REALTIME != 0
     }
 
+    pub(in crate::jepsen) fn is_by_process(self) -> bool {
+        self.orders & PROCESS != 0
+    }
+
+    /// The orders of transactions that the versions of each key must follow, because stale reads are forbidden.
+    pub(super) fn version_orders(self) -> u8 {
+        if self.isolation >= Isolation::RepeatableRead { self.orders } else { 0 }
+    }
+
     /// Whether it forbids an anomaly that is no cycle.
     pub(super) fn forbids(self, anomaly: &str) -> bool {
         self.isolation

@@ -12,7 +12,7 @@ pub(super) const PROCESS: u8 = 8;
 pub(super) const REALTIME: u8 = 16;
 
 /// The maximum number of edges from a read to all later writes. Beyond it, a history without a cycle is undecided.
-const EDGES_MAX: usize = 1 << 24;
+pub(super) const EDGES_MAX: usize = 1 << 24;
 
 /// A shortest cycle is sought through as many edges as this budget of visited states allows, and at least a few.
 const VISITS_MAX: usize = 1 << 22;
@@ -49,11 +49,14 @@ pub(super) struct Graph {
     edges: Vec<Edge>,
     /// Once the edges are sorted, where those of each node begin.
     starts: Vec<usize>,
+    /// The maximum number of edges, and whether some were left out because of it.
+    pub(super) limit: usize,
+    pub(super) is_incomplete: bool,
 }
 
 impl Graph {
-    pub(super) fn new(txns: usize) -> Self {
-        Self { txns: txns as u32, edges: Vec::new(), starts: Vec::new() }
+    pub(super) fn new(txns: usize, limit: usize) -> Self {
+        Self { txns: txns as u32, edges: Vec::new(), starts: Vec::new(), limit, is_incomplete: false }
     }
 
     pub(super) fn add(&mut self, from: u32, to: u32, kind: u8, key: u32) {
@@ -61,13 +64,10 @@ impl Graph {
     }
 
     pub(super) fn add_all(&mut self, from: u32, targets: &[u32], kind: u8, key: u32) {
-        if !self.is_full() {
+        self.is_incomplete |= self.edges.len() >= self.limit;
+        if self.edges.len() < self.limit {
             targets.iter().for_each(|&to| self.add(from, to, kind, key));
         }
-    }
-
-    pub(super) fn is_full(&self) -> bool {
-        self.edges.len() >= EDGES_MAX
     }
 
     /// Adds the order of each process and of real time, and completes the graph.
@@ -88,9 +88,25 @@ impl Graph {
             let before = if entry.is_ok() { latest.insert(process, txn) } else { latest.get(&process).copied() };
             before.into_iter().for_each(|before| self.add(before, txn, PROCESS, 0));
         }
+        self.index(ends.len() as u32 + 1);
+    }
+
+    /// Completes a graph that has this many nodes besides the transactions.
+    pub(super) fn index(&mut self, others: u32) {
         self.edges.sort_unstable_by_key(|edge| (edge.from, edge.kind, edge.to, edge.key));
-        let nodes = self.txns + ends.len() as u32 + 1;
-        self.starts = (0..=nodes).map(|node| self.edges.partition_point(|edge| edge.from < node)).collect();
+        let starts = (0..=self.txns + others).scan(0, |start, node| {
+            *start += self.edges[*start..].iter().take_while(|edge| edge.from < node).count();
+            Some(*start)
+        });
+        self.starts = starts.collect();
+    }
+
+    /// Returns the components of the `ww` edges by twice each node, and the keys of a short cycle if there is one.
+    pub(super) fn write_cycle(&self) -> (Vec<u32>, Vec<u32>) {
+        let view = View { graph: self, kinds: WW, separates_rw: false };
+        let components = view.components();
+        let cycle = view.cycle(&components, WW, WW).unwrap_or_default();
+        (components, cycle.iter().map(|edge| edge.key).collect())
     }
 
     /// Reports one cycle of each kind that a model forbids.
@@ -125,7 +141,7 @@ impl Graph {
             _ => (WW | WR | RW, RW),
         };
         let view = View { graph: self, kinds: kinds | orders, separates_rw: shape == Shape::Nonadjacent };
-        let mut cycle = view.cycle(through, if shape == Shape::Single { !RW } else { !0 })?;
+        let mut cycle = view.cycle(&view.components(), through, if shape == Shape::Single { !RW } else { !0 })?;
         let is_order = |edge: &Edge| edge.kind & orders != 0;
         let first = cycle.iter().position(|edge| !is_order(edge))?;
         cycle.rotate_left(first);
@@ -190,15 +206,14 @@ impl View<'_> {
 
     /// Finds a short cycle that begins with an edge of `first` and continues with edges of `rest`. If those are all
     /// kinds, it finds one whenever one exists.
-    fn cycle(&self, first: u8, rest: u8) -> Option<Vec<Edge>> {
-        let components = &self.components();
+    fn cycle(&self, components: &[u32], first: u8, rest: u8) -> Option<Vec<Edge>> {
         let candidates = (0..2 * self.graph.txns as usize).flat_map(|state| {
             let closes =
                 move |(edge, next): &(Edge, usize)| edge.kind & first != 0 && components[*next] == components[state];
             self.steps(state).filter(closes).map(move |(edge, next)| (state, edge, next))
         });
         let cycles =
-            candidates.take(CANDIDATES_MIN.max(VISITS_MAX / self.states())).filter_map(|(state, edge, next)| {
+            candidates.take(CANDIDATES_MIN.max(VISITS_MAX / self.states().max(1))).filter_map(|(state, edge, next)| {
                 Some([edge].into_iter().chain(self.path(next, state, rest, components)?).collect::<Vec<_>>())
             });
         cycles.min_by_key(|cycle| cycle.iter().filter(|edge| edge.to < self.graph.txns).count())

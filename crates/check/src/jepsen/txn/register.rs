@@ -1,22 +1,101 @@
-//! Dependencies between transactions on registers. Only part of the version order is known: `nil` is first, and a write
-//! follows what its transaction read.
+//! Dependencies between transactions on registers. Only part of the version order is known: the initial value is first,
+//! a write may follow what its transaction read, and a key's versions may follow real time or each process.
 
 use std::collections::BTreeMap;
 
-use super::cycles::{RW, WW};
-use super::{Datum, Txns};
+use super::cycles::{Graph, PROCESS, REALTIME, RW, WW};
+use super::{Checker, Datum, Txns};
 
-/// The transactions that read one version of a key.
-#[derive(Default)]
-struct Version {
-    readers: Vec<u32>,
-    /// Those among them that then wrote the key.
-    updaters: Vec<u32>,
+/// A transaction's access to one key, as numbers of versions. The initial versions come after the written ones.
+#[derive(Clone, Copy)]
+struct Access {
+    txn: u32,
+    /// What it read before it wrote, and what it wrote last.
+    read: Option<u32>,
+    written: Option<u32>,
 }
 
-pub(super) fn infer(txns: &mut Txns<'_>) {
-    let mut versions = BTreeMap::<(u32, &Datum), Version>::new();
-    let mut unwritten = 0;
+impl Access {
+    fn last(self) -> Option<u32> {
+        self.written.or(self.read)
+    }
+}
+
+/// That one version precedes another, because one transaction precedes another.
+#[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
+struct Precedence {
+    versions: [u32; 2],
+    /// Whether the later transaction only read the later version.
+    is_read: bool,
+    txns: [u32; 2],
+}
+
+pub(super) fn infer(txns: &mut Txns<'_>, checker: &Checker) {
+    let accesses = accesses(txns, checker);
+    let written = txns.versions.len();
+    let mut readers = vec![Vec::new(); written + txns.keys.len()];
+    let mut updaters = vec![None; readers.len()];
+    let implied = checker.consistency.iter().fold(0, |orders, model| orders | model.version_orders());
+    let order =
+        match (checker.has_linearizable_keys || implied & REALTIME != 0, checker.has_sequential_keys || implied != 0) {
+            (true, _) => REALTIME,
+            (_, true) => PROCESS,
+            _ => 0,
+        };
+    let mut precedences = Vec::new();
+    for (mut accesses, key) in accesses.into_iter().zip(0..) {
+        accesses.retain(|access| txns.is_committed[access.txn as usize]);
+        let writers: Vec<u32> = accesses.iter().filter(|it| it.written.is_some()).map(|it| it.txn).collect();
+        for &Access { txn, read, written: own } in &accesses {
+            let Some(read) = read else { continue };
+            readers[read as usize].push(txn);
+            if read as usize >= written {
+                txns.graph.add_all(txn, &writers, RW, key);
+            }
+            let Some(own) = own.filter(|&own| own != read) else { continue };
+            let first = *updaters[read as usize].get_or_insert(txn);
+            if first != txn {
+                txns.lost_update(key, [first, txn]);
+            }
+            precedences.extend(checker.has_wfr_keys.then_some(Precedence {
+                versions: [read, own],
+                is_read: false,
+                txns: [txn; 2],
+            }));
+        }
+        if order != 0 {
+            follow(txns, &accesses, order, &mut precedences);
+        }
+    }
+    precedences.sort_unstable();
+    precedences.dedup_by_key(|precedence| precedence.versions);
+    let components = contradictions(txns, &precedences, order);
+    for Precedence { versions: [from, to], is_read, .. } in precedences {
+        let (Some(&(_, earlier)), Some(&(key, later))) =
+            (txns.versions.get(from as usize), txns.versions.get(to as usize))
+        else {
+            continue;
+        };
+        // A stale read would turn every cycle into one of writes. Without it, the cycle shows the read.
+        if !is_read || components[2 * from as usize] != components[2 * to as usize] {
+            txns.graph.add(earlier, later, WW, key);
+            readers[from as usize].iter().for_each(|&reader| txns.graph.add_all(reader, &[later], RW, key));
+        }
+    }
+    let sources = [
+        (true, "the initial value"),
+        (checker.has_wfr_keys, "a transaction's reads"),
+        (order == PROCESS, "the order of a process"),
+        (order == REALTIME, "real time"),
+    ];
+    let sources: Vec<&str> = sources.into_iter().filter(|(is_used, _)| *is_used).map(|(_, name)| name).collect();
+    txns.unknown =
+        Some(format!("anomalies that depend on an order of writes that does not follow from {}", sources.join(" or ")));
+}
+
+/// Checks each read by itself, and returns the accesses to each key.
+fn accesses(txns: &mut Txns<'_>, checker: &Checker) -> Vec<Vec<Access>> {
+    let mut accesses = vec![Vec::new(); txns.keys.len()];
     for (steps, txn) in txns.take_steps().iter().zip(0..) {
         for steps in steps.chunk_by(|one, next| one.key == next.key) {
             let key = steps[0].key;
@@ -24,36 +103,98 @@ pub(super) fn infer(txns: &mut Txns<'_>) {
                 txns.internal(txn, key, pair[1].value);
             }
             let external = steps.iter().take_while(|step| !step.is_write).count();
-            for (index, read) in steps.iter().enumerate().filter(|(_, step)| !step.is_write) {
-                let is_written = txns.writers[key as usize].contains_key(read.value);
-                unwritten += usize::from(!is_written && *read.value != Datum::Nil);
-                let writer = txns.observe(txn, key, read.value);
-                if let Some(writer) = writer.filter(|writer| index < external || writer.txn != txn) {
-                    txns.read_from(txn, key, read.value, writer);
-                }
-                let version = versions.entry((key, read.value)).or_default();
-                if index < external && version.readers.last() != Some(&txn) {
-                    version.readers.push(txn);
-                    if external < steps.len() {
-                        version.updaters.push(txn);
-                        writer.iter().for_each(|writer| txns.graph.add(writer.txn, txn, WW, key));
+            let last_write = steps.iter().rfind(|step| step.is_write);
+            let written = last_write.map(|step| txns.writers[key as usize][step.value].version);
+            let mut read = None;
+            for (index, step) in steps.iter().enumerate().filter(|(_, step)| !step.is_write) {
+                let version = if step.value == checker.initial_of(txns.keys[key as usize]) {
+                    Some(txns.versions.len() as u32 + key)
+                } else if let Some(writer) = txns.observe(txn, key, step.value) {
+                    if index < external || writer.txn != txn {
+                        txns.read_from(txn, key, step.value, writer);
                     }
+                    Some(writer.version)
+                } else {
+                    garbage(txns, txn, key, step.value);
+                    None
+                };
+                if let Some(version) = version.filter(|&version| index < external && read != Some(version)) {
+                    // Each version of a non-repeatable read has its dependencies.
+                    accesses[key as usize].extend(read.is_some().then_some(Access { txn, read, written }));
+                    read = Some(version);
+                }
+            }
+            accesses[key as usize].push(Access { txn, read, written });
+        }
+    }
+    accesses
+}
+
+fn garbage(txns: &mut Txns<'_>, txn: u32, key: u32, value: &Datum) {
+    if !txns.writers[key as usize].contains_key(value) {
+        let text =
+            || format!("{} was read, but never written; if it is the initial value, use --initial", value.brief());
+        txns.report("garbage-read", key, &[txn], text);
+    }
+}
+
+/// Orders the versions of a key like the transactions that access them, in real time or within each process.
+fn follow(txns: &mut Txns<'_>, accesses: &[Access], order: u8, precedences: &mut Vec<Precedence>) {
+    let operation = |access: &Access| txns.entries[access.txn as usize].operation;
+    let mut chains = BTreeMap::<i64, Vec<Access>>::new();
+    for access in accesses.iter().filter(|access| access.last().is_some()) {
+        chains.entry(if order == PROCESS { operation(access).process } else { 0 }).or_default().push(*access);
+    }
+    for chain in chains.values() {
+        let mut ends: Vec<_> =
+            chain.iter().filter_map(|access| Some((operation(access).acknowledged()?, *access))).collect();
+        ends.sort_unstable_by_key(|(end, _)| *end);
+        // The transactions that have completed, without those that precede another one of them.
+        let mut frontier = 0..0;
+        for later in chain {
+            while let Some((_, access)) = ends.get(frontier.end).filter(|(end, _)| *end < operation(later).invoked) {
+                frontier.start += ends[frontier.clone()].partition_point(|(end, _)| *end < operation(access).invoked);
+                frontier.end += 1;
+            }
+            if precedences.len() >= txns.graph.limit / 4 {
+                txns.graph.is_incomplete = true;
+                return;
+            }
+            for (_, earlier) in &ends[frontier.clone()] {
+                for (to, is_read) in [(later.read, true), (later.written, false)] {
+                    let versions = earlier.last().zip(to).filter(|(from, to)| from != to);
+                    let txns = [earlier.txn, later.txn];
+                    precedences.extend(versions.map(|(from, to)| Precedence { versions: [from, to], is_read, txns }));
                 }
             }
         }
     }
-    for ((key, value), Version { readers, mut updaters }) in versions {
-        if let [first, second, ..] = updaters[..] {
-            txns.lost_update(key, [first, second]);
-        }
-        if *value == Datum::Nil {
-            let writers = txns.writers[key as usize].values().map(|writer| writer.txn);
-            updaters = writers.filter(|&txn| txns.is_committed[txn as usize]).collect();
-        }
-        readers.into_iter().for_each(|reader| txns.graph.add_all(reader, &updaters, RW, key));
+}
+
+/// Reports versions that precede each other, and returns the components of the version graph.
+fn contradictions(txns: &mut Txns<'_>, precedences: &[Precedence], order: u8) -> Vec<u32> {
+    let written = txns.versions.len() as u32;
+    let mut graph = Graph::new(txns.versions.len() + txns.keys.len(), usize::MAX);
+    for (precedence, index) in precedences.iter().zip(0..) {
+        graph.add(precedence.versions[0], precedence.versions[1], WW, index);
     }
-    if unwritten > 0 {
-        let note = format!("reads of a value that no transaction wrote: {unwritten}; as in Elle, they are no anomaly");
-        txns.found.notes.push(note);
+    // Only an initial version that follows another can be in a cycle.
+    for &Precedence { versions: [from, to], .. } in precedences.iter().filter(|it| it.versions[1] >= written) {
+        graph.add(to, from, WW, u32::MAX);
     }
+    graph.index(0);
+    let (components, cycle) = graph.write_cycle();
+    let cycle: Vec<&Precedence> = cycle.into_iter().filter_map(|index| precedences.get(index as usize)).collect();
+    if let Some(&(key, _)) = cycle.iter().flat_map(|it| it.versions).find_map(|it| txns.versions.get(it as usize)) {
+        let mut witness: Vec<u32> = cycle.iter().flat_map(|precedence| precedence.txns).collect();
+        witness.sort_unstable();
+        witness.dedup();
+        let by = match order {
+            REALTIME => "real time",
+            PROCESS => "each process",
+            _ => "each transaction",
+        };
+        txns.report(super::CYCLIC_VERSIONS, key, &witness, || format!("no order of its versions agrees with {by}"));
+    }
+    components
 }

@@ -1,0 +1,155 @@
+//! A model's options, and the steps of a check that all models share.
+
+use super::order::ByTime;
+use super::{
+    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, counts, evidence, keys, linear, sets, txn,
+};
+
+/// A model and its options.
+#[derive(Clone, Debug)]
+#[non_exhaustive]
+pub struct Checker {
+    /// The model.
+    pub model: Model,
+    /// Transactions must satisfy all of these. The default is strict serializability.
+    pub consistency: Vec<Consistency>,
+    /// Whether each key is checked by itself. It is the field `key`, or else every value is a pair `[key value]`. For
+    /// registers, pairs are detected.
+    pub is_independent: bool,
+    /// The sum of a bank's balances. The default is that of the first read.
+    pub total: Option<i64>,
+    /// Whether a bank's balances may be negative.
+    pub allows_negative_balances: bool,
+    /// The initial value of every register, string or counter. For transactions, a map gives that of each key.
+    pub initial: Datum,
+    /// For `rw-register`: whether each key's versions follow real time (Elle's `linearizable-keys?`). Strict models from
+    /// repeatable read up imply it.
+    pub has_linearizable_keys: bool,
+    /// For `rw-register`: whether they follow each process (`sequential-keys?`). Strong-session models from repeatable
+    /// read up imply it.
+    pub has_sequential_keys: bool,
+    /// For `rw-register`: whether a write follows the version that its transaction read (`wfr-keys?`). The default is true.
+    pub has_wfr_keys: bool,
+    /// The factor of the limits beyond which a check is undecided. The default is 1.
+    pub limit_scale: usize,
+}
+
+impl Checker {
+    /// Creates a checker with the default options.
+    #[must_use]
+    pub fn new(model: Model) -> Self {
+        Self {
+            model,
+            consistency: vec![Consistency::STRICT_SERIALIZABLE],
+            is_independent: false,
+            total: None,
+            allows_negative_balances: false,
+            initial: Datum::Nil,
+            has_linearizable_keys: false,
+            has_sequential_keys: false,
+            has_wfr_keys: true,
+            limit_scale: 1,
+        }
+    }
+
+    /// Checks a history.
+    ///
+    /// # Errors
+    /// When an operation does not belong to the model, or the history lacks something that the model needs.
+    pub fn check(&self, history: &History) -> Result<Analysis, BadInput> {
+        self.accept(history)?;
+        let mut analysis = Analysis { notes: history.source.notes.clone(), ..Analysis::default() };
+        let parts = keys::partition(self, history, &mut analysis.notes)?;
+        parts.iter().try_for_each(|entries| self.check_key(entries, true, &mut analysis))?;
+        if !self.model.is_transactional() && !matches!(self.model, Model::Mutex | Model::Bank) {
+            let is_changed = |entry: &&Entry<'_>| !entry.operation.is_read() && entry.value() != entry.argument;
+            let changed = parts.iter().flatten().find(is_changed).map(|entry| entry.operation);
+            let note = |first| format!("updates have the values of their completions, which differ, as in {first}");
+            analysis.notes.extend(changed.map(note));
+        }
+        evidence::weigh(self.model, history, &mut analysis);
+        if let Some(by_time) = history.source.by_time.as_ref().filter(|_| self.orders().is_real_time) {
+            self.confirm(by_time, &parts, &mut analysis)?;
+        }
+        analysis.stable_latencies.sort_unstable();
+        Ok(analysis)
+    }
+
+    /// Refuses a history that lacks the values or the orders that the model needs.
+    fn accept(&self, history: &History) -> Result<(), BadInput> {
+        if let Some(error) = history.source.missing_value.as_ref().filter(|_| self.model != Model::Mutex) {
+            return Err(error.clone());
+        }
+        let orders = self.orders();
+        let lacking = if history.is_unordered && orders.is_real_time {
+            "invocations, so its real-time order"
+        } else if history.source.lacks_processes && orders.is_by_process && !orders.is_real_time {
+            "processes, so the order of each"
+        } else {
+            return Ok(());
+        };
+        let remedy = "add them, or check transactions against a model such as serializable";
+        Err(BadInput { line: 0, text: format!("the history has no {lacking} is unknown; {remedy}") })
+    }
+
+    fn check_key(&self, entries: &[Entry<'_>], needs_witness: bool, analysis: &mut Analysis) -> Result<(), BadInput> {
+        match self.model {
+            Model::Register | Model::CasRegister | Model::Kv | Model::Mutex | Model::MultiRegister => {
+                linear::check(self, entries, needs_witness, analysis)
+            }
+            Model::Counter => counts::counter(self, entries, analysis),
+            Model::Bank => counts::bank(self, entries, analysis),
+            Model::Set | Model::SetFull => sets::check(self.model, entries, analysis),
+            Model::RwRegister | Model::ListAppend => txn::check(self, entries, analysis),
+        }
+    }
+
+    /// Withdraws a verdict that does not hold in the order of the events' times.
+    fn confirm(&self, by_time: &ByTime, parts: &[Vec<Entry<'_>>], analysis: &mut Analysis) -> Result<(), BadInput> {
+        let may_change = |&is_valid: &bool| if is_valid { by_time.may_invalidate } else { by_time.may_validate };
+        let Some(is_valid) = analysis.is_valid().filter(may_change) else { return Ok(()) };
+        let mut other = Analysis::default();
+        for entries in parts {
+            let placed: Vec<Operation> = entries.iter().map(|entry| by_time.place(entry.operation)).collect();
+            let entries = entries.iter().zip(&placed).map(|(entry, operation)| Entry { operation, ..*entry });
+            let mut entries: Vec<Entry<'_>> = entries.collect();
+            entries.sort_by_key(|entry| entry.operation.invoked);
+            self.check_key(&entries, false, &mut other)?;
+        }
+        let verdicts = match (is_valid, other.is_valid()) {
+            (true, Some(false)) => "valid in the order of the file, but invalid",
+            (true, None) => "valid in the order of the file, but undecided",
+            (false, Some(true)) => "invalid in the order of the file, but valid",
+            _ => return Ok(()),
+        };
+        analysis.anomalies.clear();
+        analysis.undecided =
+            Some(format!("the history is {verdicts} in that of `time`; choose the true one with --order"));
+        Ok(())
+    }
+
+    /// Returns the orders of operations on which the verdict depends.
+    fn orders(&self) -> Orders {
+        let any = |has: fn(Consistency) -> bool| self.consistency.iter().copied().any(has);
+        let is_register = self.model == Model::RwRegister;
+        Orders {
+            is_real_time: !matches!(self.model, Model::RwRegister | Model::ListAppend)
+                || any(Consistency::is_real_time)
+                || is_register && self.has_linearizable_keys,
+            is_by_process: any(Consistency::is_by_process) || is_register && self.has_sequential_keys,
+        }
+    }
+
+    /// Returns the initial value of a transaction's key.
+    pub(super) fn initial_of(&self, key: &Datum) -> &Datum {
+        // The keys of a JSON object are strings.
+        let is_key = |known: &Datum| known == key || known.text().is_some_and(|name| name == key.to_string());
+        let Some(entries) = self.initial.entries() else { return &self.initial };
+        entries.iter().find(|(known, _)| is_key(known)).map_or(&Datum::Nil, |(_, value)| value)
+    }
+}
+
+struct Orders {
+    is_real_time: bool,
+    is_by_process: bool,
+}

@@ -1,0 +1,180 @@
+//! The order of a file's events, which their fields `index` and `time` may contradict.
+//!
+//! In Jepsen's own files `time` often goes back by microseconds, because threads read the clock before they append to the
+//! history. So such a file is not refused, but checked in both orders where that can change the verdict.
+
+use std::collections::BTreeMap;
+
+use super::events::{Event, Tally, Type};
+use super::{BadInput, Datum, Operation, Outcome};
+
+/// What determines the real-time order of events.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+#[non_exhaustive]
+pub enum Order {
+    /// Their position in the file.
+    File,
+    /// Their field `index`.
+    Index,
+    /// Their field `time`.
+    Time,
+}
+
+impl Order {
+    /// Every order with its name.
+    pub const NAMED: &[(&str, Self)] = &[("file", Self::File), ("index", Self::Index), ("time", Self::Time)];
+}
+
+/// The order of the field `time`, where it contradicts that of a history.
+#[derive(Clone, Debug)]
+pub(super) struct ByTime {
+    /// The position of each event.
+    positions: Vec<usize>,
+    /// Whether a success precedes an invocation only by time, so that a valid history may become invalid.
+    pub(super) may_invalidate: bool,
+    /// Whether one does only in the file, and no index confirms it, so that an invalid history may become valid.
+    pub(super) may_validate: bool,
+}
+
+impl ByTime {
+    /// Returns an operation at its positions in this order, without its values.
+    pub(super) fn place(&self, operation: &Operation) -> Operation {
+        Operation {
+            invoked: self.positions[operation.invoked],
+            completed: operation.completed.map(|event| self.positions[event]),
+            f: operation.f.clone(),
+            key: None,
+            argument: Datum::Nil,
+            result: Datum::Nil,
+            ..*operation
+        }
+    }
+}
+
+/// Sorts the events. Unless the order is given, returns that of `time` if it differs.
+pub(super) fn arrange(
+    events: &mut Vec<Event>,
+    order: Option<Order>,
+    notes: &mut Vec<String>,
+) -> Result<Option<ByTime>, BadInput> {
+    let (index, time) = (Field("index", |event| &event.index), Field("time", |event| &event.time));
+    match order {
+        Some(Order::File) => {}
+        Some(Order::Index) => index.sort(events)?,
+        Some(Order::Time) => {
+            time.sort(events)?;
+            let positions = positions(events, &time.stamps(events));
+            let mut placed: Vec<_> = positions.into_iter().zip(events.drain(..)).collect();
+            placed.sort_by_key(|(position, _)| *position);
+            events.extend(placed.into_iter().map(|(_, event)| event));
+        }
+        None => {
+            if let Some(note) = index.inspect(events, notes) {
+                index.sort(events)?;
+                notes.push(note + "; the events were sorted by it");
+            }
+            if let Some(note) = time.inspect(events, notes) {
+                notes.push(note + "; the verdict must be the same in its order");
+                return Ok(Some(by_time(events, &time.stamps(events))));
+            }
+        }
+    }
+    Ok(None)
+}
+
+/// A field that orders events, with its name.
+struct Field(&'static str, fn(&Event) -> &Datum);
+
+impl Field {
+    /// Notes its unreadable values. Returns a note if it goes backwards.
+    fn inspect(&self, events: &[Event], notes: &mut Vec<String>) -> Option<String> {
+        let (mut unreadable, mut backwards, mut latest) = (Tally::default(), Tally::default(), i128::MIN);
+        for event in clients(events).filter(|event| *self.1(event) != Datum::Nil) {
+            match stamp(self.1(event)) {
+                Some(stamp) if std::mem::replace(&mut latest, stamp) > stamp => backwards.add(event.line),
+                Some(_) => {}
+                None => unreadable.add(event.line),
+            }
+        }
+        notes.extend(unreadable.note(&format!("events whose `{}` is no number or date, and is ignored", self.0)));
+        backwards.note(&format!("events whose `{}` goes backwards", self.0))
+    }
+
+    /// Returns each event's value, or else that of the event before it.
+    fn stamps(&self, events: &[Event]) -> Vec<i128> {
+        let stamps = events.iter().scan(i128::MIN, |latest, event| {
+            *latest = stamp(self.1(event)).unwrap_or(*latest);
+            Some(*latest)
+        });
+        stamps.collect()
+    }
+
+    fn sort(&self, events: &mut [Event]) -> Result<(), BadInput> {
+        let refuse = |event: &Event, why| {
+            event.refuse(format!("cannot order the events by `{}`: {why}; choose another --order", self.0))
+        };
+        if let Some(event) = clients(events).find(|event| stamp(self.1(event)).is_none()) {
+            return Err(refuse(event, "this one has none".into()));
+        }
+        events.sort_by_cached_key(|event| stamp(self.1(event)));
+        let mut pairs = clients(events).zip(clients(events).skip(1));
+        match pairs.find(|(one, next)| self.0 == "index" && one.index == next.index) {
+            Some((one, next)) => Err(refuse(next, format!("line {} has the same", one.line))),
+            None => Ok(()),
+        }
+    }
+}
+
+fn clients(events: &[Event]) -> impl Iterator<Item = &Event> {
+    events.iter().filter(|event| !event.is_nemesis)
+}
+
+/// Returns a number, or the digits of a date such as `2020-01-31T12:00:00.5Z`, in billionths.
+fn stamp(value: &Datum) -> Option<i128> {
+    const ONE: i128 = 1_000_000_000;
+    let text = match value {
+        Datum::Int(number) => return Some(i128::from(*number) * ONE),
+        Datum::Number(text) | Datum::Text(text) => text,
+        _ => return None,
+    };
+    let number = text.parse::<i64>().map(|number| i128::from(number) * ONE);
+    number.or_else(|_| text.parse::<f64>().map(|number| (number * 1e9) as i128)).ok().or_else(|| {
+        let (date, rest) = text.split_at_checked(19).filter(|(date, _)| date.as_bytes()[4] == b'-')?;
+        let fraction = rest.trim_start_matches(['.', ',']).chars().take_while(char::is_ascii_digit);
+        let digits = date.chars().filter(char::is_ascii_digit).chain(fraction.chain(['0'; 9]).take(9));
+        digits.collect::<String>().parse().ok()
+    })
+}
+
+/// Returns each event's position by time. Operations that meet at an instant overlap, and each process keeps its order.
+fn positions(events: &[Event], times: &[i128]) -> Vec<usize> {
+    let mut latest = BTreeMap::new();
+    let keys = events.iter().zip(times).zip(0..).map(|((event, &time), place)| {
+        let key = (time, event.kind != Some(Type::Invocation));
+        let latest = latest.entry((event.is_nemesis, event.process)).or_insert(key);
+        *latest = key.max(*latest);
+        (*latest, place)
+    });
+    let mut keys: Vec<(_, usize)> = keys.collect();
+    keys.sort();
+    let mut positions = vec![0; events.len()];
+    keys.into_iter().zip(0..).for_each(|((_, place), position)| positions[place] = position);
+    positions
+}
+
+fn by_time(events: &[Event], times: &[i128]) -> ByTime {
+    let positions = positions(events, times);
+    let (mut may_invalidate, mut may_validate) = (false, false);
+    let (mut invoked, mut succeeded) = (0, 0);
+    for (event, &position) in events.iter().zip(&positions).filter(|(event, _)| !event.is_nemesis) {
+        if event.kind == Some(Type::Invocation) {
+            may_validate |= position < succeeded;
+            invoked = invoked.max(position);
+        } else if event.kind == Some(Type::Completion(Outcome::Ok)) {
+            may_invalidate |= position < invoked;
+            succeeded = succeeded.max(position);
+        }
+    }
+    may_validate &= clients(events).any(|event| event.index == Datum::Nil);
+    ByTime { positions, may_invalidate, may_validate }
+}
