@@ -1,26 +1,41 @@
 //! `rumormill check --model`: verdicts, exit codes and the timeline.
 
 use std::fs;
+use std::path::Path;
+use std::process::{Command, Stdio};
 
-use crate::support::{folder, root, run};
+use crate::support::{finish, folder, root, run};
 
-#[test]
-fn public_histories_get_their_known_verdicts() {
-    let histories = root().join("../shared/data/histories");
-    let Ok(expected) = fs::read_to_string(histories.join("expected.csv")) else {
-        return rumormill_test_kit::skip("there is no ../shared/data/histories");
-    };
-    let (folder, rows) = (folder(), expected.lines().skip(1));
-    assert!(rows.clone().count() >= 51);
-    for row in rows {
+/// Checks the histories that a folder's `expected.csv` lists, and returns their number.
+fn check_verdicts(histories: &Path) -> usize {
+    let (folder, expected) = (folder(), fs::read_to_string(histories.join("expected.csv")).unwrap());
+    for row in expected.lines().skip(1) {
         let [file, model, valid] = row.split(',').collect::<Vec<_>>()[..] else { panic!("{row}") };
-        let said = run(folder.path(), ["check", "--model", model, "--json", histories.join(file).to_str().unwrap()]);
-        let said = said.expect((valid == "false").into()).json();
+        // It reads a value that nothing wrote, which Elle does not count as an anomaly.
+        let valid = if file == "elle-cli/elle-rw-register.edn" { "false" } else { valid };
+        let path = histories.join(file);
+        let arguments = ["check", "--json", path.to_str().unwrap(), "--model"].into_iter().chain(model.split(' '));
+        let said = run(folder.path(), arguments).expect((valid == "false").into()).json();
         assert_eq!(said["valid"].to_string(), valid, "{row}");
         let witness = said["anomalies"][0]["operations"].as_array().map_or(0, Vec::len);
         // In the lock's history, blocked acquisitions carry a surplus from the start to the end.
         assert!(valid == "true" || model == "mutex" || (1..=12).contains(&witness), "{row}: {witness} operations");
     }
+    expected.lines().count() - 1
+}
+
+#[test]
+fn sample_histories_get_their_known_verdicts() {
+    assert!(check_verdicts(&root().join("tests/cli/histories")) >= 20);
+}
+
+#[test]
+fn public_histories_get_their_known_verdicts() {
+    let histories = root().join("../shared/data/histories");
+    if !histories.join("expected.csv").exists() {
+        return rumormill_test_kit::skip("there is no ../shared/data/histories");
+    }
+    assert!(check_verdicts(&histories) >= 51);
 }
 
 #[test]
@@ -31,7 +46,11 @@ fn each_verdict_has_its_exit_code() {
         run(folder.path(), ["check", "--model", model, "h.log"])
     };
     let write = "0 :invoke :write \"<b>\"\n0 :ok :write \"<b>\"\n";
-    assert_eq!(check("cas-register", write).expect(0).out, "valid: 1 operation\n");
+    let said = check("cas-register", &format!("starting\n:nemesis :info :stop nil\n{write}")).expect(0);
+    let events = "events: 3 read, 2 used, 1 ignored (nemesis); 1 line without an event skipped\n";
+    assert!(said.out.starts_with(events) && said.out.ends_with("\nvalid: 1 operation\n"), "{said:#?}");
+    let renamed = r#"{"process":0,"type":"invoke","f":"write","val":1}"#;
+    check("cas-register", renamed).expect(2).complains(&["no event has the field `value`", "`val`"]);
     let said = check("cas-register", &format!("{write}1 :invoke :read nil\n1 :ok :read nil\n")).expect(1);
     assert!(said.out.contains("op 2 (line 3, process 1): ok read nil"), "{said:#?}");
     let page = fs::read_to_string(folder.path().join("h-timeline.html")).unwrap();
@@ -52,4 +71,55 @@ fn consistency_models_decide_which_anomalies_count() {
     check("snapshot-isolation").expect(0);
     assert!(check("read-committed , serializable").expect(1).out.starts_with("G2-item: a cycle: op 0 read key \"x\""));
     check("serialisable").expect(2).complains(&["serializable"]);
+}
+
+#[test]
+fn options_of_another_model_are_refused() {
+    let check =
+        |arguments: &str| run(folder().path(), ["check", "h.edn", "-m"].into_iter().chain(arguments.split(' ')));
+    check("set --initial 0").expect(2).complains(&["--initial"]);
+    check("counter --initial a").expect(2).complains(&["integer"]);
+    check("register --initial [1").expect(2).complains(&["--initial"]);
+    check("list-append --sequential-keys").expect(2).complains(&["rw-register"]);
+}
+
+#[test]
+fn every_test_of_a_store_is_checked() {
+    let folder = folder();
+    let history = |value| format!("0 :invoke :write 1\n0 :ok :write 1\n0 :invoke :read nil\n0 :ok :read {value}\n");
+    for (file, text) in [
+        ("store/a/1/history.txt", history(1)),
+        ("store/a/1/jepsen.log", history(2)),
+        ("store/a/1/independent/0/history.edn", history(2)),
+        ("store/a/2/history.txt", history(2)),
+        ("store/b/2/jepsen.log", history(2)),
+        ("store/c/3/test.jepsen", String::new()),
+    ] {
+        let path = folder.path().join(file);
+        fs::create_dir_all(path.parent().unwrap()).unwrap();
+        fs::write(path, text).unwrap();
+    }
+    std::os::unix::fs::symlink("a/1", folder.path().join("store/latest")).unwrap();
+    let check =
+        |arguments: &str| run(folder.path(), ["check", "-m", "register"].into_iter().chain(arguments.split(' ')));
+    assert!(check("store").expect(1).out.ends_with("histories: 1 valid, 2 invalid, 0 undecided, 1 refused\n"));
+    let said = check("store --json").expect(1).json();
+    assert_eq!((&said["valid"], &said["histories"][0]["events"]["used"]), (&false.into(), &4.into()));
+    assert_ne!(said["histories"][1]["timeline"], said["histories"][2]["timeline"]);
+    check("store/latest store/a/1/history.txt").expect(0);
+    check("store/latest store/c").expect(2).complains(&["store/c/3/history.edn"]);
+    check("store --html a.html").expect(2).complains(&["--html"]);
+    fs::create_dir(folder.path().join("empty")).unwrap();
+    check("empty").expect(2).complains(&["history.edn"]);
+}
+
+#[test]
+fn a_history_that_may_not_fit_into_memory_is_refused() {
+    let folder = folder();
+    fs::write(folder.path().join("h.json"), format!(r#"[{{"type":"ok","value":[{}0]}}]"#, "[],".repeat(1 << 20)))
+        .unwrap();
+    let mut shell = Command::new("sh");
+    shell.args(["-c", "ulimit -d 400000 && exec \"$0\" check -m set h.json", env!("CARGO_BIN_EXE_rumormill")]);
+    let child = shell.current_dir(folder.path()).stdout(Stdio::piped()).stderr(Stdio::piped()).spawn().unwrap();
+    finish(child).expect(2).complains(&["memory", "--scale-limits"]);
 }

@@ -115,12 +115,13 @@ Examples:
     /// Check the properties of a recorded run's trace, or a Jepsen history against a model
     #[command(after_help = "\
 The exit code is 0 when everything holds, 1 on a violation, 2 for invalid input, and 3 when a
-history is undecided.
+history is undecided. For several histories it is the first of 1, 2 and 3 that one of them has.
 
 Examples:
   rumormill check 2026-11-20T03-31-07Z-flood-42
   rumormill check 2026-11-20T03-31-07Z-flood-42 --property delivered_was_sent --json
   rumormill check --model cas-register history.edn
+  rumormill check --model cas-register --initial 0 store/
   rumormill check --model list-append --consistency-models snapshot-isolation history.json")]
     Check(CheckArgs),
     /// Test a node that was written for Maelstrom
@@ -385,9 +386,10 @@ pub(crate) struct BranchArgs {
 /// `rumormill check`.
 #[derive(Args, Clone, Debug)]
 pub(crate) struct CheckArgs {
-    /// The run's name or a path to its folder; with --model, a history's file or - for standard input
-    #[arg(value_name = "RUN|FILE")]
-    pub(crate) run: String,
+    /// The run's name or a path to its folder; with --model, histories: files, Jepsen's store folders, or - for
+    /// standard input
+    #[arg(value_name = "RUN|FILE", required = true)]
+    pub(crate) paths: Vec<String>,
     /// Check this property; repeatable [default: all trace properties]
     #[arg(long, conflicts_with = "model")]
     pub(crate) property: Vec<String>,

@@ -8,11 +8,14 @@ use super::{CommandResult, Exit, Failure, output};
 
 /// Checks a recorded run.
 pub(crate) fn check(args: &CheckArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
-    if std::path::Path::new(&args.run).extension().is_some_and(|end| ["edn", "log", "txt"].iter().any(|it| end == *it))
-    {
-        return Err(Failure::input(anyhow::anyhow!("{} looks like a history; name its model with --model", args.run)));
+    let [name] = &args.paths[..] else {
+        return Err(Failure::input(anyhow::anyhow!("name one run, or the model of these histories with --model")));
+    };
+    let extension = std::path::Path::new(name).extension();
+    if name == "-" || extension.is_some_and(|end| ["edn", "jsonl", "log", "txt"].iter().any(|it| end == *it)) {
+        return Err(Failure::input(anyhow::anyhow!("{name} looks like a history; name its model with --model")));
     }
-    let run = Run::open(&args.run, &folders.runs).map_err(Failure::input)?;
+    let run = Run::open(name, &folders.runs).map_err(Failure::input)?;
     let checked = workbench.check_recorded(&run, &args.property)?;
     if args.json.json {
         output::json(&checked);

@@ -1,16 +1,20 @@
-//! `rumormill check --model`: checks a Jepsen history.
+//! `rumormill check --model`: checks Jepsen histories.
 
-use std::io::Read;
+mod files;
+
+use std::collections::BTreeSet;
 use std::path::{Path, PathBuf};
 
 use anyhow::{Context, ensure};
 use clap::builder::{PossibleValuesParser, TypedValueParser};
-use rumormill_check::jepsen::{Analysis, BYTES_MAX, Checker, Consistency, History, Model, timeline};
+use rumormill_check::jepsen::{Analysis, Checker, Consistency, Datum, History, Model, Order, Outcome, timeline};
 use serde_json::{Value, json};
 
 use crate::args::CheckArgs;
 use crate::{CommandResult, Exit, Failure, output};
 
+const INVALID: u8 = 1;
+const BAD_INPUT: u8 = 2;
 const UNDECIDED: u8 = 3;
 
 /// The options for histories.
@@ -18,14 +22,35 @@ const UNDECIDED: u8 = 3;
 #[command(next_help_heading = "Histories")]
 pub(crate) struct HistoryArgs {
     /// Read a history as EDN, JSON or log lines, and check it against this model
-    #[arg(long, short, value_parser = named(&Model::ALL))]
+    #[arg(long, short, value_parser = named(Model::NAMED))]
     pub(crate) model: Option<Model>,
     /// What transactions must satisfy, separated by commas [default: strict-serializable]
     #[arg(long, short, value_name = "MODELS", value_delimiter = ',', requires = "model")]
     consistency_models: Vec<Consistency>,
-    /// Every value is a pair of a key and a value, and keys are checked separately [default: detected for registers]
+    /// Check each key separately: the field `key`, or else the first of each value [key value] [default: for kv, and for
+    /// registers with such pairs]
     #[arg(long, requires = "model")]
     independent: bool,
+    /// The initial value of each register, string or counter, in EDN or JSON; for transactions, a map gives each key's
+    /// [default: nil]
+    #[arg(long, value_name = "VALUE", value_parser = Datum::parse, allow_negative_numbers = true, requires = "model")]
+    initial: Option<Datum>,
+    /// What orders the events [default: index or file, and the verdict must also hold by time]
+    #[arg(long, value_parser = named(Order::NAMED), requires = "model")]
+    order: Option<Order>,
+    /// For rw-register: each key's versions follow real time [default: implied by strict-serializable]
+    #[arg(long, requires = "model")]
+    linearizable_keys: bool,
+    /// For rw-register: each key's versions follow each process [default: implied by strong-session-serializable]
+    #[arg(long, requires = "model")]
+    sequential_keys: bool,
+    /// For rw-register: a write follows the version that its transaction read [default: true]
+    #[arg(long, value_name = "BOOL", num_args = 0..=1, require_equals = true, default_missing_value = "true")]
+    #[arg(hide_possible_values = true, requires = "model")]
+    wfr_keys: Option<bool>,
+    /// Multiply the limits of the search, of dependencies and of memory by this [default: 1]
+    #[arg(long, value_name = "N", value_parser = clap::value_parser!(u16).range(1..), requires = "model")]
+    scale_limits: Option<u16>,
     /// The sum of a bank's balances [default: that of the first read]
     #[arg(long, value_name = "N", requires = "model")]
     total_amount: Option<i64>,
@@ -43,45 +68,145 @@ pub(crate) fn named<T: Copy + Send + Sync>(all: &'static [(&'static str, T)]) ->
     PossibleValuesParser::new(all.iter().map(|(name, _)| *name)).try_map(value)
 }
 
-pub(crate) fn check(CheckArgs { run: file, json, history: args, .. }: &CheckArgs) -> CommandResult {
-    let mut checker = Checker::new(args.model.unwrap_or(Model::CasRegister));
-    (checker.is_independent, checker.total) = (args.independent, args.total_amount);
-    checker.allows_negative_balances = args.allow_negative_balances;
-    if !args.consistency_models.is_empty() {
-        checker.consistency.clone_from(&args.consistency_models);
+impl HistoryArgs {
+    fn checker(&self) -> anyhow::Result<Checker> {
+        let model = self.model.unwrap_or(Model::CasRegister);
+        let takes_initial =
+            !matches!(model, Model::Mutex | Model::Set | Model::SetFull | Model::Bank | Model::ListAppend);
+        ensure!(self.initial.is_none() || takes_initial, "--initial is for registers, kv and counter");
+        let is_integer = self.initial.as_ref().is_none_or(|initial| initial.int().is_some());
+        ensure!(is_integer || model != Model::Counter, "--initial must be an integer for a counter");
+        let has_version_order = self.linearizable_keys || self.sequential_keys || self.wfr_keys.is_some();
+        ensure!(
+            !has_version_order || model == Model::RwRegister,
+            "--linearizable-keys, --sequential-keys and --wfr-keys are for rw-register"
+        );
+        if !self.consistency_models.is_empty() && !matches!(model, Model::RwRegister | Model::ListAppend) {
+            output::warning("--consistency-models is ignored: it is for rw-register and list-append");
+        }
+        if (self.total_amount.is_some() || self.allow_negative_balances) && model != Model::Bank {
+            output::warning("--total-amount and --allow-negative-balances are ignored: they are for bank");
+        }
+        let mut checker = Checker::new(model);
+        (checker.is_independent, checker.total) = (self.independent, self.total_amount);
+        checker.allows_negative_balances = self.allow_negative_balances;
+        checker.initial = self.initial.clone().unwrap_or_default();
+        (checker.has_linearizable_keys, checker.has_sequential_keys) = (self.linearizable_keys, self.sequential_keys);
+        checker.has_wfr_keys = self.wfr_keys.unwrap_or(true);
+        checker.limit_scale = self.scale_limits.unwrap_or(1).into();
+        if !self.consistency_models.is_empty() {
+            checker.consistency.clone_from(&self.consistency_models);
+        }
+        Ok(checker)
     }
-    let history = read(file).with_context(|| file.clone()).map_err(Failure::Input)?;
-    let analysis = checker.check(&history).with_context(|| file.clone()).map_err(Failure::Input)?;
-    let stem = Path::new(file).file_stem().filter(|_| file != "-").unwrap_or("history".as_ref());
-    let page = args.html.clone().unwrap_or_else(|| format!("{}-timeline.html", stem.display()).into());
-    let page = write_timeline(page, file, &history, &analysis);
-    if json.json {
-        let mut document = json!(analysis);
-        (document["valid"], document["timeline"]) = (json!(analysis.is_valid()), json!(page));
-        add_witnesses(&mut document, &history, &analysis);
-        output::json(&document);
-    } else {
-        show(&history, &analysis, page.as_deref());
-    }
-    // Freeing millions of values would take a good part of the time.
-    std::mem::forget(history);
-    Ok(analysis
-        .is_valid()
-        .map_or(Exit::Code(UNDECIDED), |is_valid| if is_valid { Exit::Success } else { Exit::Failed }))
 }
 
-fn read(file: &str) -> anyhow::Result<History> {
-    let too_large = format!("it is larger than {} GiB; split it by key", BYTES_MAX >> 30);
-    let mut bytes = Vec::new();
-    if file == "-" {
-        std::io::stdin().take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
-    } else {
-        let file = std::fs::File::open(file)?;
-        ensure!(file.metadata()?.len() <= BYTES_MAX, too_large);
-        file.take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
+pub(crate) fn check(args: &CheckArgs) -> CommandResult {
+    let checker = args.history.checker().map_err(Failure::Input)?;
+    let code = match &args.paths[..] {
+        [file] if !Path::new(file).is_dir() => {
+            let (history, code, document) = check_file(args, &checker, file.as_ref(), &timeline_name(file.as_ref()))
+                .with_context(|| file.clone())
+                .map_err(Failure::Input)?;
+            document.iter().for_each(output::json);
+            // Freeing millions of values would take a good part of the time.
+            std::mem::forget(history);
+            code
+        }
+        _ => check_all(args, &checker).map_err(Failure::Input)?,
+    };
+    Ok(match code {
+        0 => Exit::Success,
+        INVALID => Exit::Failed,
+        code => Exit::Code(code),
+    })
+}
+
+/// Checks several histories, also after one that cannot be read. Returns the exit code.
+fn check_all(args: &CheckArgs, checker: &Checker) -> anyhow::Result<u8> {
+    let files = args.paths.iter().map(|path| files::find(path.as_ref())).collect::<Result<Vec<_>, _>>()?.concat();
+    let count = files.len();
+    ensure!(
+        count == 1 || args.history.html.is_none(),
+        "--html names the timeline of one history, but there are {count}"
+    );
+    let (mut counts, mut documents, mut names) = ([0; 4], Vec::new(), BTreeSet::new());
+    for file in &files {
+        // Each test of a store has the same file names.
+        let folder = file.parent().and_then(Path::file_name).map(|name| format!("{}-", name.display()));
+        let mut name = folder.unwrap_or_default() + &timeline_name(file);
+        if !names.insert(name.clone()) {
+            name = format!("{name}-{}", documents.len() + 1);
+        }
+        if !args.json.json {
+            output::line(&output::strong(&file.display().to_string()));
+        }
+        let (code, document) = match check_file(args, checker, file, &name) {
+            Ok((_, code, document)) => (code, document),
+            Err(error) => {
+                output::note(&format!("error: {}: {error:#}", file.display()));
+                (
+                    BAD_INPUT,
+                    Some(json!({ "file": file.to_string_lossy(), "valid": null, "error": format!("{error:#}") })),
+                )
+            }
+        };
+        counts[usize::from(code)] += 1;
+        documents.push(document);
     }
-    ensure!(bytes.len() as u64 <= BYTES_MAX, too_large);
-    Ok(History::read(&bytes)?)
+    let code = [INVALID, BAD_INPUT, UNDECIDED].into_iter().find(|&code| counts[usize::from(code)] > 0).unwrap_or(0);
+    if args.json.json {
+        output::json(&json!({ "valid": (code <= INVALID).then_some(code == 0), "histories": documents }));
+    } else {
+        let [valid, invalid, refused, undecided] = counts;
+        output::line(&format!("histories: {valid} valid, {invalid} invalid, {undecided} undecided, {refused} refused"));
+    }
+    Ok(code)
+}
+
+fn timeline_name(file: &Path) -> String {
+    file.file_stem().filter(|stem| *stem != "-").map_or("history".into(), |stem| stem.display().to_string())
+}
+
+/// Checks one history. Returns it with its exit code, and prints the result unless that is returned as JSON.
+fn check_file(
+    args: &CheckArgs,
+    checker: &Checker,
+    file: &Path,
+    name: &str,
+) -> anyhow::Result<(History, u8, Option<Value>)> {
+    let history = files::read(file, args.history.order, checker.limit_scale as u64)?;
+    let analysis = checker.check(&history)?;
+    let page = args.history.html.clone().unwrap_or_else(|| format!("{name}-timeline.html").into());
+    let page = write_timeline(page, &file.to_string_lossy(), &history, &analysis);
+    let document = args.json.json.then(|| {
+        let mut document = json!(analysis);
+        (document["valid"], document["timeline"]) = (json!(analysis.is_valid()), json!(page));
+        (document["file"], document["events"]) = (json!(file.to_string_lossy()), json!(history.event_counts()));
+        add_witnesses(&mut document, &history, &analysis);
+        document
+    });
+    if document.is_none() {
+        show(&history, &analysis, page.as_deref());
+    }
+    let code = analysis.is_valid().map_or(UNDECIDED, |is_valid| if is_valid { 0 } else { INVALID });
+    Ok((history, code, document))
+}
+
+/// Says what became of a file's events, if the history has a file.
+fn account(history: &History) -> Option<String> {
+    let events = Some(history.event_counts()).filter(|events| events.read > 0)?;
+    let [ok, fail, info] = [Outcome::Ok, Outcome::Fail, Outcome::Info]
+        .map(|outcome| history.operations.iter().filter(|operation| operation.outcome == outcome).count());
+    let why = if events.ignored > 0 { " (nemesis)" } else { "" };
+    let lines = match events.other_lines {
+        0 => String::new(),
+        count => format!("; {} without an event skipped", output::plural(count as u64, "line")),
+    };
+    Some(format!(
+        "events: {} read, {} used, {} ignored{why}{lines}\noperations: {ok} ok, {fail} fail, {info} info",
+        events.read, events.used, events.ignored
+    ))
 }
 
 /// Writes the timeline if there is a witness, and returns its path. A failure to write it does not hide the verdict.
@@ -102,7 +227,12 @@ pub(crate) fn add_witnesses(document: &mut Value, history: &History, analysis: &
 
 /// Prints the anomalies and the verdict.
 pub(crate) fn show(history: &History, analysis: &Analysis, timeline: Option<&Path>) {
-    analysis.explain(history).iter().chain(&analysis.notes).for_each(|line| output::line(line));
+    analysis
+        .explain(history)
+        .iter()
+        .chain(&account(history))
+        .chain(&analysis.notes)
+        .for_each(|line| output::line(line));
     timeline.iter().for_each(|path| output::line(&format!("timeline: {}", path.display())));
     let operations = output::plural(history.operations.len() as u64, "operation");
     output::line(&match (analysis.is_valid(), &analysis.undecided) {

@@ -45,7 +45,7 @@ pub use deprecated::*;
 pub use explore::{Effort, Failure, Found, Nondeterminism, Search, Size, Step, TRIES_MAX};
 pub use handle::{InjectError, MANUAL_FAULTS_MAX, RunController, RunHandle};
 pub use limits::{PROCESSES_MAX, REAL_PEERS_MAX};
-pub use memory::peak_memory_bytes;
+pub use memory::{available_memory_bytes, peak_memory_bytes};
 pub use observer::{Observer, Progress};
 pub use order::{Order, Resolved, Speed};
 pub use recheck::Rechecked;

@@ -45,6 +45,12 @@ pub(crate) fn pools() -> Vec<Memory> {
     pools_below(Path::new("/"))
 }
 
+/// The bytes of memory that this process can still use, where the system reports it.
+#[must_use]
+pub fn available_memory_bytes() -> Option<u64> {
+    pools().iter().map(|pool| pool.available).min()
+}
+
 /// The peak resident memory of this process in bytes, where the system reports it.
 #[must_use]
 pub fn peak_memory_bytes() -> Option<u64> {

@@ -1,0 +1,79 @@
+//! Finds the histories in a Jepsen store, and reads a file within the limits.
+
+use std::fs;
+use std::io::Read;
+use std::path::{Path, PathBuf};
+
+use anyhow::{Context, ensure};
+use rumormill_check::jepsen::{BYTES_MAX, History, Order};
+use rustix::process::{Resource, getrlimit};
+
+use crate::output;
+
+/// The files that hold a test's history, the best first.
+const NAMES: [&str; 5] = ["history.edn", "history.json", "history.jsonl", "history.txt", "jepsen.log"];
+
+/// The files that show that a folder is a test's, but that cannot be read.
+const BINARY: [&str; 2] = ["test.jepsen", "test.fressian"];
+
+/// The memory that is set aside for the program itself and the search.
+const RESERVE: u64 = 400 << 20;
+
+/// Returns a file itself, or the history of each test in a folder.
+pub(super) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
+    if !path.is_dir() {
+        return Ok(vec![path.into()]);
+    }
+    let (mut found, mut folders) = (Vec::new(), vec![path.to_path_buf()]);
+    while let Some(folder) = folders.pop() {
+        if let Some(file) = NAMES.iter().map(|name| folder.join(name)).find(|file| file.is_file()) {
+            found.push(file);
+        } else if BINARY.iter().any(|name| folder.join(name).is_file()) {
+            // It is reported as missing.
+            found.push(folder.join(NAMES[0]));
+        } else {
+            for entry in fs::read_dir(&folder).with_context(|| format!("cannot read {}", folder.display()))? {
+                // `latest` and `current` are symbolic links to other tests.
+                let entry = entry?;
+                folders.extend(entry.file_type()?.is_dir().then(|| entry.path()));
+            }
+        }
+    }
+    ensure!(!found.is_empty(), "{} has no {}; name the files to check", path.display(), NAMES.join(", "));
+    found.sort();
+    Ok(found)
+}
+
+/// Reads a history from a file, or from standard input for `-`.
+pub(super) fn read(path: &Path, order: Option<Order>, limit_scale: u64) -> anyhow::Result<History> {
+    let memory = memory().saturating_mul(limit_scale);
+    let too_large = format!("it is larger than {} GiB; split it by key", BYTES_MAX >> 30);
+    let fits = |needed: u64| {
+        let [about, limit] = [needed, memory].map(output::bytes);
+        let remedy = "split it by key, or try anyway with --scale-limits";
+        ensure!(needed <= memory, "checking it may take {about} of memory, and {limit} are available; {remedy}");
+        Ok(())
+    };
+    let mut bytes = Vec::new();
+    if path == Path::new("-") {
+        std::io::stdin().take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
+    } else {
+        let file = fs::File::open(path)?;
+        let length = file.metadata()?.len();
+        ensure!(length <= BYTES_MAX, too_large);
+        bytes.try_reserve_exact(length as usize).context("there is not enough memory to read it")?;
+        file.take(BYTES_MAX + 1).read_to_end(&mut bytes)?;
+    }
+    ensure!(bytes.len() as u64 <= BYTES_MAX, too_large);
+    if bytes.len() as u64 * History::MEMORY_PER_BYTE_MAX > memory {
+        fits(History::memory_needed(&bytes) + bytes.capacity() as u64)?;
+    }
+    Ok(History::read_in_order(&bytes, order)?)
+}
+
+/// Returns the bytes of memory that a history may take.
+fn memory() -> u64 {
+    let limits = [getrlimit(Resource::As).current, getrlimit(Resource::Data).current];
+    let least = limits.into_iter().flatten().chain(rumormill_run::available_memory_bytes()).min().unwrap_or(u64::MAX);
+    least - RESERVE.min(least / 2)
+}
