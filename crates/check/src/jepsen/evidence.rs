@@ -26,7 +26,7 @@ pub(super) fn weigh(model: Model, history: &History, analysis: &mut Analysis) {
         "no operation succeeded, so there is nothing to check"
     } else if analysis.undecided.is_some() || !analysis.anomalies.is_empty() {
         return;
-    } else if !has_read && (analysis.checked == 0 || all().any(reads)) {
+    } else if !has_read && (all().any(reads) || analysis.checked == 0 && model != Model::Counter) {
         "no read succeeded, so there is nothing to check"
     } else if model != Model::Mutex && all().all(is_nil) {
         "every value is nil, so there is nothing to check; are the values in another field?"

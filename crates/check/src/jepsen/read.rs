@@ -135,7 +135,7 @@ pub fn fuzz(bytes: &[u8]) {
     };
     for &(_, model) in Model::NAMED {
         if let Ok(analysis) = Checker::new(model).check(&history) {
-            assert!(analysis.is_valid() != Some(true) || analysis.checked > 0);
+            assert!(analysis.is_valid() != Some(true) || analysis.checked > 0 || !analysis.notes.is_empty());
             assert!(analysis.explain(&history).len() >= analysis.anomalies.len());
             assert!(!super::timeline("", &history, &analysis).contains("<script"));
         }

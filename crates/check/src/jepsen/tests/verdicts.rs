@@ -129,7 +129,8 @@ fn a_history_that_exercised_nothing_is_not_valid() {
         ("register", "0 invoke write 1 | 0 ok write 1", "valid: not ruled out: lost writes"),
         ("register", "0 invoke cas [nil 1] | 0 ok cas [nil 1]", "refused: expected read or write"),
         ("cas-register", "0 invoke cas [nil 1] | 0 ok cas false", "refused: a pair"),
-        ("counter", "0 invoke add 1 | 0 ok add 1", "undecided: no read"),
+        ("counter", "0 invoke add 1 | 0 ok add 1", "valid: not ruled out: lost writes"),
+        ("counter", "0 invoke add 1 | 0 ok add 1 | 0 invoke read nil", "undecided: no read"),
         ("bank", "0 invoke read nil | 0 ok read {0 5}", "undecided: --total-amount"),
         (
             "list-append",
