@@ -5,11 +5,13 @@
 //! default; 0 skips the strategy. `--save` writes the first counterexample of each bug to `counterexamples/`, from which
 //! the tests replay the bugs that take long to find.
 
+mod catalogue;
+
 use std::sync::OnceLock;
 use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
-use rumormill_bugs::{Strategy, System, counterexample_file, systems};
+use catalogue::{Strategy, System, counterexample_file, systems};
 use rumormill_core::plan::Fault;
 use rumormill_sim::search::{Finding, Progress};
 

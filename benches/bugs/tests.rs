@@ -1,13 +1,19 @@
 //! The search finds the catalogue's bugs, and raises no alarm without them.
+#![allow(clippy::unwrap_used)]
+
+mod catalogue;
 
 use std::fs;
 use std::sync::atomic::{AtomicBool, Ordering};
 
+use rumormill_examples::{abd, paxos};
+use rumormill_raft_protocol::ReplicatedLog;
+use rumormill_sim::Simulate;
 use rumormill_sim::search::{Finding, Progress};
 use rumormill_sim::testing::replay;
 use rumormill_test_kit::{is_full, scaled, skip};
 
-use super::*;
+use catalogue::{Strategy, System, counterexample_file, systems};
 
 fn assert_found(system: &System, bug: &str) {
     let cancel = &AtomicBool::new(false);

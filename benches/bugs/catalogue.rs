@@ -35,6 +35,7 @@ pub struct System {
     /// The names of its bugs. `none` is the correct version.
     pub bugs: Vec<&'static str>,
     /// Whether it declares the abstract states that guidance needs.
+    #[allow(dead_code, reason = "only the benchmark reads it")]
     pub has_abstract_states: bool,
     subject: fn() -> Subject,
     source: Source,
@@ -85,7 +86,7 @@ pub fn systems() -> Vec<System> {
         system::<ReplicatedLog>(
             "raft",
             raft::InjectedBug::ALL.map(|(_, name)| name),
-            experiment::<ReplicatedLog>(include_str!("../../../systems/raft/service/experiments/raft.star")),
+            experiment::<ReplicatedLog>(include_str!("../../systems/raft/service/experiments/raft.star")),
         ),
         system::<paxos::Paxos>(
             "paxos",
@@ -102,17 +103,17 @@ pub fn systems() -> Vec<System> {
         system::<Store<KeyValue>>(
             "store",
             store::InjectedBug::ALL.map(|(_, name)| name),
-            experiment::<Store<KeyValue>>(include_str!("../../../systems/store/service/experiments/store-faults.star")),
+            experiment::<Store<KeyValue>>(include_str!("../../systems/store/service/experiments/store-faults.star")),
         ),
         system::<Dht>(
             "dht",
             ["answers-alone", "forgets-tombstones"],
-            experiment::<Dht>(include_str!("../../../systems/dht/service/experiments/dht.star")),
+            experiment::<Dht>(include_str!("../../systems/dht/service/experiments/dht.star")),
         ),
         system::<Communities>(
             "community",
             community::InjectedBug::ALL.map(|(_, name)| name),
-            experiment::<Communities>(include_str!("../../../systems/community/service/experiments/community.star")),
+            experiment::<Communities>(include_str!("../../systems/community/service/experiments/community.star")),
         ),
     ]
 }
@@ -157,7 +158,3 @@ impl System {
         Search::of((self.subject)(), seeds, settings).guided(strategy == Strategy::Guided)
     }
 }
-
-#[cfg(test)]
-#[allow(clippy::unwrap_used, reason = "a test stops at what it did not expect")]
-mod tests;
