@@ -63,6 +63,22 @@ fn folder_sync_loses_no_edit_unless_a_bug_is_injected() {
     }
 }
 
+#[test]
+fn folder_sync_survives_housekeeping_unless_a_bug_is_injected() {
+    for (event, bug, property) in [
+        ("ignore", "trusts-absence", "no_edit_is_lost"),
+        ("mount", "trusts-absence", "no_edit_is_lost"),
+        ("restore", "trusts-copies", "no_edit_is_lost"),
+        ("lost-content", "never-repairs", "folders_converge"),
+        ("none", "skips-verification", "uploads_are_readable"),
+        ("none", "overwrites-devices", "devices_are_listed"),
+    ] {
+        let arguments = ["explore", "folder-sync", "--seeds=1..500", "--nemesis=0s", "--event", event, "--bug", bug];
+        let said = run(folder().path(), arguments).expect(1);
+        assert!(said.out.contains(&format!("{property} at ")), "{event}, {bug}: {}", said.out);
+    }
+}
+
 /// The mean of what the peers have measured, for each value of a swept parameter.
 fn swept(arguments: &str, measure: &str) -> Vec<f64> {
     let json = run(folder().path(), format!("run {arguments} --seeds=1..1 --json").split(' ')).expect(0).json();

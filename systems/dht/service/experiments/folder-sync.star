@@ -1,4 +1,10 @@
-# The logic of `rumormill ring sync` on a model of a folder. The clocks differ, and `bug` injects a known bug.
+# The logic of `rumormill ring sync` on a model of a folder and of the ring. The clocks differ, and `bug` injects a known bug.
+
+EVENTS = ["none", "ignore", "mount", "restore", "lost-content"]
+BUGS = [
+    "none", "overwrites", "skips-flush", "trusts-timestamps", "trusts-absence", "trusts-copies",
+    "skips-verification", "never-repairs", "overwrites-devices",
+]
 
 experiment(
     title = "Folder sync",
@@ -10,12 +16,13 @@ experiment(
         count("writers", 3, min = 1, max = 10, help = "How many of the devices have a user who edits"),
         count("edits", 8, max = 100, help = "Edits of each user"),
         count("stops", 20, max = 90, help = "The percentage of rounds that a kill or a power cut interrupts"),
+        choice("event", "none", choices = EVENTS, help = "What happens once to each edited folder, or to the ring"),
         span("nemesis", "0s", max = "30s", help = "How long a nemesis causes random faults as well"),
-        choice("bug", "none", choices = ["none", "overwrites", "skips-flush", "trusts-timestamps"], help = "A known bug to inject"),
+        choice("bug", "none", choices = BUGS, help = "A known bug to inject"),
     ],
-    explore = {"nemesis": "2s", "peers": [2, 3], "writers": [1, 3], "stops": [10, 50]},
+    explore = {"nemesis": "2s", "peers": [2, 3], "writers": [1, 3], "stops": [10, 50], "event": EVENTS},
     network = latency(uniform = ("5ms", "150ms")),
     topology = full(),
     faults = lambda p: [at("0s", clock(2, offset = "1h", drift_ppm = 500)), at("0s", nemesis(p.nemesis))],
-    stop = lambda p: time_limit(p.nemesis * 2 + (str(4000 + 400 * p.edits) + "ms")),
+    stop = lambda p: time_limit(p.nemesis * 2 + (str(8000 + 500 * p.edits) + "ms")),
 )

@@ -92,6 +92,12 @@ impl Dht {
         self.collection.take_if(|collection| collection.id == id);
     }
 
+    /// Whether this node is in any collection.
+    #[must_use]
+    pub const fn is_in_collection(&self) -> bool {
+        self.collection.is_some()
+    }
+
     fn is_collecting(&self, id: u64) -> bool {
         self.collection.as_ref().is_some_and(|collection| collection.id == id)
     }

@@ -133,6 +133,12 @@ impl KeyStore {
         self.index.keys().copied()
     }
 
+    /// Whether it has the block with this hash.
+    #[must_use]
+    pub fn has_block(&self, hash: Id) -> bool {
+        self.index.get(&hash).is_some_and(|summary| summary.has_block)
+    }
+
     /// The hashes of all blocks, in ring order.
     pub fn blocks(&self) -> impl Iterator<Item = Id> {
         self.index.iter().filter(|(_, summary)| summary.has_block).map(|(key, _)| *key)

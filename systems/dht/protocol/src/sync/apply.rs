@@ -2,7 +2,7 @@
 
 use std::collections::{BTreeMap, BTreeSet};
 
-use super::index::{ancestors, conflict_names};
+use super::index::{ancestors, conflict_names, conflict_original, name_of};
 use super::merge::{Change, Changes};
 use super::{Content, Download, Item, Path, Place, Round};
 
@@ -10,13 +10,22 @@ use super::{Content, Download, Item, Path, Place, Round};
 const BATCH_FILES: usize = 2000;
 const BATCH_BYTES: u64 = 64 << 20;
 /// The names that are tried for a file that was edited while it was replaced.
-const RESCUE_ATTEMPTS: usize = 100;
+pub(super) const RESCUE_ATTEMPTS: usize = 100;
+/// The most equal files whose permissions a new one inherits.
+const ORIGINS_MAX: usize = 16;
 
 impl Round<'_> {
     pub(super) fn apply(&mut self, changes: &Changes) -> Result<(), String> {
         let writes = changes.iter().filter(|(path, change)| !self.scanned(path).is_like(change.entry.item));
         self.state.pending = writes.map(|(path, change)| (path.clone(), change.entry.clone())).collect();
-        if !self.state.pending.is_empty() {
+        self.announce_origins(changes);
+        if !self.state.pending.is_empty() && self.commit().is_err() {
+            // The disk may be full. A deletion needs no saved intent: if it is interrupted, the next scan repeats it.
+            for (path, change) in changes {
+                if change.entry.item == Item::Deleted && self.scanned(path).content().is_some() {
+                    self.apply_one(path, change)?;
+                }
+            }
             self.commit()?;
         }
         // Deletions come last, so that a file that has moved can be copied from its old path. Those that make room come first.
@@ -46,7 +55,11 @@ impl Round<'_> {
             let mut failures = self.download(batch, &sources)?;
             for &(path, change) in batch {
                 match failures.remove(&path[..]) {
-                    Some(why) => self.report.problems.push((path.clone(), why)),
+                    Some(why) => {
+                        self.report.problems.push((path.clone(), why));
+                        // A restored backup can have a file in the slot, which would be in the way for ever.
+                        self.clear_slot(path, change.entry.item)?;
+                    }
                     None if !change.copies.iter().all(|copy| applied.contains(copy)) => {
                         self.clear_slot(path, change.entry.item)?;
                     }
@@ -56,6 +69,33 @@ impl Round<'_> {
         }
         self.state.pending.clear();
         if self.is_dirty || !changes.is_empty() { self.commit() } else { Ok(()) }
+    }
+
+    /// Tells the folder which of its files each new file comes from: by a conflict, or by a copy or a move, which keeps
+    /// the content or the name.
+    fn announce_origins(&mut self, changes: &Changes) {
+        let new_files = || self.state.pending.iter().filter_map(|(path, entry)| Some((path, entry.content()?)));
+        if new_files().next().is_none() {
+            return;
+        }
+        let (mut by_content, mut by_name) = (BTreeMap::<_, Vec<_>>::new(), BTreeMap::<_, Vec<_>>::new());
+        for path in self.state.index.keys() {
+            let Some(content) = self.scanned(path).content() else { continue };
+            let is_deleted = self.wanted(path, changes).is_some_and(|entry| entry.content().is_none());
+            if is_deleted {
+                by_name.entry(name_of(path)).or_default().push(path);
+            }
+            // Empty files are equal by chance.
+            if is_deleted || content.size > 0 {
+                by_content.entry(content).or_default().push(path);
+            }
+        }
+        let created: Vec<_> = new_files().filter(|(path, _)| self.scanned(path).content().is_none()).collect();
+        for (path, content) in created {
+            let origins = by_content.get(&content).or(by_name.get(name_of(path))).into_iter().flatten();
+            let original = conflict_original(path);
+            origins.copied().take(ORIGINS_MAX).chain(&original).for_each(|origin| self.folder.inherit(path, origin));
+        }
     }
 
     fn commit(&mut self) -> Result<(), String> {
@@ -106,6 +146,7 @@ impl Round<'_> {
         }
         self.state.index.insert(path.clone(), change.entry.clone());
         self.state.held.remove(path);
+        self.state.unwatched.remove(path);
         self.absent.remove(path);
         Ok(true)
     }
@@ -135,12 +176,14 @@ impl Round<'_> {
             Ok(Item::Deleted) => return Ok(()),
             found => found.ok().and_then(Item::content),
         };
-        if content.is_some() && [self.scanned(path).content(), download.content()].contains(&content) {
+        if content.is_some() && content == download.content() {
             return self.folder.discard(path);
         }
+        if content.is_some() && content == self.scanned(path).content() {
+            return self.folder.trash(path);
+        }
         // Its directory may be gone by now.
-        let name = path.rsplit(|byte| *byte == b'/').next().unwrap_or(path);
-        let [beside, at_top] = [path, name].map(|path| conflict_names(path, content).take(RESCUE_ATTEMPTS));
+        let [beside, at_top] = [path, name_of(path)].map(|path| conflict_names(path, content).take(RESCUE_ATTEMPTS));
         let mut result = Ok(());
         for name in (download == Item::Deleted).then(|| path.to_vec()).into_iter().chain(beside).chain(at_top) {
             result = self.folder.rename(Place::Slot(path), Place::Folder(&name));

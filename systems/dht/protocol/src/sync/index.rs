@@ -132,6 +132,21 @@ pub(super) fn conflict_names(path: &[u8], content: Option<Content>) -> impl Iter
     })
 }
 
+/// The path of which this one is a conflict copy, if its name says so.
+#[must_use]
+pub fn conflict_original(path: &[u8]) -> Option<Path> {
+    const TAG: &[u8] = b".conflict-";
+    let start = path.windows(TAG.len()).rposition(|window| window == TAG)?;
+    let rest = &path[start + TAG.len()..];
+    let length = rest.iter().take_while(|byte| byte.is_ascii_hexdigit() || **byte == b'-').count();
+    (length >= 8 && !rest.contains(&b'/')).then(|| [&path[..start], &rest[length..]].concat())
+}
+
+/// The last name of a path.
+pub(super) fn name_of(path: &[u8]) -> &[u8] {
+    path.rsplit(|byte| *byte == b'/').next().unwrap_or(path)
+}
+
 #[cfg(test)]
 mod tests {
     use super::*;
@@ -151,6 +166,10 @@ mod tests {
             |path: &str, nth| String::from_utf8(conflict_names(path.as_bytes(), None).nth(nth).unwrap()).unwrap();
         assert_eq!(name("a.b/notes.txt", 0), "a.b/notes.conflict-00000000.txt");
         assert_eq!(name("a.b/.profile", 1), "a.b/.profile.conflict-00000000-2");
+        for path in ["a.b/notes.txt", ".profile", "notes.conflict-12345678.txt"] {
+            assert_eq!(conflict_original(name(path, 1).as_bytes()).unwrap(), path.as_bytes());
+        }
+        assert_eq!(conflict_original(b"a.conflict-free.txt"), None);
         assert_eq!(name(&format!("{}.txt", "é".repeat(125)), 0), format!("{}.conflict-00000000.txt", "é".repeat(116)));
     }
 }

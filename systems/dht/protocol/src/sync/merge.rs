@@ -25,10 +25,10 @@ impl Change {
 impl Round<'_> {
     pub(super) fn merge(&mut self, indexes: &[&Index], on_mass_deletion: MassDeletion) -> Changes {
         let mut changes = Changes::new();
-        if on_mass_deletion == MassDeletion::Restore {
-            let held = self.absent.iter().filter_map(|path| self.state.index.get_key_value(path));
-            changes.extend(held.map(|(path, entry)| (path.clone(), Change::to(entry.clone()))));
-        }
+        let is_restored =
+            |path: &&Path| on_mass_deletion == MassDeletion::Restore || self.state.unwatched.contains_key(*path);
+        let restored = self.absent.iter().filter(is_restored).filter_map(|path| self.state.index.get_key_value(path));
+        changes.extend(restored.map(|(path, entry)| (path.clone(), Change::to(entry.clone()))));
         let is_news = |(path, entry): &(&Path, &Entry)| {
             self.state.index.get(*path).is_none_or(|own| own != *entry && !own.version.supersedes(&entry.version))
         };
@@ -67,7 +67,7 @@ impl Round<'_> {
         changes
     }
 
-    fn wanted<'a>(&'a self, path: &[u8], changes: &'a Changes) -> Option<&'a Entry> {
+    pub(super) fn wanted<'a>(&'a self, path: &[u8], changes: &'a Changes) -> Option<&'a Entry> {
         changes.get(path).map(|change| &change.entry).or_else(|| self.state.index.get(path))
     }
 

@@ -8,6 +8,7 @@
 //!
 //! - The changes are saved before they are applied, so the next scan can tell them from edits.
 //! - A file is never overwritten. It is exchanged with the new one, and deleted only if it is what the scan saw.
+//! - A missing file counts as deleted only if the previous scan could have seen it. Otherwise it is downloaded again.
 //! - A conflict copy is durable before its original is replaced, and all files are before the state that describes them.
 //!
 //! [`simulation`] checks this with a model of a folder.
@@ -22,7 +23,7 @@ use std::collections::{BTreeMap, BTreeSet};
 
 use serde::{Deserialize, Serialize};
 
-pub use index::{Content, Entry, Index, Item, METADATA, Path, Version, is_valid};
+pub use index::{Content, Entry, Index, Item, METADATA, Path, Version, conflict_original, is_valid};
 
 /// File attributes that change with every edit.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
@@ -83,6 +84,19 @@ pub trait Folder {
     fn exchange(&mut self, path: &[u8]) -> Result<(), String>;
     /// Deletes the file in a slot.
     fn discard(&mut self, path: &[u8]) -> Result<(), String>;
+    /// Disposes of the file in a slot that a change has deleted or replaced, if possible so that the user can get it back.
+    fn trash(&mut self, path: &[u8]) -> Result<(), String> {
+        self.discard(path)
+    }
+    /// Announces that the file to be created at `path` is a copy of the one at `origin`, or takes its place, and so must
+    /// be as private.
+    fn inherit(&mut self, path: &[u8], origin: &[u8]) {
+        let _ = (path, origin);
+    }
+    /// Returns whether the file system keeps the executable bit.
+    fn has_permissions(&self) -> bool {
+        true
+    }
     /// Creates a directory.
     fn create_directory(&mut self, path: &[u8]) -> Result<(), String>;
     /// Removes a directory if it is empty, and returns whether it was.
@@ -133,6 +147,10 @@ pub struct State {
     pending: Index,
     /// The paths of a mass deletion.
     held: BTreeSet<Path>,
+    /// The paths of the index that no scan has seen since they were ignored or skipped, or since the folder was copied.
+    /// A different file there is an edit of the indexed one only if it was modified after this time.
+    #[serde(default)]
+    unwatched: BTreeMap<Path, i64>,
 }
 
 impl State {
@@ -148,6 +166,41 @@ impl State {
         self.device = device;
     }
 
+    /// Continues under a new random id in a folder that was copied or restored from a backup, whose files need not match
+    /// the index. Those that are missing are downloaded, and those that differ are conflicts unless they were modified
+    /// after `arrived`.
+    pub fn continue_in_copy(&mut self, device: u64, arrived: i64) {
+        self.device = device;
+        self.stamps.clear();
+        self.held.clear();
+        let live = self.index.iter().filter(|(_, entry)| entry.item != Item::Deleted);
+        for (path, _) in live {
+            let trusted_after = self.unwatched.entry(path.clone()).or_insert(arrived);
+            *trusted_after = arrived.max(*trusted_after);
+        }
+    }
+
+    /// Returns whether the index that this device has published is newer than this state.
+    #[must_use]
+    pub fn is_older_than(&self, published: &Index) -> bool {
+        published.iter().any(|(path, entry)| match self.index.get(path) {
+            Some(own) => entry.version.supersedes(&own.version),
+            None => !self.unwatched.contains_key(path),
+        })
+    }
+
+    /// Returns the index to publish in place of `published`. A path keeps its earlier entry unless `is_ready`.
+    #[must_use]
+    pub fn publication(&self, published: Option<&Index>, mut is_ready: impl FnMut(&Path, &Entry) -> bool) -> Index {
+        let mut index = published.cloned().unwrap_or_default();
+        for (path, entry) in &self.index {
+            if index.get(path) != Some(entry) && is_ready(path, entry) {
+                index.insert(path.clone(), entry.clone());
+            }
+        }
+        index
+    }
+
     /// Returns whether another index has a version of this device that the device has not yet created.
     #[must_use]
     pub fn is_rolled_back(&self, indexes: &[&Index]) -> bool {
@@ -160,7 +213,7 @@ impl State {
         &self.index
     }
 
-    /// Synchronizes the folder with these published indexes, which may be stale.
+    /// Synchronizes the folder with these published indexes, which may be stale and should include the device's own.
     ///
     /// # Errors
     /// When the folder or the ring fails as a whole. Discard this value then, and continue from the saved state.
@@ -178,7 +231,7 @@ impl State {
             absent: BTreeSet::new(),
             is_dirty: false,
         };
-        round.scan(on_mass_deletion)?;
+        round.scan(indexes, on_mass_deletion)?;
         let changes = round.merge(indexes, on_mass_deletion);
         round.apply(&changes)?;
         let is_held_file = |path: &&Path| round.state.index.get(*path).and_then(Entry::content).is_some();

@@ -1,29 +1,39 @@
 //! Devices that synchronize a folder while their users edit it, for the simulator.
 //!
-//! They run the real [rounds](super::State::round) on a model of a folder. A device sends its index to the others, so lost
-//! and late messages stand for failed and stale reads of the ring.
+//! They run the real [rounds](super::State::round) on a model of a folder. Peer 1 also hosts a model of the ring, so
+//! lost and late messages stand for failed and stale requests, and its crashes for those of the ring.
 
+mod housekeeping;
 mod model;
+mod ring;
 
 use std::collections::{BTreeMap, BTreeSet};
 use std::time::Duration;
 
 use rumormill_core::coverage::Coverage;
-use rumormill_core::property::{Property, World};
+use rumormill_core::property::{Peer, Property, World};
 use rumormill_core::{Context, Launch, Never, ParameterError, Parameters, PeerId, Protocol, Seat, Wire, parameters};
 use serde::{Deserialize, Serialize};
 
-use super::{Entry, Index, MassDeletion};
+use super::{Index, MassDeletion, State};
 use crate::ring::Id;
+use housekeeping::{EVENTS, Event, Stage};
 use model::{Disk, Model};
+use ring::{Publication, Ring};
 
 const ROUND_EVERY: Duration = Duration::from_millis(100);
 /// The resolution of a file's timestamps, in nanoseconds.
 const TIMESTAMP_NANOS: u64 = 250_000_000;
 /// The rounds in which a device can stop, after its user's last edit.
 const ROUNDS_WITH_STOPS: u64 = 10;
+const RING_HOST: u32 = 1;
+/// The time on its host's clock after which the ring loses nothing, so that the folders can converge.
+const LOSSES_UNTIL_NANOS: u64 = 3_000_000_000;
 
-/// A known mistake, which the model of the folder makes on the algorithm's behalf.
+const COLLECTED: &str = "an upload is collected before it is published";
+const HOUSEKEEPING: &str = "a user hides or restores files";
+
+/// A known mistake, which the model makes on the algorithm's behalf.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Bug {
     /// A replaced file is deleted without another look at it.
@@ -32,10 +42,28 @@ enum Bug {
     SkipsFlush,
     /// A stamp is trusted within the tick in which the file was written.
     TrustsTimestamps,
+    /// A missing file counts as deleted although the previous scan could not see it.
+    TrustsAbsence,
+    /// The index of a restored folder is taken to describe its files.
+    TrustsCopies,
+    /// An index is published without checking that its uploads are still there.
+    SkipsVerification,
+    /// Content that the ring lacks is not uploaded again.
+    NeverRepairs,
+    /// A device replaces the list of devices instead of adding to it.
+    OverwritesDevices,
 }
 
-const BUGS: [(Bug, &str); 3] =
-    [(Bug::Overwrites, "overwrites"), (Bug::SkipsFlush, "skips-flush"), (Bug::TrustsTimestamps, "trusts-timestamps")];
+const BUGS: [(Bug, &str); 8] = [
+    (Bug::Overwrites, "overwrites"),
+    (Bug::SkipsFlush, "skips-flush"),
+    (Bug::TrustsTimestamps, "trusts-timestamps"),
+    (Bug::TrustsAbsence, "trusts-absence"),
+    (Bug::TrustsCopies, "trusts-copies"),
+    (Bug::SkipsVerification, "skips-verification"),
+    (Bug::NeverRepairs, "never-repairs"),
+    (Bug::OverwritesDevices, "overwrites-devices"),
+];
 
 /// The workload and its faults.
 pub struct Config {
@@ -43,18 +71,35 @@ pub struct Config {
     edits: u64,
     /// The percentage of rounds in which the process is killed or the power fails.
     stops: u64,
+    event: Option<Event>,
     bug: Option<Bug>,
 }
 
-/// A published index.
+/// A request to the ring, or its response.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub struct Published(Index);
+pub struct Published(Step);
+
+#[derive(Clone, Debug, Serialize, Deserialize)]
+enum Step {
+    /// Asks for the ring if it is newer than this version.
+    Read(Option<u64>),
+    Snapshot(Box<Ring>),
+    Upload(Box<Publication>),
+    Uploaded(Box<Publication>),
+    Publish(Box<Publication>),
+}
 
 impl Wire for Published {
     const MAX_BYTES: usize = 1 << 20;
 
     fn kind(&self) -> &'static str {
-        "index"
+        match self.0 {
+            Step::Read(_) => "read",
+            Step::Snapshot(_) => "snapshot",
+            Step::Upload(_) => "upload",
+            Step::Uploaded(_) => "uploaded",
+            Step::Publish(_) => "index",
+        }
     }
 }
 
@@ -64,8 +109,13 @@ pub struct FolderSync {
     number: u32,
     #[serde(skip)]
     disk: Disk,
+    /// The ring itself, on its host.
     #[serde(skip)]
-    indexes: BTreeMap<PeerId, Index>,
+    ring: Ring,
+    /// The ring as this device has last read it.
+    #[serde(skip)]
+    snapshot: Option<Ring>,
+    rounds: u64,
     /// The rounds since the user's last edit.
     quiet_rounds: u64,
     /// The paths in the folder, for the lab's inspector.
@@ -80,65 +130,141 @@ impl Protocol for FolderSync {
     type Indication = Never;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
-        (self.disk, self.quiet_rounds) = cx.load(b"disk").unwrap_or_default();
-        self.disk.state.set_device(self.number.into());
+        (self.disk, self.rounds, self.quiet_rounds) = cx.load(b"disk").unwrap_or_default();
+        self.ring = cx.load(b"ring").unwrap_or_default();
+        if self.disk.state.device() == 0 {
+            self.disk.state.set_device(self.number.into());
+        }
         cx.set_timer(ROUND_EVERY, ());
     }
 
-    fn on_message(&mut self, _: &mut Context<'_, Self>, from: PeerId, Published(index): Published) {
-        self.indexes.insert(from, index);
+    fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, Published(step): Published) {
+        match step {
+            Step::Read(version) if version < Some(self.ring.version) => {
+                cx.send(from, Published(Step::Snapshot(self.ring.clone().into())));
+            }
+            Step::Snapshot(ring) if self.snapshot.as_ref().is_none_or(|known| known.version < ring.version) => {
+                self.snapshot = Some(*ring);
+            }
+            Step::Read(_) | Step::Snapshot(_) => {}
+            Step::Upload(publication) => {
+                self.change_ring(cx, |ring, _| ring.contents.extend(&publication.uploads));
+                cx.send(from, Published(Step::Uploaded(publication)));
+            }
+            Step::Uploaded(publication) => cx.send(from, Published(Step::Publish(publication))),
+            Step::Publish(publication) => {
+                if !publication.uploads.is_subset(&self.ring.contents) {
+                    cx.reach(COLLECTED);
+                }
+                self.change_ring(cx, |ring, cx| ring.publish(*publication, cx.config.bug));
+            }
+        }
     }
 
     fn on_timer(&mut self, cx: &mut Context<'_, Self>, (): ()) {
+        if self.number == RING_HOST && cx.rng.chance(0.1) {
+            self.change_ring(cx, |ring, cx| {
+                ring.collect_garbage();
+                if cx.config.event == Some(Event::LostContent) && cx.now.as_nanos() < LOSSES_UNTIL_NANOS {
+                    ring.lose_contents(&mut cx.rng);
+                }
+            });
+        }
+        if let Some(ring) = self.snapshot.take() {
+            self.round(cx, &ring);
+            self.snapshot = Some(ring);
+        }
+        cx.send_to(RING_HOST, Published(Step::Read(self.snapshot.as_ref().map(|ring| ring.version))));
+        cx.set_timer(ROUND_EVERY, ());
+    }
+}
+
+impl FolderSync {
+    fn change_ring(&mut self, cx: &mut Context<'_, Self>, change: impl FnOnce(&mut Ring, &mut Context<'_, Self>)) {
+        change(&mut self.ring, cx);
+        self.ring.version += 1;
+        cx.save(b"ring", &self.ring);
+    }
+
+    fn round(&mut self, cx: &mut Context<'_, Self>, ring: &Ring) {
         let config = cx.config;
         let edits_max = if u64::from(self.number) <= config.writers { config.edits } else { 0 };
         let is_busy = self.disk.edits < edits_max || (edits_max == 0 && self.quiet_rounds < 2 * config.edits);
         self.quiet_rounds += u64::from(self.disk.edits >= edits_max);
+        self.rounds += 1;
         let stops = (is_busy || self.quiet_rounds < ROUNDS_WITH_STOPS) && cx.rng.below(100) < config.stops;
-        let indexes: Vec<&Index> = self.indexes.values().collect();
-        let mut state = self.disk.state.clone();
         let now = (cx.now.as_nanos() / TIMESTAMP_NANOS) as i64;
         self.disk.latest = self.disk.latest.max(now);
+        let own = ring.published.get(&self.disk.state.device()).filter(|own| own.index == *self.disk.state.index());
+        let safe = &ring::contents(own.map(|own| &own.index)) & &ring.contents;
+        let is_published = own.is_some() && self.contents().is_subset(&safe);
         let mut model = Model {
             now,
-            ring: indexes
-                .iter()
-                .flat_map(|index| index.values())
-                .filter_map(Entry::content)
-                .map(|it| it.hash)
-                .collect(),
+            ring: &ring.contents,
+            missing: BTreeSet::new(),
             operations_left: if stops { cx.rng.below(16) } else { u64::MAX },
             disk: &mut self.disk,
             rng: &mut cx.rng,
             config,
             edits_max,
         };
+        let has_begun = model.keep_house(is_published);
         if model.rng.chance(0.5) {
             model.edit();
         }
+        let mut state = model.disk.state.clone();
+        let indexes: Vec<&Index> = ring.visible(state.device()).map(|published| &published.index).collect();
         let result = state.round(&mut model, &indexes, MassDeletion::Confirm);
         if stops && model.rng.chance(0.5) {
             model.cut_power();
+        }
+        let missing = model.missing;
+        if has_begun {
+            cx.reach(HOUSEKEEPING);
         }
         match result {
             Ok(report) => {
                 if !report.conflicts.is_empty() {
                     cx.reach("a conflict copy is made");
                 }
-                cx.send_all(cx.neighbors.iter().copied(), &Published(state.index().clone()));
+                if let Stage::Hidden { is_seen } = &mut self.disk.stage {
+                    *is_seen = true;
+                }
+                self.publish(cx, ring, &state, missing);
             }
             Err(_) => cx.reach("a round is interrupted"),
         }
-        cx.save(b"disk", &(&self.disk, self.quiet_rounds));
+        cx.save(b"disk", &(&self.disk, self.rounds, self.quiet_rounds));
         self.paths = self.disk.files.folder.keys().map(|path| String::from_utf8_lossy(path).into()).collect();
         cx.show_cell("Folders", "paths", self.paths.len());
         cx.show_cell("Folders", "conflict copies", self.conflict_copies().count());
         cx.show_cell("Folders", "edits", self.disk.edits);
-        cx.set_timer(ROUND_EVERY, ());
     }
-}
 
-impl FolderSync {
+    /// Begins to upload what no index refers to and what a device misses, unless nothing has changed.
+    fn publish(&self, cx: &mut Context<'_, Self>, ring: &Ring, state: &State, missing: BTreeSet<Id>) {
+        let (device, local) = (state.device(), self.contents());
+        let (own, stored) = (ring.published.get(&device), ring::contents(ring.visible(device).map(|it| &it.index)));
+        let index = state.publication(own.map(|own| &own.index), |_, entry| {
+            entry.content().is_none_or(|content| stored.contains(&content.hash) || local.contains(&content.hash))
+        });
+        let mut uploads = &ring::contents([&index]) - &stored;
+        if cx.config.bug != Some(Bug::NeverRepairs) {
+            let wanted = ring.visible(device).flat_map(|published| &published.missing);
+            uploads.extend(wanted.filter(|content| local.contains(content) && !ring.contents.contains(content)));
+        }
+        let is_current = own.is_some_and(|own| own.index == index && own.missing == missing);
+        if !is_current || !uploads.is_empty() || !ring.devices.contains(&device) {
+            let devices = ring.devices.iter().copied().chain([device]).collect();
+            let publication = Publication { device, round: self.rounds, devices, index, uploads, missing };
+            cx.send_to(RING_HOST, Published(Step::Upload(publication.into())));
+        }
+    }
+
+    fn contents(&self) -> BTreeSet<Id> {
+        self.disk.files.folder.values().filter_map(|node| node.item.content()).map(|content| content.hash).collect()
+    }
+
     fn conflict_copies(&self) -> impl Iterator<Item = &String> {
         self.paths.iter().filter(|path| path.contains(".conflict-"))
     }
@@ -153,10 +279,7 @@ impl FolderSync {
 }
 
 fn no_edit_is_lost(world: &World<'_, FolderSync>) -> Result<(), String> {
-    let accounted = world.all().flat_map(|peer| {
-        let present = peer.state.folder().into_values().flatten();
-        present.chain(peer.state.disk.superseded.iter().copied())
-    });
+    let accounted = world.all().flat_map(|peer| &peer.state.contents() | &peer.state.disk.superseded);
     let accounted: BTreeSet<Id> = accounted.collect();
     match world.all().find(|peer| !peer.state.disk.written.is_subset(&accounted)) {
         Some(peer) => Err(format!("an edit at peer {} is in no folder, and no user has replaced it", peer.seat.peerid)),
@@ -175,12 +298,27 @@ fn folders_converge(world: &World<'_, FolderSync>) -> Result<(), String> {
 }
 
 fn one_writer_has_no_conflict(world: &World<'_, FolderSync>) -> Result<(), String> {
-    let Some(writer) = world.peer(1).filter(|_| world.config.writers == 1) else { return Ok(()) };
+    // After the other events, old files return by design.
+    let applies = world.config.writers == 1 && world.config.event.is_none_or(|event| event == Event::LostContent);
+    let Some(writer) = world.peer(1).filter(|_| applies) else { return Ok(()) };
     let is_old = |content: &Option<Id>| content.is_some_and(|content| writer.state.disk.superseded.contains(&content));
     let revived = writer.state.folder().into_iter().find_map(|(path, content)| is_old(&content).then_some(path));
     revived
         .or_else(|| writer.state.conflict_copies().next().cloned())
         .map_or(Ok(()), |path| Err(format!("{path} has appeared")))
+}
+
+fn uploads_are_readable(peer: &Peer<'_, FolderSync>) -> Result<(), String> {
+    peer.state
+        .ring
+        .unreadable
+        .map_or(Ok(()), |device| Err(format!("device {device} has published content that is gone")))
+}
+
+fn devices_are_listed(peer: &Peer<'_, FolderSync>) -> Result<(), String> {
+    let Ring { devices, published, .. } = &peer.state.ring;
+    let unlisted = published.keys().find(|device| !devices.contains(device));
+    unlisted.map_or(Ok(()), |device| Err(format!("device {device} has published, but no other can find its index")))
 }
 
 impl Launch for FolderSync {
@@ -189,6 +327,7 @@ impl Launch for FolderSync {
             writers: parameters::count(parameters, "writers", 3, 1..=100)?,
             edits: parameters::count(parameters, "edits", 10, 0..=100)?,
             stops: parameters::count(parameters, "stops", 20, 0..=90)?,
+            event: parameters::choice(parameters, "event", &EVENTS)?,
             bug: parameters::choice(parameters, "bug", &BUGS)?,
         })
     }
@@ -206,10 +345,20 @@ impl Launch for FolderSync {
                 "with one writer, there is no conflict copy and nothing old returns",
                 one_writer_has_no_conflict,
             ),
+            Property::always_each(
+                "uploads_are_readable",
+                "what a device has uploaded is there when it publishes",
+                uploads_are_readable,
+            ),
+            Property::always_each(
+                "devices_are_listed",
+                "every device that has published is in the list",
+                devices_are_listed,
+            ),
         ]
     }
 
     fn coverage() -> Vec<Coverage<Self>> {
-        ["a conflict copy is made", "a round is interrupted"].map(Coverage::reachable).into()
+        ["a conflict copy is made", "a round is interrupted", COLLECTED, HOUSEKEEPING].map(Coverage::reachable).into()
     }
 }

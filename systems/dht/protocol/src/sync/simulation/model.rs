@@ -5,6 +5,7 @@ use std::collections::{BTreeMap, BTreeSet};
 use rumormill_core::Rng;
 use serde::{Deserialize, Serialize};
 
+use super::housekeeping::{Event, HIDDEN, Stage, is_below_hidden};
 use super::{Bug, Config};
 use crate::ring::Id;
 use crate::sync::index::ancestors;
@@ -30,12 +31,13 @@ pub(super) struct Files {
 pub(super) struct Disk {
     pub files: Files,
     /// What a power cut leaves.
-    flushed: Files,
+    pub flushed: Files,
     pub state: State,
     inodes: u64,
     /// The latest time that the clock has shown.
     pub latest: i64,
     pub edits: u64,
+    pub stage: Stage,
     /// Every content that the user has written, and every one that the user has overwritten or deleted.
     pub written: BTreeSet<Id>,
     pub superseded: BTreeSet<Id>,
@@ -48,8 +50,9 @@ pub(super) struct Model<'a> {
     pub rng: &'a mut Rng,
     /// The device's clock, which is coarse.
     pub now: i64,
-    /// The contents that the published indexes keep on the ring.
-    pub ring: BTreeSet<Id>,
+    /// The contents on the ring, and those that a download has missed there.
+    pub ring: &'a BTreeSet<Id>,
+    pub missing: BTreeSet<Id>,
     /// The edits after which the user stops.
     pub edits_max: u64,
     /// The operations until the process stops, which makes all further ones fail.
@@ -61,20 +64,23 @@ impl Model<'_> {
         self.disk.files = self.disk.flushed.clone();
     }
 
-    fn node(&mut self, item: Item) -> Node {
+    pub fn node(&mut self, item: Item) -> Node {
         self.disk.inodes += 1;
         Node { item, stamp: Stamp { inode: self.disk.inodes, size: 0, changed: self.now } }
     }
 
     /// The user writes, creates or deletes something, durably.
     pub fn edit(&mut self) {
-        if self.disk.edits >= self.edits_max {
+        if self.disk.edits >= self.edits_max || self.is_waiting() {
             return;
         }
         self.disk.edits += 1;
         let existing: Vec<Path> = self.disk.files.folder.keys().cloned().collect();
         let fresh = PATHS[self.rng.below(PATHS.len() as u64) as usize].as_bytes();
         let path = self.rng.choose(&existing).filter(|_| self.rng.chance(0.4)).map_or(fresh, Vec::as_slice);
+        if self.hides(Event::Mount) && is_below_hidden(path) {
+            return;
+        }
         let content = Content { hash: Id::random(self.rng), size: 1, root_length: 1 };
         let file = Item::File { modified: self.now, content, is_executable: false };
         let item = [Item::Deleted, Item::Directory, file, file, file][self.rng.below(5) as usize];
@@ -145,11 +151,17 @@ impl Folder for Model<'_> {
         self.step()?;
         let found = |node: &Node| if node.item == Item::Directory { Found::Directory } else { Found::File(node.stamp) };
         let now = self.now + i64::from(self.config.bug == Some(Bug::TrustsTimestamps));
-        Ok((now, self.disk.files.folder.iter().map(|(path, node)| (path.clone(), found(node))).collect()))
+        let mut found: BTreeMap<_, _> =
+            self.disk.files.folder.iter().map(|(path, node)| (path.clone(), found(node))).collect();
+        if matches!(self.disk.stage, Stage::Hidden { .. }) && found.contains_key(HIDDEN) {
+            found.retain(|path, _| !is_below_hidden(path));
+            found.insert(HIDDEN.into(), Found::Skipped);
+        }
+        Ok((now, found))
     }
 
-    fn is_ignored(&self, _: &[u8], _: bool) -> bool {
-        false
+    fn is_ignored(&self, path: &[u8], _: bool) -> bool {
+        self.hides(Event::Ignore) && is_below_hidden(path)
     }
 
     fn read(&mut self, place: Place<'_>) -> Result<Item, String> {
@@ -161,10 +173,13 @@ impl Folder for Model<'_> {
     fn download(&mut self, downloads: &[Download<'_>]) -> Result<Vec<Result<(), String>>, String> {
         let one = |download: &Download<'_>| {
             self.step()?;
-            self.check_free(Place::Slot(download.path))?;
+            if let Err(why) = self.check_free(Place::Slot(download.path)) {
+                return Ok(Err(why));
+            }
             let local = download.similar.and_then(|path| self.disk.files.folder.get(path)?.item.content());
-            let is_available = |content: Content| local == Some(content) || self.ring.contains(&content.hash);
-            if !download.file.content().is_some_and(is_available) || self.rng.chance(0.05) {
+            let missing = download.file.content().filter(|it| local != Some(*it) && !self.ring.contains(&it.hash));
+            self.missing.extend(missing.map(|content| content.hash));
+            if missing.is_some() || self.rng.chance(0.05) {
                 return Ok(Err("the content is unavailable".into()));
             }
             let node = self.node(download.file);
@@ -219,6 +234,9 @@ impl Folder for Model<'_> {
 
     fn save(&mut self, state: &State) -> Result<(), String> {
         self.step()?;
+        if self.rng.chance(0.05) {
+            return Err("the disk is full".into());
+        }
         self.disk.state = state.clone();
         Ok(())
     }

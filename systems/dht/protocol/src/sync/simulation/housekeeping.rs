@@ -1,0 +1,109 @@
+//! What a user does to a folder without meaning to delete or change a file: ignore rules, mounts and restores.
+
+use serde::{Deserialize, Serialize};
+
+use super::Bug;
+use super::model::{Files, Model};
+use crate::sync::index::ancestors;
+use crate::sync::{Item, State};
+
+/// The path that is ignored, or on which a disk is mounted.
+pub(super) const HIDDEN: &[u8] = b"d";
+
+/// What happens once to each folder that is edited, or to the ring.
+#[derive(Clone, Copy, Debug, PartialEq, Eq)]
+pub(super) enum Event {
+    /// A directory is ignored, removed to free space, and no longer ignored.
+    Ignore,
+    /// A directory's files move to a disk that is mounted in its place, and later is not.
+    Mount,
+    /// The folder is restored from a backup that lacks files, and whose files and state are of different times.
+    Restore,
+    /// The ring loses content that indexes refer to.
+    LostContent,
+}
+
+pub(super) const EVENTS: [(Event, &str); 4] = [
+    (Event::Ignore, "ignore"),
+    (Event::Mount, "mount"),
+    (Event::Restore, "restore"),
+    (Event::LostContent, "lost-content"),
+];
+
+/// How far a device's event is.
+#[derive(Clone, Serialize, Deserialize)]
+pub(super) enum Stage {
+    /// It has not begun. These are the two halves of the backup.
+    Before(Box<(Files, State)>),
+    /// The path is hidden, and a round has or has not seen that.
+    Hidden {
+        is_seen: bool,
+    },
+    Over,
+}
+
+impl Default for Stage {
+    fn default() -> Self {
+        Self::Before(Box::default())
+    }
+}
+
+pub(super) fn is_below_hidden(path: &[u8]) -> bool {
+    ancestors(path).chain([path]).any(|part| part == HIDDEN)
+}
+
+impl Model<'_> {
+    /// Whether this event hides its path now.
+    pub fn hides(&self, event: Event) -> bool {
+        self.config.event == Some(event) && matches!(self.disk.stage, Stage::Hidden { .. })
+    }
+
+    /// Whether the user waits for the folder to be published, so that the event loses nothing by itself.
+    pub fn is_waiting(&self) -> bool {
+        let has_event = self.config.event.is_some_and(|event| event != Event::LostContent) && self.edits_max > 0;
+        has_event && matches!(self.disk.stage, Stage::Before(_)) && 3 * self.disk.edits >= 2 * self.edits_max
+    }
+
+    /// Advances the event, between two rounds. Returns whether it has begun now.
+    pub fn keep_house(&mut self, is_published: bool) -> bool {
+        let begins = self.is_waiting() && is_published;
+        match &mut self.disk.stage {
+            Stage::Before(backup) if begins && self.config.event == Some(Event::Restore) => {
+                let (mut files, mut state) = std::mem::take(&mut **backup);
+                files.folder.retain(|_, node| node.item == Item::Directory || self.rng.chance(0.7));
+                files.folder.values_mut().for_each(|node| *node = self.node(node.item));
+                let device = self.rng.next_u64();
+                match self.config.bug {
+                    Some(Bug::TrustsCopies) => state.set_device(device),
+                    _ => state.continue_in_copy(device, i64::MAX),
+                }
+                (self.disk.files, self.disk.state, self.disk.stage) = (files, state, Stage::Over);
+            }
+            Stage::Before(_) if begins => {
+                self.disk.files.folder.retain(|path, _| !is_below_hidden(path));
+                if self.config.event == Some(Event::Mount) {
+                    let mount_point = self.node(Item::Directory);
+                    self.disk.files.folder.insert(HIDDEN.into(), mount_point);
+                }
+                self.disk.stage = Stage::Hidden { is_seen: false };
+            }
+            Stage::Before(backup) if self.config.event == Some(Event::Restore) => {
+                if self.rng.chance(0.1) {
+                    backup.0 = self.disk.files.clone();
+                }
+                if self.rng.chance(0.1) {
+                    backup.1 = self.disk.state.clone();
+                }
+            }
+            Stage::Hidden { is_seen: true } if self.rng.chance(0.3) => self.disk.stage = Stage::Over,
+            _ => {}
+        }
+        if begins {
+            self.disk.flushed = self.disk.files.clone();
+        }
+        if self.config.bug == Some(Bug::TrustsAbsence) {
+            self.disk.state.unwatched.clear();
+        }
+        begins
+    }
+}

@@ -1,0 +1,78 @@
+//! A model of what the ring stores of a folder: the list of devices, their indexes, and content that garbage collection
+//! removes unless an index refers to it.
+
+use std::collections::{BTreeMap, BTreeSet};
+
+use rumormill_core::Rng;
+use serde::{Deserialize, Serialize};
+
+use super::Bug;
+use crate::ring::Id;
+use crate::sync::{Entry, Index};
+
+/// What a device writes after a round.
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Publication {
+    pub device: u64,
+    /// The number of its round. The ring ignores an older publication.
+    pub round: u64,
+    /// The devices that it has seen in the list, and itself.
+    pub devices: BTreeSet<u64>,
+    pub index: Index,
+    /// The contents that it uploads first.
+    pub uploads: BTreeSet<Id>,
+    /// The contents that it could not download, and asks the others to upload again.
+    pub missing: BTreeSet<Id>,
+}
+
+#[derive(Clone, Debug, Default, Serialize, Deserialize)]
+pub(super) struct Ring {
+    /// The number of changes so far.
+    pub version: u64,
+    pub devices: BTreeSet<u64>,
+    pub published: BTreeMap<u64, Publication>,
+    pub contents: BTreeSet<Id>,
+    /// A device whose publication was accepted although an upload of it was gone.
+    pub unreadable: Option<u64>,
+    has_lost_contents: bool,
+}
+
+impl Ring {
+    /// The publications that a device finds: its own, and those of the listed devices.
+    pub fn visible(&self, own: u64) -> impl Iterator<Item = &Publication> {
+        self.published.values().filter(move |it| it.device == own || self.devices.contains(&it.device))
+    }
+
+    /// Verifies the uploads, registers the device and replaces its index. Garbage collection waits meanwhile.
+    pub fn publish(&mut self, publication: Publication, bug: Option<Bug>) {
+        let is_complete = publication.uploads.is_subset(&self.contents);
+        let is_stale = self.published.get(&publication.device).is_some_and(|newer| newer.round >= publication.round);
+        if is_stale || !is_complete && bug != Some(Bug::SkipsVerification) {
+            return;
+        }
+        self.unreadable = self.unreadable.or((!is_complete).then_some(publication.device));
+        if bug == Some(Bug::OverwritesDevices) {
+            self.devices.clear();
+        }
+        self.devices.extend(&publication.devices);
+        self.published.insert(publication.device, publication);
+    }
+
+    /// Removes the contents that no index refers to, also those of an uploader that has lost its connection.
+    pub fn collect_garbage(&mut self) {
+        let referenced = contents(self.published.values().map(|it| &it.index));
+        self.contents.retain(|content| referenced.contains(content));
+    }
+
+    /// Loses half of the contents, once, as after uploads that were not verified.
+    pub fn lose_contents(&mut self, rng: &mut Rng) {
+        if self.contents.len() >= 2 && !std::mem::replace(&mut self.has_lost_contents, true) {
+            self.contents.retain(|_| rng.chance(0.5));
+        }
+    }
+}
+
+/// The contents that some indexes refer to.
+pub(super) fn contents<'a>(indexes: impl IntoIterator<Item = &'a Index>) -> BTreeSet<Id> {
+    indexes.into_iter().flat_map(Index::values).filter_map(Entry::content).map(|content| content.hash).collect()
+}
