@@ -114,7 +114,7 @@ fn a_job_stays_within_its_limits() {
     let cases = [
         (module("", "(loop (br 0))"), 1, "ran out of fuel"),
         (module("", "(drop (memory.grow (i32.const 2000)))"), 1, "more than 64 MiB"),
-        (module("", "(call $map (local.get 0) (local.get 1))"), 1, "stack"),
+        (module("", "(call $map (local.get 0) (local.get 1))"), 1, "more than 100000 nested calls"),
         (module("", &emit(-1, 2)), 1, "outside of its memory"),
         (module("", &format!("(loop {} (br 0))", emit(0, 100_000))), 1, "more than 16 MiB"),
         (module(r#"(import "wasi_snapshot_preview1" "fd_write" (func))"#, ""), 2, "only env.emit exists"),
@@ -126,6 +126,9 @@ fn a_job_stays_within_its_limits() {
     for (job, code, complaint) in cases {
         map(job.as_bytes(), "text").expect(code).complains(&[complaint]);
     }
+    let small = "(func (param i32) (result i32) (i32.add (i32.mul (local.get 0) (i32.const 70000)) (i32.const 70000)))";
+    let deep = "(func $deep (param i32) (if (local.get 0) (then (call $deep (i32.sub (local.get 0) (i32.const 1))))))";
+    map(module(&(small.repeat(12_000) + deep), "(call $deep (i32.const 90000))").as_bytes(), "text").expect(0);
     assert_eq!(map(module("", &emit(0, 3)).as_bytes(), "\x1b\t\n").expect(0).out, "1\t\\u001b\\t\\n\n");
     map(module("", "").as_bytes(), &"x".repeat(2 << 20)).expect(1).complains(&["longer than 1 MiB", "--split"]);
 }

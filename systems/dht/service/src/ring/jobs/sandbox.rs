@@ -3,8 +3,8 @@
 use std::collections::BTreeMap;
 
 use wasmi::{
-    Caller, CompilationMode, Config, EnforcedLimits, Engine, Error, Linker, Memory, Module, Store, StoreLimits,
-    StoreLimitsBuilder, TrapCode, TypedFunc,
+    Caller, CompilationMode, Config, Engine, Error, Linker, Memory, Module, Store, StoreLimits, StoreLimitsBuilder,
+    TrapCode, TypedFunc,
 };
 
 use super::{Base64, Output, Split};
@@ -14,6 +14,8 @@ pub(crate) const MODULE_BYTES_MAX: usize = 4 << 20;
 pub(crate) const FUEL_MAX: u64 = 1_000_000_000;
 const MEMORY_BYTES_MAX: usize = 64 << 20;
 const TABLE_ELEMENTS_MAX: usize = 100_000;
+const CALL_DEPTH_MAX: usize = 100_000;
+const STACK_BYTES_MAX: usize = 32 << 20;
 /// The most that one call of `map` emits, and the most of a job's result. A pair counts as its key and [`PAIR_BYTES`].
 const EMITTED_BYTES_MAX: usize = 16 << 20;
 const RESULT_BYTES_MAX: usize = 1 << 30;
@@ -46,6 +48,10 @@ fn explain(error: &Error) -> String {
         Some(TrapCode::GrowthOperationLimited) => {
             format!("the job needs more than {} MiB of memory", MEMORY_BYTES_MAX >> 20)
         }
+        Some(TrapCode::StackOverflow) => format!(
+            "the job needs more than {CALL_DEPTH_MAX} nested calls or {} MiB of stack; look for an endless recursion",
+            STACK_BYTES_MAX >> 20
+        ),
         _ => format!("the job failed: {error}"),
     }
 }
@@ -67,7 +73,8 @@ impl Job {
     pub fn new(wasm: &[u8]) -> Result<Self, String> {
         let mut config = Config::default();
         // Lazy compilation would charge fuel to the first task only.
-        config.consume_fuel(true).compilation_mode(CompilationMode::Eager).enforced_limits(EnforcedLimits::strict());
+        config.consume_fuel(true).compilation_mode(CompilationMode::Eager);
+        config.set_max_recursion_depth(CALL_DEPTH_MAX).set_max_stack_height(STACK_BYTES_MAX);
         let module =
             Module::new(&Engine::new(&config), wasm).map_err(|error| format!("invalid WebAssembly: {error}"))?;
         if let Some(import) = module.imports().find(|import| (import.module(), import.name()) != ("env", "emit")) {
