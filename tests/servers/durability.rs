@@ -148,7 +148,10 @@ fn a_backup_of_a_running_store_restores_to_a_working_one() {
     drop(store);
 
     let restore = |file: &str, dir: &str| run(folder.path(), ["store", "restore", file, "--dir", dir]);
-    restore("backup", "new").expect(0);
+    restore("backup", "new").expect(0).complains(&["holds no access token", "--token-file"]);
+    let given = run(folder.path(), ["store", "restore", "backup", "--dir", "closed", "--token", "0123456789abcdef"]);
+    assert_eq!(given.expect(0).err, "");
+    assert_eq!(fs::read_to_string(folder.path().join("closed/token")).unwrap().trim(), "0123456789abcdef");
     restore("backup", "new").expect(2).complains(&["not empty"]);
     let bytes = fs::read(folder.path().join("backup")).unwrap();
     fs::write(folder.path().join("cut"), &bytes[..bytes.len() - 1]).unwrap();

@@ -79,6 +79,17 @@ pub fn protect(folder: &Path) -> Result<(), Failure> {
     }
 }
 
+/// For a folder that was restored from a backup, which holds no token: saves the given one, or warns that there is none.
+pub fn protect_restored(folder: &Path) -> Result<(), Failure> {
+    if current().is_none() {
+        output::warning(&format!(
+            "a backup holds no access token, so {} has none; if the original had one, start it with --token-file",
+            folder.display()
+        ));
+    }
+    protect(folder)
+}
+
 /// Warns on standard error if other machines can reach `address` and there is no token. `can` says what they can do.
 pub fn warn_if_exposed(address: SocketAddr, can: &str) {
     if current().is_none() && !address.ip().to_canonical().is_loopback() {

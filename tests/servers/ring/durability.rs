@@ -104,7 +104,7 @@ fn nodes_that_leave_together_hand_everything_to_the_last_whose_backup_restores()
 
     run(folder.path(), ["ring", "backup", "backup", "--server", nodes[0].http()]).expect(0);
     run(folder.path(), ["store", "restore", "backup", "--dir", "9"]).expect(2).complains(&["a backup of a ring"]);
-    run(folder.path(), ["ring", "restore", "backup", "--dir", "9"]).expect(0);
+    run(folder.path(), ["ring", "restore", "backup", "--dir", "9"]).expect(0).complains(&["holds no access token"]);
     check(&restart(folder.path(), 9).ready(), "from the backup");
 }
 

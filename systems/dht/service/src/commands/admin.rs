@@ -4,7 +4,7 @@ use std::fs::File;
 use std::io::{self, BufReader};
 
 use anyhow::Context as _;
-use rumormill_cli::{CommandResult, Exit, Failure, output};
+use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 use rumormill_net::OfflineDisk;
 use rumormill_service::backup;
 use serde_json::json;
@@ -75,6 +75,7 @@ pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
         anyhow::Ok(disk.close_as_copy()?)
     });
     restored.map_err(Failure::Input)?;
+    token::protect_restored(&args.dir)?;
     if args.json.json {
         output::json(&json!({ "dir": args.dir }));
     } else {

@@ -5,7 +5,7 @@ use std::io::{self, BufReader};
 use std::path::Path;
 
 use anyhow::{Context as _, anyhow, ensure};
-use rumormill_cli::{CommandResult, Exit, Failure, output};
+use rumormill_cli::{CommandResult, Exit, Failure, output, token};
 use rumormill_net::OfflineDisk;
 use rumormill_service::backup;
 use rumormill_store_protocol::apps::Bundle;
@@ -55,6 +55,7 @@ pub(super) fn restore(args: &RestoreArgs) -> CommandResult {
         anyhow::Ok(())
     });
     filled.map_err(Failure::Input)?;
+    token::protect_restored(&args.dir)?;
     if args.json.json {
         output::json(&json!({ "dir": args.dir, "replicas": replicas }));
     } else {
