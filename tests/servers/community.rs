@@ -7,6 +7,7 @@ use std::time::Duration;
 
 use serde_json::{Value, json};
 
+use crate::support::processes::signal;
 use crate::support::{Said, eventually, folder, http, rumormill, run};
 
 /// A command that keeps running until it is dropped, which kills it.
@@ -32,7 +33,7 @@ impl Drop for Running {
 }
 
 struct Node<'a> {
-    _process: Running,
+    process: Running,
     folder: &'a Path,
     ready: Value,
 }
@@ -40,7 +41,7 @@ struct Node<'a> {
 impl<'a> Node<'a> {
     fn start(folder: &'a Path, line: &str) -> Self {
         let mut process = Running::start(folder, &format!("{line} --listen 127.0.0.1:0 --step 100ms --json"));
-        Self { ready: process.next(), _process: process, folder }
+        Self { ready: process.next(), process, folder }
     }
 
     fn get(&self, field: &str) -> &str {
@@ -69,6 +70,30 @@ impl<'a> Node<'a> {
 }
 
 #[test]
+fn a_revoke_catches_up_first() {
+    let folder = folder();
+    let folder = folder.path();
+    let alice = Node::start(folder, "create --dir alice");
+    let bob = Node::start(folder, &format!("join {} --dir bob", alice.get("join")));
+    alice.json(&["grant", bob.get("member")]);
+    bob.until("status", |status| status["permissions"] == json!(["permit"]));
+    drop(alice);
+    let posts = ["one", "two", "three"];
+    posts.iter().for_each(|post| drop(bob.json(&["post", post])));
+
+    // Bob answers only after the command has begun.
+    signal(bob.process.0.id(), "STOP");
+    let alice = Node::start(folder, &format!("node --dir alice --peer {}", bob.get("address")));
+    let mut revoke =
+        Running::start(folder, &format!("revoke {} --json --server {}", bob.get("member"), alice.get("http")));
+    std::thread::sleep(Duration::from_millis(500));
+    signal(bob.process.0.id(), "CONT");
+    assert!(revoke.0.wait().unwrap().success());
+    bob.until("status", |status| status["permissions"] == json!([]));
+    [alice, bob].iter().for_each(|node| node.until_it_reads(&posts));
+}
+
+#[test]
 fn a_revoke_undoes_what_a_member_posted_while_it_was_cut_off() {
     let folder = folder();
     let folder = folder.path();
@@ -84,7 +109,7 @@ fn a_revoke_undoes_what_a_member_posted_while_it_was_cut_off() {
     alice.until_it_reads(&["welcome", "thanks"]);
 
     drop(bob);
-    alice.json(&["revoke", &key]);
+    alice.run(&["revoke", &key]).expect(0).complains(&["this node may be behind", "will be undone"]);
     drop(alice);
     let bob = Node::start(folder, "node --dir bob");
     bob.json(&["post", "too late"]);

@@ -52,6 +52,10 @@ pub(crate) struct Status {
     pub permissions: Vec<String>,
     /// Its global time.
     pub time: u64,
+    /// How often a peer has shown that this time is not behind its own. A revocation undoes what has a later time, so
+    /// wait for this number to grow before sending one.
+    #[serde(default)]
+    pub clock_checks: u64,
     /// The number of active records.
     pub records: usize,
     /// The number of records that wait for another.
@@ -122,6 +126,7 @@ pub(crate) struct Settings {
 
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 struct After {
     /// The id of the last entry of the previous response.
     after: Option<String>,
@@ -129,6 +134,7 @@ struct After {
 
 #[derive(Deserialize, IntoParams)]
 #[serde(deny_unknown_fields)]
+#[into_params(parameter_in = Query)]
 struct Since {
     /// The number of the first event.
     from: u64,
@@ -214,6 +220,7 @@ async fn status(State(api): State<Api>) -> Reply<Status> {
             member: member.to_string(),
             permissions: Permission::ALL.into_iter().filter(holds).map(|it| it.name().into()).collect(),
             time: community.time(),
+            clock_checks: community.clock_checks(),
             records: database.index().count(),
             delayed: community.delayed(),
             next_event,

@@ -51,6 +51,7 @@ impl Community {
             return;
         }
         let (id, summary) = (request.id, request.summary);
+        self.clock_checks += u64::from(summary.is_some_and(|summary| summary.time <= self.time));
         let introduced = self.walker.stumbled(from, request, &mut cx.rng);
         cx.send(from, Message::IntroductionResponse(self.introduction(cx, from, id, introduced)));
         if let Some([_, peer]) = introduced.filter(|_| cx.config.has_puncturing) {
@@ -69,6 +70,7 @@ impl Community {
         let Some(summary) = summary else { return };
         // Without this, a newcomer could never accept records that are separated by more than the margin.
         self.time = summary.time.clamp(self.time, self.time + TIME_MARGIN).min(TIME_MAX);
+        self.clock_checks += u64::from(summary.time <= self.time);
         if summary.fingerprint == self.database.index().fingerprint() {
             self.recovers_until = 0;
         } else if self

@@ -43,6 +43,7 @@ pub struct Community {
     reserved: u64,
     steps: u64,
     recovers_until: u64,
+    clock_checks: u64,
     cookie_key: [u8; 32],
     pull: Option<exchange::Pull>,
     delayed: delayed::Delayed,
@@ -195,6 +196,14 @@ impl Community {
     #[must_use]
     pub fn key(&self) -> MemberKey {
         self.key
+    }
+
+    /// Returns how often an introduction has shown that this member's global time is not behind the sender's.
+    ///
+    /// A revocation undoes what has a later global time, so wait for this number to grow before publishing one.
+    #[must_use]
+    pub fn clock_checks(&self) -> u64 {
+        self.clock_checks
     }
 
     /// Returns the global time.

@@ -1,9 +1,10 @@
 //! The commands that use a running node.
 
 use std::collections::BTreeSet;
-use std::io::Write as _;
-use std::time::Duration;
+use std::io::{IsTerminal as _, Write as _};
+use std::time::{Duration, Instant};
 
+use anyhow::anyhow;
 use rumormill_cli::client::{ClientError, Server, escaped};
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 use rumormill_core::escape;
@@ -14,6 +15,9 @@ use crate::api::{Change, PAGE, Status};
 use crate::board::Entry;
 
 const TIMEOUT: Duration = Duration::from_secs(40);
+
+/// How long a revocation waits to hear from a peer.
+const CATCH_UP_TIMEOUT: Duration = Duration::from_secs(10);
 
 pub(super) struct Client {
     server: Server,
@@ -49,6 +53,31 @@ impl Client {
 
     pub fn publish(&self, path: &str, body: &impl Serialize) -> CommandResult {
         self.show(&self.server.parsed(self.server.tell(path, body)?)?)
+    }
+
+    /// Waits until a peer has shown that the node is not behind. If none does, warns that `posts` which the node has not
+    /// seen would be undone, and on a terminal asks whether to go on.
+    pub fn catch_up(&self, posts: &str) -> Result<(), Failure> {
+        let (first, started) = (self.server.json::<Status>("/v1/community")?, Instant::now());
+        while !first.candidates.is_empty() && started.elapsed() < CATCH_UP_TIMEOUT {
+            std::thread::sleep(Duration::from_millis(50));
+            if self.server.json::<Status>("/v1/community")?.clock_checks > first.clock_checks {
+                return Ok(());
+            }
+        }
+        output::warning(&format!(
+            "no peer answers, so this node may be behind: {posts} after global time {} will be undone, also those \
+             that were permitted when they were written",
+            first.time
+        ));
+        if std::io::stdin().is_terminal() && std::io::stderr().is_terminal() {
+            output::note("go on? [y/N]");
+            let answer = std::io::stdin().lines().next().and_then(Result::ok).unwrap_or_default();
+            if !matches!(answer.trim().to_lowercase().as_str(), "y" | "yes") {
+                return Err(Failure::Run(anyhow!("nothing was published; try again when a peer is up")));
+            }
+        }
+        Ok(())
     }
 
     pub fn undo(&self, id: &str) -> CommandResult {

@@ -159,8 +159,11 @@ impl GrantArgs {
     fn send(self, revoke: bool) -> CommandResult {
         let default = if revoke { &Permission::ALL[..] } else { &[Permission::Permit] };
         let permissions = if self.permissions.is_empty() { default.into() } else { self.permissions };
-        Client::find(&self.client)?
-            .publish("/v1/grants", &Grant { member: self.member.to_string(), permissions, revoke })
+        let client = Client::find(&self.client)?;
+        if revoke {
+            client.catch_up("this member's messages")?;
+        }
+        client.publish("/v1/grants", &Grant { member: self.member.to_string(), permissions, revoke })
     }
 }
 
@@ -181,7 +184,11 @@ impl Run for CommunityCommand {
             Action::Grant(args) => args.send(false),
             Action::Revoke(args) => args.send(true),
             Action::Open(client) => Client::find(&client)?.publish("/v1/settings", &Settings { open: true }),
-            Action::Close(client) => Client::find(&client)?.publish("/v1/settings", &Settings { open: false }),
+            Action::Close(client) => {
+                let client = Client::find(&client)?;
+                client.catch_up("the posts of members without the permission")?;
+                client.publish("/v1/settings", &Settings { open: false })
+            }
         }
     }
 }
