@@ -209,6 +209,10 @@ fn folders_go_to_one_node_and_come_from_another_that_was_killed_and_came_back() 
 
     drop(three);
     let three = Node::start(folder.path(), &["--dir", "three"]);
+    // A restarted node takes no calls until it has met a read quorum.
+    assert!(
+        eventually(Duration::from_secs(20), || (here(&three, &["size"]).json()["nodes"] == 3).then_some(())).is_some()
+    );
     let got = here(&three, &["get", key, "--output", "copy"]).expect(0).json();
     assert_eq!((&got["files"], &got["hash"]), (&7.into(), &put["hash"]));
     let same = std::process::Command::new("diff").args(["-r", "photos", "copy"]).current_dir(folder.path()).status();

@@ -104,7 +104,8 @@ fn a_node_that_is_revoked_or_has_expired_acknowledges_no_write() {
     refuses(&three, "revoked");
     refuses(&expiring, "expired");
     refuses(&two, "revoked");
-    drop(two);
+    // Otherwise `two` may join through `three` before any node has refused it.
+    drop((two, three));
     let again = run(folder, ["ring", "node", "--listen", "127.0.0.1:0", "--dir", "two"]);
     again.expect(1).complains(&["revoked"]);
     assert!(eventually(LIMIT, || ring(folder, &one, &["put", "file"]).code.filter(|code| *code == 0)).is_some());
