@@ -127,6 +127,18 @@ fn a_synchronized_folder_keeps_its_versions_and_its_content_on_the_ring() {
 }
 
 #[test]
+fn a_synchronized_folder_of_version_2_restores_what_it_did_not_watch() {
+    let directory = fixture::unpack("sync-2.tar.gz");
+    let node = Server::start(directory.path(), "ring node --listen 127.0.0.1:0 --json --dir node");
+    fs::write(directory.path().join("notes/.ringignore"), "").unwrap();
+    let said = run(directory.path(), format!("ring sync notes --once --json --server {}", node.http).split(' '));
+    let report = said.expect(0).json();
+    assert_eq!((&report["local_changes"], &report["conflicts"]), (&1.into(), &json!([])));
+    assert_eq!(fs::read_to_string(directory.path().join("notes/ignored")).unwrap(), "kept");
+    assert!(!directory.path().join("notes/gone").exists());
+}
+
+#[test]
 fn ring_node_folders_serve_their_data_and_accept_their_invitation() {
     let directory = fixture::unpack("ring.tar.gz");
     let start =

@@ -79,6 +79,16 @@ Examples:
   rumormill ring sync Documents --name work --once --json")]
     Sync(super::sync::SyncArgs),
 
+    /// List or restore the files that sync has deleted or replaced on this device
+    #[command(
+        subcommand,
+        after_help = "\
+Examples:
+  rumormill ring trash list notes
+  rumormill ring trash restore notes plan.txt"
+    )]
+    Trash(super::sync::TrashCommand),
+
     /// Run a WebAssembly job on a stored file, at the nodes that hold its pieces
     #[cfg(feature = "jobs")]
     #[command(after_help = "\

@@ -1,11 +1,11 @@
 //! An HTTP client for a DHT node.
 
 use std::io::Read;
-use std::time::Duration;
+use std::time::{Duration, SystemTime};
 
 use crate::ring::{
-    About, AllShared, Collected, HASH, Held, Id, InvitationRequest, Invited, KIND, Left, Member, Owners, Peers,
-    Revocation, Sharing, VALUES, Written, frames, write_frame,
+    About, AllShared, BATCH_BLOCKS, Collected, HASH, Held, Id, InvitationRequest, Invited, KIND, Left, Member, Owners,
+    Peers, Revocation, Room, Sharing, VALUES, Written, frames, write_frame,
 };
 use rumormill_dht_protocol::content::{BLOCK_MAX, Kind};
 use ureq::http::HeaderMap;
@@ -21,6 +21,12 @@ pub(super) const PORTS: std::ops::Range<u16> = 7300..7332;
 
 /// The longest that a node may take to answer: it gives up before, and says why.
 const ANSWER_WITHIN: Duration = Duration::from_secs(70);
+
+/// How often an upload is made when garbage collection keeps removing its blocks.
+pub(super) const UPLOAD_ATTEMPTS: usize = 3;
+
+/// No garbage collection can begin and end unnoticed within this time.
+const PAUSE_MAX: Duration = Duration::from_secs(1);
 
 /// A node.
 #[derive(Clone)]
@@ -39,6 +45,13 @@ pub(super) enum Under<'a> {
     Here,
     /// No key: it is part of a folder.
     Nothing,
+}
+
+impl Under<'_> {
+    /// Whether a key on the ring will refer to the value.
+    pub(super) const fn is_key(self) -> bool {
+        !matches!(self, Self::Here | Self::Nothing)
+    }
 }
 
 /// What is read.
@@ -184,9 +197,58 @@ impl Client {
         self.0.parsed(self.0.answered(self.0.agent.post(format!("{}/v1/leave", self.0.url)).send_empty())?)
     }
 
-    /// Holds off garbage collection until the result is dropped.
+    /// Holds off garbage collection until the result is dropped, the connection breaks, or the node drops out of the ring.
     pub(super) fn begin_upload(&self) -> Result<Body, ClientError> {
         Ok(self.0.answered(self.0.agent.post(format!("{}/v1/uploads", self.0.url)).send_empty())?.into_body())
+    }
+
+    /// About how many more bytes of content fit into the nodes' quotas, if any has one.
+    pub(super) fn room(&self) -> Result<Option<u64>, ClientError> {
+        Ok(self.0.json::<Room>("/v1/room")?.bytes)
+    }
+
+    /// Returns those of these blocks that the ring lacks. A collection that is in progress leaves the others alone.
+    pub(super) fn missing(&self, hashes: &[Id]) -> Result<Vec<Id>, ClientError> {
+        let mut missing = Vec::new();
+        for hashes in hashes.chunks(BATCH_BLOCKS) {
+            let mut body =
+                self.post("/v1/blocks/missing", &hashes.iter().flat_map(|hash| hash.to_bytes()).collect::<Vec<_>>())?;
+            let body = body.read_to_vec().map_err(|error| self.0.silent(error))?;
+            missing.extend(body.as_chunks().0.iter().map(|hash| Id::from_bytes(*hash)));
+        }
+        Ok(missing)
+    }
+
+    /// Calls `write`, which makes a key refer to these blocks, if the ring has them all. Fails with
+    /// [`ClientError::Missing`] if it lacks one before or afterwards.
+    pub(super) fn refer_to<T>(
+        &self,
+        blocks: &[Id],
+        write: impl FnOnce() -> Result<T, ClientError>,
+    ) -> Result<T, ClientError> {
+        // Unlike a monotonic clock, this one advances while the machine sleeps.
+        let (began, _upload) = (SystemTime::now(), self.begin_upload()?);
+        self.verify(blocks)?;
+        let written = write()?;
+        if !began.elapsed().is_ok_and(|elapsed| elapsed < PAUSE_MAX) {
+            self.verify(blocks)?;
+        }
+        Ok(written)
+    }
+
+    /// Fails with [`ClientError::Missing`] unless the ring has all these blocks.
+    pub(super) fn verify(&self, blocks: &[Id]) -> Result<(), ClientError> {
+        match self.missing(blocks)?.len() {
+            0 => Ok(()),
+            count => Err(ClientError::Missing(format!(
+                "garbage collection has removed {count} of the uploaded blocks during an interruption; try again"
+            ))),
+        }
+    }
+
+    /// Adds lines to the value of a key, without losing those that others add at the same time.
+    pub(super) fn add_lines(&self, key: &str, lines: &str) -> Result<(), ClientError> {
+        self.0.answered(self.0.agent.patch(format!("{}/v1/keys/{}", self.0.url, escaped(key))).send(lines)).map(drop)
     }
 
     /// Collects garbage, however long that takes.

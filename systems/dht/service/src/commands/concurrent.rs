@@ -6,8 +6,8 @@ use std::sync::atomic::{AtomicUsize, Ordering};
 use std::sync::mpsc;
 
 use super::client::{Client, ClientError};
+use super::files::Uploaded;
 use super::local;
-use crate::ring::Written;
 
 /// The uploads in flight, each on a connection of its own.
 const CONNECTIONS: usize = 48;
@@ -26,15 +26,17 @@ fn collect(folder: &Path, files: &mut Vec<PathBuf>) -> anyhow::Result<()> {
     Ok(())
 }
 
-/// Calls `upload` for each small file below `folder`, and `progress` after each. The first error stops it.
+/// Calls `upload` for each small file below `folder` that is not yet `uploaded`, and `progress` after each. The first error stops it.
 pub(super) fn small_files(
     client: &Client,
     folder: &Path,
-    upload: impl Fn(&Client, &Path) -> Result<Written, ClientError> + Sync,
-    mut progress: impl FnMut(&Written),
-) -> Result<BTreeMap<PathBuf, Written>, ClientError> {
+    uploaded: &mut BTreeMap<PathBuf, Uploaded>,
+    upload: impl Fn(&Client, &Path) -> Result<Uploaded, ClientError> + Sync,
+    mut progress: impl FnMut(&Uploaded),
+) -> Result<(), ClientError> {
     let (mut files, next) = (Vec::new(), AtomicUsize::new(0));
     collect(folder, &mut files)?;
+    files.retain(|path| !uploaded.contains_key(path));
     std::thread::scope(|scope| {
         let (sender, results) = mpsc::sync_channel(CONNECTIONS);
         for _ in 0..CONNECTIONS.min(files.len()) {
@@ -47,6 +49,11 @@ pub(super) fn small_files(
             });
         }
         drop(sender);
-        results.into_iter().map(|result| result.inspect(|(_, written)| progress(written))).collect()
+        for result in results {
+            let (path, file) = result?;
+            progress(&file);
+            uploaded.insert(path, file);
+        }
+        Ok(())
     })
 }

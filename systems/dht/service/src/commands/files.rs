@@ -1,6 +1,6 @@
 //! Uploads and downloads files and folders. The client hashes all content itself, so it need not trust the node.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, Read, Write};
 use std::os::unix::ffi::OsStringExt as _;
@@ -13,7 +13,7 @@ use anyhow::{Context as _, anyhow};
 use rumormill_dht_protocol::content::{Builder, Entry, EntryKind, Kind, Listing, Refused, list};
 use serde::Serialize;
 
-use super::client::{Client, ClientError, Incoming, Source, Under};
+use super::client::{Client, ClientError, Incoming, Source, UPLOAD_ATTEMPTS, Under};
 use super::concurrent;
 use super::local::{self, DEPTH_MAX, Unchanged};
 use rumormill_cli::bar::Bar;
@@ -63,21 +63,29 @@ pub(super) struct Mover<'a> {
     /// Which of a key's concurrent values to get.
     pub(super) nth: usize,
     moved: Moved,
-    /// The files that were uploaded ahead of their folders.
-    uploaded: BTreeMap<PathBuf, Written>,
+    /// The files of a folder that have been uploaded.
+    uploaded: BTreeMap<PathBuf, Uploaded>,
+}
+
+/// A value that a node has taken, and the hashes of its blocks.
+#[derive(Clone)]
+pub(super) struct Uploaded {
+    pub(super) written: Written,
+    blocks: Vec<Id>,
 }
 
 /// Hashes what is read.
 struct Hashed<'a, R> {
     inner: R,
     builder: Builder,
+    blocks: Vec<Id>,
     count: &'a mut dyn FnMut(u64),
 }
 
 impl<R: Read> Read for Hashed<'_, R> {
     fn read(&mut self, buffer: &mut [u8]) -> io::Result<usize> {
         let read = self.inner.read(buffer)?;
-        drop(self.builder.push(&buffer[..read]));
+        self.blocks.extend(self.builder.push(&buffer[..read]).iter().map(|block| block.hash));
         (self.count)(read as u64);
         Ok(read)
     }
@@ -98,17 +106,11 @@ impl<'a> Mover<'a> {
 
     /// Puts a file, a folder or standard input (`-`).
     pub(super) fn put(mut self, source: &Path, under: Under<'_>) -> Result<Moved, ClientError> {
-        let written = if source == Path::new("-") {
+        let Uploaded { written, .. } = if source == Path::new("-") {
             self.moved.files = 1;
             self.send(under, Kind::File, io::stdin().lock())?
         } else {
-            self.total = local::size(source, 0)?;
-            let has_parts = source.is_dir() && !matches!(under, Under::Here);
-            let _upload = has_parts.then(|| self.client.begin_upload()).transpose()?;
-            if has_parts {
-                self.put_small_files(source)?;
-            }
-            self.put_path(source, under)?
+            self.put_repeatedly(source, under)?
         };
         self.moved.key = if let Under::Key(key) = under { key.into() } else { written.key.to_string() };
         Ok(self.end(written.hash))
@@ -116,7 +118,7 @@ impl<'a> Mover<'a> {
 
     /// Puts bytes of this program under a key.
     pub(super) fn put_bytes(mut self, bytes: &[u8], key: &str) -> Result<Moved, ClientError> {
-        let written = self.send(Under::Key(key), Kind::File, bytes)?;
+        let Uploaded { written, .. } = self.send(Under::Key(key), Kind::File, bytes)?;
         self.moved.key = key.into();
         Ok(self.end(written.hash))
     }
@@ -171,33 +173,54 @@ impl<'a> Mover<'a> {
         self.moved
     }
 
+    /// Uploads a file or a folder, and again the files of which garbage collection has removed a block meanwhile.
+    fn put_repeatedly(&mut self, source: &Path, under: Under<'_>) -> Result<Uploaded, ClientError> {
+        let (has_parts, mut attempt) = (source.is_dir() && !matches!(under, Under::Here), 1);
+        loop {
+            (self.total, self.moved) = (local::size(source, 0)?, Moved::default());
+            self.uploaded.values().for_each(|file| self.moved.count_file(&file.written));
+            let _upload = has_parts.then(|| self.client.begin_upload()).transpose()?;
+            if has_parts {
+                self.put_small_files(source)?;
+            }
+            match self.put_path(source, under) {
+                Err(ClientError::Missing(_)) if attempt < UPLOAD_ATTEMPTS => attempt += 1,
+                result => return result,
+            }
+            let blocks: Vec<Id> = self.uploaded.values().flat_map(|file| file.blocks.iter().copied()).collect();
+            let missing: BTreeSet<Id> = self.client.missing(&blocks)?.into_iter().collect();
+            self.uploaded.retain(|_, file| !file.blocks.iter().any(|block| missing.contains(block)));
+        }
+    }
+
     fn put_small_files(&mut self, folder: &Path) -> Result<(), ClientError> {
         let put = |client: &Client, path: &Path| {
             with_file(path, |file| upload(client, Under::Nothing, Kind::File, file, &mut |_| {}))
         };
-        let Self { client, bar, total, moved, .. } = self;
-        self.uploaded = concurrent::small_files(client, folder, put, |written| {
-            (moved.files, moved.bytes) = (moved.files + 1, moved.bytes + written.bytes);
-            moved.count_pieces(written);
+        let Self { client, bar, total, moved, uploaded, .. } = self;
+        concurrent::small_files(client, folder, uploaded, put, |file| {
+            moved.count_file(&file.written);
             bar.set(moved.bytes, (*total).max(moved.bytes), || output::bytes(moved.bytes));
-        })?;
-        Ok(())
+        })
     }
 
-    fn put_path(&mut self, source: &Path, under: Under<'_>) -> Result<Written, ClientError> {
-        if let Some(written) = self.uploaded.remove(source) {
-            return Ok(written);
+    fn put_path(&mut self, source: &Path, under: Under<'_>) -> Result<Uploaded, ClientError> {
+        if let Some(uploaded) = self.uploaded.get(source) {
+            return Ok(uploaded.clone());
         }
         if !source.is_dir() {
             self.moved.files += 1;
-            return with_file(source, |file| self.send(under, Kind::File, file));
+            let uploaded = with_file(source, |file| self.send(under, Kind::File, file))?;
+            self.uploaded.insert(source.into(), uploaded.clone());
+            return Ok(uploaded);
         }
-        let mut entries = Vec::new();
+        let (mut entries, mut below) = (Vec::new(), Vec::new());
         let local::Entries { stored, skipped } = local::entries(source)?;
         self.moved.skipped.extend(skipped.iter().map(|path| path.display().to_string()));
         for (name, path) in stored {
             let within = if matches!(under, Under::Here) { Under::Here } else { Under::Nothing };
-            let written = self.put_path(&path, within)?;
+            let Uploaded { written, blocks } = self.put_path(&path, within)?;
+            below.extend(blocks);
             let mode = fs::metadata(&path).map_or(0, |about| about.permissions().mode());
             let kind = match (path.is_dir(), mode & 0o111) {
                 (true, _) => EntryKind::Directory,
@@ -208,19 +231,23 @@ impl<'a> Mover<'a> {
         }
         let bytes = list(entries).map_err(|error| anyhow!("{}: {error}", source.display()))?;
         self.total += bytes.len() as u64;
-        self.send(under, Kind::Directory, bytes.as_slice())
+        let client = self.client;
+        let mut send = || self.send(under, Kind::Directory, bytes.as_slice());
+        let mut uploaded = if under.is_key() { client.refer_to(&below, send) } else { send() }?;
+        uploaded.blocks.extend(below);
+        Ok(uploaded)
     }
 
     /// Uploads a value, and shows its progress.
-    fn send(&mut self, under: Under<'_>, kind: Kind, value: impl Read) -> Result<Written, ClientError> {
+    fn send(&mut self, under: Under<'_>, kind: Kind, value: impl Read) -> Result<Uploaded, ClientError> {
         let Self { client, bar, total, moved, .. } = self;
         let mut count = |more| {
             moved.bytes += more;
             bar.set(moved.bytes, (*total).max(moved.bytes), || output::bytes(moved.bytes));
         };
-        let written = upload(client, under, kind, value, &mut count)?;
-        self.moved.count_pieces(&written);
-        Ok(written)
+        let uploaded = upload(client, under, kind, value, &mut count)?;
+        self.moved.count_pieces(&uploaded.written);
+        Ok(uploaded)
     }
 
     fn get_path(&mut self, key: Source<'_>, hash: Option<Id>, target: &Path, depth: usize) -> Result<Id, ClientError> {
@@ -324,6 +351,11 @@ impl<'a> Mover<'a> {
 }
 
 impl Moved {
+    fn count_file(&mut self, written: &Written) {
+        (self.files, self.bytes) = (self.files + 1, self.bytes + written.bytes);
+        self.count_pieces(written);
+    }
+
     fn count_pieces(&mut self, written: &Written) {
         self.pieces = Some(self.pieces.unwrap_or(0) + written.pieces);
         self.found = Some(self.found.unwrap_or(0) + written.found);
@@ -337,17 +369,25 @@ fn upload(
     kind: Kind,
     value: impl Read,
     count: &mut dyn FnMut(u64),
-) -> Result<Written, ClientError> {
-    let mut value = Hashed { inner: value, builder: Builder::new(kind), count };
+) -> Result<Uploaded, ClientError> {
+    let mut value = Hashed { inner: value, builder: Builder::new(kind), blocks: Vec::new(), count };
     let written = client.write(under, kind, &mut value)?;
-    verify("the stored content", written.hash, value.builder).map(|()| written)
+    let Hashed { builder, mut blocks, .. } = value;
+    let (hash, last) = builder.finish();
+    blocks.extend(last.iter().map(|block| block.hash));
+    compare("the stored content", written.hash, hash)?;
+    // The node writes the key only after the blocks, so a single one cannot have been collected before.
+    if under.is_key() && blocks.len() > 1 {
+        client.verify(&blocks)?;
+    }
+    Ok(Uploaded { written, blocks })
 }
 
 /// Opens a file for an upload. If it cannot be read or changes meanwhile, that is the error.
 fn with_file(
     path: &Path,
-    send: impl FnOnce(&mut Unchanged) -> Result<Written, ClientError>,
-) -> Result<Written, ClientError> {
+    send: impl FnOnce(&mut Unchanged) -> Result<Uploaded, ClientError>,
+) -> Result<Uploaded, ClientError> {
     let unreadable = || format!("cannot read {}", path.display());
     let mut file = Unchanged::open(path).with_context(unreadable)?;
     let sent = send(&mut file);
@@ -371,7 +411,10 @@ pub(super) fn entries(client: &Client, hash: Id) -> Result<Vec<Entry>, ClientErr
 
 /// Is what was hashed what this hash stands for?
 fn verify(what: impl std::fmt::Display, expected: Id, builder: Builder) -> Result<(), ClientError> {
-    let hash = builder.finish().0;
+    compare(what, expected, builder.finish().0)
+}
+
+fn compare(what: impl std::fmt::Display, expected: Id, hash: Id) -> Result<(), ClientError> {
     if hash == expected {
         return Ok(());
     }

@@ -66,6 +66,7 @@ fn ring(command: Option<&RingCommand>) -> CommandResult {
         Some(RingCommand::Put(args)) => one::put(args),
         Some(RingCommand::Get(args)) => one::get(args),
         Some(RingCommand::Sync(args)) => sync::sync(args),
+        Some(RingCommand::Trash(command)) => sync::trash(command),
         #[cfg(feature = "jobs")]
         Some(RingCommand::Map(args)) => map::map(args),
         Some(RingCommand::Share(args)) => share::share(args),

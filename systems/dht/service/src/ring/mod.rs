@@ -31,6 +31,7 @@ mod gc;
 pub(crate) mod jobs;
 pub mod lan;
 mod node;
+mod quota;
 mod refused;
 mod revoked;
 mod rpc;
@@ -44,7 +45,7 @@ pub use api::{
     About, AllShared, Api, HASH, Held, HeldKey, InvitationRequest, Invited, KIND, Member, Owners, Peers, Revocation,
     Sharing, Written,
 };
-pub(crate) use api::{BACKUP_KIND, BATCH_BLOCKS, Left, VALUES, frames, write_frame};
+pub(crate) use api::{BACKUP_KIND, BATCH_BLOCKS, Left, Room, VALUES, frames, write_frame};
 pub use content::{Reading, Stored, Writing};
 pub use error::RingError;
 pub use gc::Collected;

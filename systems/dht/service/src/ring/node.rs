@@ -8,7 +8,9 @@ use std::time::{Duration, SystemTime};
 
 use rumormill_core::Bytes;
 use rumormill_core::PeerId;
-use rumormill_dht_protocol::dht::{Content, Failure, Held, Indication, Options, Request, Status, Value, signed_key};
+use rumormill_dht_protocol::dht::{
+    Content, Failure, Held, Indication, Options, Request, Status, Value, VersionVector, signed_key,
+};
 use rumormill_dht_protocol::ring::{self, Id};
 use rumormill_dht_protocol::storage_node::{self, StorageNode};
 use rumormill_net::{
@@ -306,7 +308,12 @@ impl Node {
     /// # Errors
     /// When too few nodes have it on disk in time; some may.
     pub async fn put(&self, key: Id, value: Value) -> Result<(), RingError> {
-        self.ask(|call| Request::Put { call, key, value, options: Options::default() }, done).await
+        self.put_after(key, value, None).await
+    }
+
+    /// Like [`Node::put`], but with `seen` it replaces only the values of that read.
+    pub(super) async fn put_after(&self, key: Id, value: Value, seen: Option<VersionVector>) -> Result<(), RingError> {
+        self.ask(|call| Request::Put { call, key, value, options: Options { seen, ..Options::default() } }, done).await
     }
 
     /// Deletes what is there.
@@ -338,6 +345,11 @@ impl Node {
         if let Some(block) = self.own_block(hash).await? {
             return Ok(Some(block));
         }
+        self.ring_block(hash).await
+    }
+
+    /// The block with this hash, if the ring keeps it.
+    pub(super) async fn ring_block(&self, hash: Id) -> Result<Option<Bytes>, RingError> {
         let request = |call| Request::GetBlock { call, hash, options: Options::default() };
         self.ask(request, |answer| if let Indication::Block { result, .. } = answer { Some(result) } else { None })
             .await

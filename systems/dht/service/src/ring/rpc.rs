@@ -1,4 +1,4 @@
-//! Calls between nodes outside of the protocol, for garbage collection and jobs.
+//! Calls between nodes outside of the protocol, for garbage collection, quotas and jobs.
 
 use std::io;
 use std::sync::Arc;
@@ -13,7 +13,7 @@ use tokio::sync::mpsc;
 use tokio::time::sleep;
 
 use super::node::WeakNode;
-use super::{Node, RingError, gc};
+use super::{Node, RingError, gc, quota};
 
 /// The interval of the messages that open a link and keep it open during a call.
 const KEEPALIVE: Duration = Duration::from_secs(2);
@@ -55,6 +55,7 @@ pub(super) async fn serve(node: WeakNode, mut calls: mpsc::Receiver<Call>, allow
             let bytes = match () {
                 #[cfg(feature = "jobs")]
                 () if request.starts_with(super::jobs::PREFIX) => worker.respond(&node, &request).await,
+                () if request == quota::REQUEST => quota::respond(&node).await,
                 () => gc::respond(&node, &garbage, &request).await,
             };
             // A caller that is gone has given up.

@@ -11,7 +11,7 @@ use rumormill_cli::output;
 use rumormill_dht_protocol::sync::{Content, Download, Item, Place};
 
 use super::folder::{RealFolder, open, rename_new};
-use super::transfer::{Source, malformed, write_chunk};
+use super::transfer::{Source, Unavailable, malformed, write_chunk};
 use super::tree::Node;
 use crate::commands::client::ClientError;
 use crate::ring::Id;
@@ -25,8 +25,14 @@ pub(super) fn all(folder: &mut RealFolder, downloads: &[Download<'_>]) -> Result
     let is_on_ring = |download: &&Download<'_>| download.similar.is_none_or(|similar| similar == download.path);
     let roots = downloads.iter().filter(is_on_ring).filter_map(|download| download.file.content()).map(Node::from);
     let small = folder.blocks.get(roots.filter(|root| !root.is_listing))?;
+    // Each file takes at least a page of the disk. If they do not fit, some still may.
+    _ = folder.metadata.trash.make_room(small.values().map(|data| data.len() as u64 + 4096).sum());
     let each = downloads.iter().map(|download| match one(folder, download, &small) {
-        Err(ClientError::Here(error)) => Ok(Err(error.to_string())),
+        Err(ClientError::Here(error)) => {
+            let content = download.file.content().filter(|_| error.is::<Unavailable>());
+            folder.unavailable.extend(content.map(|content| content.hash));
+            Ok(Err(error.to_string()))
+        }
         downloaded => downloaded.map(Ok),
     });
     each.collect()
@@ -51,12 +57,12 @@ fn one(folder: &mut RealFolder, download: &Download<'_>, small: &BTreeMap<Id, Ve
 
     // A file keeps its permissions, apart from the executable bit.
     let old = fs::symlink_metadata(folder.at(Place::Folder(download.path))).ok().filter(fs::Metadata::is_file);
-    let mode = old.map_or(about.mode(), |old| old.mode()) & 0o777;
+    let mode = old.map_or(about.mode(), |old| old.mode()) & folder.allowed_mode(download.path);
     let mode = if is_executable { mode | 0o100 | (mode & 0o044) >> 2 } else { mode & 0o666 };
     let since_1970 = Duration::from_nanos(modified.unsigned_abs());
     let time = if modified < 0 { SystemTime::UNIX_EPOCH - since_1970 } else { SystemTime::UNIX_EPOCH + since_1970 };
     part.set_modified(time).map_err(here)?;
-    if mode != about.mode() & 0o777 {
+    if mode != about.mode() & 0o777 && folder.metadata.has_permissions {
         part.set_permissions(Permissions::from_mode(mode)).map_err(here)?;
     }
     rename_new(&path, &folder.at(Place::Slot(download.path))).map_err(here)
@@ -68,9 +74,8 @@ fn assemble(
     similar: Option<&Source>,
     mut part: &File,
 ) -> Result<(), ClientError> {
-    let space = rustix::fs::fstatvfs(part).map_err(|error| here(error.into()))?;
-    if content.size > space.f_bavail.saturating_mul(space.f_frsize).saturating_add(part.metadata().map_err(here)?.len())
-    {
+    let rest = content.size.saturating_sub(part.metadata().map_err(here)?.len());
+    if !folder.metadata.trash.make_room(rest).map_err(here)? {
         return Err(anyhow!("its {} do not fit on the disk", output::bytes(content.size)).into());
     }
     let chunks = folder.blocks.chunks(content.into(), content.size, similar.map(|similar| &similar.tree))?;

@@ -5,23 +5,26 @@ use std::ffi::OsStr;
 use std::fs::{self, File, OpenOptions};
 use std::io::{self, ErrorKind};
 use std::os::unix::ffi::OsStrExt as _;
-use std::os::unix::fs::{MetadataExt as _, OpenOptionsExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _, OpenOptionsExt as _};
 use std::path::PathBuf;
+use std::time::SystemTime;
 
-use anyhow::Context as _;
-use ignore::gitignore::{Gitignore, GitignoreBuilder};
-use rumormill_dht_protocol::sync::{Download, Folder, Found, Item, METADATA, Path, Place, Stamp, State, is_valid};
+use anyhow::{Context as _, ensure};
+use rumormill_dht_protocol::sync::{
+    Content, Download, Folder, Found, Item, METADATA, Path, Place, Stamp, State, is_valid,
+};
 use rustix::fs::{CWD, OFlags, RenameFlags, renameat_with};
 use rustix::io::Errno;
 
 use super::download;
 use super::metadata::{Metadata, nanos};
-use super::transfer::Blocks;
+use super::rules::Rules;
+use super::transfer::{Blocks, Source};
 use super::tree::Tree;
 use crate::ring::Id;
 
-/// The patterns of the paths that are not synchronized, in the syntax of `.gitignore`.
-const IGNORE_FILE: &str = ".ringignore";
+/// The length of a node's key file.
+const KEY_BYTES: u64 = 32;
 /// The size of the files whose trees are kept, each of which takes about a hundredth of that.
 const TREES_OF_BYTES: u64 = 4 << 30;
 
@@ -34,7 +37,14 @@ pub(super) struct RealFolder {
     /// The trees of the large files that this round has read, so that an upload need not split them again.
     pub trees: BTreeMap<Id, Tree>,
     tree_bytes: u64,
-    ignored: Gitignore,
+    pub rules: Rules,
+    /// The contents that this round could not download, because the ring lacks a block.
+    pub unavailable: BTreeSet<Id>,
+    /// When this round began, and whether it has moved a file to the trash.
+    pub began: SystemTime,
+    pub has_trashed: bool,
+    /// The permissions that paths to be created inherit.
+    allowed_modes: BTreeMap<Path, u32>,
 }
 
 fn stamp(about: &fs::Metadata) -> Stamp {
@@ -58,6 +68,23 @@ pub(super) fn rename_new(from: &std::path::Path, to: &std::path::Path) -> io::Re
     }
 }
 
+/// Whether something is mounted at a directory. A bind mount of the same disk has no device number of its own.
+fn is_mount_point(path: &std::path::Path) -> bool {
+    #[cfg(target_os = "linux")]
+    {
+        use rustix::fs::{AtFlags, StatxAttributes, StatxFlags, statx};
+        let about = statx(CWD, path, AtFlags::SYMLINK_NOFOLLOW, StatxFlags::empty());
+        about.is_ok_and(|about| about.stx_attributes.contains(StatxAttributes::MOUNT_ROOT))
+    }
+    #[cfg(not(target_os = "linux"))]
+    false
+}
+
+/// The directories that contain a path.
+fn parents(path: &[u8]) -> impl Iterator<Item = &[u8]> {
+    (0..path.len()).filter(|end| path[*end] == b'/').map(|end| &path[..end])
+}
+
 fn failed(what: &'static str) -> impl Fn(io::Error) -> String {
     move |error| format!("cannot {what}: {error}")
 }
@@ -71,7 +98,11 @@ impl RealFolder {
             warnings: BTreeSet::new(),
             trees: BTreeMap::new(),
             tree_bytes: 0,
-            ignored: Gitignore::empty(),
+            rules: Rules::default(),
+            unavailable: BTreeSet::new(),
+            began: SystemTime::now(),
+            has_trashed: false,
+            allowed_modes: BTreeMap::new(),
         }
     }
 
@@ -82,52 +113,76 @@ impl RealFolder {
         }
     }
 
-    fn read_ignore_file(&self) -> anyhow::Result<Gitignore> {
-        let (path, mut builder) = (self.root.join(IGNORE_FILE), GitignoreBuilder::new(""));
-        let text = match fs::read_to_string(&path) {
-            Err(error) if error.kind() == ErrorKind::NotFound => String::new(),
-            text => text.with_context(|| format!("cannot read {}, which must be UTF-8", path.display()))?,
+    /// Opens a file for an upload, unless it no longer has this content.
+    pub fn source(&mut self, path: &[u8], content: Content) -> anyhow::Result<Source> {
+        let file = open(&self.at(Place::Folder(path)))?;
+        let source = match self.trees.remove(&content.hash) {
+            Some(tree) => Source::of_scanned(file, tree),
+            None => Source::of_file(file)?,
         };
-        // A lone carriage return ends a line only in a file without line feeds. Elsewhere it is part of the pattern.
-        let text = if text.contains('\n') { text } else { text.replace('\r', "\n") };
-        for (number, line) in (1..).zip(text.trim_start_matches('\u{feff}').lines()) {
-            builder.add_line(None, line).with_context(|| format!("{}, line {number}", path.display()))?;
-        }
-        Ok(builder.build()?)
+        ensure!(source.tree.content() == content, "it changed while it was read");
+        Ok(source)
     }
 
+    /// Frees what was kept for paths that failed, after a round without any.
+    pub fn clean_up(&mut self) -> io::Result<()> {
+        self.allowed_modes.clear();
+        self.metadata.remove_parts()
+    }
+
+    /// The permissions that a new file or directory may have.
+    pub fn allowed_mode(&self, path: &[u8]) -> u32 {
+        self.allowed_modes.get(path).copied().unwrap_or(0o777)
+    }
+
+    /// Lists a directory. Fails with the reason why it is skipped.
     fn walk(&mut self, directory: &[u8], device: u64, found: &mut BTreeMap<Path, Found>) -> io::Result<()> {
-        for entry in fs::read_dir(self.at(Place::Folder(directory)))? {
-            let entry = entry?;
+        let entries: Vec<_> = fs::read_dir(self.at(Place::Folder(directory)))?.collect::<Result<_, _>>()?;
+        let has = |name: &str| entries.iter().find(|entry| entry.file_name() == name).and_then(|it| it.metadata().ok());
+        if has("key").is_some_and(|key| key.is_file() && key.len() == KEY_BYTES) && has("lock").is_some() {
+            return Err(io::Error::other("it is the folder of a node, with its private key"));
+        }
+        for entry in &entries {
             let (name, separator) = (entry.file_name(), if directory.is_empty() { "" } else { "/" });
             let path = [directory, separator.as_bytes(), name.as_bytes()].concat();
             let is_directory = entry.file_type().is_ok_and(|kind| kind.is_dir());
+            let skip = |why: &str| Err(io::Error::other(why));
             let result = match entry.metadata() {
-                _ if name == METADATA || self.ignored.matched(OsStr::from_bytes(&path), is_directory).is_ignore() => {
-                    Ok(Found::Skipped)
-                }
-                _ if !is_valid(&path) => Err("its name is reserved, or it is more than 64 levels deep".into()),
+                _ if name == METADATA || self.rules.matches(&path, is_directory) => Ok(Found::Skipped),
+                _ if !is_valid(&path) => skip("its name is reserved, or it is more than 64 levels deep"),
                 Ok(about) if about.is_file() => Ok(Found::File(stamp(&about))),
-                Ok(about) if !about.is_dir() => Err("it is a symbolic link or a special file".into()),
-                Ok(about) if about.dev() != device => Err("it is another file system".into()),
-                Ok(_) => self.walk(&path, device, found).map(|()| Found::Directory).map_err(failed("read it")),
-                Err(error) => Err(failed("read it")(error)),
+                Ok(about) if !about.is_dir() => skip("it is a symbolic link or a special file"),
+                Ok(about) if about.dev() != device || is_mount_point(&entry.path()) => {
+                    skip("it is another file system")
+                }
+                Ok(_) => self.walk(&path, device, found).map(|()| Found::Directory),
+                Err(error) => Err(error),
             };
-            found.insert(path.clone(), *result.as_ref().unwrap_or(&Found::Skipped));
-            self.warnings.extend(result.err().map(|why| (path, why)));
+            match result {
+                Ok(item) => _ = found.insert(path, item),
+                // It was deleted during the scan.
+                Err(error) if error.kind() == ErrorKind::NotFound => {}
+                Err(error) => {
+                    found.insert(path.clone(), Found::Skipped);
+                    self.warnings.insert((path, error.to_string()));
+                }
+            }
         }
         Ok(())
     }
 
     fn scan(&mut self) -> anyhow::Result<(i64, BTreeMap<Path, Found>)> {
         self.metadata.check()?;
-        self.ignored = self.read_ignore_file()?;
+        self.rules = Rules::read(&self.root)?;
+        (self.began, self.has_trashed) = (SystemTime::now(), false);
+        self.unavailable.clear();
+        self.trees.clear();
         self.warnings.clear();
         self.tree_bytes = 0;
         let (now, mut found) = (self.metadata.now()?, BTreeMap::new());
         let walked = fs::metadata(&self.root).and_then(|root| self.walk(b"", root.dev(), &mut found));
         self.metadata.check()?;
-        walked.with_context(|| format!("cannot read {}", self.root.display()))?;
+        walked.with_context(|| format!("cannot synchronize {}", self.root.display()))?;
         Ok((now, found))
     }
 }
@@ -138,10 +193,7 @@ impl Folder for RealFolder {
     }
 
     fn is_ignored(&self, path: &[u8], is_directory: bool) -> bool {
-        let matches =
-            |path: &[u8], is_directory| self.ignored.matched(OsStr::from_bytes(path), is_directory).is_ignore();
-        let mut ancestors = (0..path.len()).filter(|end| path[*end] == b'/');
-        !self.ignored.is_empty() && (matches(path, is_directory) || ancestors.any(|end| matches(&path[..end], true)))
+        self.rules.excludes(path, is_directory)
     }
 
     fn read(&mut self, place: Place<'_>) -> Result<Item, String> {
@@ -190,8 +242,36 @@ impl Folder for RealFolder {
         fs::remove_file(self.at(Place::Slot(path))).map_err(failed("delete a replaced file"))
     }
 
+    fn trash(&mut self, path: &[u8]) -> Result<(), String> {
+        self.has_trashed = true;
+        let moved = self.metadata.trash.put(&self.at(Place::Slot(path)), OsStr::from_bytes(path).as_ref(), self.began);
+        moved.map_err(failed("move a file to the trash"))
+    }
+
+    fn inherit(&mut self, path: &[u8], origin: &[u8]) {
+        let mode =
+            |path| fs::symlink_metadata(self.at(Place::Folder(path))).map_or(0o777, |about| about.mode() & 0o777);
+        let left = parents(origin).filter(|parent| !parents(path).any(|shared| shared == *parent));
+        let (mut of_file, of_parents) = (mode(origin), left.fold(0o777, |allowed, parent| allowed & mode(parent)));
+        let new: Vec<&[u8]> = parents(path).filter(|parent| !self.at(Place::Folder(parent)).is_dir()).collect();
+        if new.is_empty() {
+            // Those who could not enter the old directory do not get to read the file now.
+            of_file &= (of_parents & 0o111) * 0o7;
+        }
+        for (path, mode) in new.into_iter().map(|parent| (parent, of_parents)).chain([(path, of_file)]) {
+            if mode & 0o044 != 0o044 {
+                *self.allowed_modes.entry(path.into()).or_insert(0o777) &= mode | 0o700;
+            }
+        }
+    }
+
+    fn has_permissions(&self) -> bool {
+        self.metadata.has_permissions
+    }
+
     fn create_directory(&mut self, path: &[u8]) -> Result<(), String> {
-        fs::create_dir(self.at(Place::Folder(path))).map_err(failed("create it"))
+        let create = || fs::DirBuilder::new().mode(self.allowed_mode(path)).create(self.at(Place::Folder(path)));
+        self.metadata.trash.with_room(create).map_err(failed("create it"))
     }
 
     fn remove_directory(&mut self, path: &[u8]) -> Result<bool, String> {

@@ -1,8 +1,8 @@
-//! The hidden directory of a synchronized folder: its lock, its state file, its slots and its partial downloads.
+//! The hidden directory of a synchronized folder: its lock, its state file, its slots, its partial downloads and its trash.
 
-use std::fs::{self, File, OpenOptions, TryLockError};
+use std::fs::{self, File, OpenOptions, Permissions, TryLockError};
 use std::io::{self, ErrorKind};
-use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, MetadataExt as _};
+use std::os::unix::fs::{DirBuilderExt as _, FileExt as _, MetadataExt as _, PermissionsExt as _};
 use std::path::{Path, PathBuf};
 use std::time::SystemTime;
 
@@ -10,10 +10,15 @@ use anyhow::{Context as _, anyhow, bail, ensure};
 use rumormill_dht_protocol::sync::{METADATA, State};
 use serde::{Deserialize, Serialize};
 
+use super::trash::Trash;
 use crate::ring::Id;
 
 /// What the state file begins with. The hash of the rest follows.
-const HEADER: &[u8] = b"rumormill-sync state 1\n";
+const HEADER: &[u8] = b"rumormill-sync state 2\n";
+/// Version 1 lacks the last field, a map.
+const HEADER_1: &[u8] = b"rumormill-sync state 1\n";
+/// The file that exists unless the ring may lack content that this device has published.
+const VERIFIED: &str = "verified";
 
 /// The lock file's inode and time of creation, which a copy of the folder does not share.
 type Identity = (u64, Option<SystemTime>);
@@ -32,6 +37,9 @@ pub(super) struct Metadata {
     identity: Identity,
     /// The folder's name on the ring.
     pub name: String,
+    pub trash: Trash,
+    /// Whether the file system keeps permissions, unlike FAT.
+    pub has_permissions: bool,
 }
 
 /// The nanoseconds since 1970.
@@ -41,6 +49,15 @@ pub(super) fn nanos(seconds: i64, nanos: i64) -> i64 {
 
 pub(super) fn new_device() -> anyhow::Result<u64> {
     getrandom::u64().map_err(|error| anyhow!("cannot draw an id for this device: {error}"))
+}
+
+/// The time at which a file was copied here. It is unknown unless the copy has kept modification times.
+fn arrival(about: &fs::Metadata) -> Option<i64> {
+    let is_kept = match about.created() {
+        Ok(created) => about.modified().ok()? < created,
+        Err(_) => about.mtime() + 1 < about.ctime(),
+    };
+    is_kept.then(|| nanos(about.ctime(), about.ctime_nsec()))
 }
 
 impl Metadata {
@@ -58,7 +75,13 @@ impl Metadata {
             locked => locked.with_context(failed)?,
         }
         let about = lock.metadata()?;
-        let mut metadata = Self { directory, lock, identity: (about.ino(), about.created().ok()), name: String::new() };
+        let keeps = |mode| {
+            let about = lock.set_permissions(Permissions::from_mode(mode)).and_then(|()| lock.metadata());
+            about.is_ok_and(|about| about.mode() & 0o100 == mode & 0o100)
+        };
+        let (identity, has_permissions) = ((about.ino(), about.created().ok()), keeps(0o700) && keeps(0o600));
+        let mut metadata =
+            Self { directory, lock, identity, name: String::new(), trash: Trash::new(folder), has_permissions };
         let stored = metadata.read()?;
         let own_name = folder.file_name().map(|name| name.to_string_lossy());
         let default = stored.as_ref().map(|stored| stored.name.as_str()).or(own_name.as_deref());
@@ -73,7 +96,9 @@ impl Metadata {
             Some(stored) if stored.identity == metadata.identity => {}
             new_or_copied => {
                 let mut state = new_or_copied.map(|stored| stored.state).unwrap_or_default();
-                state.set_device(new_device()?);
+                let arrived = fs::metadata(metadata.directory.join("state")).ok().and_then(|about| arrival(&about));
+                state.continue_in_copy(new_device()?, arrived.unwrap_or(i64::MAX));
+                metadata.set_verified(is_new);
                 metadata.save(&state).with_context(|| format!("cannot write in {}", folder.display()))?;
             }
         }
@@ -86,9 +111,10 @@ impl Metadata {
             Err(error) if error.kind() == ErrorKind::NotFound => return Ok(None),
             bytes => bytes.with_context(|| format!("cannot read {}", path.display()))?,
         };
-        let body = bytes.strip_prefix(HEADER).and_then(<[u8]>::split_first_chunk);
+        let empty_map: &[u8] = if bytes.starts_with(HEADER_1) { &[0] } else { &[] };
+        let body = bytes.strip_prefix(HEADER).or(bytes.strip_prefix(HEADER_1)).and_then(<[u8]>::split_first_chunk);
         let body = body.filter(|(hash, body)| Id::of(body).to_bytes() == **hash);
-        body.and_then(|(_, body)| postcard::from_bytes(body).ok()).map(Some).ok_or_else(|| {
+        body.and_then(|(_, body)| postcard::from_bytes(&[body, empty_map].concat()).ok()).map(Some).ok_or_else(|| {
             anyhow!(
                 "{} is damaged, or from a later release; move {METADATA} out of the folder and synchronize again, which \
                  deletes no file",
@@ -105,7 +131,19 @@ impl Metadata {
     pub fn save(&self, state: &State) -> io::Result<()> {
         let stored = Stored { name: self.name.clone(), identity: self.identity, state };
         let body = postcard::to_stdvec(&stored).map_err(io::Error::other)?;
-        rumormill_fs::replace(&self.directory.join("state"), [HEADER, &Id::of(&body).to_bytes(), &body].concat())
+        let bytes = [HEADER, &Id::of(&body).to_bytes(), &body].concat();
+        self.trash.with_room(|| rumormill_fs::replace(&self.directory.join("state"), &bytes))
+    }
+
+    /// Whether the ring is known to have all that this device has published.
+    pub fn is_verified(&self) -> bool {
+        self.directory.join(VERIFIED).exists()
+    }
+
+    /// If it cannot be set, as on a full disk, the next round only verifies again.
+    pub fn set_verified(&self, is_verified: bool) {
+        let path = self.directory.join(VERIFIED);
+        _ = if is_verified { File::create(path).map(drop) } else { fs::remove_file(path) };
     }
 
     /// Fails if the folder at the path is no longer the one that was opened.
@@ -120,8 +158,13 @@ impl Metadata {
         Ok(())
     }
 
-    /// The time of the file system, which may be another machine's.
+    /// The time of the file system, which may be another machine's. A stamp from before it changes with the next edit.
     pub fn now(&self) -> io::Result<i64> {
+        // On tmpfs, a write through a memory map changes no stamp.
+        #[cfg(target_os = "linux")]
+        if rustix::fs::fstatfs(&self.lock)?.f_type == 0x0102_1994 {
+            return Ok(i64::MIN);
+        }
         self.lock.write_all_at(b"\n", 0)?;
         self.lock.metadata().map(|about| nanos(about.ctime(), about.ctime_nsec()))
     }

@@ -1,37 +1,48 @@
 //! `rumormill ring sync`: keeps a folder equal on several devices. [`rumormill_dht_protocol::sync`] has the algorithm.
 
+mod checkpoint;
 mod download;
 mod folder;
 mod metadata;
+mod publish;
 mod remote;
+mod repair;
+mod rules;
 mod transfer;
+mod trash;
 mod tree;
+mod undo;
 mod watcher;
 
 use std::collections::BTreeSet;
-use std::ffi::OsStr;
-use std::os::unix::ffi::OsStrExt as _;
 use std::path::PathBuf;
 use std::time::{Duration, Instant};
 
 use anyhow::{Context as _, anyhow};
+use bytesize::ByteSize;
 use clap::Args;
 use rumormill_cli::{CommandResult, Exit, Failure, output};
 use rumormill_dht_protocol::sync::{MassDeletion, Path, Report, State};
 use serde_json::json;
 
 use super::args::AskArgs;
-use super::client::Client;
+use super::client::{Client, ClientError, UPLOAD_ATTEMPTS};
 use folder::RealFolder;
 use metadata::Metadata;
 use remote::Remote;
-use transfer::{Blocks, Source};
+use rules::Rules;
+use transfer::Blocks;
+pub(crate) use undo::{TrashCommand, trash};
 use watcher::Watcher;
 
 /// How often the ring is asked for the changes of other devices.
 const POLL_EVERY: Duration = Duration::from_millis(500);
 /// The pause before a path that failed is tried again.
 const RETRY_AFTER: Duration = Duration::from_secs(5);
+/// How often the trash is pruned while nothing is added to it.
+const PRUNE_EVERY: Duration = Duration::from_secs(3600);
+/// The trash does not shrink while the disk has this many free bytes.
+const FREE_BYTES: u64 = 1 << 30;
 
 /// `rumormill ring sync`.
 #[derive(Args, Clone, Debug)]
@@ -54,6 +65,12 @@ pub(crate) struct SyncArgs {
     /// Undo a mass deletion that was held back
     #[arg(long, conflicts_with = "confirm_deletions")]
     restore_deleted: bool,
+    /// How long the trash keeps a file that was deleted or replaced here
+    #[arg(long, value_name = "DURATION", default_value = "30d", value_parser = humantime::parse_duration)]
+    trash_for: Duration,
+    /// The most that the trash holds; the oldest files go first
+    #[arg(long, value_name = "SIZE", default_value = "10GB")]
+    trash_size: ByteSize,
     #[command(flatten)]
     ask: AskArgs,
 }
@@ -64,6 +81,8 @@ struct Device {
     /// `None` after a round has failed, until it is loaded again.
     state: Option<State>,
     on_mass_deletion: MassDeletion,
+    trash_limits: (Duration, u64),
+    pruned_at: Option<Instant>,
     /// The warnings of the last round, which are not repeated.
     warnings: BTreeSet<String>,
 }
@@ -93,6 +112,8 @@ pub(super) fn sync(args: &SyncArgs) -> CommandResult {
             (_, true) => MassDeletion::Restore,
             _ => MassDeletion::Hold,
         },
+        trash_limits: (args.trash_for, args.trash_size.as_u64()),
+        pruned_at: None,
         warnings: BTreeSet::new(),
     };
     let Some(watcher) = watcher else {
@@ -138,29 +159,66 @@ impl Device {
     fn round(&mut self) -> anyhow::Result<Report> {
         let mut state = self.state.take().map_or_else(|| self.folder.metadata.load(), Ok)?;
         // Garbage collection waits meanwhile, so what the indexes refer to now is still there when this device's does.
-        let _upload = self.folder.blocks.client.begin_upload()?;
+        let mut _upload = self.folder.blocks.client.begin_upload()?;
         self.remote.refresh(&mut self.folder.blocks, state.device())?;
-        let indexes = self.remote.indexes();
-        if state.is_rolled_back(&indexes) {
-            state.set_device(metadata::new_device()?);
+        let (indexes, own) = (self.remote.indexes(), self.remote.index_of(state.device()));
+        if state.is_rolled_back(&indexes) || own.is_some_and(|published| state.is_older_than(published)) {
+            state.continue_in_copy(metadata::new_device()?, i64::MAX);
             self.folder.metadata.save(&state)?;
         }
         let mut report = state.round(&mut self.folder, &indexes, self.on_mass_deletion).map_err(|why| anyhow!(why))?;
         self.on_mass_deletion = MassDeletion::Hold;
         if report.problems.is_empty() {
-            self.folder.metadata.remove_parts()?;
+            self.folder.clean_up()?;
         }
-        let mut trees = std::mem::take(&mut self.folder.trees);
-        let open = &mut |path: &[u8], hash| {
-            let file = folder::open(&self.folder.root.join(OsStr::from_bytes(path)))?;
-            match trees.remove(&hash) {
-                Some(tree) => Ok(Source::of_scanned(file, tree)),
-                None => Source::of_file(file),
+        self.prune_trash()?;
+        // What the rules that have just arrived exclude must not be uploaded.
+        self.folder.rules = Rules::read(&self.folder.root)?;
+        for attempt in 1.. {
+            match publish::publish(&mut self.remote, &mut self.folder, &state) {
+                Err(ClientError::Missing(_)) if attempt < UPLOAD_ATTEMPTS => {
+                    // A key may have come to refer to the blocks that are gone.
+                    self.folder.metadata.set_verified(false);
+                    _upload = self.folder.blocks.client.begin_upload()?;
+                }
+                published => {
+                    report.problems.extend(published?);
+                    break;
+                }
             }
-        };
-        report.problems.extend(self.remote.publish(&mut self.folder.blocks, (state.device(), state.index()), open)?);
+        }
+        let is_audit = !self.folder.metadata.is_verified();
+        repair::repair(&mut self.remote, &mut self.folder, &state, is_audit)?;
+        if is_audit {
+            self.folder.metadata.set_verified(true);
+        }
+        self.folder.trees.clear();
+        report.problems.extend(self.remote.unreadable.iter().map(|(device, why)| {
+            let key = self.remote.key(*device);
+            let advice = format!("synchronize that device, or if it is gone run `rumormill ring delete {key}`");
+            (key.into_bytes(), format!("cannot read this device's index ({why}); {advice}"))
+        }));
         self.state = Some(state);
         Ok(report)
+    }
+
+    /// Keeps the trash within its limits, and a hundredth of the disk free.
+    fn prune_trash(&mut self) -> std::io::Result<()> {
+        let (trash, (age, size)) = (&self.folder.metadata.trash, self.trash_limits);
+        let (free, disk) = trash.space()?;
+        let lacking = (disk / 100).min(FREE_BYTES).saturating_sub(free);
+        if !self.folder.has_trashed && lacking == 0 && self.pruned_at.is_some_and(|it| it.elapsed() < PRUNE_EVERY) {
+            return Ok(());
+        }
+        self.pruned_at = Some(Instant::now());
+        let used = if lacking > 0 { trash.list()?.iter().map(|file| file.size).sum() } else { u64::MAX };
+        let dropped =
+            trash.prune(age, size.min(used.saturating_sub(lacking)), self.folder.began - Duration::from_millis(1))?;
+        if dropped > 0 && size > 0 {
+            let files = output::plural(dropped as u64, "deleted or replaced file");
+            output::warning(&format!("the trash has no room for {files}; see --trash-size, and the disk's free space"));
+        }
+        Ok(())
     }
 
     fn warn(&mut self, warnings: BTreeSet<String>) {

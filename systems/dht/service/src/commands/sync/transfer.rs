@@ -7,10 +7,10 @@ use std::os::unix::fs::FileExt as _;
 use std::thread::{self, JoinHandle};
 
 use anyhow::{Context as _, anyhow, ensure};
-use rumormill_dht_protocol::content::{Block, Built, Expected};
+use rumormill_dht_protocol::content::{Block, Built, Expected, Kind};
 
 use super::tree::{self, CHUNK_MEAN, CHUNK_MIN, Node, Tree};
-use crate::commands::client::{Client, ClientError};
+use crate::commands::client::{Client, ClientError, Under};
 use crate::ring::{BATCH_BLOCKS, Id};
 
 /// The bytes that one request carries, about, and the requests in flight.
@@ -74,12 +74,21 @@ pub(super) struct Blocks {
     pub traffic: Traffic,
     batch: Vec<Vec<u8>>,
     batch_bytes: usize,
+    /// The blocks that were queued since the last write of a key.
+    unverified: Vec<Id>,
     writes: VecDeque<JoinHandle<Result<(), ClientError>>>,
 }
 
 impl Blocks {
     pub fn new(client: Client) -> Self {
-        Self { client, traffic: Traffic::default(), batch: Vec::new(), batch_bytes: 0, writes: VecDeque::new() }
+        Self {
+            client,
+            traffic: Traffic::default(),
+            batch: Vec::new(),
+            batch_bytes: 0,
+            unverified: Vec::new(),
+            writes: VecDeque::new(),
+        }
     }
 
     /// Returns the data of those of these blocks that the ring has.
@@ -99,7 +108,7 @@ impl Blocks {
                     Some(children) => Some(children.clone()),
                     None => fetched.get(&node.hash).and_then(|bytes| tree::decode(bytes)),
                 };
-                below.extend(children.ok_or_else(|| unavailable(node.hash))?);
+                below.extend(children.ok_or_else(|| anyhow!(Unavailable(node.hash)))?);
                 if below.len() > max {
                     return Err(malformed().into());
                 }
@@ -144,7 +153,7 @@ impl Blocks {
                 traffic.count(&fetched);
                 for chunk in chunks {
                     let data = local.get(&chunk.hash).or(fetched.get(&chunk.hash));
-                    write_chunk(*chunk, data.ok_or_else(|| unavailable(chunk.hash))?, output)?;
+                    write_chunk(*chunk, data.ok_or_else(|| anyhow!(Unavailable(chunk.hash)))?, output)?;
                 }
             }
             Ok(())
@@ -182,24 +191,57 @@ impl Blocks {
         if stored.contains(&node.hash) {
             return Ok(());
         }
+        let mut children = source.tree.listings.get(&node.hash).into_iter().flatten();
+        children.try_for_each(|child| self.put(source, *child, stored, on_listing))?;
+        self.queue(source, node)?;
+        stored.insert(node.hash);
+        if node.is_listing { on_listing(self, node) } else { Ok(()) }
+    }
+
+    fn queue(&mut self, source: &Source, node: Node) -> Result<(), ClientError> {
         let block = match source.tree.listings.get(&node.hash) {
-            Some(children) => {
-                children.iter().try_for_each(|child| self.put(source, *child, stored, on_listing))?;
-                Node::block(true, &tree::encode(children)).1
-            }
+            Some(children) => Node::block(true, &tree::encode(children)).1,
             None => source.chunk(node).context("it changed while it was read")?.1,
         };
         self.batch_bytes += block.bytes.len();
         self.batch.push(block.bytes);
-        stored.insert(node.hash);
+        self.unverified.push(node.hash);
         if self.batch.len() >= BATCH_BLOCKS || self.batch_bytes >= BATCH_BYTES {
-            self.send(REQUESTS - 1)?;
+            self.send(REQUESTS - 1)
+        } else {
+            Ok(())
         }
-        if node.is_listing { on_listing(self, node) } else { Ok(()) }
     }
 
-    /// Waits until the queued blocks are on the disks of their replicas.
-    pub fn flush(&mut self) -> Result<(), ClientError> {
+    /// Forgets the blocks of an upload that has failed.
+    pub fn discard_unsent(&mut self) {
+        (self.batch, self.batch_bytes, self.unverified) = Default::default();
+        _ = self.send(0);
+    }
+
+    /// Sends the queued blocks, and then writes a listing under a key. Fails with [`ClientError::Missing`] if garbage
+    /// collection has removed one of them.
+    pub fn write_listing(&mut self, key: &str, children: &[Node]) -> Result<(), ClientError> {
+        self.send(0)?;
+        let write = || self.client.write(Under::Key(key), Kind::Directory, &mut &tree::encode(children)[..]);
+        self.client.refer_to(&std::mem::take(&mut self.unverified), write).map(drop)
+    }
+
+    /// Whether the ring has all blocks of content of this size.
+    pub fn has_all(&mut self, root: Node, size: u64) -> Result<bool, ClientError> {
+        match self.chunks(root, size, None) {
+            Err(ClientError::Here(_)) => Ok(false),
+            chunks => Ok(self.client.missing(&chunks?.iter().map(|chunk| chunk.hash).collect::<Vec<_>>())?.is_empty()),
+        }
+    }
+
+    /// Sends those blocks of a source that the ring lacks. A key must refer to it already.
+    pub fn put_missing(&mut self, source: &Source) -> Result<(), ClientError> {
+        let own: BTreeMap<Id, Node> = source.tree.nodes().map(|node| (node.hash, node)).collect();
+        for hash in self.client.missing(&own.keys().copied().collect::<Vec<_>>())? {
+            own.get(&hash).map_or(Ok(()), |node| self.queue(source, *node))?;
+        }
+        self.unverified.clear();
         self.send(0)
     }
 
@@ -245,9 +287,10 @@ pub(super) fn write_chunk(chunk: Node, data: &[u8], output: &mut dyn Write) -> a
     Ok(output.write_all(data)?)
 }
 
-pub(super) fn unavailable(hash: Id) -> anyhow::Error {
-    anyhow!("the ring lacks the block {hash}")
-}
+/// The error of a block that no node has.
+#[derive(Debug, thiserror::Error)]
+#[error("the ring lacks the block {0}; a device that has the file uploads it again in its next round")]
+pub(super) struct Unavailable(Id);
 
 pub(super) fn malformed() -> anyhow::Error {
     anyhow!("another device has published malformed content")

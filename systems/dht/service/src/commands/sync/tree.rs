@@ -3,7 +3,7 @@
 //! An insertion therefore changes a few chunks and one listing on each level. The chunks are FastCDC's (Xia et al., 2020).
 //! A listing is a directory on the ring, so garbage collection follows it.
 
-use std::collections::BTreeMap;
+use std::collections::{BTreeMap, BTreeSet};
 use std::io::{self, Read};
 
 use fastcdc::v2020::{Normalization, StreamCDC};
@@ -116,6 +116,24 @@ impl Tree {
             level = parents;
         }
         Self { root: level[0], size: 0, listings, offsets: BTreeMap::new() }
+    }
+
+    /// Its own listings and chunks, without the trees that it only refers to.
+    pub fn nodes(&self) -> impl Iterator<Item = Node> {
+        let all = self.listings.values().flatten().copied().chain([self.root]);
+        all.filter(|node| self.listings.contains_key(&node.hash) || self.offsets.contains_key(&node.hash))
+    }
+
+    /// The bytes of its distinct blocks that are not at or below those that are `stored`.
+    pub fn bytes_without(&self, stored: &BTreeSet<Id>) -> u64 {
+        let (mut pending, mut seen, mut bytes) = (vec![self.root], BTreeSet::new(), 0);
+        while let Some(node) = pending.pop() {
+            if !stored.contains(&node.hash) && seen.insert(node.hash) {
+                bytes += u64::from(node.length);
+                pending.extend(self.listings.get(&node.hash).into_iter().flatten());
+            }
+        }
+        bytes
     }
 
     pub const fn content(&self) -> Content {

@@ -4,7 +4,7 @@ use std::path::Path;
 use std::sync::mpsc::{self, Receiver, Sender};
 use std::time::{Duration, Instant};
 
-use notify::{Config, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher as _};
+use notify::{Config, ErrorKind, Event, EventKind, EventKindMask, RecommendedWatcher, RecursiveMode, Watcher as _};
 use rumormill_cli::output;
 use rumormill_dht_protocol::sync::METADATA;
 
@@ -20,21 +20,36 @@ pub(super) struct Watcher {
     _open: (Sender<bool>, Option<RecommendedWatcher>),
 }
 
+fn warn(error: &notify::Error) {
+    let why = match error.kind {
+        ErrorKind::MaxFilesWatch => {
+            "the limit of watches is reached; raise the sysctl fs.inotify.max_user_watches".into()
+        }
+        _ => error.to_string(),
+    };
+    output::warning(&format!("cannot watch all of the folder, so some changes wait for the next rescan: {why}"));
+}
+
 impl Watcher {
     pub fn new(folder: &Path) -> Self {
         let (sender, events) = mpsc::channel();
         let handler = sender.clone();
         let is_own = |path: &std::path::PathBuf| path.iter().any(|name| name == METADATA);
+        let mut has_warned = false;
         let handler = move |event: notify::Result<Event>| match event {
             Ok(event) if !event.paths.is_empty() && event.paths.iter().all(is_own) => {}
-            event => _ = handler.send(event.is_ok_and(|event| matches!(event.kind, EventKind::Remove(_)))),
+            Ok(event) => _ = handler.send(matches!(event.kind, EventKind::Remove(_))),
+            Err(error) => {
+                if matches!(error.kind, ErrorKind::MaxFilesWatch) && !std::mem::replace(&mut has_warned, true) {
+                    warn(&error);
+                }
+                _ = handler.send(false);
+            }
         };
         let config = Config::default().with_follow_symlinks(false).with_event_kinds(EventKindMask::CORE);
         let watcher = RecommendedWatcher::new(handler, config)
             .and_then(|mut watcher| watcher.watch(folder, RecursiveMode::Recursive).map(|()| watcher))
-            .inspect_err(|error| {
-                output::warning(&format!("cannot watch the folder, so only rescans find changes: {error}"))
-            });
+            .inspect_err(warn);
         Self { events, _open: (sender, watcher.ok()) }
     }
 

@@ -56,6 +56,28 @@ pub(super) async fn write(State(ApiState { node, .. }): State<ApiState>, body: B
     Ok(StatusCode::NO_CONTENT)
 }
 
+/// Find those of up to 1,024 blocks that the ring lacks, given their hashes of 32 bytes each.
+///
+/// A garbage collection that is in progress does not remove the others. Ask while `/v1/uploads` is open, before a key comes
+/// to refer to the blocks: it does not hold off a collection while this node is down or cut off.
+#[utoipa::path(
+    post, path = "/v1/blocks/missing", operation_id = "missing_blocks", tag = "keys",
+    request_body(content = Binary, content_type = "application/octet-stream"),
+    responses(
+        (status = 200, body = Binary, content_type = "application/octet-stream", description = "Their hashes."),
+        BadBatch, Unavailable,
+    ),
+)]
+pub(super) async fn missing(State(ApiState { node, .. }): State<ApiState>, body: Body) -> Result<Bytes, Problem> {
+    Ok(node.missing_blocks(hashes(body).await?).await?.iter().flat_map(|hash| hash.to_bytes()).collect())
+}
+
+async fn hashes(body: Body) -> Result<Vec<Id>, Problem> {
+    let body = whole(body, BATCH_BLOCKS * 32).await?;
+    let (hashes, []) = body.as_chunks() else { return Err(Problem::bad("body", "a hash has 32 bytes")) };
+    Ok(hashes.iter().map(|hash| Id::from_bytes(*hash)).collect())
+}
+
 /// Read up to 1,024 blocks, given their hashes of 32 bytes each.
 #[utoipa::path(
     post, path = "/v1/blocks/read", operation_id = "read_blocks", tag = "keys",
@@ -69,9 +91,7 @@ pub(super) async fn write(State(ApiState { node, .. }): State<ApiState>, body: B
     ),
 )]
 pub(super) async fn read(State(ApiState { node, .. }): State<ApiState>, body: Body) -> Result<Bytes, Problem> {
-    let body = whole(body, BATCH_BLOCKS * 32).await?;
-    let (hashes, []) = body.as_chunks() else { return Err(Problem::bad("body", "a hash has 32 bytes")) };
-    let reads: Vec<_> = hashes.iter().map(|hash| node.block(Id::from_bytes(*hash))).collect();
+    let reads: Vec<_> = hashes(body).await?.into_iter().map(|hash| node.block(hash)).collect();
     let (mut blocks, mut response) = (stream::iter(reads).buffered(CONCURRENCY), Vec::new());
     while let Some(block) = blocks.try_next().await? {
         write_frame(&mut response, block.as_deref().unwrap_or_default());

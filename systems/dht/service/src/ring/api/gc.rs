@@ -9,8 +9,8 @@ use axum::extract::rejection::QueryRejection;
 use axum::extract::{Query, State};
 use futures_util::stream;
 use rumormill_service::problem::Problem;
-use serde::Deserialize;
-use utoipa::IntoParams;
+use serde::{Deserialize, Serialize};
+use utoipa::{IntoParams, ToSchema};
 
 use super::ApiState;
 use super::errors::Unavailable;
@@ -57,4 +57,20 @@ pub(super) async fn upload(State(ApiState { node, .. }): State<ApiState>) -> Bod
         heartbeat.tick().await;
         Some((Ok::<_, Infallible>("\n"), (upload, heartbeat)))
     }))
+}
+
+/// What the nodes' quotas have left.
+#[derive(Serialize, Deserialize, ToSchema)]
+pub(crate) struct Room {
+    /// The bytes of content after which the fullest node would reach its quota; null if no node has one.
+    pub bytes: Option<u64>,
+}
+
+/// Estimate how much more content fits into the nodes' quotas.
+#[utoipa::path(
+    get, path = "/v1/room", tag = "keys",
+    responses((status = 200, body = Room, description = "The estimate."), Unavailable),
+)]
+pub(super) async fn room(State(ApiState { node, .. }): State<ApiState>) -> Result<Json<Room>, Problem> {
+    Ok(Json(Room { bytes: node.room().await? }))
 }

@@ -9,6 +9,7 @@ mod gc;
 #[cfg(feature = "jobs")]
 mod jobs;
 mod keys;
+mod lines;
 mod shared;
 
 use std::net::SocketAddr;
@@ -28,6 +29,7 @@ pub use about::{About, Held, HeldKey, Member, Owners, Peers};
 pub use access::{InvitationRequest, Invited, Revocation};
 pub(crate) use admin::{BACKUP_KIND, Left};
 pub(crate) use blocks::{BATCH_BLOCKS, frames, write_frame};
+pub(crate) use gc::Room;
 pub(crate) use keys::VALUES;
 pub use keys::{HASH, KIND, Written};
 pub use shared::{AllShared, Sharing};
@@ -89,12 +91,14 @@ fn routes() -> OpenApiRouter<ApiState> {
         .routes(routes!(admin::backup))
         .routes(routes!(gc::collect))
         .routes(routes!(gc::upload))
+        .routes(routes!(gc::room))
         .routes(routes!(blocks::write))
         .routes(routes!(blocks::read))
+        .routes(routes!(blocks::missing))
         .routes(routes!(keys::content))
         .routes(routes!(keys::add_content))
         .routes(routes!(keys::add))
-        .routes(routes!(keys::read, keys::write, keys::delete))
+        .routes(routes!(keys::read, keys::write, lines::add, keys::delete))
         .routes(routes!(keys::sign, keys::unsign))
         .routes(routes!(shared::all, shared::keep))
         .routes(routes!(shared::share, shared::unshare))

@@ -9,6 +9,7 @@ use std::io;
 use std::time::Duration;
 
 use futures_util::future::join_all;
+use futures_util::{StreamExt as _, TryStreamExt as _, stream};
 use rumormill_core::{Context, PeerId};
 use rumormill_dht_protocol::dht::{Dht, Roots};
 use serde::{Deserialize, Serialize};
@@ -31,6 +32,9 @@ const MAX_RESPONSE_BYTES: u64 = 256 << 20;
 
 /// The blocks that are removed in one activation.
 const BATCH: usize = 256;
+
+/// The blocks that are looked for on other nodes at once.
+const LOOKUPS: usize = 64;
 
 /// What a garbage collection removed, counting every copy.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize, ToSchema)]
@@ -83,8 +87,27 @@ impl Node {
         Ok(swept?.collected)
     }
 
+    /// Returns those of these blocks that the ring lacks. During a collection it writes the others again, which exempts
+    /// them from its sweep. A later collection waits for the caller's upload.
+    pub(super) async fn missing_blocks(&self, mut hashes: Vec<Id>) -> Result<Vec<Id>, RingError> {
+        let select = move |table: &mut Dht, _: &mut Context<'_, Dht>| {
+            hashes.retain(|hash| table.is_in_collection() || !table.key_store().has_block(*hash));
+            (hashes, table.is_in_collection())
+        };
+        let (hashes, is_collecting) = self.with_table(select).await?;
+        let check = |hash| async move {
+            match self.ring_block(hash).await? {
+                Some(block) if is_collecting => self.put_block(block.to_vec()).await.map(|()| None),
+                block => Ok(block.is_none().then_some(hash)),
+            }
+        };
+        let checks: Vec<_> = hashes.into_iter().map(check).collect();
+        let missing: Vec<Option<Id>> = stream::iter(checks).buffer_unordered(LOOKUPS).try_collect().await?;
+        Ok(missing.into_iter().flatten().collect())
+    }
+
     /// Runs a function on the hash table, as an activation.
-    async fn with_table<T: Send + 'static>(
+    pub(super) async fn with_table<T: Send + 'static>(
         &self,
         run: impl FnOnce(&mut Dht, &mut Context<'_, Dht>) -> T + Send + 'static,
     ) -> Result<T, RingError> {

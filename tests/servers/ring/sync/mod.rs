@@ -1,5 +1,8 @@
 //! `rumormill ring sync`: folders on a real ring.
 
+mod housekeeping;
+mod uploads;
+
 use std::collections::BTreeMap;
 use std::ffi::OsStr;
 use std::fs;
@@ -250,15 +253,11 @@ fn ignored_paths_and_symbolic_links_are_left_alone() {
 }
 
 #[test]
-fn an_inserted_byte_moves_a_few_chunks_and_interrupted_transfers_resume() {
-    let mut setup = Setup::new();
-    let mut content = random(if is_full() { 100_000_000 } else { 24_000_000 });
+fn an_inserted_byte_moves_a_few_chunks_and_an_interrupted_download_resumes() {
+    let setup = Setup::new();
+    let mut content = random(if is_full() { 100_000_000 } else { 8_000_000 });
     setup.write("a/large", &content);
-    setup.restart_node(&["--quota=21MB"]);
-    setup.once("a", &[]).expect(1).complains(&["quota"]);
-    setup.restart_node(&["--quota=0"]);
-    setup.ring(&["gc"]).expect(0);
-    assert!(setup.sync("a")["bytes_sent"].as_u64() < Some(content.len() as u64 - 16_000_000));
+    setup.sync("a");
 
     let running = setup.watch("b");
     let part = || fs::read_dir(setup.at("b/.rumormill-sync/parts")).ok()?.next()?.ok()?.metadata().ok();

@@ -1,0 +1,64 @@
+//! The progress of an upload, on the ring.
+
+use std::collections::BTreeSet;
+
+use super::remote::{INDEX_BYTES_MAX, values};
+use super::transfer::{Blocks, Source};
+use super::tree::{self, Node, Tree};
+use crate::commands::client::ClientError;
+use crate::ring::Id;
+
+/// An upload records its progress after this many bytes, or after more when there is much to record.
+const CHECKPOINT_BYTES: u64 = 16 << 20;
+
+/// The files and listings that an upload has completed. A key refers to them, so the next attempt can skip them.
+pub(super) struct Checkpoint {
+    key: String,
+    done: Vec<Node>,
+    /// The blocks that earlier checkpoints of this attempt have stored.
+    written: BTreeSet<Id>,
+    /// The bytes that had been sent at the last checkpoint.
+    saved_at: u64,
+    is_on_ring: bool,
+}
+
+impl Checkpoint {
+    /// The saved nodes are the data of a tree, beside a second tree that refers to them.
+    pub fn load(blocks: &mut Blocks, key: String) -> Result<Self, ClientError> {
+        let value = values(blocks, &key)?.pop();
+        let (mut done, is_on_ring) = (Vec::new(), value.is_some());
+        if let Some([list, _]) = value.and_then(|value| <[Node; 2]>::try_from(tree::decode(&value)?).ok()) {
+            let mut bytes = Vec::new();
+            match blocks.chunks(list, INDEX_BYTES_MAX, None).and_then(|chunks| blocks.copy(&chunks, None, &mut bytes)) {
+                Err(ClientError::Here(_)) => {}
+                read => done = read.map(|()| postcard::from_bytes(&bytes).unwrap_or_default())?,
+            }
+        }
+        Ok(Self { key, done, written: BTreeSet::new(), saved_at: blocks.traffic.sent, is_on_ring })
+    }
+
+    pub fn hashes(&self) -> impl Iterator<Item = Id> {
+        self.done.iter().map(|node| node.hash)
+    }
+
+    pub fn delete(&self, blocks: &Blocks) -> Result<(), ClientError> {
+        if self.is_on_ring { blocks.client.delete(&self.key) } else { Ok(()) }
+    }
+
+    pub fn add(&mut self, blocks: &mut Blocks, node: Node) -> Result<(), ClientError> {
+        self.done.push(node);
+        if blocks.traffic.sent - self.saved_at < CHECKPOINT_BYTES.max(1000 * self.done.len() as u64) {
+            return Ok(());
+        }
+        self.written.extend(self.done.iter().map(|node| node.hash));
+        let list = postcard::to_stdvec(&self.done).map_err(anyhow::Error::from)?;
+        let list = Source::of_bytes(list).map_err(anyhow::Error::from)?;
+        let references = Source::of_listings(Tree::over(self.done.clone()));
+        for source in [&list, &references] {
+            blocks.put(source, source.tree.root, &mut self.written, &mut |_, _| Ok(()))?;
+        }
+        blocks.write_listing(&self.key, &[list.tree.root, references.tree.root])?;
+        (self.saved_at, self.is_on_ring) = (blocks.traffic.sent, true);
+        Ok(())
+    }
+}

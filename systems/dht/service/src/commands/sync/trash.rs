@@ -1,0 +1,192 @@
+//! The files that sync has deleted or replaced on this device: `trash/TIME/PATH` in the folder's hidden directory.
+
+use std::ffi::OsStr;
+use std::fs::{self, DirBuilder};
+use std::io::{self, ErrorKind};
+use std::os::unix::fs::{DirBuilderExt as _, MetadataExt as _};
+use std::path::{Path, PathBuf};
+use std::time::{Duration, SystemTime};
+
+use rumormill_dht_protocol::sync::METADATA;
+
+use super::folder::rename_new;
+
+/// The names that are tried for a restored file whose path is taken.
+const RESTORE_ATTEMPTS: u32 = 1000;
+
+pub(super) struct Trash {
+    /// The synchronized folder.
+    root: PathBuf,
+    directory: PathBuf,
+}
+
+/// A file in the trash.
+pub(super) struct Trashed {
+    /// The name of its directory: the time of its round.
+    pub batch: String,
+    pub time: SystemTime,
+    /// Its former path, relative to the folder.
+    pub path: PathBuf,
+    pub size: u64,
+}
+
+/// The name of a batch is RFC 3339 with hyphens for colons, which FAT cannot store.
+fn batch_name(time: SystemTime) -> String {
+    humantime::format_rfc3339_micros(time.max(SystemTime::UNIX_EPOCH)).to_string().replace(':', "-")
+}
+
+fn batch_time(name: &str) -> Option<SystemTime> {
+    let (day, time) = name.split_once('T')?;
+    humantime::parse_rfc3339(&format!("{day}T{}", time.replace('-', ":"))).ok()
+}
+
+fn is_full(error: &io::Error) -> bool {
+    matches!(error.kind(), ErrorKind::StorageFull | ErrorKind::QuotaExceeded)
+}
+
+/// Creates the directories above `path` in `to`, as private as they are in `from`. It follows no symbolic link.
+fn create_parents(from: &Path, to: &Path, path: &Path) -> io::Result<()> {
+    let parents: Vec<&Path> = path.ancestors().skip(1).collect();
+    parents.into_iter().rev().try_for_each(|parent| {
+        let mode = fs::metadata(from.join(parent)).map_or(0, |about| about.mode()) & 0o777 | 0o700;
+        match DirBuilder::new().mode(mode).create(to.join(parent)) {
+            Err(_) if fs::symlink_metadata(to.join(parent)).is_ok_and(|about| about.is_dir()) => Ok(()),
+            created => created,
+        }
+    })
+}
+
+impl Trash {
+    pub fn new(root: &Path) -> Self {
+        Self { root: root.into(), directory: root.join(METADATA).join("trash") }
+    }
+
+    /// Moves a file that was at `path` into the batch of this time. On a full disk it is deleted instead.
+    pub fn put(&self, file: &Path, path: &Path, time: SystemTime) -> io::Result<()> {
+        let put = |path: &Path, time| {
+            let batch = self.directory.join(batch_name(time));
+            fs::create_dir_all(&self.directory)?;
+            create_parents(&self.root, &batch, path)?;
+            rename_new(file, &batch.join(path))
+        };
+        // The batch may have this path already, or the path may be too long there.
+        let name = Path::new(path.file_name().unwrap_or_default());
+        let anywhere =
+            || put(path, time).or_else(|_| put(path, SystemTime::now())).or_else(|_| put(name, SystemTime::now()));
+        match self.with_room(anywhere) {
+            Err(error) if is_full(&error) => fs::remove_file(file),
+            moved => moved,
+        }
+    }
+
+    /// Lists the files, oldest first.
+    pub fn list(&self) -> io::Result<Vec<Trashed>> {
+        let (mut files, mut directories) = (Vec::new(), vec![self.directory.clone()]);
+        while let Some(directory) = directories.pop() {
+            let entries = match fs::read_dir(directory) {
+                Err(error) if error.kind() == ErrorKind::NotFound => continue,
+                entries => entries?,
+            };
+            // A running sync or a restore can remove files meanwhile.
+            for (file, about) in entries.flatten().filter_map(|it| Some((it.path(), it.metadata().ok()?))) {
+                let mut names = file.strip_prefix(&self.directory).unwrap_or(&file).iter();
+                let batch = names.next().and_then(OsStr::to_str).unwrap_or_default();
+                match batch_time(batch) {
+                    Some(_) if about.is_dir() => directories.push(file),
+                    Some(time) => {
+                        files.push(Trashed { batch: batch.into(), time, path: names.collect(), size: about.len() })
+                    }
+                    None => {}
+                }
+            }
+        }
+        files.sort_by(|one, other| (one.time, &one.path).cmp(&(other.time, &other.path)));
+        Ok(files)
+    }
+
+    /// Moves a file back into the folder, beside its path if that is taken. Returns where it is.
+    pub fn restore(&self, file: &Trashed) -> io::Result<PathBuf> {
+        let batch = self.directory.join(&file.batch);
+        create_parents(&batch, &self.root, &file.path)?;
+        let beside = |number: u32| {
+            let mut name = file.path.file_stem().unwrap_or_default().to_owned();
+            name.push(if number > 1 { format!(".restored-{number}") } else { ".restored".into() });
+            name.extend(file.path.extension().into_iter().flat_map(|extension| [".".as_ref(), extension]));
+            file.path.with_file_name(name)
+        };
+        for path in std::iter::once(file.path.clone()).chain((1..=RESTORE_ATTEMPTS).map(beside)) {
+            match rename_new(&batch.join(&file.path), &self.root.join(&path)) {
+                Err(error) if error.kind() == ErrorKind::AlreadyExists => {}
+                renamed => return renamed.map(|()| self.remove_empty_parents(file)).map(|()| path),
+            }
+        }
+        Err(ErrorKind::AlreadyExists.into())
+    }
+
+    /// Deletes the files that are older than `age`, and the oldest ones beyond `size` bytes. Returns the number of the
+    /// latter that were trashed since `since`.
+    pub fn prune(&self, age: Duration, size: u64, since: SystemTime) -> io::Result<usize> {
+        let (mut kept, mut recent) = (0_u64, 0);
+        for file in self.list()?.iter().rev() {
+            let fits = kept.saturating_add(file.size) <= size;
+            if fits && !file.time.elapsed().is_ok_and(|elapsed| elapsed > age) {
+                kept += file.size;
+            } else {
+                recent += usize::from(!fits && file.time >= since);
+                self.delete(file)?;
+            }
+        }
+        Ok(recent)
+    }
+
+    /// The free bytes of the disk, and its size.
+    pub fn space(&self) -> io::Result<(u64, u64)> {
+        let space = rustix::fs::statvfs(&self.root)?;
+        Ok((space.f_bavail.saturating_mul(space.f_frsize), space.f_blocks.saturating_mul(space.f_frsize)))
+    }
+
+    /// Deletes the oldest files until the disk has so many free bytes, unless all of them would not be enough. Returns
+    /// whether it has.
+    pub fn make_room(&self, bytes: u64) -> io::Result<bool> {
+        let Some(mut lacking) = bytes.checked_sub(self.space()?.0).filter(|lacking| *lacking > 0) else {
+            return Ok(true);
+        };
+        let files = self.list()?;
+        if files.iter().map(|file| file.size).sum::<u64>() < lacking {
+            return Ok(false);
+        }
+        for file in &files {
+            self.delete(file)?;
+            lacking = lacking.saturating_sub(file.size);
+            if lacking == 0 {
+                break;
+            }
+        }
+        Ok(true)
+    }
+
+    /// Repeats a write that finds the disk full, each time after deleting the older half of the files.
+    pub fn with_room<T>(&self, mut write: impl FnMut() -> io::Result<T>) -> io::Result<T> {
+        loop {
+            let result = write();
+            let files = if result.as_ref().is_err_and(is_full) { self.list()? } else { Vec::new() };
+            if files.is_empty() {
+                return result;
+            }
+            files[..files.len().div_ceil(2)].iter().try_for_each(|file| self.delete(file))?;
+        }
+    }
+
+    fn delete(&self, file: &Trashed) -> io::Result<()> {
+        match fs::remove_file(self.directory.join(&file.batch).join(&file.path)) {
+            Err(error) if error.kind() != ErrorKind::NotFound => return Err(error),
+            _ => self.remove_empty_parents(file),
+        }
+        Ok(())
+    }
+
+    fn remove_empty_parents(&self, file: &Trashed) {
+        let batch = self.directory.join(&file.batch);
+        _ = file.path.ancestors().skip(1).try_for_each(|parent| fs::remove_dir(batch.join(parent)));
+    }
+}

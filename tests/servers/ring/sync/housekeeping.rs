@@ -1,0 +1,206 @@
+//! Ignore rules, mounts, backups and permissions: none of them deletes or exposes a file, and the trash undoes the rest.
+
+use std::fs;
+use std::os::unix::fs::{MetadataExt as _, PermissionsExt as _};
+use std::process::Command;
+
+use serde_json::json;
+
+use super::{Setup, random};
+use crate::support::disk::SmallDisk;
+use crate::support::{Said, run};
+
+impl Setup {
+    #[track_caller]
+    fn shell(&self, script: &str) {
+        assert!(
+            Command::new("sh").args(["-ec", script]).current_dir(self.at(".")).status().unwrap().success(),
+            "{script}"
+        );
+    }
+
+    fn trash(&self, arguments: &str) -> Said {
+        run(self.root.path(), format!("ring trash {arguments} --json").split(' '))
+    }
+
+    fn trashed(&self, folder: &str) -> Vec<String> {
+        let list = self.trash(&format!("list {folder}")).expect(0).json();
+        list["files"].as_array().unwrap().iter().map(|file| file["path"].as_str().unwrap().into()).collect()
+    }
+
+    fn mode(&self, path: impl AsRef<std::path::Path>) -> u32 {
+        fs::metadata(self.at(path)).unwrap().mode() & 0o777
+    }
+}
+
+#[test]
+fn what_vanished_while_it_was_ignored_or_skipped_is_downloaded_again() {
+    let setup = Setup::new();
+    ["videos/1", "videos/2", "linked/3", "text"].iter().for_each(|path| setup.write(format!("a/{path}"), path));
+    setup.sync("a b");
+    setup.write("a/.ringignore", "videos/");
+    setup.shell("mv b/linked elsewhere; ln -s ../elsewhere b/linked");
+    setup.sync("a b b");
+    setup.shell("rm b/videos/1 b/linked; echo -n unrelated >b/videos/2; : >a/.ringignore");
+    setup.sync("a b b a");
+    setup.assert_equal("a", "b");
+    assert_eq!(setup.texts("a"), ["", "linked/3", "text", "unrelated", "videos/1", "videos/2"]);
+    // From now on they are watched again.
+    fs::remove_file(setup.at("b/videos/1")).unwrap();
+    setup.sync("b a");
+    assert!(!setup.at("a/videos/1").exists());
+}
+
+#[test]
+fn a_subdirectory_whose_disk_is_missing_deletes_nothing() {
+    let setup = Setup::new();
+    ["a/photos/1", "a/text"].iter().for_each(|path| setup.write(path, path));
+    setup.sync("a b");
+    fs::remove_file(setup.at("a/photos/1")).unwrap();
+    let mount_point = setup.at("a/photos");
+    let Some(disk) = SmallDisk::mount(&mount_point, "1m") else { return };
+    setup.once("a", &[]).expect(0).complains(&["\"photos\" is skipped", "another file system"]);
+    drop(disk);
+    setup.sync("a b");
+    assert_eq!(setup.texts("b"), ["a/photos/1", "a/text"]);
+}
+
+#[test]
+fn a_partial_or_torn_backup_neither_deletes_nor_reverts() {
+    let setup = Setup::new();
+    ["a/video.mp4", "a/notes"].iter().for_each(|path| setup.write(path, path));
+    setup.sync("a b");
+    setup.shell("mkdir backup restored; cp -a b/notes backup/; echo -n newest >b/notes");
+    setup.sync("b a");
+    setup.shell("cp -a b/.rumormill-sync backup/; tar -C backup -c . | tar -C restored -x");
+    setup.sync("restored restored a");
+    setup.assert_equal("a", "restored");
+    assert_eq!(fs::read_to_string(setup.at("a/notes")).unwrap(), "newest");
+    assert_eq!(setup.texts("a"), ["a/notes", "a/video.mp4", "newest"]);
+}
+
+#[test]
+fn ignored_files_do_not_dilute_a_mass_deletion() {
+    let setup = Setup::new();
+    (0..30).for_each(|number| setup.write(format!("a/build/{number}"), "built"));
+    (0..12).for_each(|number| setup.write(format!("a/text/{number}"), number.to_string()));
+    setup.sync("a");
+    setup.shell("echo build >a/.ringignore; rm -r a/text");
+    assert_eq!(setup.once("a", &[]).expect(1).json()["held_deletions"], 12);
+}
+
+#[test]
+fn the_trash_restores_deleted_and_replaced_files_within_its_limits() {
+    let setup = Setup::new();
+    ["private/key", "plan.txt", "stays"].iter().for_each(|path| setup.write(format!("a/{path}"), path));
+    setup.sync("a b");
+    setup.shell("chmod 700 b/private; rm -r a/private; echo -n second >a/plan.txt");
+    setup.sync("a b");
+    setup.write("a/plan.txt", "third");
+    setup.sync("a b");
+    assert_eq!(setup.trashed("b"), ["plan.txt", "private/key", "plan.txt"]);
+    let first = setup.trash("list b").json()["files"][0]["time"].take();
+    let restored = setup.trash(&format!("restore b plan.txt --at {}", first.as_str().unwrap())).expect(0).json();
+    assert_eq!(restored["restored"], json!([{"path": "plan.txt", "to": "plan.restored.txt"}]));
+    setup.trash("restore b ./private").expect(0);
+    setup.trash("restore b ../a").expect(2).complains(&["the trash has no", "ring trash list"]);
+    setup.trash("list node").expect(2).complains(&["not a synchronized folder"]);
+    setup.sync("b a");
+    assert_eq!(setup.texts("a"), ["plan.txt", "private/key", "stays", "third"]);
+    assert_eq!(setup.mode("b/private"), 0o700);
+
+    setup.write("b/.rumormill-sync/trash/2020-01-01T00-00-00.000000Z/ancient", "x");
+    setup.sync("b");
+    assert_eq!(setup.trashed("b"), ["plan.txt"]);
+    fs::remove_file(setup.at("a/stays")).unwrap();
+    setup.sync("a");
+    setup.once("b", &["--trash-size=10"]).expect(0);
+    assert_eq!(setup.trashed("b"), ["stays"]);
+}
+
+#[test]
+fn a_full_disk_empties_the_trash_and_still_applies_deletions() {
+    let setup = Setup::new();
+    let folder = setup.at("b");
+    let Some(disk) = SmallDisk::mount(&folder, "1m") else { return };
+    (1..=3).for_each(|number| setup.write(format!("a/{number}"), random(200_000 + 8 * number)));
+    setup.write("a/.ringignore", "ballast");
+    setup.sync("a b");
+    fs::remove_file(setup.at("a/1")).unwrap();
+    disk.while_full(|| setup.sync("a b"));
+    fs::remove_file(setup.at("a/2")).unwrap();
+    setup.sync("a b");
+    assert_eq!(setup.trashed("b"), ["2"]);
+    setup.write("a/4", random(700_000));
+    setup.sync("a b");
+    setup.assert_equal("a", "b");
+    assert!(setup.trashed("b").is_empty());
+}
+
+#[test]
+fn what_either_ignore_file_excludes_is_not_uploaded() {
+    let setup = Setup::new();
+    setup.shell("echo of-a >a/.ringignore; echo of-b >b/.ringignore; mkdir c; echo secret | tee a/of-a b/of-a b/of-b");
+    setup.sync("a b a b c c");
+    let names: Vec<_> = setup.contents("c").into_keys().collect();
+    assert!(
+        names.len() == 2 && names.iter().all(|name| name.to_str().unwrap().starts_with(".ringignore")),
+        "{names:?}"
+    );
+    setup.shell("rm c/.ringignore*");
+    setup.once("c", &["--confirm-deletions"]).expect(0);
+    setup.sync("c");
+    assert!(setup.contents("c").is_empty(), "the ring has a secret that only the rules kept from c");
+}
+
+#[test]
+fn conflicts_and_moves_keep_private_modes() {
+    let setup = Setup::new();
+    setup.shell("mkdir a/private; echo 1 >a/secret; echo 2 >a/private/key; echo 3 >a/private/out; echo 4 >a/public");
+    setup.shell("chmod 600 a/secret a/private/key; chmod 700 a/private; chmod 644 a/public a/private/out");
+    setup.sync("a b");
+    setup
+        .shell("echo a >a/secret; echo b >b/secret; mv b/private/out b/; mv b/private b/moved; echo edit >b/moved/key");
+    setup.shell("mv b/public b/renamed; echo new >b/new");
+    let copy = setup.sync("b a")["conflicts"][0].take();
+    let paths = ["secret", copy.as_str().unwrap(), "moved", "moved/key", "out"];
+    assert_eq!(paths.map(|path| setup.mode(format!("a/{path}"))), [0o600, 0o600, 0o700, 0o600, 0o600]);
+    assert_eq!(setup.mode("a/renamed"), setup.mode("a/new") & 0o744);
+}
+
+#[test]
+fn a_folder_of_a_node_is_never_synchronized() {
+    let setup = Setup::new();
+    let _inside = crate::ring::Node::start(&setup.at("a"), &["--dir", "node"]);
+    setup.write("a/file", "text");
+    setup.once("a", &[]).expect(0).complains(&["\"node\" is skipped", "private key"]);
+    setup.once("node", &[]).expect(1).complains(&["private key"]);
+    setup.sync("b");
+    assert!(setup.contents("b").keys().eq(["file"]));
+}
+
+#[test]
+fn an_edit_through_a_memory_map_is_picked_up() {
+    let setup = Setup::new();
+    setup.write("a/db", [0; 4096]);
+    fs::set_permissions(setup.at("a/db"), fs::Permissions::from_mode(0o644)).unwrap();
+    // The second write goes to a page that is still dirty, unless the scan has written it back.
+    let script = "import mmap, subprocess, sys, time\n\
+                  with open('a/db', 'r+b') as file, mmap.mmap(file.fileno(), 0) as memory:\n \
+                  memory[:5] = b'first'; time.sleep(0.05); subprocess.run(sys.argv[1:], check=True); memory[:5] = b'final'";
+    let sync = [
+        env!("CARGO_BIN_EXE_rumormill"),
+        "ring",
+        "sync",
+        "a",
+        "--name=shared",
+        "--once",
+        "--server",
+        setup.node.http(),
+    ];
+    assert!(
+        Command::new("python3").args(["-c", script]).args(sync).current_dir(setup.at(".")).status().unwrap().success()
+    );
+    setup.sync("a b");
+    assert!(fs::read(setup.at("b/db")).unwrap().starts_with(b"final"));
+}

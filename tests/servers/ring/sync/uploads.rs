@@ -1,0 +1,159 @@
+//! Uploads that garbage collection interrupts, quotas, and devices that register at once.
+
+use std::fs;
+use std::io::{self, Read as _, Write as _};
+use std::net::{Shutdown, TcpListener, TcpStream};
+use std::sync::atomic::{AtomicUsize, Ordering};
+use std::sync::{Arc, Once};
+use std::thread;
+
+use super::{PATIENCE, Setup, random};
+use crate::ring::Node;
+use crate::support::http::request;
+use crate::support::{Said, eventually, run};
+
+/// What a proxy does to its clients, once they have sent so many bytes.
+#[derive(Clone, Copy, PartialEq)]
+enum Fault {
+    /// It collects garbage just before the next verification.
+    Collects,
+    /// It also denies that blocks are missing, so the client publishes as earlier releases did.
+    HidesCollection,
+    Disconnects,
+}
+
+/// Starts a proxy for a node that has lost its client's upload.
+fn proxy(node: &Node, fault: Fault, after_bytes: usize) -> String {
+    let (listener, node) = (TcpListener::bind("127.0.0.1:0").unwrap(), node.http().replace("http://", ""));
+    let (address, shared) = (listener.local_addr().unwrap().to_string(), Arc::new((Once::new(), AtomicUsize::new(0))));
+    let serve = move |mut client: TcpStream| -> io::Result<()> {
+        let (mut server, mut chunk) = (TcpStream::connect(&node)?, vec![0; 1 << 16]);
+        let (mut from, mut to) = (server.try_clone()?, client.try_clone()?);
+        thread::spawn(move || io::copy(&mut from, &mut to));
+        while let length @ 1.. = client.read(&mut chunk)? {
+            let is_due = shared.1.fetch_add(length, Ordering::Relaxed) >= after_bytes;
+            if is_due && fault == Fault::Disconnects {
+                client.shutdown(Shutdown::Both)?;
+                break;
+            }
+            let verifies = is_due && chunk.starts_with(b"POST /v1/blocks/missing ");
+            if verifies {
+                let collect = || request(&node, "", "POST", "/v1/gc", None).json()["blocks"].as_u64();
+                shared.0.call_once(|| assert!(collect() > Some(0)));
+            }
+            if chunk.starts_with(b"POST /v1/uploads ") || verifies && fault == Fault::HidesCollection {
+                client.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n")?;
+                io::copy(&mut client, &mut io::sink())?;
+                break;
+            }
+            server.write_all(&chunk[..length])?;
+        }
+        server.shutdown(Shutdown::Both)
+    };
+    thread::spawn(move || {
+        listener.incoming().flatten().for_each(|client| {
+            drop(thread::spawn({
+                let serve = serve.clone();
+                move || serve(client)
+            }))
+        })
+    });
+    address
+}
+
+impl Setup {
+    fn through(&self, proxy: &str, arguments: &str) -> Said {
+        run(self.root.path(), format!("ring {arguments} --server {proxy}").split(' '))
+    }
+
+    /// Writes small files and one of several chunks into `a`.
+    fn with_files() -> Self {
+        let setup = Self::new();
+        (1..=4).for_each(|number| setup.write(format!("a/sub/{number}"), random(number * number * 8000)));
+        setup
+    }
+}
+
+#[test]
+fn put_and_sync_upload_again_what_was_collected() {
+    let setup = Setup::with_files();
+    setup.through(&proxy(&setup.node, Fault::Collects, 0), "put a --key folder").expect(0);
+    setup.ring(&["get", "folder", "--output", "copy"]).expect(0);
+    setup.assert_equal("a", "copy");
+
+    let setup = Setup::with_files();
+    setup.through(&proxy(&setup.node, Fault::Collects, 0), "sync a --name=shared --once").expect(0);
+    setup.sync("b");
+    setup.assert_equal("a", "b");
+}
+
+#[test]
+fn an_index_that_the_ring_lacks_is_published_again() {
+    let setup = Setup::with_files();
+    let key = format!("sync/shared/{}", setup.sync("a")["device"].as_str().unwrap());
+    setup.write("a/new", random(100_000));
+    setup.through(&proxy(&setup.node, Fault::HidesCollection, 0), "sync a --name=shared --once").expect(0);
+    setup.once("b", &[]).expect(1).complains(&["cannot read this device's index", &key]);
+    setup.sync("a b");
+    setup.assert_equal("a", "b");
+}
+
+#[test]
+fn content_that_was_published_without_its_blocks_is_repaired() {
+    for is_upgrade in [false, true] {
+        let setup = Setup::new();
+        // The collection comes at the checkpoint after 16 MiB, so the index is whole.
+        setup.write("a/large", random(17 << 20));
+        setup.through(&proxy(&setup.node, Fault::HidesCollection, 16 << 20), "sync a --name=shared --once").expect(0);
+        if is_upgrade {
+            fs::remove_file(setup.at("a/.rumormill-sync/verified")).unwrap();
+        } else {
+            setup.once("b", &[]).expect(1).complains(&["\"large\" is not synchronized", "the ring lacks the block"]);
+        }
+        setup.sync("a b");
+        setup.assert_equal("a", "b");
+    }
+}
+
+#[test]
+fn devices_that_start_at_once_are_all_registered() {
+    let setup = Setup::new();
+    let names = ["c", "d", "e", "f", "g", "h"];
+    thread::scope(|scope| {
+        for name in names {
+            let setup = &setup;
+            setup.write(format!("{name}/{name}"), name);
+            scope.spawn(move || setup.sync(name));
+        }
+    });
+    setup.sync("b");
+    assert_eq!(setup.texts("b"), names);
+}
+
+#[test]
+fn a_file_beyond_the_quota_of_any_node_blocks_no_other_and_takes_no_room() {
+    let setup = Setup::new();
+    let contact = setup.node.line["contact"].as_str().unwrap();
+    let other = Node::start(setup.root.path(), &["--dir", "other", "--join", contact, "--quota=1MB"]);
+    let is_listed = || setup.ring(&["peers"]).out.contains(other.line["contact"].as_str().unwrap()).then_some(());
+    eventually(PATIENCE, is_listed).unwrap();
+    setup.write("a/video", random(2_000_000));
+    for (text, node) in [("one", &setup.node), ("two", &other)] {
+        setup.write("a/notes", text);
+        let said = setup.through(node.http(), "sync a --name=shared --once");
+        said.expect(1).complains(&["\"video\" is not synchronized", "quota"]);
+        setup.sync("b");
+        assert_eq!(setup.texts("b"), [text]);
+    }
+}
+
+#[test]
+fn an_interrupted_upload_blocks_no_small_file_and_resumes_after_a_collection() {
+    let setup = Setup::new();
+    setup.write("a/large", random(24_000_000));
+    setup.write("a/notes", "small");
+    setup.through(&proxy(&setup.node, Fault::Disconnects, 21_000_000), "sync a --name=shared --once").expect(1);
+    assert!(setup.sync("b")["remote_changes"] == 1 && setup.at("b/notes").exists());
+    setup.ring(&["gc"]).expect(0);
+    assert!(setup.sync("a")["bytes_sent"].as_u64() < Some(8_000_000));
+}
