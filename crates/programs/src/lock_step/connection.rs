@@ -24,7 +24,7 @@ const BUILD_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// The time that a child gets to report an interruption, or to exit after closing its socket.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// The most bytes of a batch. It fits into the socket's buffer, so that both sides never block in writing at once.
+/// The most bytes of a batch.
 const BATCH_BYTES_MAX: usize = 64 << 10;
 
 pub(super) struct Connection {
@@ -192,9 +192,7 @@ impl Connection {
         if std::mem::replace(&mut self.timeout_set, timeout) != timeout {
             self.set_timeout(Duration::from_millis(timeout));
         }
-        let sent = self.socket.get_mut().write_all(&self.unsent);
-        self.unsent.clear();
-        let why = match sent.and_then(|()| self.read_line()) {
+        let why = match self.send(Duration::from_millis(timeout)).and_then(|()| self.read_line()) {
             Ok(_) if self.line.ends_with(b"\n") => match serde_json::from_slice(&self.line) {
                 Ok(value) => return Ok(value),
                 Err(error) => {
@@ -214,14 +212,41 @@ impl Connection {
         Err(self.fail(why))
     }
 
+    /// Writes what is queued, until the socket's buffer is full and there is a reply to read. The child may be blocked
+    /// in writing replies, so a blocking write could deadlock.
+    fn send(&mut self, timeout: Duration) -> std::io::Result<()> {
+        if self.unsent.is_empty() {
+            return Ok(());
+        }
+        let (mut socket, mut sent) = (self.socket.get_ref(), 0);
+        socket.set_nonblocking(true)?;
+        let result = loop {
+            match socket.write(&self.unsent[sent..]) {
+                Ok(length) if sent + length == self.unsent.len() => break Ok(sent + length),
+                Ok(length) => sent += length,
+                Err(error) if error.kind() != ErrorKind::WouldBlock => break Err(error),
+                Err(_) if !self.socket.buffer().is_empty() => break Ok(sent),
+                Err(error) => {
+                    match ready([PollFlags::IN, PollFlags::OUT].map(|it| (socket.as_fd(), it)).into_iter(), timeout)[..]
+                    {
+                        [true, _] => break Ok(sent),
+                        [_, true] => {}
+                        _ => break Err(error),
+                    }
+                }
+            }
+        };
+        socket.set_nonblocking(false)?;
+        result.map(|sent| _ = self.unsent.drain(..sent))
+    }
+
     fn read_line(&mut self) -> std::io::Result<usize> {
         self.line.clear();
         (&mut self.socket).take(LINE_BYTES_MAX).read_until(b'\n', &mut self.line)
     }
 
     fn set_timeout(&self, timeout: Duration) {
-        let socket = self.socket.get_ref();
-        _ = (socket.set_read_timeout(Some(timeout)), socket.set_write_timeout(Some(timeout)));
+        _ = self.socket.get_ref().set_read_timeout(Some(timeout));
     }
 
     /// Asks a child that hangs where it is.
@@ -243,5 +268,25 @@ impl Connection {
         self.process = None;
         _ = self.output.1.recv_timeout(GRACE);
         self.failure.insert(why + &tail(&lock(&self.output.0))).clone()
+    }
+}
+
+#[cfg(test)]
+mod tests {
+    use super::*;
+
+    #[test]
+    fn a_batch_that_exceeds_the_buffers_in_both_directions_does_not_deadlock() {
+        let reply = "x".repeat(1_000);
+        let script =
+            format!(r#"echo '{{"lock_step":1}}' >&0; while read -r _; do echo '{{"error":"{reply}"}}' >&0; done"#);
+        let command = ["sh", "-c", &script].map(String::from).into();
+        let invocation = Invocation { command, folder: ".".into(), environment: Vec::new() };
+        let (mut connection, _) = Connection::open(&invocation, Arc::new(10_000.into())).unwrap();
+        // Linux doubles this, to the 8 KiB of macOS.
+        socket2::SockRef::from(connection.socket.get_ref()).set_send_buffer_size(4 << 10).unwrap();
+        let peers = 1..=3_000;
+        assert!(peers.clone().all(|peer| connection.announce(peer, &Command::Drop(peer))));
+        peers.for_each(|peer| assert_eq!(connection.collect(peer).err().as_ref(), Some(&reply)));
     }
 }
