@@ -43,6 +43,9 @@ const MAX_DIALS: usize = 16;
 /// overflows and they wait for what was lost.
 const MAX_MEETINGS: usize = 4;
 
+/// How long a process may take to exit after it is told to stop.
+pub(crate) const EXIT_TIMEOUT: Duration = LEAVING.saturating_add(FLUSH_TIMEOUT);
+
 /// How long the peers have to stop in good order.
 const LEAVING: Duration = Duration::from_secs(1);
 
@@ -158,8 +161,8 @@ impl Process {
         }
         process.leave().await;
         drop(process);
-        let _ = timeout(FLUSH_TIMEOUT, reporter).await;
-        Ok(())
+        // The exit code tells the supervisor that the end of the trace is missing.
+        timeout(FLUSH_TIMEOUT, reporter).await.map(drop).map_err(|_| io::Error::from(io::ErrorKind::TimedOut).into())
     }
 
     fn new(

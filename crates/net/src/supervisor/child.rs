@@ -29,6 +29,8 @@ pub(super) struct Exit {
     pub how: String,
     /// Was it killed by a signal?
     pub signalled: bool,
+    /// Whether its exit code is 0.
+    pub is_success: bool,
     /// The last lines of its standard error.
     pub stderr: String,
 }
@@ -121,11 +123,12 @@ async fn guard(mut child: Child, mut wanted: mpsc::Receiver<Signal>) -> Exit {
     };
     // A grandchild may hold the pipe open: do not wait for it.
     let stderr = timeout(Duration::from_millis(200), lines).await.ok().and_then(Result::ok).unwrap_or_default();
+    let is_success = status.as_ref().is_ok_and(ExitStatus::success);
     let (how, signalled) = match status {
         Ok(status) => (describe(status), status.signal().is_some()),
         Err(error) => (format!("lost: {error}"), false),
     };
-    Exit { how, signalled, stderr }
+    Exit { how, signalled, is_success, stderr }
 }
 
 fn describe(status: ExitStatus) -> String {

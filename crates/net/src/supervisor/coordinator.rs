@@ -10,7 +10,7 @@ use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Outcome, PeerId};
 use rustix::process::Signal;
 use tokio::sync::mpsc;
-use tokio::time::{MissedTickBehavior, interval, sleep_until, timeout_at};
+use tokio::time::{MissedTickBehavior, interval, sleep_until};
 
 use super::child::{Exit, Running};
 use super::control::{News, ProcessIncarnation, TraceSink};
@@ -27,12 +27,6 @@ use crate::waiting::Waiting;
 
 /// Commands that a process that starts will get, at most.
 const MAX_BACKLOG: usize = 1_024;
-
-/// The remaining processes are killed when none has ended for this long.
-const LEAVING: Duration = Duration::from_secs(2);
-
-/// The same on a cluster, where the rest of the trace may still be queued. It exceeds the time until a silent host is lost.
-const LEAVING_CLUSTER: Duration = Duration::from_secs(20);
 
 /// How often the board is brought up to date.
 const REFRESH: Duration = Duration::from_millis(100);
@@ -320,44 +314,6 @@ impl Coordinator {
         report.up = self.peers.iter().filter(|peer| peer.condition == Condition::Up).count() as u32;
         report.restarts = self.units.iter().map(|unit| unit.respawns).sum();
         (report.outcome, report.error) = (outcome, error);
-    }
-
-    /// Ends all processes: in good order, and after [`LEAVING`] by force.
-    async fn finish(&mut self) {
-        for index in 0..self.units.len() {
-            self.signal(index, Signal::CONT);
-            let unit = &mut self.units[index];
-            if unit.ready {
-                unit.tell(Down::Stop);
-            } else {
-                self.signal(index, Signal::KILL);
-            }
-        }
-        let last_grace = if matches!(self.placement, Placement::Cluster(_)) { LEAVING_CLUSTER } else { LEAVING };
-        for grace in [LEAVING, last_grace] {
-            let mut deadline = tokio::time::Instant::now() + grace;
-            while self.connections > 0 || self.units.iter().any(|unit| unit.running.is_some()) {
-                let Ok(Some((life, news))) = timeout_at(deadline, self.news.recv()).await else { break };
-                if matches!(news, News::Exited(_) | News::Closed) {
-                    deadline = tokio::time::Instant::now() + grace;
-                }
-                match news {
-                    News::Exited(_) => self.forget_process(life.unit as usize),
-                    News::Report(Up::Status(statuses)) => {
-                        statuses.into_iter().for_each(|status| self.tally.update(status))
-                    }
-                    News::Connected(_) => self.connections += 1,
-                    News::Closed => self.connections = self.connections.saturating_sub(1),
-                    News::HostLost { host, why } => self.lose_host(host, &why),
-                    News::Report(_) | News::Measured(_) => {}
-                }
-            }
-            (0..self.units.len()).for_each(|index| self.signal(index, Signal::KILL));
-        }
-        match &mut self.placement {
-            Placement::Local(machine) => machine.shut_down().await,
-            Placement::Cluster(hosts) => hosts.shut_down().await,
-        }
     }
 }
 

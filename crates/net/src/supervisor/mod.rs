@@ -19,6 +19,7 @@ mod machine;
 mod meter;
 mod offset;
 mod seats;
+mod shutdown;
 mod start;
 mod tally;
 mod timeline;

@@ -294,6 +294,23 @@ async fn a_protocol_that_panics_fails_the_run_with_its_words() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
+async fn at_the_end_a_slow_peer_keeps_its_trace_and_a_killed_one_has_crashed() {
+    let mut supervisor = Supervisor::start(probes(1_000_000, |_| {})).await.unwrap();
+    let started = |peer| move |event: &Event| event.kind == Kind::Delivered && event.peer == PeerId(peer);
+    let trace = until(&mut supervisor, &[&started(1), &started(2), &started(3)]).await;
+    let (remote, pids) = (supervisor.remote(), supervisor.pids());
+    for peerid in [1, 2] {
+        remote.request(peerid, "a stall".into()).await;
+    }
+    remote.stop().await;
+    let trace = [trace, until(&mut supervisor, &[&|event| event.kind == Kind::Stopped]).await].concat();
+    kill_process(Pid::from_raw(pids[1] as i32).unwrap(), Signal::KILL).unwrap();
+    let (_, trace) = finish_after(trace, supervisor).await;
+    assert!(trace.iter().any(|event| event.peer == PeerId(1) && event.text == "asked for a stall"));
+    assert_eq!(of(&trace, Kind::Crashed).iter().map(|event| event.peer).collect::<Vec<_>>(), [PeerId(2)]);
+}
+
+#[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn peers_come_and_go_by_a_schedule_and_the_run_completes_after() {
     let second = |seconds: f64| Duration::from_secs_f64(seconds);
     let (report, trace) = run(flood(5, 60, |launch| {

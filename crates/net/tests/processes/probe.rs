@@ -121,6 +121,9 @@ impl Protocol for Probe {
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, request: String) {
         assert_ne!(request, "a panic", "as asked for");
+        if request == "a stall" {
+            std::thread::sleep(Duration::from_secs(4));
+        }
         cx.note(format_args!("asked for {request}"));
         if request == "numbers" {
             let numbers = [2, 4].map(|number| cx.peer_id(number).and_then(|id| cx.peer_number(id)));

@@ -1,0 +1,87 @@
+//! Ends the processes of a run, and accounts for those whose trace may be incomplete.
+
+use std::time::Duration;
+
+use rustix::process::Signal;
+use tokio::time::{Instant, timeout_at};
+
+use super::child::Exit;
+use super::control::News;
+use super::coordinator::{Condition, Coordinator, Placement, named};
+use crate::control::{Down, Up};
+use crate::process::EXIT_TIMEOUT;
+
+/// How long a killed process may take to end.
+const KILL_TIMEOUT: Duration = Duration::from_secs(2);
+
+/// The same on a cluster, where the rest of the trace may still be queued. It exceeds the time until a silent host is lost.
+const KILL_TIMEOUT_CLUSTER: Duration = Duration::from_secs(20);
+
+impl Coordinator {
+    /// Tells all processes to stop, and kills those that are left when none has ended for longer than each may take.
+    /// The peers of a process that did not exit cleanly are traced as crashed, because their last events may be lost.
+    pub(super) async fn finish(&mut self) {
+        let mut unclean = Vec::new();
+        for index in 0..self.units.len() {
+            self.signal(index, Signal::CONT);
+            if let Some(exit) = self.units[index].exit.take() {
+                self.reap(index, exit, &mut unclean);
+            } else if self.units[index].ready {
+                self.units[index].tell(Down::Stop);
+            } else {
+                self.signal(index, Signal::KILL);
+            }
+        }
+        self.drain(EXIT_TIMEOUT + KILL_TIMEOUT, &mut unclean).await;
+        for index in 0..self.units.len() {
+            if self.units[index].running.is_some() {
+                tracing::warn!("the process of {} did not stop, and is killed", named(&self.units[index].peers));
+                self.signal(index, Signal::KILL);
+            }
+        }
+        let is_cluster = matches!(self.placement, Placement::Cluster(_));
+        self.drain(if is_cluster { KILL_TIMEOUT_CLUSTER } else { KILL_TIMEOUT }, &mut unclean).await;
+        let left = self.units.iter().enumerate().filter(|(_, unit)| unit.running.is_some() && unit.ready);
+        unclean.extend(left.map(|(index, _)| (index, "killed at the end of the run".into())));
+        // Only now, so that a crash follows all events of its process.
+        for (index, how) in unclean {
+            for peerid in self.units[index].peers.clone() {
+                if matches!(self.peer(peerid).condition, Condition::Up | Condition::Dying) {
+                    self.peer_mut(peerid).condition = Condition::Down;
+                    self.crashed(peerid, &how);
+                }
+            }
+        }
+        match &mut self.placement {
+            Placement::Local(machine) => machine.shut_down().await,
+            Placement::Cluster(hosts) => hosts.shut_down().await,
+        }
+    }
+
+    /// Reads news until all processes have ended, or none has for `timeout`.
+    async fn drain(&mut self, timeout: Duration, unclean: &mut Vec<(usize, String)>) {
+        let mut deadline = Instant::now() + timeout;
+        while self.connections > 0 || self.units.iter().any(|unit| unit.running.is_some()) {
+            let Ok(Some((life, news))) = timeout_at(deadline, self.news.recv()).await else { break };
+            if matches!(news, News::Exited(_) | News::Closed) {
+                deadline = Instant::now() + timeout;
+            }
+            match news {
+                News::Exited(exit) => self.reap(life.unit as usize, exit, unclean),
+                News::Report(Up::Status(statuses)) => statuses.into_iter().for_each(|status| self.tally.update(status)),
+                News::Connected(_) => self.connections += 1,
+                News::Closed => self.connections = self.connections.saturating_sub(1),
+                News::HostLost { host, why } => self.lose_host(host, &why),
+                News::Report(_) | News::Measured(_) => {}
+            }
+        }
+    }
+
+    fn reap(&mut self, index: usize, exit: Exit, unclean: &mut Vec<(usize, String)>) {
+        // The peers of a process that was not ready have done nothing.
+        if self.units[index].ready && !exit.is_success {
+            unclean.push((index, exit.how));
+        }
+        self.forget_process(index);
+    }
+}
