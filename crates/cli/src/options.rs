@@ -9,7 +9,7 @@ use rumormill_experiment::Gallery;
 const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
 
 /// Options that are newer than the first release. A parameter of the same name takes precedence, unless `--on` is given.
-const NEWER: [&str; 11] = [
+const NEWER: [&str; 12] = [
     "account",
     "detach",
     "hosts",
@@ -18,6 +18,7 @@ const NEWER: [&str; 11] = [
     "on",
     "partition",
     "remote-binary",
+    "remote-python",
     "shard",
     "shards",
     "slurm-option",

@@ -103,7 +103,7 @@ impl Process {
                 _ = watchdog.wait();
                 let advice = match error.kind() {
                     io::ErrorKind::NotFound => "; install it or its interpreter, or correct its path",
-                    io::ErrorKind::PermissionDenied => "; make it executable with chmod +x",
+                    io::ErrorKind::PermissionDenied => "; make it executable with chmod +x, outside of a noexec mount",
                     _ => "; a script needs a first line such as #!/usr/bin/env python3",
                 };
                 Err(format!("cannot start {}: {error}{advice}", command.get_program().display()))

@@ -1,6 +1,10 @@
 //! Starts a protocol of the Python SDK.
 
 use std::path::Path;
+use std::process::{Command, Stdio};
+use std::sync::RwLock;
+
+use serde::{Deserialize, Serialize};
 
 use crate::Invocation;
 
@@ -25,18 +29,93 @@ for name, source in json.loads(os.environ.pop('RUMORMILL_SDK')):
 sys.modules['rumormill._child'].main(sys.argv[1])
 ";
 
-/// Returns the lock-step program for `file.py` or `file.py:Class`. The interpreter is `$RUMORMILL_PYTHON` or `python3`.
-#[must_use]
-pub fn invocation(target: &str, folder: &Path) -> Invocation {
-    let interpreter = std::env::var("RUMORMILL_PYTHON").ok().filter(|name| !name.is_empty());
+/// Prints the version, and in a virtual environment the interpreter's path.
+const PROBE: &str = "\
+import sys
+print('%s %d.%d' % (sys.implementation.name.replace('cpython', 'Python'), *sys.version_info[:2]))
+if sys.prefix != sys.base_prefix: print(sys.executable)
+";
+
+/// The interpreter that [`select`] has chosen.
+static SELECTED: RwLock<Option<String>> = RwLock::new(None);
+
+/// Makes this process use this interpreter, whatever its environment says.
+pub fn select(interpreter: &str) {
+    SELECTED.write().iter_mut().for_each(|selected| **selected = Some(interpreter.into()));
+}
+
+fn configured() -> Option<String> {
+    std::env::var("RUMORMILL_PYTHON").ok().filter(|name| !name.is_empty())
+}
+
+fn interpreter() -> String {
+    let selected = SELECTED.read().ok().and_then(|selected| selected.clone());
+    let name = selected.or_else(configured).unwrap_or_else(|| "python3".into());
     // A relative path is the user's, not the experiment's.
-    let absolute = |name: String| match std::path::absolute(&name) {
+    match std::path::absolute(&name) {
         Ok(path) if name.contains('/') => path.to_string_lossy().into(),
         _ => name,
-    };
+    }
+}
+
+/// A Python interpreter, described so that another host can find its equivalent.
+#[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
+pub struct Interpreter {
+    /// The implementation and the minor version, which decide hashes and so the order of sets.
+    version: String,
+    /// Its path, if it belongs to a virtual environment.
+    environment: Option<String>,
+}
+
+impl Interpreter {
+    /// The interpreter that this process uses, if it runs.
+    #[must_use]
+    pub fn current() -> Option<Self> {
+        Self::probe(&interpreter())
+    }
+
+    fn probe(name: &str) -> Option<Self> {
+        let output = Command::new(name).args(["-c", PROBE]).stdin(Stdio::null()).output().ok()?;
+        let text = String::from_utf8(output.stdout).ok().filter(|_| output.status.success())?;
+        let mut lines = text.lines().map(String::from);
+        Some(Self { version: lines.next()?, environment: lines.next() })
+    }
+
+    /// Its implementation and minor version, as in `Python 3.12`.
+    #[must_use]
+    pub fn version(&self) -> &str {
+        &self.version
+    }
+
+    /// Returns an interpreter of the same version on this host. It is `named` if that is given, or else the first of
+    /// `$RUMORMILL_PYTHON`, the same virtual environment, and `python3`.
+    ///
+    /// # Errors
+    /// When there is none. The text lists what there is instead.
+    pub fn find_equivalent(&self, named: Option<&str>) -> Result<String, String> {
+        let candidates = match named {
+            Some(name) => vec![name.into()],
+            None => configured().into_iter().chain(self.environment.clone()).chain(["python3".into()]).collect(),
+        };
+        let mut others = Vec::new();
+        for name in candidates {
+            match Self::probe(&name) {
+                Some(found) if found.version == self.version => return Ok(name),
+                Some(found) => others.push(format!("{name} is {}", found.version)),
+                None => others.push(format!("{name} does not run")),
+            }
+        }
+        Err(format!("the job needs {}, but here {}", self.version, others.join(", and ")))
+    }
+}
+
+/// Returns the lock-step program for `file.py` or `file.py:Class`. The interpreter is the [selected](select) one,
+/// `$RUMORMILL_PYTHON` or `python3`.
+#[must_use]
+pub fn invocation(target: &str, folder: &Path) -> Invocation {
     let environment = [("PYTHONHASHSEED", "0".into()), ("RUMORMILL_SDK", serde_json::json!(MODULES).to_string())];
     Invocation {
-        command: vec![interpreter.map_or("python3".into(), absolute), "-c".into(), BOOTSTRAP.into(), target.into()],
+        command: vec![interpreter(), "-c".into(), BOOTSTRAP.into(), target.into()],
         folder: folder.into(),
         environment: environment.map(|(name, value)| (name.into(), value)).into(),
     }

@@ -11,7 +11,7 @@ use rumormill_trace::{Messages, Target};
 use tokio::time::MissedTickBehavior;
 
 use super::causal_order::CausalOrder;
-use super::cluster::{Bundle, Task};
+use super::cluster::{Bundle, Task, interpreter_of};
 use super::handle::{FaultRequest, InjectError};
 use super::registry::PROGRAM_PARAMETER;
 use super::reorder::{REORDER_WINDOW, ReorderBuffer};
@@ -114,7 +114,8 @@ impl Running {
         launchpad.until_time_limit = !setup.stop.targets_met;
         launchpad.recording = self.wants_events || !self.file.checks.is_empty();
         let Some(cluster) = &self.cluster else { return Ok(Supervisor::start(launchpad).await?) };
-        let task = Task::Peers(Bundle::of(&self.resolved.experiment, &[])?);
+        let (bundle, python) = (Bundle::of(&self.resolved.experiment, &[])?, interpreter_of(&self.resolved.experiment));
+        let task = Task::Peers { bundle, python, remote_python: cluster.remote_python.clone() };
         let (agents, started) = cluster.connect(&self.peer.binary).await?;
         *launchers = Some(started);
         for agent in &agents {

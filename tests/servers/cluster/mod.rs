@@ -76,6 +76,13 @@ impl Cluster {
         fs::write(self.folder().join(name), text).unwrap();
     }
 
+    /// Writes a shell script into `bin`.
+    fn write_script(&self, name: &str, body: &str) {
+        fs::create_dir_all(self.folder().join("bin")).unwrap();
+        self.write(&format!("bin/{name}"), &format!("#!/bin/sh\n{body}\n"));
+        self.run(1, &format!("chmod +x bin/{name}")).expect(0);
+    }
+
     fn submit(&self, line: &str) -> Said {
         self.run(1, &self.configured(line))
     }

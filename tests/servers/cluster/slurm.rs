@@ -8,7 +8,8 @@ const ENDLESS: &str = "rumormill explore flood-faults --seeds 1..100000000 --on 
 #[test]
 fn searches_and_sweeps_equal_local_ones() {
     let Some(cluster) = Cluster::new() else { return };
-    assert_eq!(cluster.equals_local(EXPLORE, "slurm --shards 3", 0)["held"], 12);
+    // The default of 12 shards exceeds MaxArraySize.
+    assert_eq!(cluster.equals_local(EXPLORE, "slurm", 0)["held"], 12);
     let failing = "rumormill explore flood-faults --peers 4 --set anti_entropy=false --set nemesis=0s --seeds 1..8";
     assert!(cluster.equals_local(failing, "slurm --shards 4", 1)["failure"].is_object());
     let sweep = "rumormill run flood --sweep peers=4,6 --seeds 1..3";
@@ -32,9 +33,8 @@ fn the_shards_of_a_host_that_is_switched_off_count_once() {
     let local = cluster.submit(command).expect(0).json();
     // On h3 a task never ends.
     let wrapper = "[ $(uname -n) = h3 ] && touch $SLURM_SUBMIT_DIR/started && sleep 1000; exec rumormill \"$@\"";
-    cluster.write("wrapper", &format!("#!/bin/sh\n{wrapper}\n"));
-    cluster.submit("chmod +x wrapper").expect(0);
-    let search = cluster.spawn(&format!("{command} --on slurm --shards 6 --remote-binary $PWD/wrapper"));
+    cluster.write_script("wrapper", wrapper);
+    let search = cluster.spawn(&format!("{command} --on slurm --shards 6 --remote-binary $PWD/bin/wrapper"));
     cluster.until("h3 has a shard", || cluster.folder().join("started").exists());
     cluster.power_off(3);
     assert_eq!(finish(search).expect(0).json(), local);
@@ -68,6 +68,47 @@ fn a_detached_job_is_collected_and_resumed() {
 }
 
 #[test]
+fn errors_of_squeue_lose_no_result() {
+    let Some(cluster) = Cluster::new() else { return };
+    let local = cluster.submit(&format!("{EXPLORE} --json")).expect(0).json();
+    let search = format!("PATH=$PWD/bin:$PATH {EXPLORE} --json --on slurm --shards 2");
+    cluster.write_script("squeue", "echo 'slurm_load_jobs error: Socket timed out on send/recv operation' >&2; exit 1");
+    let said = cluster.submit(&search).expect(0).complains(&["Socket timed out", "collect jobs/", "--resume"]);
+    assert_eq!(said.json(), local);
+
+    // The second shard never ends, and once the first has, the job seems stuck.
+    cluster.write_script("wrapper", "[ $3 = 2 ] && [ ! -e ../../resumed ] && sleep 1000; exec rumormill \"$@\"");
+    cluster.write_script("squeue", "[ -e jobs/*/shards/1.shard ] && echo PENDING PartitionConfig || echo RUNNING None");
+    let said = cluster.submit(&format!("{search} --remote-binary $PWD/bin/wrapper")).expect(1);
+    said.complains(&["would never start", "finished shards are kept", "--resume"]);
+    cluster.is_left_clean(&[1, 2, 3]);
+    let said = cluster.submit("touch resumed && rumormill collect jobs/* --resume --json").expect(0);
+    assert_eq!(said.complains(&["with 1 shard"]).json(), local);
+}
+
+#[test]
+fn a_job_on_another_cluster_is_tracked_there_and_says_why_it_waits() {
+    let Some(cluster) = Cluster::new() else { return };
+    // Real federation needs slurmdbd. These stand for a second cluster, and refuse a command that is not for it.
+    for name in ["sbatch", "sinfo", "squeue", "scancel"] {
+        let filter = "for it; do shift; [ \"$it\" = --clusters=east ] && found=1 || set -- \"$@\" \"$it\"; done";
+        let id = if name == "sbatch" { "| sed 's/$/;east/'" } else { "" };
+        cluster.write_script(name, &format!("{filter}\n[ $found ] && PATH=${{PATH#*:}} {name} \"$@\" {id}"));
+    }
+    let held = "--slurm-option=--hold --slurm-option=--clusters=east";
+    let peers = "rumormill run flood --as cluster --on slurm --hosts 1 --slurm-option=--begin=now+1hour";
+    for (command, reason) in
+        [(format!("env PATH=$PWD/bin:$PATH {ENDLESS} {held}"), "JobHeld"), (peers.into(), "BeginTime")]
+    {
+        let search = cluster.spawn(&format!("{command} 2>log"));
+        cluster.until("the reason is printed", || cluster.read("log").contains(&format!("is pending: {reason}")));
+        cluster.signal("INT");
+        assert_eq!(finish(search).code, Some(130));
+        cluster.is_left_clean(&[1, 2, 3]);
+    }
+}
+
+#[test]
 fn a_python_protocol_travels_without_a_shared_file_system() {
     let Some(cluster) = Cluster::new() else { return };
     cluster.write_python("pass");
@@ -88,6 +129,8 @@ fn what_slurm_cannot_run_is_refused() {
         (format!("{peers} --hosts 4"), "larger than the cluster: it needs 4 × 1"),
         (format!("{peers} --hosts 2 --partition short"), "at most 1 × 2"),
         (format!("{peers} --hosts 1 --partition short --job-time 1h"), "would never start"),
+        (format!("{ENDLESS} --shards 8"), "MaxArraySize or MaxSubmitJobs, lower --shards"),
+        (format!("{ENDLESS} --slurm-option=-phidden --hosts 2"), "at most 1 × 2"),
         (format!("{ENDLESS} --threads 3"), "it needs 1 × 3"),
         (format!("{ENDLESS} --partition none"), "none"),
         (format!("{ENDLESS} --partition short --job-time 1h"), "would never start"),

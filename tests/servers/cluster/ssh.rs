@@ -20,7 +20,42 @@ fn a_search_equals_a_local_one_and_wrong_hosts_are_refused() {
     cluster.submit(&installed).expect(1).complains(&["/run/other is not an executable there"]);
     cluster.run(2, "cp $(command -v rumormill) /run/other && echo >>/run/other").expect(0);
     cluster.submit(&installed).expect(1).complains(&["h2 has a different build"]);
+    cluster.write_script("old", "echo \"$0: /lib/libc.so.6: version \\`GLIBC_2.34' not found\" >&2; exit 1");
+    let said = cluster.submit(&format!("{EXPLORE} --on ssh://h2 --remote-binary $PWD/bin/old"));
+    said.expect(1).complains(&["GLIBC_2.34", "has an older glibc"]);
+    cluster.run(3, "mount -t tmpfs -o noexec cache /run/cache").expect(0);
+    cluster.submit(&format!("{EXPLORE} --on ssh://h3")).expect(1).complains(&["mounted noexec", "XDG_CACHE_HOME"]);
     cluster.is_left_clean(&[1, 2, 3]);
+}
+
+#[test]
+fn hosts_use_the_virtual_environment_and_no_other_version_of_python() {
+    let Some(cluster) = Cluster::new() else { return };
+    cluster.write_python("import only_in_venv");
+    let create = "${RUMORMILL_PYTHON:-python3} -m venv --without-pip venv && cd venv/lib/*/site-packages";
+    cluster.submit(&format!("{create} && touch only_in_venv.py")).expect(0);
+    let activated = "unset RUMORMILL_PYTHON; . venv/bin/activate; rumormill";
+    let search = format!("{activated} explore /run/own/e.star --seeds 1..2 --on ssh://h2 {INSTALLED}");
+    cluster.submit(&search).expect(0);
+    cluster.submit(&format!("{activated} run /run/own/e.star --as cluster --on ssh://h2 {INSTALLED}")).expect(0);
+    cluster.write_script("older", "echo Python 3.7");
+    let said = cluster.submit(&format!("{search} --remote-python $PWD/bin/older"));
+    said.expect(1).complains(&["on h2: the job needs Python 3.", "bin/older is Python 3.7", "--remote-python"]);
+}
+
+#[test]
+fn a_mix_of_ipv4_and_ipv6_gets_a_warning() {
+    let Some(cluster) = Cluster::new() else { return };
+    cluster.write_script(
+        "wrapper",
+        "[ $(uname -n) = h3 ] && export RUMORMILL_HOST_ADDRESS=fd00::3; exec $(dirname $0)/rumormill \"$@\"",
+    );
+    if cluster.run(3, "ip address add fd00::3/64 dev eth0 nodad && ln -s $(command -v rumormill) bin").code != Some(0) {
+        return rumormill_test_kit::skip("this kernel has no IPv6");
+    }
+    let run =
+        "rumormill run flood --peers 4 --time-limit 1s --as cluster --on ssh://h2,h3 --remote-binary $PWD/bin/wrapper";
+    cluster.submit(run).complains(&["h2 (10.77.0.2) and on h3 (fd00::3) cannot reach each other"]);
 }
 
 #[test]

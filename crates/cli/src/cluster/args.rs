@@ -19,8 +19,8 @@ pub(crate) struct ClusterArgs {
     /// Number of hosts [default: all that --on ssh names; for Slurm, required with --as cluster]
     #[arg(long, value_name = "N", requires = "on", value_parser = clap::value_parser!(u32).range(1..))]
     pub(crate) hosts: Option<u32>,
-    /// Number of shards of a search or sweep [default: two for each task that Slurm can run at once, or eight for each
-    /// SSH host]
+    /// Number of shards of a search or sweep [default: two for each task that Slurm can run at once, within its
+    /// limits, or eight for each SSH host]
     #[arg(long, value_name = "N", requires = "on", value_parser = clap::value_parser!(u32).range(1..=i64::from(SHARDS_MAX)))]
     pub(crate) shards: Option<u32>,
     /// Submit the Slurm job and return; see `rumormill collect`
@@ -41,6 +41,9 @@ pub(crate) struct ClusterArgs {
     /// Use this installation of the same build on the hosts, instead of copying this program there
     #[arg(long, value_name = "PATH", requires = "on")]
     remote_binary: Option<String>,
+    /// The Python interpreter on the hosts [default: this machine's virtual environment if they have it, or python3]
+    #[arg(long, value_name = "PATH", requires = "on")]
+    remote_python: Option<String>,
     /// Run only shard I of N here, and write its result to a file for `rumormill merge`
     #[arg(long, value_name = "I/N", conflicts_with = "on", value_parser = shard)]
     pub(crate) shard: Option<(u32, u32)>,
@@ -56,6 +59,7 @@ impl ClusterArgs {
         cluster.slurm_options = account.chain(time).chain(self.slurm_option.iter().cloned()).collect();
         (cluster.hosts, cluster.cpus) = (self.hosts, threads.map(|threads| threads.clamp(1, 256)));
         (cluster.partition, cluster.remote_binary) = (self.partition.clone(), self.remote_binary.clone());
+        cluster.remote_python.clone_from(&self.remote_python);
         if cluster.engine != Engine::Slurm
             && (self.detach || cluster.partition.is_some() || !cluster.slurm_options.is_empty())
         {

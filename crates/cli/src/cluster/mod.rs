@@ -8,7 +8,8 @@ use std::sync::atomic::{AtomicU64, Ordering};
 use anyhow::{Context as _, anyhow};
 use rumormill_run::Workbench;
 use rumormill_run::cluster::{
-    Array, Capacity, Cluster, EXTENSION, Engine, Followed, Job, JobEvent, Merged, Results, Shard,
+    Array, Capacity, Cluster, EXTENSION, Engine, Followed, Job, JobEvent, Merged, Results, Shard, is_array_too_large,
+    with_advice,
 };
 use serde_json::json;
 
@@ -55,15 +56,30 @@ pub(crate) fn run(
     };
     let shards = args.shards.unwrap_or(if job.time_budget().is_some() { slots } else { slots.saturating_mul(each) });
     let shards = u64::from(shards).min(job.runs()) as u32;
-    let mut coordinator = Coordinator::new(workbench, report, Results::new(job.in_shards(shards)));
+    let mut coordinator = Coordinator::new(workbench, report, Results::new(job.clone().in_shards(shards)));
     if cluster.engine != Engine::Slurm {
         coordinator.run_on_agents(&cluster, None)?;
         return coordinator.finish(None);
     }
-    let mut array = workbench.create_array(coordinator.results.job(), &cluster, Path::new(JOBS))?;
-    let remove = |array: &Array| _ = std::fs::remove_dir_all(array.folder()).and_then(|()| std::fs::remove_dir(JOBS));
-    let submitted =
-        array.submit(&coordinator.results.missing()).inspect_err(|_| remove(&array)).map_err(Failure::run)?;
+    // Limits come from the configuration, associations and QOS, and count the user's other jobs. Only sbatch knows all.
+    let (array, submitted) = loop {
+        let mut array = workbench.create_array(coordinator.results.job(), &cluster, Path::new(JOBS))?;
+        let error = match array.submit(&coordinator.results.missing()) {
+            Ok(submitted) => break (array, submitted),
+            Err(problems) => problems.to_string(),
+        };
+        remove(&array);
+        match array.job().shards() {
+            _ if !is_array_too_large(&error) => return Err(Failure::Run(anyhow!(error))),
+            shards @ 2.. if args.shards.is_none() => {
+                coordinator.results = Results::new(job.clone().in_shards(shards / 2))
+            }
+            2.. => {
+                return Err(Failure::Run(anyhow!("{error}\nif this is MaxArraySize or MaxSubmitJobs, lower --shards")));
+            }
+            _ => return Err(Failure::Run(anyhow!(error))),
+        }
+    };
     let (id, count) = (array.id().unwrap_or_default(), output::plural(array.job().shards().into(), "shard"));
     if args.detach {
         submitted.disarm();
@@ -80,15 +96,21 @@ pub(crate) fn run(
     output::note(&format!("submitted Slurm job {id} with {count}"));
     let followed = coordinator.follow(&array);
     drop(submitted);
-    let followed = followed.inspect_err(|_| remove(&array))?;
-    let exit = coordinator.conclude(&array, followed)?;
+    let (is_followed, resume) = (followed.is_ok(), format!("{} --resume", collect_command(&array)));
+    let exit = followed.and_then(|followed| coordinator.conclude(&array, followed));
     match exit {
-        Exit::Interrupted => {
-            output::note(&format!("the job is cancelled; to continue it: {} --resume", collect_command(&array)))
-        }
-        _ => remove(&array),
+        Ok(Exit::Interrupted) => output::note(&format!("the job is cancelled; to continue it: {resume}")),
+        Ok(_) => remove(&array),
+        Err(_) if array.has_results() => output::note(&format!("the finished shards are kept; to continue: {resume}")),
+        Err(_) if !is_followed => remove(&array),
+        // The folder has the logs.
+        Err(_) => {}
     }
-    Ok(exit)
+    exit
+}
+
+fn remove(array: &Array) {
+    _ = std::fs::remove_dir_all(array.folder()).and_then(|()| std::fs::remove_dir(JOBS));
 }
 
 fn collect_command(array: &Array) -> String {
@@ -101,7 +123,7 @@ pub(crate) fn collect(args: &CollectArgs, workbench: &Workbench) -> CommandResul
     let mut coordinator = Coordinator::new(workbench, &args.report, Results::new(array.job().clone()));
     let mut followed = coordinator.follow(&array)?;
     if followed == Followed::Cancelled {
-        output::note(&format!("the job continues; to cancel it: scancel {}", array.id().unwrap_or_default()));
+        output::note(&format!("the job continues; to cancel it: {}", array.cancel_command().join(" ")));
         return Ok(Exit::Interrupted);
     }
     array.cancel();
@@ -194,7 +216,17 @@ impl<'a> Coordinator<'a> {
     }
 
     fn follow(&mut self, array: &Array) -> Result<Followed, Failure> {
-        self.watching(|results, watch, interrupt| array.follow(results, watch, interrupt.flag())).map_err(Failure::run)
+        self.watching(|results, watch, interrupt| {
+            let watch = |event: JobEvent<'_>| match event {
+                JobEvent::Outage(error) => watch(JobEvent::Note(&format!(
+                    "{error}\nwaiting for Slurm's controller; if you interrupt this, continue with: {} --resume",
+                    collect_command(array)
+                ))),
+                event => watch(event),
+            };
+            array.follow(results, &watch, interrupt.flag())
+        })
+        .map_err(Failure::run)
     }
 
     fn run_on_agents(&mut self, cluster: &Cluster, copy: Option<&Path>) -> Result<(), Failure> {
@@ -219,8 +251,9 @@ impl<'a> Coordinator<'a> {
         match self.finish(Some(&array.files())) {
             Err(Failure::Run(error)) if followed == Followed::Ended => {
                 let log = missing.iter().map(|&number| (number, array.log(number))).find(|(_, log)| !log.is_empty());
-                let log =
-                    log.map(|(number, log)| format!("; the log of shard {number} ends:\n{log}")).unwrap_or_default();
+                let log = log
+                    .map(|(number, log)| format!("; the log of shard {number} ends:\n{}", with_advice(&log)))
+                    .unwrap_or_default();
                 Err(Failure::Run(anyhow!("{error}{log}\nto run them again: {} --resume", collect_command(array))))
             }
             exit => exit,

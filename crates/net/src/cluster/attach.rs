@@ -49,7 +49,7 @@ pub async fn attach() -> io::Result<Channel> {
         "" => own,
         address => address.parse().map_err(|_| io::Error::other(format!("{ADDRESS} is not an IP address")))?,
     };
-    channel.sender.send(&Hello { host, own, coordinator }).await;
+    channel.sender.send(&Hello { host, own: own.to_canonical(), coordinator: coordinator.to_canonical() }).await;
     Ok(channel)
 }
 

@@ -39,6 +39,22 @@ pub(super) const STEP_TIMEOUT: Duration = Duration::from_secs(120);
 /// How long a launcher has to exit, first by itself and then after SIGTERM.
 const EXIT_TIMEOUT: Duration = Duration::from_secs(3);
 
+/// Adds the cause and the remedy to a host's output, if that shows why an executable of this machine cannot start there.
+#[must_use]
+pub fn with_advice(output: &str) -> String {
+    let advice = if output.contains("GLIBC_") && output.contains("not found") {
+        "the host has an older glibc than this program needs; build the program on that host and use that build everywhere"
+    } else if output.contains("Exec format error") {
+        "the host has another processor architecture; submit from a machine of its kind"
+    } else if output.contains("/rumormill: Permission denied") {
+        "the program's folder is probably mounted noexec there; set XDG_CACHE_HOME on the host to a folder that allows \
+         programs, or install this build and name it with --remote-binary"
+    } else {
+        return output.into();
+    };
+    format!("{output}\n{advice}")
+}
+
 /// The program that the hosts run.
 pub(super) struct Program<'a> {
     pub binary: &'a Path,
@@ -135,7 +151,10 @@ impl Launcher {
         for index in 0..count {
             let (word, host) = self.answer(if index == 0 { wait } else { STEP_TIMEOUT }).await?;
             if let (Some(path), "need") = (program.remote, word.as_str()) {
-                return Err(ClusterError::Host { host, why: format!("{path} is not an executable there") });
+                return Err(ClusterError::Host {
+                    host,
+                    why: format!("{path} is not an executable there, or its folder is mounted noexec"),
+                });
             }
             is_needed |= word == "need";
         }
@@ -203,7 +222,7 @@ impl Launcher {
             output = timeout(EXIT_TIMEOUT, &mut self.stderr).await;
         }
         let output = output.ok().and_then(Result::ok).filter(|output| !output.trim().is_empty());
-        let why = output.map_or_else(|| why.into(), |output| output.trim().into());
+        let why = output.map_or_else(|| why.into(), |output| with_advice(output.trim()));
         ClusterError::Host { host: host.unwrap_or_else(|| self.name.clone()), why }
     }
 }

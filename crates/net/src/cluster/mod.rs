@@ -23,7 +23,7 @@ use serde::{Deserialize, Serialize};
 
 pub use attach::attach;
 pub use channel::{Channel, Receiver, Sender};
-pub use launcher::Launchers;
+pub use launcher::{Launchers, with_advice};
 pub use watchdog::Watchdog;
 
 /// The most hosts of one run.
@@ -79,6 +79,8 @@ pub struct Cluster {
     pub slurm_options: Vec<String>,
     /// The path of this same build on the hosts. Without it, the program is copied there.
     pub remote_binary: Option<String>,
+    /// The Python interpreter on the hosts. Without it, they look for one like this machine's.
+    pub remote_python: Option<String>,
 }
 
 /// An agent that is connected.
@@ -150,7 +152,16 @@ impl Cluster {
     /// This engine with its defaults.
     #[must_use]
     pub fn new(engine: Engine) -> Self {
-        Self { engine, hosts: None, cpus: None, partition: None, slurm_options: Vec::new(), remote_binary: None }
+        let slurm_options = Vec::new();
+        Self {
+            engine,
+            hosts: None,
+            cpus: None,
+            partition: None,
+            slurm_options,
+            remote_binary: None,
+            remote_python: None,
+        }
     }
 
     /// The number of hosts that [`Cluster::connect`] uses.

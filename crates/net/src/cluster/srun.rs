@@ -1,5 +1,6 @@
 //! Starts agents with one `srun`. They dial back over QUIC, and both sides prove the key of the run.
 
+use std::collections::BTreeSet;
 use std::io;
 use std::net::{Ipv4Addr, SocketAddr, UdpSocket};
 use std::os::unix::process::CommandExt as _;
@@ -10,10 +11,11 @@ use std::time::Duration;
 use futures_util::StreamExt as _;
 use futures_util::stream::FuturesUnordered;
 use quinn::Endpoint;
-use tokio::sync::Notify;
+use tokio::sync::mpsc;
 use tokio::time::timeout;
 
 use super::launcher::{Launcher, Launchers, Program, STEP_TIMEOUT};
+use super::slurm::ArrayState;
 use super::{Channel, Cluster, ClusterError, Hello, slurm};
 use crate::Identity;
 use crate::link::{Transport, open_endpoint};
@@ -22,6 +24,70 @@ use crate::tls::{Handshakes, server_name};
 
 /// What srun prints before it waits for ever for more than the partition's limits allow.
 const BEYOND_LIMITS: &str = "Requested partition configuration not available";
+
+/// The range of the time between two questions about a queued job. It doubles each time.
+const ASK_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(60));
+
+/// Inside an allocation, the user is told about a step that has not started after about this time.
+const STEP_NOTICE: Duration = Duration::from_secs(8);
+
+/// A line in which srun says why it has not started the tasks.
+#[derive(Debug, PartialEq, Eq)]
+pub(super) enum Notice {
+    BeyondLimits,
+    /// The job with this number is pending.
+    Queued(u64),
+    /// Inside an allocation, the step cannot be created yet. The line has the reason.
+    StepDelayed(String),
+}
+
+impl Notice {
+    pub fn of(line: &str) -> Option<Self> {
+        if line.contains(BEYOND_LIMITS) {
+            Some(Self::BeyondLimits)
+        } else if line.contains("queued and waiting") {
+            line.split_whitespace().find_map(|word| word.parse().ok()).map(Self::Queued)
+        } else {
+            line.contains("step creation").then(|| Self::StepDelayed(line.into()))
+        }
+    }
+}
+
+/// Reports why srun waits. It returns only if srun would wait for ever.
+async fn explain_wait(notices: &mut mpsc::UnboundedReceiver<Notice>, clusters: Option<String>) -> ClusterError {
+    let (mut job, mut delay, mut reported) = (None::<String>, ASK_EVERY.0, BTreeSet::new());
+    loop {
+        let text = tokio::select! {
+            Some(notice) = notices.recv() => match notice {
+                Notice::BeyondLimits => return slurm::beyond_limits(BEYOND_LIMITS),
+                Notice::Queued(number) => {
+                    job = Some(clusters.as_ref().map_or(number.to_string(), |names| format!("{number};{names}")));
+                    format!("Slurm job {number} is queued")
+                }
+                Notice::StepDelayed(line) => line,
+            },
+            () = tokio::time::sleep(delay) => {
+                delay = ASK_EVERY.1.min(delay * 2);
+                match (job.clone(), std::env::var("SLURM_JOB_ID")) {
+                    (Some(id), _) => match tokio::task::spawn_blocking(move || slurm::state(&id)).await {
+                        Ok(Ok(ArrayState { stuck: Some(why), .. })) => return ClusterError::Refused(why),
+                        Ok(Ok(ArrayState { pending: Some(reason), .. })) => format!("the job is pending: {reason}"),
+                        _ => continue,
+                    },
+                    // srun gives its reason only after a timeout of its own, a minute or more.
+                    (None, Ok(id)) if delay > STEP_NOTICE => format!(
+                        "still waiting for a step in Slurm job {id}; if its other steps hold the CPUs, end them or \
+                         pass --slurm-option=--overlap"
+                    ),
+                    _ => continue,
+                }
+            }
+        };
+        if reported.insert(text.clone()) {
+            tracing::warn!("{text}");
+        }
+    }
+}
 
 pub(super) async fn connect(
     cluster: &Cluster,
@@ -33,20 +99,13 @@ pub(super) async fn connect(
     command.args(["--job-name=rumormill", &format!("--nodes={count}"), &format!("--ntasks={count}")]);
     command.args(["--ntasks-per-node=1", "--no-kill", "--kill-on-bad-exit=0", "--mpi=none", "--chdir=/"]);
     command.args(slurm::options(cluster)).args(["/bin/sh", "-c", &program.script()]).process_group(0);
-    let refused = Arc::new(Notify::new());
-    let on_line = {
-        let refused = Arc::clone(&refused);
-        move |line: &str| match line {
-            _ if line.contains(BEYOND_LIMITS) => refused.notify_one(),
-            _ if line.contains("queued and waiting") => tracing::warn!("{line}"),
-            _ => {}
-        }
-    };
+    let (tell, mut notices) = mpsc::unbounded_channel();
+    let on_line = move |line: &str| _ = Notice::of(line).map(|notice| tell.send(notice));
     let launcher = Launcher::spawn(command, "Slurm's nodes", on_line);
     let mut launcher = launcher.map_err(|source| ClusterError::Missing { program: "srun", source })?;
     tokio::select! {
         started = launcher.bootstrap(program, count, Duration::MAX) => started?,
-        () = refused.notified() => return Err(slurm::beyond_limits(BEYOND_LIMITS)),
+        error = explain_wait(&mut notices, slurm::clusters(cluster)) => return Err(error),
     }
 
     let identity = Identity::random().map_err(io::Error::other)?;

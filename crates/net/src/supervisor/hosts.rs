@@ -48,6 +48,7 @@ impl Hosts {
     /// Has each agent create the keys of its peers, tells all of them the run, and estimates their clocks.
     pub async fn open(launch: &LaunchConfig, mut agents: Vec<Agent>, router: &Router) -> Result<Self, StartError> {
         let count = agents.len();
+        warn_of_partition(&agents);
         let provisions = agents.iter_mut().enumerate().map(async |(index, agent)| {
             let peers = seats::of_host(launch.peers, index, count).collect();
             match ask(agent, &ToAgent::Provision(peers, agent.address)).await? {
@@ -100,6 +101,22 @@ impl Hosts {
 
     pub async fn shut_down(&mut self) {
         self.tasks.shutdown().await;
+    }
+}
+
+/// A peer has one socket, so it reaches only addresses of its own family, and none on another host's loopback.
+fn warn_of_partition(agents: &[Agent]) {
+    let Some(first) = agents.first() else { return };
+    let network = |agent: &Agent| (agent.address.is_ipv4(), agent.address.is_loopback());
+    if let Some(other) = agents.iter().find(|agent| network(agent) != network(first)) {
+        tracing::warn!(
+            "the peers on {} ({}) and on {} ({}) cannot reach each other, so the run is partitioned; reach all hosts \
+             over IPv4 or all over IPv6, without a tunnel, or set RUMORMILL_HOST_ADDRESS on them",
+            first.host,
+            first.address,
+            other.host,
+            other.address
+        );
     }
 }
 

@@ -6,9 +6,10 @@ use std::sync::atomic::{AtomicBool, AtomicU64, Ordering};
 use std::time::Duration;
 
 use rumormill_core::{Parameters, Value};
-use rumormill_experiment::Program;
+use rumormill_experiment::{Problems, Program};
 use rumormill_net::cluster::{Channel, attach};
 use rumormill_net::supervisor::{ScratchFolder, serve_peers};
+use rumormill_programs::python::Interpreter;
 use serde::{Deserialize, Serialize};
 use tokio::sync::oneshot;
 
@@ -16,15 +17,15 @@ use super::Job;
 use super::bundle::{Bundle, under};
 use super::shard::Payload;
 use crate::Workbench;
-use crate::registry::PROGRAM_PARAMETER;
+use crate::registry::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 
 /// The coordinator's first message.
 #[derive(Serialize, Deserialize)]
 pub(crate) enum Task {
     /// Run the shards whose numbers follow, each on this many threads or on all cores. The job is in JSON.
-    Shards { job: String, threads: Option<u32>, bundle: Bundle },
+    Shards { job: String, threads: Option<u32>, bundle: Bundle, remote_python: Option<String> },
     /// Run peers.
-    Peers(Bundle),
+    Peers { bundle: Bundle, python: Option<Interpreter>, remote_python: Option<String> },
 }
 
 /// An agent's messages about its current shard.
@@ -47,21 +48,20 @@ impl Workbench {
             let scratch = ScratchFolder::new()?;
             // The coordinator gives up if another host fails.
             let Ok(task) = channel.receiver.recv::<Task>().await else { return Ok(()) };
-            let (Task::Shards { bundle, .. } | Task::Peers(bundle)) = &task;
+            let (Task::Shards { bundle, .. } | Task::Peers { bundle, .. }) = &task;
             bundle.unpack(scratch.path())?;
             match task {
-                Task::Shards { job, threads, .. } => {
+                Task::Shards { job, threads, remote_python, .. } => {
                     let cores = || std::thread::available_parallelism().map_or(1, |cores| cores.get() as u32);
-                    self.serve_shards(
-                        channel,
-                        serde_json::from_str(&job)?,
-                        scratch.path(),
-                        threads.unwrap_or_else(cores),
-                    )
-                    .await;
+                    let job: Job = serde_json::from_str(&job)?;
+                    let job = job.select_python(remote_python.as_deref()).map(|()| job);
+                    self.serve_shards(channel, job, scratch.path(), threads.unwrap_or_else(cores)).await;
                 }
-                Task::Peers(_) => {
-                    serve_peers(channel, self.peer.binary.clone(), |it| relocate(it, scratch.path())).await
+                Task::Peers { python, remote_python, .. } => {
+                    // Real peers are not replayed, so another version will do.
+                    let python = remote_python.or_else(|| python?.find_equivalent(None).ok());
+                    let localize = |parameters: &mut Parameters| relocate(parameters, scratch.path(), python.clone());
+                    serve_peers(channel, self.peer.binary.clone(), localize).await
                 }
             }
             Ok(())
@@ -71,7 +71,7 @@ impl Workbench {
         served
     }
 
-    async fn serve_shards(&self, channel: Channel, job: Job, copy: &Path, threads: u32) {
+    async fn serve_shards(&self, channel: Channel, job: Result<Job, Problems>, copy: &Path, threads: u32) {
         static RUNS: AtomicU64 = AtomicU64::new(0);
         let Channel { sender, mut receiver } = channel;
         while let Ok(number) = receiver.recv::<u32>().await {
@@ -82,7 +82,8 @@ impl Workbench {
             std::thread::spawn(move || {
                 let progress = || _ = RUNS.fetch_add(1, Ordering::Relaxed);
                 let never = AtomicBool::new(false);
-                let _ = done.send(workbench.run_shard_from(&job, number, Some(&copy), threads, &progress, &never));
+                let run = |job| workbench.run_shard_from(&job, number, Some(&copy), threads, &progress, &never);
+                let _ = done.send(job.and_then(run));
             });
             let work = async {
                 tokio::pin!(result);
@@ -106,12 +107,13 @@ impl Workbench {
     }
 }
 
-/// Points the parameter that names a run's program to the copy of its folder.
-fn relocate(parameters: &mut Parameters, copy: &Path) {
+/// Points the parameter that names a run's program to the copy of its folder, and adds this host's interpreter.
+fn relocate(parameters: &mut Parameters, copy: &Path, python: Option<String>) {
     if let Some(Value::Text(text)) = parameters.0.get_mut(PROGRAM_PARAMETER)
         && let Ok(mut program) = serde_json::from_str::<Program>(text)
     {
         program.folder = under(copy, &program.folder);
         *text = serde_json::to_string(&program).unwrap_or_default();
+        parameters.0.extend(python.map(|name| (INTERPRETER_PARAMETER.into(), Value::Text(name))));
     }
 }

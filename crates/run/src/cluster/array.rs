@@ -12,7 +12,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::{Duration, Instant};
 
 use rumormill_experiment::{Problem, Problems};
-use rumormill_net::cluster::{Cluster, Watchdog, slurm};
+use rumormill_net::cluster::{Cluster, ClusterError, Watchdog, slurm};
 use serde::{Deserialize, Serialize};
 
 use super::{EXTENSION, Job, JobEvent, Results, Shard, problem};
@@ -29,9 +29,6 @@ const PROGRESS_EVERY: Duration = Duration::from_secs(2);
 
 /// The range of the time between two questions to Slurm's controller. It grows with the age of the job.
 const ASK_EVERY: (Duration, Duration) = (Duration::from_secs(1), Duration::from_secs(30));
-
-/// For how long Slurm's controller may fail to answer.
-const CONTROLLER_TIMEOUT: Duration = Duration::from_secs(600);
 
 /// A job's folder.
 #[derive(Debug, Serialize, Deserialize)]
@@ -90,6 +87,7 @@ impl Workbench {
         if Shard::read(&result).is_ok() {
             return Ok(());
         }
+        array.job.select_python(array.cluster.remote_python.as_deref())?;
         let count = || {
             let Ok(mut progress) = progress.lock() else { return };
             progress.0 += 1;
@@ -153,14 +151,28 @@ impl Array {
         &self.cluster
     }
 
-    /// Slurm's id of the last submission.
+    /// Slurm's number of the last submission.
     #[must_use]
     pub fn id(&self) -> Option<&str> {
-        self.id.as_deref()
+        self.id.as_deref().map(slurm::number)
+    }
+
+    /// The command that cancels the last submission, on its own cluster.
+    #[must_use]
+    pub fn cancel_command(&self) -> Vec<String> {
+        ["scancel".into()].into_iter().chain(self.id.iter().flat_map(|id| slurm::cancel_arguments(id))).collect()
     }
 
     fn shard_file(&self, number: u32, extension: &str) -> PathBuf {
         self.folder.join("shards").join(format!("{number}.{extension}"))
+    }
+
+    /// Whether any shard has written its result. A folder that cannot be listed may have one.
+    #[must_use]
+    pub fn has_results(&self) -> bool {
+        let is_result = |entry: fs::DirEntry| entry.path().extension().is_some_and(|it| it == EXTENSION);
+        fs::read_dir(self.folder.join("shards"))
+            .map_or(true, |mut entries| entries.any(|it| it.map_or(true, is_result)))
     }
 
     /// The last lines that a shard's task printed.
@@ -185,8 +197,9 @@ impl Array {
         );
         let id = slurm::submit(&self.cluster, &format!("rumormill-{}", self.job.name()), shards, &script)
             .map_err(problem)?;
-        let watchdog = Watchdog::new(&["scancel", &id]).map_err(problem)?;
         self.id = Some(id);
+        let cancel = self.cancel_command();
+        let watchdog = Watchdog::new(&cancel.iter().map(String::as_str).collect::<Vec<_>>()).map_err(problem)?;
         self.save().map(|()| watchdog)
     }
 
@@ -211,10 +224,10 @@ impl Array {
         }
     }
 
-    /// Collects results until none is missing or nothing more can come.
+    /// Collects results until none is missing or nothing more can come. It waits through an outage of Slurm's controller.
     ///
     /// # Errors
-    /// When Slurm would never start the job, or does not answer for ten minutes.
+    /// When Slurm would never start the job, or `squeue` is missing.
     pub fn follow(
         &self,
         results: &mut Results,
@@ -222,7 +235,7 @@ impl Array {
         cancel: &AtomicBool,
     ) -> Result<Followed, Problems> {
         let (began, mut damaged, mut was_inactive) = (Instant::now(), BTreeSet::new(), false);
-        let (mut answered, mut next_question, mut next_progress) = (began, began, began);
+        let (mut next_question, mut next_progress, mut is_down, mut reasons) = (began, began, false, BTreeSet::new());
         loop {
             self.collect(results, &mut damaged, watch);
             if results.missing().is_empty() {
@@ -242,11 +255,18 @@ impl Array {
                     Ok(slurm::ArrayState { stuck: Some(why), .. }) => return Err(problem(why)),
                     // The last results may take a moment to become visible, so it takes two such answers.
                     Ok(state) if !state.is_active && was_inactive => return Ok(Followed::Ended),
-                    Ok(state) => (answered, was_inactive) = (Instant::now(), !state.is_active),
-                    Err(error) if answered == began || answered.elapsed() > CONTROLLER_TIMEOUT => {
-                        return Err(problem(error));
+                    Ok(state) => {
+                        (is_down, was_inactive) = (false, !state.is_active);
+                        if let Some(reason) = state.pending.filter(|reason| reasons.insert(reason.clone())) {
+                            watch(JobEvent::Note(&format!("the job is pending: {reason}")));
+                        }
                     }
-                    Err(error) => watch(JobEvent::Note(&format!("{error}; retrying"))),
+                    Err(error @ ClusterError::Missing { .. }) => return Err(problem(error)),
+                    Err(_) if is_down => {}
+                    Err(error) => {
+                        is_down = true;
+                        watch(JobEvent::Outage(&error.to_string()));
+                    }
                 }
                 next_question = Instant::now() + (began.elapsed() / 10).clamp(ASK_EVERY.0, ASK_EVERY.1);
             }

@@ -4,7 +4,8 @@ use std::ops::RangeInclusive;
 use std::path::{Path, PathBuf};
 use std::time::Duration;
 
-use rumormill_experiment::{Experiment, Problem, Problems, Values};
+use rumormill_experiment::{Experiment, Problem, Problems, ProgramKind, Values};
+use rumormill_programs::python::{self, Interpreter};
 use serde::{Deserialize, Serialize};
 
 use super::bundle::{self, Bundle};
@@ -44,6 +45,8 @@ pub struct Job {
     pub(super) experiment: String,
     pub(super) file: Option<PathBuf>,
     pub(super) fingerprint: String,
+    /// The interpreter of a Python protocol.
+    pub(super) python: Option<Interpreter>,
     values: Values,
     mode: Mode,
     check: Option<Vec<String>>,
@@ -52,6 +55,11 @@ pub struct Job {
     pub(super) seeds: RangeInclusive<u64>,
     pub(super) work: Work,
     pub(super) shards: u32,
+}
+
+/// This machine's interpreter, if the experiment is in Python.
+pub(crate) fn interpreter_of(experiment: &Experiment) -> Option<Interpreter> {
+    experiment.program().filter(|program| program.kind == ProgramKind::Python).and_then(|_| Interpreter::current())
 }
 
 impl Workbench {
@@ -67,6 +75,7 @@ impl Workbench {
             experiment: order.experiment.clone(),
             file: bundle::file_of(&experiment),
             fingerprint: String::new(),
+            python: interpreter_of(&experiment),
             values,
             mode,
             check,
@@ -152,6 +161,15 @@ impl Job {
         let [start, end] =
             [shard - 1, shard].map(|shard| first + (count * u128::from(shard)).div_ceil(self.shards.into()));
         (start < end).then(|| start as u64..=(end - 1) as u64)
+    }
+
+    /// Makes this process use the job's version of Python. Under another, the same seed can give another run.
+    pub(super) fn select_python(&self, named: Option<&str>) -> Result<(), Problems> {
+        let Some(wanted) = &self.python else { return Ok(()) };
+        let advice =
+            format!("name {} with RUMORMILL_PYTHON, or for other hosts with --remote-python", wanted.version());
+        python::select(&wanted.find_equivalent(named).map_err(|why| Problem::new(why).next(advice))?);
+        Ok(())
     }
 
     pub(super) fn order(&self, experiment: String) -> Order {

@@ -16,11 +16,12 @@ use std::sync::Arc;
 pub use array::{Array, Followed};
 pub use job::{Job, SHARDS_MAX, Work};
 pub use pool::JobEvent;
-pub use rumormill_net::cluster::{Cluster, Engine, slurm::Capacity};
+pub use rumormill_net::cluster::{Cluster, Engine, slurm::Capacity, slurm::is_array_too_large, with_advice};
 pub use shard::{EXTENSION, Merged, Results, Shard};
 
 pub(crate) use agent::Task;
 pub(crate) use bundle::Bundle;
+pub(crate) use job::interpreter_of;
 
 use crate::Workbench;
 

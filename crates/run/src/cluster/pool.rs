@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::time::Duration;
 
 use rumormill_experiment::Problems;
-use rumormill_net::cluster::{Agent, Cluster};
+use rumormill_net::cluster::{Agent, Cluster, with_advice};
 use tokio::sync::mpsc;
 use tokio::task::JoinSet;
 
@@ -25,6 +25,8 @@ pub enum JobEvent<'a> {
     Progress(u64),
     /// A line for the user.
     Note(&'a str),
+    /// Slurm's controller has stopped answering, with this error. The coordinator keeps waiting.
+    Outage(&'a str),
 }
 
 impl Workbench {
@@ -42,7 +44,8 @@ impl Workbench {
         cancel: &AtomicBool,
     ) -> Result<(), Problems> {
         let (job, bundle) = self.bundle_of(&results.job, copy)?;
-        let task = Task::Shards { job: serde_json::to_string(&job).map_err(problem)?, threads: cluster.cpus, bundle };
+        let (job, remote_python) = (serde_json::to_string(&job).map_err(problem)?, cluster.remote_python.clone());
+        let task = Task::Shards { job, threads: cluster.cpus, bundle, remote_python };
         let cancelled = async || {
             while !cancel.load(Ordering::Relaxed) {
                 tokio::time::sleep(TICK).await;
@@ -103,7 +106,8 @@ async fn deal(
         match (report, hosts.get_mut(&host).map(|(_, shard)| shard)) {
             (Ok(Report::Progress(runs)), Some(Some((_, before)))) => *before = runs,
             (Ok(Report::Done(payload)), Some(shard @ &mut Some((number, _)))) => {
-                results.insert(number, payload.map_err(|why| problem(format!("shard {number} on {host}: {why}")))?);
+                let failed = |why: String| problem(format!("shard {number} on {host}: {}", with_advice(&why)));
+                results.insert(number, payload.map_err(failed)?);
                 *shard = None;
             }
             (Ok(_), _) => {}

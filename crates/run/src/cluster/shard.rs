@@ -24,7 +24,7 @@ type SweepRun = (usize, u64, Outcome, Vec<(String, String, f64)>);
 
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) enum Payload {
-    Explore(Part),
+    Explore(Box<Part>),
     Sweep(Vec<SweepRun>),
 }
 
@@ -131,6 +131,13 @@ impl Results {
         // Each machine of a CI matrix may have its checkout elsewhere.
         let mut job = shard.job;
         job.file.clone_from(&self.job.file);
+        if let Some((theirs, ours)) = job.python.as_mut().zip(self.job.python.as_ref()) {
+            if theirs.version() != ours.version() {
+                let message = format!("this shard ran with {}, and others with {}", theirs.version(), ours.version());
+                return Err(Problem::new(message).next("use one version for all shards").into());
+            }
+            theirs.clone_from(ours);
+        }
         if job != self.job {
             let message = "this shard is of another job: its experiment, options, seeds or number of shards differ";
             return Err(Problem::new(message).next("merge only the files of one job").into());
@@ -209,7 +216,7 @@ impl Workbench {
             let (prepared, (search, effort)) =
                 (self.prepare_search(&order, *job.seeds.start())?, search(job, threads, Path::new("")));
             let search = prepared.search(&search, effort)?.watch(|_| progress(), cancel);
-            Payload::Explore(job.seeds_of(number).map(|seeds| search.run_part(seeds)).unwrap_or_default())
+            Payload::Explore(job.seeds_of(number).map(|seeds| Box::new(search.run_part(seeds))).unwrap_or_default())
         };
         Ok((!cancel.load(Ordering::Relaxed)).then(|| Shard { job: job.clone(), number, payload }))
     }
@@ -238,10 +245,14 @@ impl Workbench {
                 format!("{count} of {} shards have not reported ({}{more}){failed}", job.shards, listed.join(", "));
             return Err(problem(message));
         }
+        if matches!(job.work, Work::Explore { .. }) && shards.iter().flatten().any(Payload::has_failure) {
+            // The failure is run again here.
+            job.select_python(None)?;
+        }
         let (mut parts, mut runs) = (Vec::new(), Vec::new());
         for payload in shards.into_iter().flatten() {
             match payload {
-                Payload::Explore(part) => parts.push(part),
+                Payload::Explore(part) => parts.push(*part),
                 Payload::Sweep(some) => runs.extend(some.into_iter().map(sweep_run)),
             }
         }

@@ -22,7 +22,7 @@ use serde::Serialize;
 
 use crate::rewind::{Rewind, Rewinder};
 pub use checks::{Checked, PropertyLine};
-pub(crate) use program::PROGRAM_PARAMETER;
+pub(crate) use program::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 
 /// The protocols that a lab knows.
 #[derive(Clone, Default)]

@@ -21,6 +21,9 @@ use crate::rewind::{Rewind, Rewinder};
 /// The parameter by which a peer process learns its program. No experiment can declare it.
 pub(crate) const PROGRAM_PARAMETER: &str = "the program";
 
+/// The parameter by which a peer process on another host learns its Python interpreter.
+pub(crate) const INTERPRETER_PARAMETER: &str = "the interpreter";
+
 /// About the memory of a small Python peer.
 const STATE_BYTES: usize = 1_000;
 
@@ -44,7 +47,9 @@ pub(super) fn load(program: Program) -> Result<Arc<dyn Runnable>, String> {
     Ok(Arc::new(External { program, host }))
 }
 
+/// Returns the program of a peer process, and selects its interpreter.
 pub(super) fn of_assignment(assignment: &Assignment) -> Option<Program> {
+    assignment.parameters.text(INTERPRETER_PARAMETER).into_iter().for_each(python::select);
     serde_json::from_str(assignment.parameters.text(PROGRAM_PARAMETER).ok()?).ok()
 }
 
@@ -178,6 +183,7 @@ impl Runnable for External {
 
     fn peer(&self, mut assignment: Assignment) -> Result<(), PeerError> {
         assignment.parameters.0.remove(PROGRAM_PARAMETER);
+        assignment.parameters.0.remove(INTERPRETER_PARAMETER);
         rumormill_net::peer_main_with::<Remote>(assignment, |parameters| self.config(parameters, false))
     }
 }

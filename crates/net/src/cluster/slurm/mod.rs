@@ -7,14 +7,18 @@ use std::process::{Command, Stdio};
 
 use super::{Cluster, ClusterError};
 
+/// What squeue says about a job that the controller has forgotten.
+const UNKNOWN_JOB: &str = "Invalid job id";
+
 /// Runs one of Slurm's commands, and returns its output.
 fn run(program: &'static str, arguments: &[String], input: &str) -> Result<String, ClusterError> {
     let mut command = Command::new(program);
     // Ctrl-C must not end sbatch between the submission and its reply.
     command.args(arguments).process_group(0).stdin(Stdio::piped()).stdout(Stdio::piped()).stderr(Stdio::piped());
-    // These would change the output, or hide jobs.
+    // These would change the output, hide jobs, or address another cluster than the job's.
     for (name, _) in std::env::vars_os() {
-        if name.to_str().is_some_and(|name| name.starts_with("SQUEUE_") || name.starts_with("SINFO_")) {
+        let is_filter = ["SQUEUE_", "SINFO_", "SCANCEL_"].iter().any(|it| name.to_string_lossy().starts_with(it));
+        if is_filter || name == "SLURM_CLUSTERS" && program != "sbatch" {
             command.env_remove(name);
         }
     }
@@ -37,6 +41,23 @@ pub(super) fn options(cluster: &Cluster) -> Vec<String> {
     partition.chain(cpus).chain(cluster.slurm_options.iter().cloned()).collect()
 }
 
+/// The value of the last option with this long name, an abbreviation of it, or this letter.
+fn option(cluster: &Cluster, long: &str, letter: char) -> Option<String> {
+    options(cluster).iter().rev().find_map(|option| {
+        let value = match option.strip_prefix("--").and_then(|option| option.split_once('=')) {
+            Some((name, value)) => (name.len() >= 4 && long.starts_with(name)).then_some(value),
+            None => option.strip_prefix('-')?.strip_prefix(letter),
+        };
+        value.map(|value| value.trim().into())
+    })
+}
+
+/// The clusters that jobs are submitted to, if it is not the local one.
+pub(super) fn clusters(cluster: &Cluster) -> Option<String> {
+    let variable = |name| std::env::var(name).ok().filter(|value| !value.is_empty());
+    option(cluster, "clusters", 'M').or_else(|| variable("SLURM_CLUSTERS")).or_else(|| variable("SBATCH_CLUSTERS"))
+}
+
 pub(super) fn beyond_limits(reason: &str) -> ClusterError {
     ClusterError::Refused(format!(
         "the job would never start ({reason}); request fewer hosts or threads or a shorter --job-time, or another \
@@ -54,8 +75,11 @@ impl Capacity {
     /// # Errors
     /// When Slurm is missing or does not answer, or there is no such partition.
     pub fn of(cluster: &Cluster) -> Result<Self, ClusterError> {
-        let nodes = run("sinfo", &["--noheader", "--Node", "--format=%P %N %c %T"].map(String::from), "")?;
-        let wanted = cluster.partition.clone().or_else(|| std::env::var("SBATCH_PARTITION").ok());
+        // Without --all, hidden partitions are left out, although they accept jobs.
+        let mut arguments = Vec::from(["--all", "--noheader", "--Node", "--format=%P %N %c %T"].map(String::from));
+        arguments.extend(clusters(cluster).map(|names| format!("--clusters={names}")));
+        let nodes = run("sinfo", &arguments, "")?;
+        let wanted = option(cluster, "partition", 'p').or_else(|| std::env::var("SBATCH_PARTITION").ok());
         Self::parse(&nodes, wanted.as_deref())
     }
 
@@ -118,7 +142,13 @@ impl Capacity {
     }
 }
 
-/// Submits a job array with these task ids, and returns the job's id.
+/// Whether an error of [`submit`] says that the array exceeds `MaxArraySize` or a limit on submitted jobs.
+#[must_use]
+pub fn is_array_too_large(error: &str) -> bool {
+    ["Invalid job array specification", "MaxSubmit", "job submit limit"].iter().any(|words| error.contains(words))
+}
+
+/// Submits a job array with these task ids, and returns the job's id. With `--clusters`, that is `NUMBER;CLUSTER`.
 ///
 /// # Errors
 /// When Slurm refuses it.
@@ -127,13 +157,32 @@ pub fn submit(cluster: &Cluster, name: &str, tasks: &[u32], script: &str) -> Res
     let array = format!("--array={}", ranges.collect::<Vec<_>>().join(","));
     let fixed = ["--parsable", "--requeue", "--chdir=/", "--output=/dev/null", &format!("--job-name={name}"), &array];
     let output = run("sbatch", &[fixed.map(String::from).into(), options(cluster)].concat(), script)?;
-    let id = output.lines().next_back().and_then(|line| line.split(';').next()).filter(|id| id.parse::<u64>().is_ok());
-    Ok(id.ok_or_else(|| io::Error::other(format!("sbatch printed no job id: {output}")))?.into())
+    Ok(parse_id(&output).ok_or_else(|| io::Error::other(format!("sbatch printed no job id: {output}")))?.into())
+}
+
+fn parse_id(output: &str) -> Option<&str> {
+    output.lines().map(str::trim).rfind(|line| number(line).parse::<u64>().is_ok())
+}
+
+/// The number in a job's id. It is unique only within the job's cluster.
+#[must_use]
+pub fn number(id: &str) -> &str {
+    id.split_once(';').map_or(id, |(number, _)| number)
+}
+
+fn cluster_option(id: &str) -> Option<String> {
+    id.split_once(';').map(|(_, cluster)| format!("--clusters={cluster}"))
+}
+
+/// The arguments with which `scancel` cancels a job.
+#[must_use]
+pub fn cancel_arguments(id: &str) -> Vec<String> {
+    cluster_option(id).into_iter().chain([number(id).into()]).collect()
 }
 
 /// Cancels a job, if it still exists.
 pub fn cancel(id: &str) {
-    let _ = run("scancel", &["--".into(), id.into()], "");
+    let _ = run("scancel", &cancel_arguments(id), "");
 }
 
 /// The state of a job array.
@@ -146,6 +195,8 @@ pub struct ArrayState {
     pub exit_codes: Vec<u32>,
     /// Set if it can never start.
     pub stuck: Option<String>,
+    /// Slurm's reason why tasks are pending, if none is running.
+    pub pending: Option<String>,
 }
 
 /// Asks for the state of a job array.
@@ -153,6 +204,16 @@ pub struct ArrayState {
 /// # Errors
 /// When Slurm does not answer.
 pub fn state(id: &str) -> Result<ArrayState, ClusterError> {
+    let fixed = ["--noheader", "--states=all", "--Format=State:20,exit_code:10,Reason:200"];
+    let mut arguments = Vec::from(fixed.map(String::from));
+    arguments.extend(cluster_option(id).into_iter().chain([format!("--jobs={}", number(id))]));
+    match run("squeue", &arguments, "") {
+        Err(ClusterError::Refused(why)) if why.contains(UNKNOWN_JOB) => Ok(ArrayState::default()),
+        tasks => Ok(parse_state(&tasks?)),
+    }
+}
+
+fn parse_state(tasks: &str) -> ArrayState {
     const ENDED: [&str; 9] = [
         "COMPLETED",
         "FAILED",
@@ -164,34 +225,34 @@ pub fn state(id: &str) -> Result<ArrayState, ClusterError> {
         "BOOT_FAIL",
         "DEADLINE",
     ];
-    let arguments = ["--noheader", "--states=all", "--Format=State:20,exit_code:10,Reason:40", &format!("--jobs={id}")];
-    let tasks = match run("squeue", &arguments.map(String::from), "") {
-        Err(ClusterError::Refused(why)) if why.contains("Invalid job id") => String::new(),
-        tasks => tasks?,
-    };
-    let mut array = ArrayState::default();
-    for line in tasks.lines() {
-        let [state, status, reason, ..] = line.split_whitespace().collect::<Vec<_>>()[..] else { continue };
+    let (mut array, mut is_running) = (ArrayState::default(), false);
+    for line in tasks.lines().filter(|line| !line.starts_with("CLUSTER:")) {
+        let mut words = line.split_whitespace().peekable();
+        let Some(state) = words.next() else { continue };
+        // The column can be empty.
+        let code = words.next_if(|word| exit_code(word).is_some()).and_then(exit_code);
+        let reason = words.collect::<Vec<_>>().join(" ");
         array.is_active |= !ENDED.contains(&state);
-        array.exit_codes.extend(status.parse::<u32>().ok().filter(|_| state == "FAILED").map(|status| status >> 8));
-        if state == "PENDING" && ["PartitionTimeLimit", "PartitionNodeLimit", "PartitionConfig"].contains(&reason) {
-            array.stuck = Some(beyond_limits(reason).to_string());
+        array.exit_codes.extend(code.filter(|_| state == "FAILED"));
+        is_running |= state == "RUNNING";
+        if state == "PENDING" && !["", "None"].contains(&&*reason) {
+            if ["PartitionTimeLimit", "PartitionNodeLimit", "PartitionConfig"].contains(&&*reason) {
+                array.stuck = Some(beyond_limits(&reason).to_string());
+            }
+            array.pending = Some(reason);
         }
     }
-    Ok(array)
+    array.pending.take_if(|_| is_running);
+    array
+}
+
+/// Slurm 22.05 prints the status of `wait`, and later versions `CODE:SIGNAL`.
+fn exit_code(text: &str) -> Option<u32> {
+    match text.split_once(':') {
+        Some((code, _)) => code.parse().ok(),
+        None => text.parse::<u32>().ok().map(|status| status >> 8),
+    }
 }
 
 #[cfg(test)]
-mod tests {
-    use super::*;
-
-    #[test]
-    fn only_the_usable_nodes_of_the_partition_count() {
-        let nodes = "all* a 4 idle\nall* b 8 mixed\nall* c 64 drained*\nbig b 8 mixed\nbig d 16 idle~\n";
-        let of = |wanted| Capacity::parse(nodes, wanted).map(|capacity| capacity.0).map_err(|error| error.to_string());
-        assert_eq!((of(None), of(Some("big,all"))), (Ok(vec![4, 8]), Ok(vec![4, 8, 16])));
-        assert_eq!(of(Some("gpu")), Err("Slurm has no partition gpu; --partition takes: all, big".into()));
-        let capacity = Capacity(vec![4, 8]);
-        assert_eq!((capacity.tasks(3), capacity.check(1, 8).is_ok(), capacity.check(2, 8).is_ok()), (3, true, false));
-    }
-}
+mod tests;
