@@ -59,7 +59,7 @@ pub(super) async fn upload(State(ApiState { node, .. }): State<ApiState>) -> Bod
     }))
 }
 
-/// What the nodes' quotas have left.
+/// The free space within the nodes' quotas.
 #[derive(Serialize, Deserialize, ToSchema)]
 pub(crate) struct Room {
     /// The bytes of content after which the fullest node would reach its quota; null if no node has one.
