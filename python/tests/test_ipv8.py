@@ -124,6 +124,7 @@ async def interoperate(stack):
     # The second of our peers gets it only by synchronization.
     await until(lambda: ours[1].texts() == {ours[0].key: "grüß dich", keys[0]: "genuine"})
     assert ours[0].ask("status")["dropped"]["forged"] == 2
+    await until(lambda: (keys[0], "genuine") in theirs[1].statuses)
     assert theirs[1].statuses == {(ours[0].key, "grüß dich"), (keys[0], "genuine")}
 
 

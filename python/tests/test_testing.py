@@ -43,7 +43,7 @@ def test_options_are_parameters():
 
 def test_a_search_that_checks_nothing_fails():
     with pytest.raises(AssertionError, match="nothing was checked"):
-        rumormill.testing.explore(ABD, range(1, 2), check="none")
+        rumormill.testing.explore(ABD, range(1, 4), check="none")
 
 
 def test_an_inconclusive_search_fails_and_warnings_reach_pytest():

@@ -40,7 +40,7 @@ fn resolved(word: &str) -> String {
     if word.ends_with(".star") { root().join(word).display().to_string() } else { word.into() }
 }
 
-/// Makes a command end soon: fewer peers, smaller files, and outside of a full run one seed.
+/// Makes a command end soon: fewer peers, smaller files, and outside of a full run two seeds.
 fn shortened(words: &[String]) -> Vec<String> {
     let mut words: Vec<String> = words.iter().filter(|word| *word != "--watch").map(|word| resolved(word)).collect();
     for place in 1..words.len() {
@@ -48,7 +48,7 @@ fn shortened(words: &[String]) -> Vec<String> {
             (_, "peers=10,100,1000") => "peers=10,20".into(),
             ("--peers" | "--kib", "1000000" | "65536" | "10000") => "100".into(),
             _ if is_full() => continue,
-            ("--seeds", _) => "1..1".into(),
+            ("--seeds", _) => "1..2".into(),
             ("--messages", count) => count.replace("100", "10"),
             _ => continue,
         };
@@ -56,7 +56,7 @@ fn shortened(words: &[String]) -> Vec<String> {
     if words[0] == "explore" && !is_full() {
         words.push("--no-guidance".into());
         if !words.iter().any(|word| word == "--seeds") {
-            words.push("--seeds=1..1".into());
+            words.push("--seeds=1..2".into());
         }
     }
     if words[1] == "overlay" && !is_full() {

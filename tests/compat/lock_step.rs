@@ -61,7 +61,9 @@ fn a_simulation_has_the_same_digest_and_records_every_effect() {
 #[test]
 fn a_search_checks_the_properties_and_reports_an_error_reply() {
     let project = project();
-    assert_eq!(output(&project, "explore child --seeds 1..2 --threads 1", 0)["held"], 2);
+    // The child's one client makes too few calls for a verdict on its register.
+    let found = output(&project, "explore child --seeds 1..2 --threads 1", 3);
+    assert_eq!((&found["held"], &found["inconclusive"]["gap"]), (&json!(2), &json!("no-success")));
     let failure = &output(&project, "explore batches --seeds 1..2 --threads 1 --pings-max 1", 1)["failure"];
     assert!(failure["violation"]["text"].as_str().unwrap().contains("too many pings"), "{failure:#}");
     assert!(failure["test"].as_str().unwrap().starts_with("replay "), "{failure:#}");

@@ -92,8 +92,9 @@ fn a_job_on_another_cluster_is_tracked_there_and_says_why_it_waits() {
     // Real federation needs slurmdbd. These stand for a second cluster, and refuse a command that is not for it.
     for name in ["sbatch", "sinfo", "squeue", "scancel"] {
         let filter = "for it; do shift; [ \"$it\" = --clusters=east ] && found=1 || set -- \"$@\" \"$it\"; done";
-        let id = if name == "sbatch" { "| sed 's/$/;east/'" } else { "" };
-        cluster.write_script(name, &format!("{filter}\n[ $found ] && PATH=${{PATH#*:}} {name} \"$@\" {id}"));
+        let call = format!("PATH=${{PATH#*:}} {name} \"$@\"");
+        let call = if name == "sbatch" { format!("id=$({call}) && echo \"$id;east\"") } else { call };
+        cluster.write_script(name, &format!("{filter}\n[ $found ] && {call}"));
     }
     let held = "--slurm-option=--hold --slurm-option=--clusters=east";
     let peers = "rumormill run flood --as cluster --on slurm --hosts 1 --slurm-option=--begin=now+1hour";
