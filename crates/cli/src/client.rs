@@ -143,6 +143,11 @@ impl Server {
         let body = answer.body_mut().with_config().limit(JSON_BYTES_MAX).read_to_string().unwrap_or_default();
         let body: serde_json::Value = serde_json::from_str(&body).unwrap_or_default();
         match body["error"]["message"].as_str() {
+            Some(why) if why.starts_with("no such route") => Err(ClientError::Refused(format!(
+                "{} lacks a route that this command needs: it is another kind of server, or an older version that must \
+                 be restarted with this one",
+                self.url
+            ))),
             Some(why) if matches!(status, StatusCode::NOT_FOUND | StatusCode::GONE) => {
                 Err(ClientError::Missing(why.into()))
             }

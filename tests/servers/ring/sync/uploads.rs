@@ -20,6 +20,8 @@ enum Fault {
     /// It also denies that blocks are missing, so the client publishes as earlier releases did.
     HidesCollection,
     Disconnects,
+    /// It asks for a route that the node lacks, as a node of an earlier release lacks this one.
+    IsOutdated,
 }
 
 /// Starts a proxy for a node that has lost its client's upload.
@@ -40,6 +42,9 @@ fn proxy(node: &Node, fault: Fault, after_bytes: usize) -> String {
             if verifies {
                 let collect = || request(&node, "", "POST", "/v1/gc", None).json()["blocks"].as_u64();
                 shared.0.call_once(|| assert!(collect() > Some(0)));
+            }
+            if fault == Fault::IsOutdated && chunk.starts_with(b"POST /v1/uploads ") {
+                chunk[..16].copy_from_slice(b"POST /v1/unknown");
             }
             if chunk.starts_with(b"POST /v1/uploads ") || verifies && fault == Fault::HidesCollection {
                 client.write_all(b"HTTP/1.1 200 OK\r\ncontent-length: 0\r\nconnection: close\r\n\r\n")?;
@@ -85,6 +90,13 @@ fn put_and_sync_upload_again_what_was_collected() {
     setup.through(&proxy(&setup.node, Fault::Collects, 0), "sync a --name=shared --once").expect(0);
     setup.sync("b");
     setup.assert_equal("a", "b");
+}
+
+#[test]
+fn a_node_of_an_earlier_release_is_named_as_the_cause() {
+    let setup = Setup::with_files();
+    let said = setup.through(&proxy(&setup.node, Fault::IsOutdated, 0), "put a --key folder").expect(1);
+    said.complains(&["lacks a route", "older version"]);
 }
 
 #[test]
