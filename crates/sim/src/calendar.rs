@@ -15,24 +15,24 @@ use sorted::Sorted;
 mod pool;
 mod sorted;
 
-/// Nanoseconds of a bucket, as a power of two.
+/// Log2 of a bucket's width in nanoseconds.
 pub(crate) const BUCKET_BITS: u32 = 16;
-/// Buckets of an epoch, as a power of two.
+/// Log2 of the number of buckets in an epoch.
 const EPOCH_BUCKET_BITS: u32 = 10;
 const EPOCH_BITS: u32 = BUCKET_BITS + EPOCH_BUCKET_BITS;
 const OFFSET_MASK: u64 = (1 << EPOCH_BITS) - 1;
-/// Buckets in the ring: those of two epochs.
+/// The number of buckets in the ring, which covers two epochs.
 const NEAR: usize = 2 << EPOCH_BUCKET_BITS;
-/// Epochs with a list of their own.
+/// The number of epochs that have a list in `far`.
 const FAR: usize = 1024;
 
-/// Something that happens at some time.
+/// An entry of the queue.
 pub(crate) trait Entry {
-    /// Where it comes from, below 2^24: the second part of the order, after the time.
+    /// Returns the source, below 2^24, which breaks ties between entries of equal time.
     fn source(&self) -> u32;
 }
 
-/// The future events of a shard.
+/// The pending events of a shard.
 #[derive(Clone)]
 pub(crate) struct Calendar<E> {
     pool: Pool<E>,
@@ -41,30 +41,28 @@ pub(crate) struct Calendar<E> {
     far: Vec<FarList>,
     far_used: Bits<{ FAR / 64 }>,
     beyond: BTreeMap<u64, FarList>,
-    /// The epoch of the bucket opened last.
+    /// The epoch of the most recently opened bucket.
     epoch: u64,
-    /// The first bucket that was not opened yet.
+    /// The first bucket that has not been opened yet.
     next: u64,
-    /// The bucket that is open.
     open: Option<u64>,
     sorted: Sorted,
-    /// Pushed into the open bucket since it was opened: by time, source and count of pushes.
+    /// Entries pushed into the open bucket after it was sorted, keyed by time, source and insertion order.
     late: BTreeMap<(u64, u32, u32), E>,
     late_count: u32,
-    /// The number of entries.
     len: usize,
 }
 
-/// Where the next entry is.
+/// The location of the next entry.
 #[derive(Clone, Copy)]
 pub(crate) enum Next {
-    /// Among those that were there when the bucket was opened.
+    /// Among the entries that were sorted when the bucket was opened.
     Sorted(Place),
-    /// Among those that came since.
+    /// Among the entries pushed after it was opened.
     Late,
 }
 
-/// The entries of one epoch, and the least time among them.
+/// The entries of one epoch, and the earliest time offset among them.
 #[derive(Clone, Copy)]
 struct FarList {
     list: List,
@@ -94,7 +92,7 @@ impl<E: Entry> Calendar<E> {
         }
     }
 
-    /// Adds an entry. Its time must not lie before the bucket that is open or to be opened next.
+    /// Adds an entry. Its time must not precede the open bucket, or the next bucket if none is open.
     #[inline]
     pub(crate) fn push(&mut self, time: u64, entry: E) {
         let (bucket, epoch) = (time >> BUCKET_BITS, time >> EPOCH_BITS);
@@ -125,7 +123,7 @@ impl<E: Entry> Calendar<E> {
         self.pool.push(&mut far.list, offset, entry);
     }
 
-    /// The first bucket that holds something and is not open.
+    /// Returns the first non-empty bucket that has not been opened.
     pub(crate) fn next_bucket(&self) -> Option<u64> {
         if let Some(ahead) = self.near_used.first_from(self.next as usize % NEAR) {
             return Some(self.next + ahead as u64);
@@ -139,7 +137,7 @@ impl<E: Entry> Calendar<E> {
         self.beyond.first_key_value().map(|(&epoch, far)| bucket(epoch, far))
     }
 
-    /// Opens a bucket before which nothing is left.
+    /// Opens and sorts a bucket. All earlier buckets must be empty.
     pub(crate) fn open(&mut self, bucket: u64) {
         debug_assert!(self.open.is_none() && self.next_bucket().is_none_or(|next| next >= bucket));
         if bucket >> EPOCH_BUCKET_BITS > self.epoch {
@@ -152,7 +150,7 @@ impl<E: Entry> Calendar<E> {
         (self.open, self.next) = (Some(bucket), bucket + 1);
     }
 
-    /// The time of the next entry of the open bucket, and where it is.
+    /// Returns the time and location of the next entry in the open bucket.
     #[inline]
     pub(crate) fn peek(&self) -> Option<(u64, Next)> {
         let base = self.open? << BUCKET_BITS;
@@ -166,7 +164,6 @@ impl<E: Entry> Calendar<E> {
         sorted.map(|(within, place)| (base + within, Next::Sorted(place)))
     }
 
-    /// The number of entries.
     pub(crate) fn len(&self) -> usize {
         self.len
     }
@@ -175,7 +172,7 @@ impl<E: Entry> Calendar<E> {
         self.pool.get(place).map_or(0, |(_, entry)| entry.source())
     }
 
-    /// Takes out the entry that was peeked at.
+    /// Removes the entry that `peek` returned.
     #[inline]
     pub(crate) fn take(&mut self, next: Next) -> Option<E> {
         self.len -= 1;
@@ -188,24 +185,23 @@ impl<E: Entry> Calendar<E> {
         }
     }
 
-    /// The next entries of the open bucket, as far as they are sorted already.
+    /// Returns the next `count` entries of the open bucket, ignoring those pushed after it was opened.
     #[inline]
     pub(crate) fn ahead(&self, count: usize) -> impl Iterator<Item = &E> {
         self.sorted.ahead(count).filter_map(|place| self.pool.get(place).map(|(_, entry)| entry))
     }
 
-    /// The next entries of the open bucket in their order and with their times, unless one was pushed since it opened.
+    /// Returns the rest of the open bucket in order, with times. Empty while `late` has entries.
     pub(crate) fn upcoming(&self) -> impl Iterator<Item = (u64, &E)> {
         let base = self.open.filter(|_| self.late.is_empty()).map(|bucket| bucket << BUCKET_BITS);
         self.sorted.rest().map_while(move |(within, place)| Some((base? + within, self.pool.get(place)?.1)))
     }
 
-    /// Is a bucket open?
     pub(crate) fn is_open(&self) -> bool {
         self.open.is_some()
     }
 
-    /// Is the bucket of this time open?
+    /// Returns whether the bucket that contains `time` is open.
     pub(crate) fn is_open_at(&self, time: u64) -> bool {
         self.open == Some(time >> BUCKET_BITS)
     }
@@ -217,7 +213,7 @@ impl<E: Entry> Calendar<E> {
         self.open = None;
     }
 
-    /// Deals the entries of an epoch and of the one after it into buckets. No earlier one holds any.
+    /// Distributes the entries of `epoch` and the next epoch into buckets. All earlier epochs must be empty.
     fn enter(&mut self, epoch: u64) {
         let before = std::mem::replace(&mut self.epoch, epoch);
         while let Some(first) = self.beyond.first_entry().filter(|first| *first.key() < epoch + FAR as u64) {
@@ -248,7 +244,7 @@ impl<E: Entry> Calendar<E> {
         }
     }
 
-    /// Every entry with its time, those of one source in order: what a snapshot stores.
+    /// Returns all entries with their times, for a snapshot. Entries of equal time and source keep their order.
     pub(crate) fn entries(&self) -> Vec<(u64, &E)> {
         let mut entries = Vec::new();
         let base = self.open.unwrap_or(0) << BUCKET_BITS;
@@ -269,7 +265,7 @@ impl<E: Entry> Calendar<E> {
     }
 }
 
-/// A ring of bits.
+/// A circular bit set.
 #[derive(Clone)]
 struct Bits<const WORDS: usize>([u64; WORDS]);
 
@@ -286,7 +282,7 @@ impl<const WORDS: usize> Bits<WORDS> {
         self.0[bit / 64] &= !(1 << (bit % 64));
     }
 
-    /// How far ahead of `start`, around the ring, the first set bit is.
+    /// Returns the distance from `start` to the next set bit, wrapping around.
     fn first_from(&self, start: usize) -> Option<usize> {
         let (word, shift) = (start / 64, start % 64);
         let rest = self.0[word] >> shift;
@@ -324,7 +320,7 @@ mod tests {
         }
     }
 
-    /// The calendar and what it must do, side by side.
+    /// A calendar, and a binary heap as its reference model.
     struct Pair {
         calendar: Calendar<Item>,
         heap: BinaryHeap<Reverse<(u64, u32, u32)>>,
@@ -342,7 +338,7 @@ mod tests {
             self.heap.push(Reverse((time, source, self.count)));
         }
 
-        /// Takes out everything, pushing more by `more` after each, and compares.
+        /// Pops all entries and compares them with the heap's. After each pop, `more` may supply an entry to push.
         fn drain(&mut self, mut more: impl FnMut(u64) -> Option<(u64, u32)>) {
             while let Some(bucket) = self.calendar.next_bucket() {
                 assert_eq!(self.heap.peek().unwrap().0.0 >> BUCKET_BITS, bucket);
@@ -360,7 +356,7 @@ mod tests {
         }
     }
 
-    /// Spans that reach every level: the open bucket, the ring, the lists and the map behind them.
+    /// Generates delays that reach every level: the open bucket, the ring, the epoch lists and the overflow map.
     fn span() -> impl Strategy<Value = u64> {
         prop_oneof![
             3 => Just(0_u64),

@@ -6,13 +6,13 @@ use rumormill_core::{Duration, Instant};
 /// A search runs its first seed twice, then one in this many, and every seed that fails.
 pub const RERUN_EVERY: u64 = 16;
 
-/// The pairs of runs in which a difference is looked for. Two runs of a nondeterministic protocol can be equal by chance.
+/// The maximum number of run pairs to compare. Two runs of a nondeterministic protocol can be equal by chance.
 const PAIRS: usize = 8;
 
 /// A recorded run: advances to a time, appends the events, and returns whether it has ended.
 pub type Stepper<'a> = Box<dyn FnMut(Instant, &mut Vec<Event>) -> bool + 'a>;
 
-/// Describes why two runs of one seed had different digests, with the first differing event of the runs that `start` makes.
+/// Describes why two runs of one seed had different digests. Reruns `start` to find the first differing event.
 pub fn describe<'a>(start: &dyn Fn() -> Option<Stepper<'a>>) -> String {
     let difference = (0..PAIRS).find_map(|_| first_difference([start()?, start()?]));
     let difference =

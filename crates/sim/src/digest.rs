@@ -17,7 +17,7 @@ pub struct Digest(pub [u64; 2]);
 #[error("a digest has 32 hexadecimal digits")]
 pub struct DigestError;
 
-/// What a term of the digest is about, so that two kinds of events never hash alike.
+/// The kind of a digest term, which keeps different kinds of events from hashing to the same value.
 #[derive(Clone, Copy)]
 #[repr(u64)]
 pub(crate) enum Entry {
@@ -34,7 +34,7 @@ pub(crate) enum Entry {
 }
 
 impl Digest {
-    /// Adds one event: `place` is the peer in the upper and its own count in the lower half.
+    /// Adds one event. `place` holds the peer number in its upper half and the peer's sequence number in its lower half.
     #[inline]
     pub(crate) fn add(&mut self, entry: Entry, time: u64, place: u64, content: u64) {
         let when = fold(time ^ 0xa076_1d64_78bd_642f, place ^ 0xe703_7ed1_a0b4_28db);
@@ -45,20 +45,19 @@ impl Digest {
         self.0[1] = self.0[1].wrapping_add(high);
     }
 
-    /// The digest of two parts of one run.
+    /// Combines the digests of two shards of one run.
     pub(crate) fn join(self, other: Self) -> Self {
         Self([self.0[0].wrapping_add(other.0[0]), self.0[1].wrapping_add(other.0[1])])
     }
 }
 
-/// Both halves of the 128-bit product, folded (as in wyhash and its descendants).
+/// XORs the two halves of the 128-bit product, as in wyhash.
 #[inline]
 fn fold(left: u64, right: u64) -> u64 {
     let product = u128::from(left) * u128::from(right);
     (product as u64) ^ ((product >> 64) as u64)
 }
 
-/// A hash of bytes for the digest.
 pub(crate) fn hash_bytes(bytes: &[u8]) -> u64 {
     let mut hash = 0x2d35_8dcc_aa6c_78a5 ^ bytes.len() as u64;
     for chunk in bytes.chunks(8) {
@@ -69,7 +68,6 @@ pub(crate) fn hash_bytes(bytes: &[u8]) -> u64 {
     hash
 }
 
-/// A hash of what is written to a disk.
 pub(crate) fn hash_write((key, value): &(Vec<u8>, Option<Vec<u8>>)) -> u64 {
     hash_bytes(key) ^ value.as_ref().map_or(1, |value| hash_bytes(value).rotate_left(23))
 }

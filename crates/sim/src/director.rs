@@ -17,14 +17,14 @@ mod nemesis;
 use clients::ActiveClients;
 use nemesis::ActiveNemesis;
 
-/// What the director can ask of the run.
+/// The director's read-only view of the run.
 pub(crate) trait Stage {
     fn is_up(&self, peer: u32) -> bool;
     /// See [`Launch::operation`](rumormill_core::Launch::operation).
     fn operation(&self, rng: &mut Rng, id: u64) -> Option<String>;
 }
 
-/// Something that a peer has just done.
+/// An action that a peer has just performed.
 #[derive(Clone, Copy, Hash)]
 pub(crate) enum Signal<'a> {
     Wrote,
@@ -44,19 +44,19 @@ pub(crate) struct Flight<'a> {
 }
 
 impl Flight<'_> {
-    /// The fault that affects just this message, if it is applied at the time of arrival.
+    /// Returns a fault that affects only this message if it is applied at the arrival time.
     pub(crate) fn intercept(self, action: Intercept) -> Fault {
         let messages = Messages { from: one(self.from), to: one(self.to), kind: Some(self.kind.into()) };
         Fault::Intercept { messages, action }
     }
 }
 
-/// The selection of one peer.
+/// Selects a single peer.
 pub(crate) fn one(peer: u32) -> Peers {
     Peers::Numbers(vec![peer])
 }
 
-/// Concrete faults and their times, in the order of their decision.
+/// Concrete faults and their times, in the order in which they were chosen.
 pub(crate) type Decided = Vec<(u64, Fault)>;
 
 #[derive(Clone)]
@@ -75,9 +75,9 @@ pub(crate) struct Director {
     muted: (u32, u64),
     /// Aimed faults that found no peer in their role.
     missed: u64,
-    /// Not yet in the timeline.
+    /// Faults that have not been added to the timeline yet.
     pub(crate) decided: Decided,
-    /// The id and text of each client's call among those.
+    /// The id and text of each client call in `decided`.
     pub(crate) calls: Vec<(u64, String)>,
     /// Why the run cannot continue.
     pub(crate) failure: Option<String>,
@@ -94,7 +94,7 @@ struct Armed {
 }
 
 impl Director {
-    /// The director of these adaptive faults.
+    /// Creates a director for these adaptive faults.
     pub(crate) fn new<'a>(seed: u64, peers: u32, faults: impl Iterator<Item = &'a Timed>) -> Self {
         let mut director = Self {
             seed,
@@ -112,7 +112,7 @@ impl Director {
             failure: None,
         };
         for Timed { at, fault } in faults {
-            // A plan's faults at time zero precede the first start, which a decided fault cannot.
+            // Planned faults at time zero precede the first start. The director's faults cannot, so they begin at 1 ns.
             let from = nanos(*at).max(1);
             match fault.clone() {
                 Fault::Nemesis(nemesis) => director.nemeses.push(ActiveNemesis::new(nemesis, nanos(*at), seed, peers)),
@@ -143,7 +143,7 @@ impl Director {
         self.nemeses.iter_mut().for_each(|nemesis| nemesis.heal_by(time));
     }
 
-    /// The time from the first nemesis's start to the last one's end.
+    /// Returns the interval from the first nemesis's start to the last one's end.
     pub(crate) fn fault_window(&self) -> Option<std::ops::Range<u64>> {
         self.nemeses.iter().map(ActiveNemesis::window).reduce(|a, b| a.start.min(b.start)..a.end.max(b.end))
     }
@@ -153,13 +153,13 @@ impl Director {
         self.nemeses.iter().any(|nemesis| nemesis.due().is_some())
     }
 
-    /// When [`Director::wake`] has something to do.
+    /// Returns the next time at which [`Director::wake`] has work to do.
     pub(crate) fn due(&self) -> Option<u64> {
         let generators = self.nemeses.iter().map(ActiveNemesis::due).chain(self.clients.iter().map(ActiveClients::due));
         generators.flatten().chain(self.aimed.iter().map(|(at, _)| *at)).min()
     }
 
-    /// Decides everything that is due.
+    /// Generates all faults and client calls that are due.
     pub(crate) fn wake(&mut self, time: u64, stage: &dyn Stage) {
         for (_, mut fault) in self.aimed.extract_if(.., |(at, _)| *at <= time) {
             let mut is_hit = true;
@@ -190,19 +190,19 @@ impl Director {
         }
     }
 
-    /// A peer has left a state, or all states for `None`.
+    /// Records that a peer has left a state, or all states for `None`.
     pub(crate) fn exited(&mut self, peer: u32, state: Option<&str>) {
         if let Some(states) = self.roles.get_mut(&peer) {
             states.retain(|known| state.is_some_and(|state| state != known));
         }
     }
 
-    /// A client's operation has completed.
+    /// Records that a client operation has completed.
     pub(crate) fn completed(&mut self, time: u64, id: u64) {
         self.clients.iter_mut().for_each(|clients| clients.completed(time, id));
     }
 
-    /// Reacts to what a peer has done. `flight` is the message that it sent, unless that is already lost.
+    /// Reacts to a peer's action. `flight` is the message that the peer sent, unless it is already lost.
     pub(crate) fn signal(&mut self, time: u64, peer: u32, signal: Signal<'_>, flight: Option<Flight<'_>>) {
         if let Signal::Entered(state) = signal {
             self.exited(peer, Some(state));
@@ -247,7 +247,7 @@ impl Director {
         }
     }
 
-    /// The recoveries that would follow if no further fault were decided.
+    /// Returns the recoveries that would follow if no further fault were generated.
     pub(crate) fn outstanding(&self) -> impl Iterator<Item = Timed> {
         let faults = self.nemeses.iter().flat_map(ActiveNemesis::outstanding);
         faults.map(|(at, fault)| Timed { at: Duration::from_nanos(at), fault })
@@ -259,7 +259,7 @@ impl Director {
     }
 }
 
-/// A duration between two others whose logarithm is uniform.
+/// Samples a log-uniform duration between `low` and `high`.
 pub(crate) fn log_uniform(rng: &mut Rng, low: u64, high: u64) -> u64 {
     let (low, high) = (low.max(1) as f64, high.max(1) as f64);
     (low * libm::pow(high / low, rng.unit())) as u64

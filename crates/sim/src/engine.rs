@@ -41,7 +41,7 @@ mod threads;
 pub(crate) use scheduler::Scheduler;
 use scheduler::Step;
 
-/// A run of one form.
+/// The state of a run. `F` selects the event layout and the recorder.
 pub(crate) struct Engine<P: Protocol, F: Form<P>> {
     pub(crate) settings: Settings,
     pub(crate) shards: Vec<Shard<P, F>>,
@@ -49,7 +49,7 @@ pub(crate) struct Engine<P: Protocol, F: Form<P>> {
 }
 
 impl<P: Simulable, F: Form<P>> Engine<P, F> {
-    /// A run that has not begun. The settings must have been checked.
+    /// Creates a run at time zero. The settings must be valid.
     pub(crate) fn new(config: P::Config, settings: Settings) -> Self {
         let mut engine = Self::without_plan(config, settings);
         let (seed, peers) = (engine.settings.seed, engine.settings.peers);
@@ -67,7 +67,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         engine
     }
 
-    /// A run in whose calendar nothing stands.
+    /// Creates a run with an empty event queue.
     pub(crate) fn without_plan(config: P::Config, settings: Settings) -> Self {
         let is_serial = settings.plan.faults.iter().any(|timed| needs_one_shard(&timed.fault));
         let per_shard = settings.peers.div_ceil(if is_serial { 1 } else { settings.threads });
@@ -89,7 +89,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         Self { settings, shards, scheduler }
     }
 
-    /// Shard and index of peer number `peerid`, which must exist.
+    /// Returns the shard of an existing peer and its index in that shard.
     pub(crate) fn place_of(&self, peerid: u32) -> (usize, usize) {
         let per_shard = self.shards[0].shared.per_shard;
         (((peerid - 1) / per_shard) as usize, ((peerid - 1) % per_shard) as usize)
@@ -126,7 +126,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         Outcome::waiting_for_done(&mut running.map(|(peer, book)| (peer, book.is(DONE), book.unmet == 0)))
     }
 
-    /// Peers boot at the start unless the plan lets them join later: once they have, it is too late for that.
+    /// Rejects a join of a peer whose start the plan does not defer, because that peer boots at time zero.
     fn check_join(&self, fault: &Fault) -> Result<(), SettingsError> {
         let Fault::Join { peers } = fault else { return Ok(()) };
         let mut numbers = peers.resolve(self.settings.seed, self.settings.peers).into_iter();
@@ -140,7 +140,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         })
     }
 
-    /// Requests and changed parameters must mean something, together with those still to come.
+    /// Has the protocol validate a request or parameter change, in time order with the planned ones.
     fn check_meaning(&self, at: u64, fault: &Fault) -> Result<(), SettingsError> {
         let planned = self.shards[0].timeline.iter().map(|moment| (moment.at, "plan", &moment.fault));
         let mut timeline: Vec<(u64, &str, &Fault)> = planned.chain([(at, "fault", fault)]).collect();
@@ -150,13 +150,13 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
             .map(drop)
     }
 
-    /// Moves on by one window after the other, all by the calling thread.
+    /// Advances a single-shard run window by window on the calling thread.
     fn advance_alone(&mut self, until: u64, sink: &mut dyn FnMut(&TraceEvent)) {
         let shard = &mut self.shards[0];
         loop {
             let step = self.scheduler.step(&[shard.shard_status()], until);
             if let Step::Window { end, time_max } | Step::Part { end, time_max } = step {
-                // A window of a large run has millions of events. Bucket by bucket they stay in the cache.
+                // A window of a large run has millions of events. Emitting them per bucket keeps them in the cache.
                 let is_piecewise = F::Recorder::ON && shard.monitor.is_none() && shard.cells.len() > PIECEWISE_PEERS;
                 for piece in shard.calendar.next_bucket().filter(|_| is_piecewise).unwrap_or(end) + 1..end {
                     shard.run(piece, time_max);
@@ -171,7 +171,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         }
     }
 
-    /// Hands over what was sent and recorded outside of a window.
+    /// Delivers the cross-shard events that were sent outside the threaded window loop.
     fn settle(&mut self) {
         for from in 0..self.shards.len() {
             for to in 0..self.shards.len() {
@@ -188,7 +188,7 @@ pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
     fault.is_adaptive() || matches!(fault, Fault::Intercept { .. })
 }
 
-/// A recorded run of more peers than this hands over its events after each bucket.
+/// A recorded run with more peers than this emits its trace events after each bucket.
 const PIECEWISE_PEERS: usize = 10_000;
 
 #[inline]
@@ -201,9 +201,9 @@ fn hand_over<P: Simulable, F: Form<P>>(shard: &mut Shard<P, F>, sink: &mut dyn F
     shard.recorder.reuse(record);
 }
 
-/// Hands on what was recorded in a window, in an order that does not depend on shards.
+/// Passes a window's trace events to `sink` in an order that is independent of sharding.
 fn emit(events: &mut Vec<TraceEvent>, sink: &mut dyn FnMut(&TraceEvent)) {
-    // Events are large, so their positions are sorted. A stable sort is quick on what is nearly in order.
+    // Events are large, so sort their indices. A stable sort is fast on nearly sorted input.
     let mut order: Vec<u32> = (0..events.len() as u32).collect();
     order.sort_by_key(|&index| (events[index as usize].time, events[index as usize].id));
     order.into_iter().for_each(|index| sink(&events[index as usize]));
@@ -230,7 +230,7 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
     fn count_only(&mut self) {
         for shard in &mut self.shards {
             shard.recorder.build_only(Kinds::NONE);
-            // It may retrace a run that ended with a panic.
+            // The run being replayed may have ended with a panic.
             shard.catches_panics = true;
         }
     }
@@ -245,8 +245,8 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
             let why = "this fault cannot be injected into a running simulation; add it to the plan".into();
             return Err(SettingsError::Value { field: "fault".into(), why });
         }
-        // In a plan it would come before everything that peers do at its time. What has happened cannot come
-        // after it, so it happens later by the least that there is.
+        // A planned fault precedes all peer events of the same time. If a peer has already had an event at the
+        // current time, the fault is therefore applied one nanosecond later.
         let at = self.next_fault_at().as_nanos();
         self.check_meaning(at, &fault)?;
         let moment = Arc::new(Moment::new(at, fault, self.settings.seed, self.settings.peers));
@@ -348,7 +348,7 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
     fn fault_counts(&self) -> FaultCounts {
         let cells = self.shards.iter().flat_map(|shard| &shard.cells);
         let unapplied = self.shards[0].director.as_ref().map_or(0, |director| director.unapplied());
-        // Waits are no faults, and requests count only if they were left out.
+        // Waits are not faults, and requests count only if they were not applied.
         let timeline = self.shards[0].timeline.iter().zip(&self.shards[0].happened);
         let others =
             timeline.filter(|(it, happened)| **happened && matches!(it.fault, Fault::Wait | Fault::Request { .. }));
@@ -397,10 +397,10 @@ impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
     }
 }
 
-/// What the course of a run depends on, from one shard.
+/// A shard's input to the scheduler's next decision.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct ShardStatus {
-    /// The first bucket in which something happens to a peer of the shard, or to one that it wrote to.
+    /// The earliest bucket with an event in this shard's queue or among its outgoing messages.
     next_bucket: Option<u64>,
     done: u32,
     expected: u32,
@@ -408,12 +408,11 @@ pub(crate) struct ShardStatus {
     failed: bool,
     /// Whether the plan keeps the run from completing yet.
     waits: bool,
-    /// When a property did not hold.
+    /// The time of a property violation.
     violated: Option<u64>,
 }
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// What the course of the run depends on.
     pub(crate) fn shard_status(&self) -> ShardStatus {
         let sent = self.outgoing.iter().flatten().map(|(time, _)| time >> BUCKET_BITS).min();
         ShardStatus {

@@ -9,20 +9,19 @@ use serde::{Deserialize, Serialize};
 use crate::calendar::Entry;
 use crate::recording::Recording;
 
-/// The most bytes of an event that holds its message or timer in place. Larger ones lie in a box.
+/// The maximum size of an event with an inline message or timer. Larger payloads are boxed.
 pub(crate) const EVENT_BYTES: usize = 32;
 
-/// How the events of a run are laid out, chosen when the program is compiled.
+/// The compile-time choice of event layout and recorder.
 pub(crate) trait Form<P: Protocol>: 'static {
-    /// A message in the queue.
+    /// The representation of a queued message.
     type Message: Hold<P::Message>;
-    /// A timer in the queue.
+    /// The representation of a queued timer.
     type Timer: Hold<P::Timer>;
-    /// What is recorded: nothing, or everything.
     type Recorder: Recording;
 }
 
-/// A form made of its parts.
+/// Combines a message representation, a timer representation and a recorder.
 pub(crate) struct Shape<M, T, R>(PhantomData<(M, T, R)>);
 
 impl<P, M, T, R> Form<P> for Shape<M, T, R>
@@ -37,14 +36,13 @@ where
     type Recorder = R;
 }
 
-/// Keeps a value in the queue.
+/// The storage of a value in the queue.
 pub(crate) trait Hold<V>: Clone + Send {
     fn hold(value: V) -> Self;
     fn release(self) -> V;
     fn value(&self) -> &V;
 }
 
-/// In place.
 #[derive(Clone)]
 pub(crate) struct Inline<V>(V);
 
@@ -64,7 +62,6 @@ impl<V: Clone + Send> Hold<V> for Inline<V> {
     }
 }
 
-/// Elsewhere.
 #[derive(Clone)]
 pub(crate) struct Boxed<V>(Box<V>);
 
@@ -84,47 +81,46 @@ impl<V: Clone + Send> Hold<V> for Boxed<V> {
     }
 }
 
-/// Something that will happen to a peer.
+/// A scheduled event.
 #[derive(Clone)]
 pub(crate) struct Event<M, T, C> {
     /// The peer's number; 0 for the run as a whole.
     pub(crate) to: u32,
-    /// The sender's number; for what a peer brings about itself, its incarnation at that time.
+    /// The sender of a message, or the peer's incarnation for an event that it scheduled itself.
     pub(crate) from: u32,
-    /// The recorded event that led to it.
+    /// The trace event that caused this one.
     pub(crate) cause: C,
     pub(crate) input: Input<M, T>,
 }
 
-/// The events of a run of this form.
 pub(crate) type EventOf<P, F> =
     Event<<F as Form<P>>::Message, <F as Form<P>>::Timer, <<F as Form<P>>::Recorder as Recording>::Cause>;
 
-/// What will happen.
+/// The payload of an event.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Input<M, T> {
     /// A message arrives.
     Message(M),
-    /// A timer runs out.
+    /// A timer expires.
     Timer(T),
     /// The oldest writes of the peer's disk become durable.
     Flush,
-    /// A slow peer has worked off one more input.
+    /// A slow peer is ready to handle its next input.
     Wake,
     /// Churn takes the peer down.
     Leave,
-    /// Churn brings the peer back.
+    /// Churn restarts the peer.
     Return(DiskFate),
-    /// The first boot of all peers that are there from the start.
+    /// All peers that are present from the start boot.
     Begin,
-    /// The fault at this place of the timeline; for a peer, the request.
+    /// The fault at this timeline index. If addressed to a peer, that fault's request.
     Fault(u32),
-    /// The director's turn.
+    /// Wakes the director.
     Direct,
 }
 
 impl<M, T> Input<M, T> {
-    /// The same with its message or timer kept in another way.
+    /// Converts the message or timer.
     pub(crate) fn map<N, U>(self, message: impl FnOnce(M) -> N, timer: impl FnOnce(T) -> U) -> Input<N, U> {
         match self {
             Self::Message(kept) => Input::Message(message(kept)),
@@ -155,25 +151,25 @@ impl<M, T> Input<M, T> {
 }
 
 impl<M, T, C> Event<M, T, C> {
-    /// Something that concerns the run as a whole, or that the plan does to a peer.
+    /// Creates an event that comes from the plan instead of a peer.
     pub(crate) fn planned(to: u32, cause: C, input: Input<M, T>) -> Self {
         Self { to, from: 0, cause, input }
     }
 }
 
 impl<M, T, C> Entry for Event<M, T, C> {
-    /// What happens to the run as a whole comes before what peers do at the same time.
+    /// Events for the whole run have source 0, so they precede peer events of the same time.
     #[inline]
     fn source(&self) -> u32 {
         if matches!(self.input, Input::Message(_)) { self.from } else { self.to }
     }
 }
 
-/// Do a message and a timer of these types fit into the queue in place?
+/// Returns whether an event with these message and timer types is small enough for the queue.
 pub(crate) const fn fits<M, T>() -> bool {
     size_of::<Option<Event<M, T, ()>>>() <= EVENT_BYTES
 }
 
-// What the design promises for messages of up to 12 bytes.
+// An event with a message of up to 12 bytes must fit in 24 bytes.
 const _: () = assert!(size_of::<Option<Event<Inline<[u32; 3]>, Inline<u64>, ()>>>() <= 24);
 const _: () = assert!(size_of::<Option<Event<Boxed<[u64; 9]>, Boxed<[u64; 9]>, ()>>>() == 24);

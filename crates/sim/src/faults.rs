@@ -5,10 +5,10 @@ use std::sync::OnceLock;
 use rumormill_core::plan::{Fault, Peers};
 use serde::{Deserialize, Serialize};
 
-/// A fault and its moment.
+/// A fault and its scheduled time.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) struct Moment {
-    /// Nanoseconds of the run.
+    /// Virtual time in nanoseconds.
     pub(crate) at: u64,
     pub(crate) fault: Fault,
     seed: u64,
@@ -17,15 +17,15 @@ pub(crate) struct Moment {
     sets: OnceLock<Sets>,
 }
 
-/// The peers that a fault names, group by group.
+/// The resolved peer selections of a fault.
 #[derive(Debug)]
 pub(crate) struct Sets {
     all: Vec<PeerSet>,
-    /// For a partition, the group of each peer by number; 0 is that of the peers in none.
+    /// For a partition, each peer's group, indexed by peer number. Peers in no group have group 0.
     group: Vec<u16>,
 }
 
-/// A set of peers by number.
+/// A bit set of peer numbers.
 #[derive(Clone, Debug)]
 pub(crate) struct PeerSet(Vec<u64>);
 
@@ -34,7 +34,7 @@ impl Moment {
         Self { at, fault, seed, peers, sets: OnceLock::new() }
     }
 
-    /// The peers that the fault names, in the order in which it names them.
+    /// Returns the fault's peer selections in their declared order, resolving them on first use.
     pub(crate) fn sets(&self) -> &Sets {
         self.sets.get_or_init(|| {
             let set = |peers: &Peers| PeerSet::new(&peers.resolve(self.seed, self.peers), self.peers);
@@ -47,7 +47,7 @@ impl Moment {
         })
     }
 
-    /// Does it happen to peers, rather than to links?
+    /// Returns whether the fault affects peers rather than links.
     pub(crate) fn happens_to_peers(&self) -> bool {
         !matches!(
             self.fault,
@@ -64,7 +64,7 @@ impl Moment {
         )
     }
 
-    /// Does the fault concern this peer? Of several groups, only the first counts.
+    /// Returns whether the fault's first peer selection contains this peer.
     pub(crate) fn names(&self, number: u32) -> bool {
         self.sets().all.first().is_some_and(|set| set.contains(number))
     }
@@ -80,7 +80,7 @@ impl Sets {
         &self.all
     }
 
-    /// Does the partition separate these peers?
+    /// Returns whether the partition separates these peers.
     pub(crate) fn apart(&self, one: u32, other: u32) -> bool {
         self.group[one as usize] != self.group[other as usize]
     }

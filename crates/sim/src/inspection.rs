@@ -82,7 +82,7 @@ impl<T> Default for Listed<T> {
 }
 
 impl<T> Listed<T> {
-    /// At most `limit` of these.
+    /// Collects the first `limit` items and counts the rest.
     pub(crate) fn of(mut all: impl Iterator<Item = T>, limit: usize) -> Self {
         let items = all.by_ref().take(limit).collect();
         Self { items, more: all.count() as u64 }

@@ -9,7 +9,7 @@ pub const WAITING_PER_PEER: usize = 1 << 16;
 pub const HELD_PER_PEER: usize = 1 << 16;
 
 /// How much longer than the disk's latency a [`write_behind`](rumormill_core::Context::write_behind) takes to become
-/// durable, unless a later write that is awaited takes it along.
+/// durable, unless a later awaited write flushes it first.
 pub const WRITE_BEHIND_LAG: std::time::Duration = std::time::Duration::from_millis(20);
 
 /// The maximum number of clients in one [`Clients`](rumormill_core::plan::Clients). More is a settings error.

@@ -54,7 +54,7 @@ pub(crate) trait Control: Send {
 
 /// The faults of a run so far.
 pub(crate) struct FaultCounts {
-    /// Entries of the timeline, and aimed faults that did not become one.
+    /// Timeline entries, plus aimed faults that never entered the timeline.
     pub(crate) planned: u64,
     /// Entries of the timeline that were applied.
     pub(crate) applied: u64,

@@ -64,23 +64,23 @@ impl<P: Protocol> Checks<P> {
     }
 }
 
-/// What a shard checks, and what was found.
+/// The properties that a shard checks, and the violations found.
 pub(crate) struct InvariantMonitor<P: Protocol> {
     properties: Vec<Property<P>>,
     invariants: Vec<(&'static str, Box<dyn Invariant<P>>)>,
-    /// Of the first shard only: it reads the trace.
+    /// Only the first shard has these, because it reads the trace.
     trace_monitors: Vec<(&'static str, Box<dyn Monitor + Send>)>,
     /// The kinds of events that the trace monitors were given, as a set of bits.
     kinds_read: u32,
-    /// When to look at all peers: at every so many activations, from this one on.
+    /// Global invariants are checked every `every` activations, starting at activation `from`.
     every: u64,
     from: u64,
-    /// Activations after which all was well with all peers.
+    /// The activation count at which the global invariants last held.
     well_at: u64,
-    /// Found in this window, and not yet read. All of one time: what comes later does not matter.
+    /// Unread violations from this window. All have the same time, because later ones do not matter.
     found: Vec<TraceEvent>,
     found_at: Option<u64>,
-    /// What did not hold: one, or at the end of the run several. Of the first shard only.
+    /// The violation that ended the run, or all violations found at its end. Only the first shard sets this.
     pub(crate) violations: Vec<Violation>,
     /// The time of the last event that was read.
     read_to: Instant,
@@ -88,7 +88,7 @@ pub(crate) struct InvariantMonitor<P: Protocol> {
 }
 
 impl<P: Protocol> InvariantMonitor<P> {
-    /// The monitor of a shard of a run of so many peers.
+    /// Creates the monitor of one shard. `peers` is the size of the whole run.
     pub(crate) fn new(checks: &Checks<P>, peers: u32, leads: bool) -> Self {
         let trace_monitor = |property: &Property<P>| match &property.rule {
             Rule::Trace(trace_monitor) if leads => Some((property.name, trace_monitor())),
@@ -133,7 +133,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         Kinds::matching(|kind| self.trace_monitors.iter().any(|(_, monitor)| monitor.reads(kind)))
     }
 
-    /// What the run so far has given each property to check. `peers_up` is the number of peers that are up.
+    /// Returns each property's evidence in the run so far. `peers_up` is the number of peers that are up.
     pub(crate) fn evidence(&self, peers_up: u32) -> impl Iterator<Item = (&'static str, Evidence)> {
         self.properties.iter().map(move |&Property { name, ref rule, .. }| {
             let evidence = match (rule, self.trace_monitors.iter().find(|(known, _)| *known == name)) {
@@ -157,8 +157,7 @@ impl<P: Protocol> InvariantMonitor<P> {
         self.violations.first().map(|violation| violation.time.as_nanos())
     }
 
-    /// When all peers are looked at now and then only, and something was wrong: after how many activations
-    /// all was well for sure.
+    /// If a periodically checked global invariant was violated, returns the activation count at which it last held.
     pub(crate) fn well_at(&self) -> Option<u64> {
         let over_all = |violation: &Violation| {
             let rule = self.properties.iter().find(|property| property.name == violation.property);
@@ -167,12 +166,11 @@ impl<P: Protocol> InvariantMonitor<P> {
         (self.every > 1 && self.violations.iter().any(over_all)).then_some(self.well_at)
     }
 
-    /// Whether a violation was found.
     pub(crate) fn has_found(&self) -> bool {
         self.found_at.is_some()
     }
 
-    /// What is found goes among what is recorded: behind the event that showed it, which has its time.
+    /// Queues a violation as a trace event with the time and id of the event that exposed it, so it sorts after that.
     pub(crate) fn note(&mut self, time: u64, event: Option<EventId>, peer: u32, property: &'static str, text: String) {
         let id = event.unwrap_or_default();
         let mut found = TraceEvent::new(id, Instant::from_nanos(time), PeerId(0), Kind::Violated);
@@ -184,12 +182,12 @@ impl<P: Protocol> InvariantMonitor<P> {
         self.found_at = Some(time);
     }
 
-    /// Hands over what was found.
+    /// Takes the queued violations.
     pub(crate) fn take(&mut self) -> Vec<TraceEvent> {
         std::mem::take(&mut self.found)
     }
 
-    /// The first violation in a record that is in order.
+    /// Feeds sorted trace events to the trace monitors and returns the first violation.
     fn first(&mut self, record: &[TraceEvent]) -> Option<Violation> {
         for event in record {
             if event.kind == Kind::Violated {
@@ -208,8 +206,8 @@ impl<P: Protocol> InvariantMonitor<P> {
         None
     }
 
-    /// Judges the end of a run that came to its end by itself. `Always` is asked once more: the last look may
-    /// have been a while ago.
+    /// Runs the final checks of a run that was not aborted. `Always` properties are checked again, because their last
+    /// periodic check may have been some activations ago.
     pub(crate) fn check_end(&mut self, world: &World<'_, P>) {
         if std::mem::replace(&mut self.is_end_checked, true) || !self.violations.is_empty() {
             return;
@@ -232,14 +230,14 @@ impl<P: Protocol> InvariantMonitor<P> {
         }
     }
 
-    /// The time at which a violation found at the end stands in the trace: behind everything else.
+    /// Returns the trace time for a violation found at the end, which is not before any other event.
     pub(crate) fn end_of_trace(&self, ended_at: Instant) -> u64 {
         ended_at.max(self.read_to).as_nanos()
     }
 }
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// Looks at what an activation made of its peer, and of all peers.
+    /// Checks the per-peer and global invariants after an activation.
     pub(crate) fn look(&mut self, trigger: &Trigger<CauseOf<P, F>>) {
         let Some(mut monitor) = self.monitor.take() else { return };
         let &Trigger { time, index, cause } = trigger;
@@ -252,7 +250,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.monitor = Some(monitor);
     }
 
-    /// The first property that does not hold after an activation of this peer, and why.
+    /// Returns the first property that is violated after an activation of this peer, and the reason.
     fn wrong(&self, monitor: &mut InvariantMonitor<P>, time: u64, index: usize) -> Option<(&'static str, String)> {
         let time = Instant::from_nanos(time);
         let seat = Seat { peerid: self.first + index as u32, peers: self.shared.peers };
@@ -282,7 +280,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         None
     }
 
-    /// Takes what was recorded and found since the last time.
+    /// Takes the trace events and violations since the last call.
     pub(crate) fn take_record(&mut self) -> Vec<TraceEvent> {
         let mut record = self.recorder.take();
         if let Some(monitor) = &mut self.monitor {
@@ -291,8 +289,8 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         record
     }
 
-    /// Reads what all shards recorded; of the first shard only. Of what was found, the first stays: a
-    /// nanosecond after what showed it, so that it stands behind it.
+    /// Checks the trace events of all shards; only the first shard calls this. Only the earliest violation stays in the
+    /// trace, one nanosecond after the event that exposed it, so that it sorts after that event.
     pub(crate) fn read(&mut self, record: &mut Vec<TraceEvent>) {
         let Some(monitor) = &mut self.monitor else { return };
         record.sort_by_key(|event| (event.time, event.id));
@@ -305,7 +303,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// The event of a violation.
+    /// Records a violation and returns its trace event.
     pub(crate) fn record_violation(&mut self, time: u64, violation: &Violation) -> Vec<TraceEvent> {
         self.recorder.write(time, 0, Kind::Violated, CauseOf::<P, F>::default(), |event| {
             event.other = (violation.peer > 0).then(|| PeerId(violation.peer.into()));
@@ -317,12 +315,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 }
 
-/// Runs a check. One that panics has failed.
+/// Runs a check, treating a panic as a failure.
 fn checked(check: impl FnOnce() -> Result<(), String>) -> Result<(), String> {
     catch_panic(check).unwrap_or_else(|why| Err(format!("the property {why}")))
 }
 
-/// The peers of a run of one shard.
+/// The peers of a single-shard run.
 pub(crate) struct Cells<'a, P>(pub(crate) &'a [Cell<P>]);
 
 impl<P: Protocol> Peers<P> for Cells<'_, P> {

@@ -21,61 +21,60 @@ mod nat;
 pub use latency::LATENCY_MIN;
 pub(crate) use latency::Model;
 
-/// The network as a shard sees it.
+/// One shard's copy of the network state.
 #[derive(Clone)]
 pub(crate) struct Network {
     seed: u64,
     model: Model,
-    /// Of links without conditions of their own.
+    /// The default conditions, for links without an override.
     conditions: Conditions,
-    /// Nothing but latency happens on any link.
+    /// Whether only latency applies on all links, which enables the fast path.
     plain: bool,
     partition: Option<Arc<Moment>>,
     cuts: Vec<Arc<Moment>>,
     links: Vec<Arc<Moment>>,
     drop_in_flight: Option<Arc<Moment>>,
     pub(crate) nats: nat::Nats,
-    /// When each link of limited bandwidth has sent everything that waits before it, by sender and receiver; the
-    /// receiver 0 stands for the sender's line, which all its links share.
+    /// The time at which each bandwidth-limited link has drained its queue, keyed by sender and receiver. Receiver 0
+    /// denotes the sender's uplink, which all its links share.
     busy_until: Sparse<u64>,
 }
 
-/// What becomes of a message.
+/// The outcome of sending a message.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Fate {
-    /// It arrives at this time.
+    /// The message arrives at this time.
     Arrives(u64),
-    /// It arrives twice.
+    /// The message is duplicated and arrives at both times.
     Doubled(u64, u64),
-    /// It is lost.
     Lost(Loss),
 }
 
 /// Why a message is lost.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Loss {
-    /// By chance.
+    /// Random loss.
     Link,
-    /// Sender and receiver are apart.
+    /// A partition or cut separates sender and receiver.
     Cut,
-    /// Too much waits before the link.
+    /// The link's queue is full.
     Full,
-    /// There is no such peer.
+    /// The receiver does not exist.
     Nobody,
-    /// It is longer than the protocol allows.
+    /// The message exceeds the protocol's size limit.
     TooLong,
     /// The receiver is down.
     Down,
-    /// Too much waits for the receiver.
+    /// The receiver's queue is full.
     Waiting,
-    /// A fault selected it.
+    /// An intercept dropped the message.
     Intercepted,
     /// The receiver's NAT has no mapping for it.
     Nat,
 }
 
 impl Loss {
-    /// For a person.
+    /// Returns the reason shown in traces.
     pub(crate) const fn text(self) -> &'static str {
         match self {
             Self::Link => "random loss",
@@ -91,13 +90,13 @@ impl Loss {
     }
 }
 
-/// A message on its way, as the network sees it.
+/// The attributes of a message that the network model uses.
 #[derive(Clone, Copy)]
 pub(crate) struct Packet {
     pub(crate) time: u64,
     pub(crate) from: u32,
     pub(crate) to: u32,
-    /// The sender's count of messages.
+    /// The sender's message sequence number.
     pub(crate) sequence: u32,
     pub(crate) bytes: u32,
 }
@@ -120,13 +119,13 @@ impl Network {
         network
     }
 
-    /// Applies a fault of the network; others are not its own.
+    /// Applies a network fault, and ignores any other fault.
     pub(crate) fn apply(&mut self, moment: &Arc<Moment>) {
         match &moment.fault {
             Fault::Partition { .. } => self.partition = Some(Arc::clone(moment)),
             Fault::Cut { .. } => self.cuts.push(Arc::clone(moment)),
             Fault::Link { from, to, .. } => {
-                // The last one that names a link holds, so an earlier one for the same links is void.
+                // The latest fault for a link wins, so an earlier one for the same links can be removed.
                 self.links
                     .retain(|link| !matches!(&link.fault, Fault::Link { from: f, to: t, .. } if f == from && t == to));
                 self.links.push(Arc::clone(moment));
@@ -145,7 +144,7 @@ impl Network {
         self.look_over();
     }
 
-    /// What it takes to make a network with the same faults, in order.
+    /// Returns the active faults, in an order that rebuilds this network when they are applied.
     pub(crate) fn applied(&self) -> impl Iterator<Item = &Arc<Moment>> {
         self.partition.iter().chain(&self.cuts).chain(&self.links).chain(&self.drop_in_flight).chain(&self.nats.faults)
     }
@@ -163,12 +162,12 @@ impl Network {
         self.look_over();
     }
 
-    /// When the links of limited bandwidth are free again, and when NAT mappings expire: in no order, for a snapshot.
+    /// Returns the drain times of link queues and the expiry times of NAT mappings, unordered, for a snapshot.
     pub(crate) fn queues(&self) -> impl Iterator<Item = (u64, u64)> {
         self.busy_until.iter().chain(&self.nats.entries).map(|(&link, &until)| (link, until))
     }
 
-    /// Puts back what a snapshot stored.
+    /// Restores the link queues and NAT mappings from a snapshot.
     pub(crate) fn put_back_queues<'a>(&mut self, queues: impl Iterator<Item = &'a (u64, u64)>) {
         for &(key, until) in queues {
             if nat::is_entry(key) { &mut self.nats.entries } else { &mut self.busy_until }.insert(key, until);
@@ -183,7 +182,7 @@ impl Network {
             && self.nats.is_empty();
     }
 
-    /// What becomes of a message.
+    /// Decides whether and when a message arrives.
     #[inline]
     pub(crate) fn fate(&mut self, packet: Packet) -> Fate {
         let (latency, draw) = self.latency(packet);
@@ -205,7 +204,7 @@ impl Network {
         (self.model.latency(&mut draw, packet.from, packet.to), draw)
     }
 
-    /// What becomes of a message when more than latency happens to it.
+    /// The slow path of `fate`, which applies NATs, partitions and link conditions.
     fn fate_under(&mut self, packet: Packet, latency: u64, mut draw: Rng) -> Fate {
         if !self.nats.is_empty() && !self.nats.send(packet.time, packet.from, packet.to) {
             return Fate::Lost(Loss::Nat);
@@ -234,7 +233,7 @@ impl Network {
         Fate::Doubled(first, leaves.saturating_add(again + extra(&conditions, &mut draw)))
     }
 
-    /// Are messages from one peer to another lost?
+    /// Returns whether a partition or cut blocks messages from `from` to `to`.
     pub(crate) fn is_cut(&self, from: u32, to: u32) -> bool {
         if self.partition.as_ref().is_some_and(|moment| moment.sets().apart(from, to)) {
             return true;
@@ -247,7 +246,7 @@ impl Network {
         })
     }
 
-    /// The conditions on a link: those set last for it, or the network's.
+    /// Returns the latest conditions set for a link, or else the network's.
     fn conditions_of(&self, from: u32, to: u32) -> Conditions {
         let own = self.links.iter().rev().find(|moment| {
             let sets = moment.sets().all();
@@ -259,7 +258,7 @@ impl Network {
         }
     }
 
-    /// Makes room before the table of busy links would have to grow.
+    /// Evicts idle links when the table of link queues would otherwise have to grow.
     fn forget_free_links(&mut self, now: u64) {
         const LINKS_WATCHED: usize = 1 << 12;
         if self.busy_until.len() >= LINKS_WATCHED && self.busy_until.len() == self.busy_until.capacity() {
@@ -267,7 +266,7 @@ impl Network {
         }
     }
 
-    /// When a message has left through a link or line of limited bandwidth; none when too much waits before it.
+    /// Queues a message on a bandwidth-limited link. Returns when it has been transmitted, or `None` if the queue is full.
     fn queue(&mut self, packet: Packet, bandwidth: u64) -> Option<u64> {
         let link = u64::from(packet.from) << 32 | u64::from(packet.to);
         let until = self.busy_until.entry(link).or_insert(0);
@@ -282,7 +281,7 @@ impl Network {
     }
 }
 
-/// What the conditions add to a message's latency.
+/// Returns the delay that link conditions add to a message's latency.
 fn extra(conditions: &Conditions, draw: &mut Rng) -> u64 {
     let held_back = if draw.chance(conditions.reordering) {
         draw.below(nanos(conditions.reordering_by).saturating_add(1).max(1))

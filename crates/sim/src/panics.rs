@@ -9,7 +9,7 @@ thread_local! {
     static LOCATION: RefCell<Option<String>> = const { RefCell::new(None) };
 }
 
-/// Runs `run`, and describes its panic if there is one. The caller must not rely on what `run` was changing.
+/// Calls `run` and describes its panic, if any. After a panic, the state that `run` was mutating may be inconsistent.
 ///
 /// A search repeats a panic many times, so the previous panic hook sees it only if `RUST_BACKTRACE` asks for backtraces.
 ///

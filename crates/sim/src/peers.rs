@@ -11,28 +11,28 @@ pub(crate) mod keys;
 pub(crate) mod neighbors;
 pub(crate) mod targets;
 
-/// A peer: everything that an event needs, side by side, and in this order.
+/// A peer's bookkeeping and protocol state, adjacent and in this order for cache locality.
 #[repr(C)]
 pub(crate) struct Cell<P> {
     pub(crate) book: Book,
     pub(crate) state: P,
 }
 
-/// The bookkeeping of a peer.
+/// The simulator's per-peer counters and flags.
 #[derive(Clone, Copy, Debug, Default, serde::Serialize, serde::Deserialize)]
 #[repr(C)]
 pub(crate) struct Book {
-    /// How many times it was activated, over all its incarnations: decides its draws.
+    /// The number of activations over all incarnations. It seeds the peer's random numbers.
     pub(crate) activations: u32,
-    /// How many messages it sent, over all its incarnations: decides the network's draws.
+    /// The number of messages sent over all incarnations. It seeds the network's random numbers.
     pub(crate) sends: u32,
-    /// How many times it crashed. Timers of an earlier incarnation are discarded. Wraps.
+    /// The number of crashes, wrapping. Timers of an earlier incarnation are discarded.
     pub(crate) incarnation: u16,
-    /// Targets that it reported in this incarnation and does not meet.
+    /// The number of targets that the peer has reported in this incarnation and does not meet.
     pub(crate) unmet: u16,
-    /// A set of the flags below.
+    /// A bit set of the flags below.
     pub(crate) flags: u16,
-    /// Where its row of neighbors begins, and how long it is; unless everybody knows everybody.
+    /// The offset of the peer's neighbor list; `degree` is its length. Unused if all peers share one list.
     #[serde(skip)]
     pub(crate) row: u32,
     #[serde(skip)]
@@ -41,25 +41,25 @@ pub(crate) struct Book {
 
 const _: () = assert!(size_of::<Book>() <= 24);
 
-/// It booted and did not crash since.
+/// The peer has booted and has not crashed since.
 pub(crate) const UP: u16 = 1;
-/// It crashed, or was taken down before it could boot.
+/// The peer has crashed, or was taken down before it could boot.
 pub(crate) const CRASHED: u16 = 1 << 1;
-/// It said that it is done, in this incarnation.
+/// The peer has called `done` in this incarnation.
 pub(crate) const DONE: u16 = 1 << 2;
-/// It is up, done, and meets all targets that it reported.
+/// The peer is up, done, and meets all its reported targets.
 pub(crate) const FINISHED: u16 = 1 << 3;
-/// Its input goes through a backlog: it is paused or slow.
+/// The peer is paused or slow, so its input goes through a backlog.
 pub(crate) const BACKLOGGED: u16 = 1 << 4;
-/// Its clock is not the run's.
+/// The peer's clock is skewed.
 pub(crate) const SKEWED: u16 = 1 << 5;
-/// Effects of it wait for its disk.
+/// Some of the peer's effects are waiting for its disk.
 pub(crate) const HELD: u16 = 1 << 6;
-/// Churn took it down and will bring it back.
+/// Churn has taken the peer down and will restart it.
 pub(crate) const AWAY: u16 = 1 << 7;
-/// Nothing in the plan brings it back.
+/// The peer is permanently down: the plan does not restart it.
 pub(crate) const GONE: u16 = 1 << 8;
-/// A fault may intercept messages to it.
+/// A fault may intercept messages to the peer.
 pub(crate) const INTERCEPTED: u16 = 1 << 9;
 
 impl Book {
@@ -73,10 +73,10 @@ impl Book {
     }
 }
 
-/// What few peers have, by index in the shard. Never iterated where the order matters.
+/// A map for data that few peers have, keyed by index in the shard. Never iterate over it where order matters.
 pub(crate) type Sparse<T> = hashbrown::HashMap<u64, T, FixedState>;
 
-/// The same hashes in every process.
+/// An unseeded hasher, so that hashes are the same in every process.
 #[derive(Clone, Copy, Debug, Default)]
 pub(crate) struct FixedState;
 
@@ -88,7 +88,7 @@ impl BuildHasher for FixedState {
     }
 }
 
-/// Mixes 64 bits at a time: keys are numbers.
+/// Mixes 64 bits at a time, because all keys are integers.
 pub(crate) struct FixedHasher(u64);
 
 impl Hasher for FixedHasher {

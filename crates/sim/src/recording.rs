@@ -29,18 +29,18 @@ impl Kinds {
     }
 }
 
-/// What a shard writes down.
+/// A shard's trace recorder.
 pub(crate) trait Recording: Clone + Send + 'static {
-    /// Is anything written down?
+    /// Whether recording is enabled.
     const ON: bool;
 
-    /// What an event remembers of the event that led to it.
+    /// A queued event's reference to the trace event that caused it.
     type Cause: Copy + Default + Send + 'static;
 
-    /// For this many peers, beginning with number `first`, whose own community has this name.
+    /// Creates a recorder for `peers` peers from number `first` on. `community` is their default community.
     fn new(first: u32, peers: u32, community: &'static str) -> Self;
 
-    /// Writes down that something happened to a peer (or to the run: 0); `fill` says the rest.
+    /// Records an event of a peer, or of the whole run for 0. `fill` sets its remaining fields.
     fn write(
         &mut self,
         time: u64,
@@ -50,23 +50,23 @@ pub(crate) trait Recording: Clone + Send + 'static {
         fill: impl FnOnce(&mut Event),
     ) -> Self::Cause;
 
-    /// The event that a cause is, if it is one.
+    /// Returns the id of the causing event, if there is one.
     fn id(cause: Self::Cause) -> Option<EventId>;
 
-    /// Takes what was written since the last time.
+    /// Takes the events recorded since the last call.
     fn take(&mut self) -> Vec<Event>;
 
-    /// Makes room for this many events at once, because growing would copy them all again and again.
+    /// Reserves capacity for this many events, to avoid repeated reallocation.
     fn reserve(&mut self, events: usize) {
         let _ = events;
     }
 
-    /// Takes back an emptied vector, to save growing another.
+    /// Takes back an emptied vector to reuse its allocation.
     fn reuse(&mut self, empty: Vec<Event>) {
         let _ = empty;
     }
 
-    /// From now on only events of these kinds are built, and one that is sought. The others are counted.
+    /// From now on, builds only events of these kinds and the sought event. All others are only counted.
     fn build_only(&mut self, kinds: Kinds) {
         let _ = kinds;
     }
@@ -76,24 +76,24 @@ pub(crate) trait Recording: Clone + Send + 'static {
         Kinds::NONE
     }
 
-    /// Looks for this event from now on, where events are only counted.
+    /// Sets the event to seek. Has no effect unless all events are only counted.
     fn seek(&mut self, event: Option<EventId>) {
         let _ = event;
     }
 
-    /// The event that was looked for, once it happened.
+    /// Returns the sought event once it has occurred.
     fn found(&self) -> Option<&Event> {
         None
     }
 
-    /// How many events of this peer there were; of the run as a whole for 0.
+    /// Returns the number of events of a peer, or of the whole run for 0.
     fn count(&self, peer: u32) -> u64 {
         let _ = peer;
         0
     }
 }
 
-/// Nothing is recorded.
+/// A recorder that records nothing.
 #[derive(Clone)]
 pub(crate) struct Silent;
 
@@ -117,8 +117,8 @@ impl Recording for Silent {
     }
 }
 
-/// Everything is counted, and recorded as far as it is wanted. That is no type of its own: a second engine for
-/// each protocol would take the compiler minutes.
+/// A recorder that counts all events and builds the selected kinds. Counting alone is not a separate type, because
+/// another engine instance for each protocol would take minutes to compile.
 #[derive(Clone)]
 pub(crate) struct Tracing {
     counts: Counts,
@@ -128,13 +128,12 @@ pub(crate) struct Tracing {
     events: Vec<Event>,
 }
 
-/// How many events there were so far.
+/// The numbers of trace events so far.
 #[derive(Clone)]
 struct Counts {
     first: u32,
-    /// Of each peer.
     peers: Vec<u64>,
-    /// Of the run as a whole.
+    /// The number of events that belong to the whole run.
     run: u64,
 }
 
@@ -147,7 +146,7 @@ impl Counts {
         self.index(peer).and_then(|index| self.peers.get(index)).copied().unwrap_or(self.run)
     }
 
-    /// The next event of a peer, or of the run: 0.
+    /// Allocates the next event id of a peer, or of the whole run for 0.
     fn next(&mut self, peer: u32) -> EventId {
         let count = match self.index(peer) {
             Some(index) => &mut self.peers[index],
@@ -161,13 +160,13 @@ impl Counts {
         peer.checked_sub(self.first).filter(|_| peer > 0).map(|index| index as usize)
     }
 
-    /// What happens to the run as a whole is counted by every shard, and told by the first.
+    /// Returns whether this shard emits the event. All shards count events of the whole run, and the first emits them.
     fn tells(&self, peer: u32) -> bool {
         peer > 0 || self.first == 1
     }
 }
 
-/// An event of which nothing but its place is known yet.
+/// Creates an event with only its common fields set.
 fn blank(id: EventId, time: u64, peer: u32, kind: Kind, cause: Caused, community: &'static str) -> Event {
     let mut event = Event::new(id, Instant::from_nanos(time), PeerId(u64::from(peer)), kind);
     event.community = Cow::Borrowed(community);
@@ -175,7 +174,7 @@ fn blank(id: EventId, time: u64, peer: u32, kind: Kind, cause: Caused, community
     event
 }
 
-/// The id of an event, or `EventId(0)`, which is none: counts begin at 1.
+/// The sentinel for no cause. It is not a valid id, because counts start at 1.
 pub(crate) const NO_CAUSE: EventId = EventId(0);
 
 impl Recording for Tracing {
@@ -242,7 +241,7 @@ impl Recording for Tracing {
     }
 }
 
-/// A cause that may be none.
+/// An optional event id without the size overhead of `Option`.
 #[derive(Clone, Copy)]
 pub(crate) struct Caused(EventId);
 
@@ -258,27 +257,27 @@ impl Default for Caused {
     }
 }
 
-/// `value` as a person reads it, cut to what a trace holds.
+/// Formats `value` with `Debug`, truncated to the trace's text limit.
 pub(crate) fn text_of(value: &(impl Debug + ?Sized)) -> String {
     let mut text = Cut { text: String::with_capacity(64), left: TRACE_TEXT };
-    // An error means that the text is full.
+    // An error means that the limit was reached.
     let _ = write!(text, "{value:?}");
     text.text
 }
 
-/// `arguments` as text, cut to what a trace holds.
+/// Formats `arguments`, truncated to the trace's text limit.
 pub(crate) fn text_of_arguments(arguments: fmt::Arguments<'_>) -> String {
     let mut text = Cut { text: String::new(), left: TRACE_TEXT };
     let _ = text.write_fmt(arguments);
     text.text
 }
 
-/// The first word of a value's text: the name of an enum's variant.
+/// Returns the first word of a value's `Debug` text, which for an enum is the variant's name.
 pub(crate) fn name_of(text: &str) -> String {
     text[..text.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(text.len())].into()
 }
 
-/// Text that stops growing at a number of characters, so that a long message costs no more than that.
+/// A writer that stops after a number of characters, which bounds the cost of formatting a long message.
 struct Cut {
     text: String,
     left: usize,

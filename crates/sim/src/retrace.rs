@@ -163,7 +163,7 @@ impl<P: ?Sized> Retrace<P> {
 }
 
 impl<P: ?Sized> Clone for Retrace<P> {
-    /// The run as it is now, to go on from. Nobody is watched in it.
+    /// Copies the replay at its current time. The copy watches no peer.
     fn clone(&self) -> Self {
         let mut clone = Self { machine: self.machine.duplicate(self.clone), watched: 0, ..*self };
         clone.watch(0);

@@ -99,7 +99,7 @@ pub struct Findings {
     pub finding: Option<Finding>,
     /// The failures by cause. There is more than one only with [`Search::all_seeds`].
     pub causes: Vec<Cause>,
-    /// Why the search is no pass, although seeds ran and none failed.
+    /// Why the search is inconclusive, although seeds ran and none failed.
     pub inconclusive: Option<Inconclusive>,
     /// Whether the search was cancelled before its end.
     pub is_cancelled: bool,
@@ -215,7 +215,7 @@ impl<'a> Search<'a> {
         Self { tries_all_seeds, ..self }
     }
 
-    /// Says that this gap is intended, so that it does not make the search inconclusive.
+    /// Declares this gap intentional, so that it does not make the search inconclusive.
     #[must_use]
     pub fn allow(mut self, gap: Gap) -> Self {
         self.allowed.push(gap);

@@ -39,14 +39,14 @@ pub(crate) mod intercept;
 mod lifecycle;
 pub(crate) mod probe;
 
-/// So few peers stay in the processor's cache.
+/// Up to this many peers fit in the CPU cache and need no prefetching.
 const CACHED_PEERS: usize = 256;
 
-/// What all shards of a run share.
+/// The immutable data that all shards of a run share.
 pub(crate) struct Shared {
     pub(crate) seed: u64,
     pub(crate) peers: u32,
-    /// Peers of each shard but the last, which may have fewer.
+    /// The number of peers in each shard. The last shard may have fewer.
     pub(crate) per_shard: u32,
     pub(crate) disk: DiskPlan,
     pub(crate) churn: Option<Churn>,
@@ -55,22 +55,21 @@ pub(crate) struct Shared {
 }
 
 impl Shared {
-    /// What a peer knows when it is created.
+    /// Returns the arguments for creating a peer.
     pub(crate) fn init(&self, peerid: u32, incarnation: u16) -> Init {
         Init::new(Seat { peerid, peers: self.peers }, PeerId(peerid.into()), self.seed, incarnation.into())
     }
 }
 
-/// What causes an event of this form.
 pub(crate) type CauseOf<P, F> = <<F as Form<P>>::Recorder as Recording>::Cause;
 
-/// An effect that waits for a disk, and what caused it.
+/// An effect that waits for a disk, and its cause.
 pub(crate) type HeldEffect<P, F> = (Effect<P>, CauseOf<P, F>);
 
-/// Some of a run's peers and their future.
+/// A contiguous range of peers and their pending events.
 pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     pub(crate) shared: Arc<Shared>,
-    /// The configuration, and the parameters that make it: the plan may change them.
+    /// The configuration, and the parameters from which it was built. The plan may change them.
     pub(crate) config: Arc<P::Config>,
     pub(crate) parameters: Parameters,
     /// The number of the first peer.
@@ -78,17 +77,17 @@ pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     pub(crate) cells: Vec<Cell<P>>,
     neighbors: Neighbors,
     pub(crate) calendar: Calendar<EventOf<P, F>>,
-    /// What this window's events sent to other shards, by shard.
+    /// The events sent to other shards in this window, indexed by destination shard.
     pub(crate) outgoing: Vec<Vec<(u64, EventOf<P, F>)>>,
     pub(crate) network: Network,
     pub(crate) timeline: Vec<Arc<Moment>>,
-    /// Which faults of the timeline have happened.
+    /// For each timeline entry, whether it has been applied.
     pub(crate) happened: Vec<bool>,
-    /// How many those are.
+    /// The number of applied timeline entries.
     pub(crate) faults: u64,
-    /// Have the peers booted that are there from the start?
+    /// Whether the initial peers have booted.
     pub(crate) begun: bool,
-    /// What the activation under way asked for.
+    /// The effects of the current activation.
     effects: Vec<Effect<P>>,
     /// A buffer for checking the codec.
     encoded: Vec<u8>,
@@ -107,9 +106,8 @@ pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     /// The short timers that each peer has set in one millisecond, and that millisecond.
     short_timers: Sparse<u32>,
     short_timers_at: u64,
-    /// Who looks at this run.
+    /// Captures states and messages during a replay.
     pub(crate) probe: Option<Box<Probe<P>>>,
-    /// What looks after its properties.
     pub(crate) monitor: Option<Box<InvariantMonitor<P>>>,
     pub(crate) intercepts: Sparse<intercept::Intercepts<EventOf<P, F>>>,
     /// The number of [`Fault::Wait`]s still to come.
@@ -124,12 +122,12 @@ pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     pub(crate) itemized: Option<(Vec<Timed>, Option<std::time::Duration>)>,
 }
 
-/// What a shard counts.
+/// A shard's counters and digest.
 #[derive(Clone, Copy, Debug, Default, serde::Serialize, serde::Deserialize)]
 pub(crate) struct Tally {
     pub(crate) digest: Digest,
     pub(crate) messages: Messages,
-    /// Activations.
+    /// The number of activations.
     pub(crate) events: u64,
     /// Peers that are up.
     pub(crate) up: u32,
@@ -137,9 +135,9 @@ pub(crate) struct Tally {
     pub(crate) done: u32,
     /// Peers that must be done for the run to be complete.
     pub(crate) expected: u32,
-    /// When a peer was done last.
+    /// The last time at which a peer became done.
     pub(crate) done_at: u64,
-    /// When something happened to a peer last.
+    /// The time of the last event at a peer.
     pub(crate) acted_at: u64,
 }
 
@@ -159,7 +157,7 @@ impl Tally {
 }
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// The shard of this index, before anything happened. Its calendar holds no plan yet.
+    /// Creates the shard with this index. Its event queue is empty.
     pub(crate) fn new(
         (shared, config): (Arc<Shared>, Arc<P::Config>),
         settings: &Settings,
@@ -211,7 +209,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// Puts the plan into the calendar: what happens at time zero happens before the first boot.
+    /// Schedules the plan. Faults at time zero precede the first boot.
     pub(crate) fn plan(&mut self, timeline: &[Arc<Moment>]) {
         for moment in timeline {
             self.add_fault(Arc::clone(moment));
@@ -220,7 +218,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.calendar.push(0, Event::planned(0, CauseOf::<P, F>::default(), Input::Begin));
     }
 
-    /// Puts a fault into the calendar.
+    /// Appends a fault to the timeline and schedules it.
     pub(crate) fn add_fault(&mut self, moment: Arc<Moment>) {
         let place = self.timeline.len() as u32;
         self.calendar.push(moment.at, Event::planned(0, CauseOf::<P, F>::default(), Input::Fault(place)));
@@ -229,7 +227,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.happened.push(false);
     }
 
-    /// The same shard once more.
+    /// Copies the shard, without its probe, monitor, and coverage and activity recorders.
     pub(crate) fn duplicate(&self, clone: fn(&P) -> P) -> Self {
         Self {
             shared: Arc::clone(&self.shared),
@@ -270,20 +268,20 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// Is this the shard that speaks for the run as a whole?
+    /// Returns whether this is the first shard, which records the events of the whole run.
     pub(crate) fn leads(&self) -> bool {
         self.first == 1
     }
 
-    /// Takes in what other shards sent.
+    /// Queues events from other shards.
     pub(crate) fn accept(&mut self, events: &mut Vec<(u64, EventOf<P, F>)>) {
         for (time, event) in events.drain(..) {
             self.calendar.push(time, event);
         }
     }
 
-    /// Moves on through all buckets before `end`, but not beyond `time_max`. The bucket of that time stays
-    /// open: something may still be put into it.
+    /// Processes all buckets before `end`, but not beyond `time_max`. The bucket of `time_max` stays open, because
+    /// events may still be added to it.
     pub(crate) fn run(&mut self, end: u64, time_max: u64) {
         loop {
             if self.calendar.is_open() {
@@ -299,7 +297,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// Lets everything in the open bucket happen up to this time; says whether the bucket is over by then.
+    /// Processes the open bucket up to `time_max`. Returns whether the bucket can be closed.
     fn work_through(&mut self, time_max: u64) -> bool {
         let mut touched = 0;
         while let Some((time, next)) = self.calendar.peek() {
@@ -326,20 +324,19 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         !self.calendar.is_open_at(time_max)
     }
 
-    /// Reads a little of each peer that comes next, so that the waits for memory overlap instead of adding
-    /// up. Returns for how many events that is enough.
+    /// Touches the peers of the next events, so that their cache misses overlap. Returns the number of events covered.
     fn prefetch(&self) -> usize {
         const AHEAD: usize = 32;
         let mut seen = 0;
         for event in self.calendar.ahead(AHEAD) {
             let index = event.to.wrapping_sub(self.first) as usize;
-            // The beginning of the next cell is where this one ends.
+            // The start of the next cell is adjacent to the end of this one.
             for cell in self.cells.iter().skip(index).take(2) {
                 seen ^= cell.book.activations;
             }
             seen ^= self.recorder.count(event.to) as u32;
         }
-        // What peers do at a time of their own choice mostly begins with a neighbor.
+        // Timer handlers usually begin by picking a neighbor.
         for event in self.calendar.ahead(AHEAD).filter(|event| matches!(event.input, Input::Timer(_))) {
             let index = event.to.wrapping_sub(self.first) as usize;
             seen ^= self.cells.get(index).map_or(0, |cell| self.neighbors.touch(cell.book));

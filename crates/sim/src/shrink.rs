@@ -1,4 +1,4 @@
-//! Shrinks a failing case.
+//! Generic greedy reduction of a failing case, and the reduction candidates for a plan.
 
 use rumormill_core::plan::{Conditions, Latency, Plan};
 

@@ -83,7 +83,7 @@ pub struct Summary {
     pub activity: Activity,
     /// The names of the properties that were checked.
     pub properties: Vec<&'static str>,
-    /// The names of the properties that no run gave anything to check.
+    /// The names of the properties that held only vacuously: no run exercised them.
     pub vacuous: Vec<&'static str>,
     /// The distinct pairs of consecutive steps at a peer. A step is its state, the kinds of message that it received and
     /// sent, and whether it wrote.

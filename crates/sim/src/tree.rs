@@ -6,50 +6,50 @@ use serde::{Deserialize, Serialize};
 
 pub use encode::{bytes_text, tree};
 
-/// A value, field by field. Long lists, maps and texts are cut.
+/// A structured view of a value. Long lists, maps and strings are truncated.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(tag = "type", rename_all = "snake_case")]
 pub enum Tree {
-    /// Named fields, also those of an enum's variant; of a tuple by number.
+    /// A struct or an enum variant. Tuple fields are named by index.
     Struct {
-        /// Name of the type or variant.
+        /// The name of the type or variant.
         name: String,
-        /// In the order of the type.
+        /// The fields in declaration order.
         fields: Vec<(String, Tree)>,
     },
-    /// Keys and values.
+    /// A map.
     Map {
-        /// Each key as text.
+        /// The first entries, with each key as text.
         entries: Vec<(String, Tree)>,
-        /// How many entries are left out.
+        /// The number of omitted entries.
         more: u64,
     },
-    /// One after the other.
+    /// A sequence.
     List {
-        /// The first ones.
+        /// The first items.
         items: Vec<Tree>,
-        /// How many are left out.
+        /// The number of omitted items.
         more: u64,
     },
-    /// Everything else.
+    /// Any other value.
     Leaf {
-        /// As a person reads it.
+        /// The value as human-readable text.
         text: String,
     },
 }
 
-/// The most paths that [`Tree::differs_from`] names.
+/// The maximum number of paths that [`Tree::differs_from`] returns.
 const PATHS_MAX: usize = 500;
 
 impl Tree {
-    /// A leaf.
+    /// Creates a leaf.
     #[must_use]
     pub fn leaf(text: impl Into<String>) -> Self {
         Self::Leaf { text: text.into() }
     }
 
-    /// The paths at which this tree differs from `before`, steps joined by dots: fields by name, entries by
-    /// key, items by their place from 0. What is new, gone, or of another kind is named as a whole.
+    /// Returns the dot-separated paths at which this tree differs from `before`. A segment is a field name, a map key or
+    /// a 0-based index. A subtree that was added, removed or changed its kind is reported as one path.
     #[must_use]
     pub fn differs_from(&self, before: &Self) -> Vec<String> {
         let mut paths = Vec::new();
@@ -57,7 +57,7 @@ impl Tree {
         paths
     }
 
-    /// The tree in one line, for a key.
+    /// Formats the tree on one line, for use as a map key.
     pub(super) fn line(&self) -> String {
         let named = |(name, tree): &(String, Self)| format!("{name}: {}", tree.line());
         let joined = |texts: Vec<String>| texts.join(", ");

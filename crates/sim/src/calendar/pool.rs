@@ -1,27 +1,27 @@
 //! Chunked lists allocated from one pool, so that millions of short lists waste little memory and the entries of a list
 //! are adjacent.
 
-/// Entries of a chunk.
+/// The number of entries in a chunk.
 const CHUNK: usize = 32;
 const NONE: u32 = u32::MAX;
 
-/// All lists of a calendar.
+/// The storage for all lists of a calendar.
 #[derive(Clone)]
 pub(super) struct Pool<E> {
     chunks: Vec<Chunk<E>>,
-    /// The first free chunk; the rest hang behind it.
+    /// The head of the linked list of free chunks.
     free: u32,
 }
 
 #[derive(Clone)]
 struct Chunk<E> {
-    /// Times within their epoch.
+    /// The times of the entries, relative to the start of their epoch.
     offsets: [u32; CHUNK],
     entries: [Option<E>; CHUNK],
     next: u32,
 }
 
-/// A list: its first and last chunk and its length. All its chunks but the last are full.
+/// A linked list of chunks. All chunks but the last are full.
 #[derive(Clone, Copy)]
 pub(super) struct List {
     head: u32,
@@ -29,14 +29,14 @@ pub(super) struct List {
     len: u32,
 }
 
-/// A chunk of a list: which, and the how manieth.
+/// A chunk's id in the pool and its index in its list.
 #[derive(Clone, Copy)]
 pub(super) struct ChunkAt {
     pub(super) id: u32,
     index: u32,
 }
 
-/// Where an entry lies.
+/// The location of an entry.
 #[derive(Clone, Copy)]
 pub(crate) struct Place {
     pub(super) chunk: u32,
@@ -56,13 +56,12 @@ impl<E> Pool<E> {
         Self { chunks: Vec::new(), free: NONE }
     }
 
-    /// Chunks there are, free or not.
+    /// Returns the number of allocated chunks, including free ones.
     #[cfg(test)]
     pub(super) fn capacity(&self) -> usize {
         self.chunks.len()
     }
 
-    /// Adds an entry to the end of a list.
     #[inline]
     pub(super) fn push(&mut self, list: &mut List, offset: u32, entry: E) {
         let slot = list.len as usize % CHUNK;
@@ -75,7 +74,7 @@ impl<E> Pool<E> {
         list.len += 1;
     }
 
-    /// Hangs an empty chunk behind a list.
+    /// Appends an empty chunk to a list.
     fn extend(&mut self, list: &mut List) {
         let id = if self.free == NONE {
             assert!(self.chunks.len() < NONE as usize, "a hundred billion events wait");
@@ -94,8 +93,7 @@ impl<E> Pool<E> {
         list.tail = id;
     }
 
-    /// The chunks of a list, in order. A chunk may be freed once the iterator has passed it, so the next
-    /// one is looked up before that.
+    /// Returns the chunks of a list in order. They are collected first, so the caller may free them while iterating.
     pub(super) fn chunks(&self, list: List) -> Vec<ChunkAt> {
         let mut chunks = Vec::with_capacity(list.len().div_ceil(CHUNK));
         self.list_chunks(list, &mut chunks);
@@ -111,13 +109,13 @@ impl<E> Pool<E> {
         }
     }
 
-    /// The places of a chunk that are used.
+    /// Returns the occupied slots of a chunk.
     pub(super) fn places(&self, list: List, chunk: ChunkAt) -> impl Iterator<Item = Place> + use<E> {
         let used = (list.len - chunk.index * CHUNK as u32).min(CHUNK as u32);
         (0..used).map(move |slot| Place { chunk: chunk.id, slot })
     }
 
-    /// The times of the used places of a chunk.
+    /// Returns the time offsets of the occupied slots of a chunk.
     pub(super) fn offsets(&self, list: List, chunk: ChunkAt) -> &[u32] {
         let used = (list.len() - chunk.index as usize * CHUNK).min(CHUNK);
         &self.chunks[chunk.id as usize].offsets[..used]
@@ -140,7 +138,7 @@ impl<E> Pool<E> {
         chunk.entries[place.slot as usize].take().map(|entry| (offset, entry))
     }
 
-    /// Gives back a chunk whose entries were taken.
+    /// Returns an emptied chunk to the free list.
     pub(super) fn free(&mut self, id: u32) {
         self.chunks[id as usize].next = self.free;
         self.free = id;

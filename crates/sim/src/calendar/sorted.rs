@@ -3,18 +3,18 @@
 use super::pool::{ChunkAt, List, Place, Pool};
 use super::{BUCKET_BITS, Entry};
 
-/// Bits of a place in the bucket. Fuller buckets are sorted by wider keys.
+/// The number of key bits for an entry's position in the bucket. Larger buckets use `fill_wide`.
 const PLACE_BITS: u32 = 24;
 const SOURCE_BITS: u32 = 24;
 const PLACE_MASK: u64 = (1 << PLACE_BITS) - 1;
 const SLOT_BITS: u32 = 5;
 
-/// The entries of the open bucket, sorted; they stay where they lie until they are taken.
+/// The sort order of the open bucket. The entries stay in the pool until they are taken.
 #[derive(Clone, Default)]
 pub(super) struct Sorted {
-    /// (time within the bucket, source, place), ascending.
+    /// (time within the bucket, source, position), ascending.
     keys: Vec<u64>,
-    /// Full places, when there are too many for a key.
+    /// The positions, if they do not fit in the keys.
     wide: Vec<u32>,
     chunks: Vec<ChunkAt>,
     next: usize,
@@ -46,7 +46,7 @@ impl Sorted {
         sort(&mut self.keys, &mut self.scratch, &mut self.counts);
     }
 
-    /// More than 16 million entries within 65 µs: rare enough for a plain sort.
+    /// Sorts more than 16 million entries. That is rare enough in 65 µs for a plain comparison sort.
     fn fill_wide<E: Entry>(&mut self, pool: &Pool<E>, list: List) {
         let mut order: Vec<(u64, u32)> = Vec::with_capacity(list.len());
         for &chunk in &self.chunks {
@@ -60,7 +60,7 @@ impl Sorted {
         self.wide.extend(order.iter().map(|&(_, place)| place));
     }
 
-    /// Time within the bucket and place of the next entry.
+    /// Returns the next entry's time within the bucket and its location.
     #[inline]
     pub(super) fn first(&self) -> Option<(u64, Place)> {
         self.at(self.next)
@@ -79,18 +79,18 @@ impl Sorted {
         self.next += 1;
     }
 
-    /// Places of entries that come soon.
+    /// Returns the locations of the next `count` entries.
     #[inline]
     pub(super) fn ahead(&self, count: usize) -> impl Iterator<Item = Place> {
         (self.next..self.next + count).map_while(|index| self.at(index).map(|(_, place)| place))
     }
 
-    /// Everything that was not taken.
+    /// Returns the entries that have not been taken.
     pub(super) fn rest(&self) -> impl Iterator<Item = (u64, Place)> {
         (self.next..self.keys.len()).filter_map(|index| self.at(index))
     }
 
-    /// Gives the chunks back.
+    /// Returns the chunks to the pool.
     pub(super) fn release<E>(&mut self, pool: &mut Pool<E>) {
         self.chunks.drain(..).rev().for_each(|chunk| pool.free(chunk.id));
     }
@@ -103,7 +103,7 @@ fn key(offset: u32, source: u32) -> u64 {
     (within << (PLACE_BITS + SOURCE_BITS)) | (u64::from(source) << PLACE_BITS)
 }
 
-/// Sorts keys that are spread evenly over the time of a bucket: into bins by time, then each bin.
+/// Bucket sort for keys whose times are roughly uniform: distributes them into bins by time, then sorts each bin.
 fn sort(keys: &mut Vec<u64>, scratch: &mut Vec<u64>, counts: &mut Vec<u32>) {
     const SMALL: usize = 64;
     const PER_BIN_BITS: u32 = 3;
@@ -127,7 +127,7 @@ fn sort(keys: &mut Vec<u64>, scratch: &mut Vec<u64>, counts: &mut Vec<u32>) {
         scratch[*next as usize] = key;
         *next += 1;
     }
-    // Each bin's counter has moved to its end, which is where the next one begins.
+    // Each counter has advanced to the end of its bin, which is the start of the next bin.
     let mut start = 0;
     for &end in counts.iter().take(1 << bits) {
         scratch[start..end as usize].sort_unstable();

@@ -13,7 +13,7 @@ pub(super) struct ActiveClients {
     peers: Vec<u32>,
     /// The longest pause between two calls. Each seed has its own.
     pause: u64,
-    /// For each client: when it calls next, and the operation for which it waits until then.
+    /// For each client, the time of its next call and the operation that it awaits until then.
     clients: Vec<(u64, Option<u64>)>,
     rng: Rng,
 }

@@ -1,4 +1,4 @@
-//! The swarm configuration of a nemesis: which actions one run uses, how often, and in reaction to what.
+//! The swarm configuration of a nemesis: the actions that one run uses, their rates, and the signals that trigger them.
 
 use rumormill_core::Rng;
 use rumormill_core::plan::{FaultKind, Nemesis};
@@ -21,13 +21,13 @@ pub(super) enum Action {
     /// A cut of some of the target's links.
     Cut,
     Pause,
-    /// Loses all of some messages.
+    /// Drops all messages on some links.
     Drop,
-    /// Loses a share of the messages.
+    /// Drops a fraction of the messages.
     Lossy,
-    /// Delays all of some messages.
+    /// Delays all messages on some links.
     Hold,
-    /// Delays a share of the messages.
+    /// Delays a fraction of the messages.
     Reorder,
     Duplicate,
     Clock,
@@ -63,7 +63,7 @@ pub(super) struct Reaction {
     pub(super) probability: f64,
     /// The longest time between the signal and the fault.
     pub(super) delay: u64,
-    /// The least time between two reactions, which keeps frequent signals from dominating.
+    /// The minimum time between two reactions, which keeps frequent signals from dominating.
     pub(super) pause: u64,
     /// Whether the target is the receiver of a message instead of its sender.
     pub(super) at_receiver: bool,
@@ -73,9 +73,9 @@ pub(super) struct Reaction {
 pub(super) struct Mix {
     /// The enabled actions.
     strikes: Vec<Strike>,
-    /// The mean time between faults that react to nothing.
+    /// The mean time between spontaneous faults, which no signal triggers.
     pub(super) gap: u64,
-    /// The share of the signals to which it reacts.
+    /// The fraction of signals that have a reaction.
     pub(super) reactivity: f64,
     duration: u64,
     salt: u64,

@@ -1,4 +1,4 @@
-//! A running nemesis: draws faults from its mix, and ends each of them.
+//! A running nemesis: draws faults from its swarm configuration and schedules their recoveries.
 
 use std::ops::Range;
 use std::time::Duration;
@@ -17,20 +17,20 @@ pub(super) struct ActiveNemesis {
     nemesis: std::sync::Arc<Nemesis>,
     window: Range<u64>,
     peers: u32,
-    /// The peers that may crash, and those that may lose their disks. Both ascend.
+    /// The peers that may crash, and those that may lose their disks. Both are sorted.
     victims: Vec<u32>,
     forgetful: Vec<u32>,
     rng: Rng,
     mix: Mix,
-    /// For each signal seen so far: its hash, its reaction, and the earliest time of the next one.
+    /// For each signal seen so far: its hash, its reaction, and the earliest time of the next reaction.
     reactions: Vec<(u64, Option<Reaction>, u64)>,
-    /// The time of the next fault that reacts to nothing.
+    /// The time of the next spontaneous fault.
     next_random: u64,
-    /// Faults to come, with their times and targets.
+    /// Scheduled faults, with their times and targets.
     strikes: Vec<(u64, Strike, u32)>,
-    /// The faults that end those in effect.
+    /// The scheduled recoveries from the active faults.
     recoveries: Decided,
-    /// The peers that it has crashed and not restarted, and how many of them never restart.
+    /// The peers that the nemesis has crashed and not restarted. `killed` counts those that never restart.
     down: Vec<u32>,
     killed: usize,
     is_over: bool,
@@ -60,19 +60,19 @@ impl ActiveNemesis {
         self.window.clone()
     }
 
-    /// Draws another mix for the time from `time` on, and other ends for some of the faults in effect.
+    /// Draws a new mix that applies from `time` on, and reschedules some of the pending recoveries.
     pub(super) fn reseed(&mut self, seed: u64, time: u64, focus: Option<u32>) {
         let time = time.max(self.window.start);
         self.rng = Rng::new(seed);
         let fresh = Mix::draw(&mut self.rng, &self.nemesis, nanos(self.nemesis.duration));
-        // The mix that led to a rare state may well lead further.
+        // Sometimes keep the mix that reached the rare state, because it may reach further ones.
         if focus.is_none() || self.rng.chance(0.7) {
             self.mix = fresh.clone();
         }
         self.reactions.clear();
         self.strikes.clear();
         self.next_random = time + self.rng.below(2 * self.mix.gap);
-        // Half of the branches have no faults but the first ones, so that the protocol can act on the rare state.
+        // Half of the branches get only their initial faults, so that the protocol can act on the rare state.
         if focus.is_some() && self.rng.chance(0.5) {
             self.mix.reactivity = 0.0;
             self.next_random = self.window.end;
@@ -168,7 +168,7 @@ impl ActiveNemesis {
         self.strikes.push((time + 1 + self.rng.below(delay + 1), strike, target));
     }
 
-    /// A duration near the strike's, in whole milliseconds where the window allows.
+    /// Draws a duration near the typical one, in whole milliseconds unless the end of the window cuts it short.
     fn length(&mut self, time: u64, strike: Strike) -> Duration {
         let length = (strike.length / 2 + self.rng.below(strike.length + 1)).next_multiple_of(MILLISECOND);
         Duration::from_nanos(length.min(self.window.end - time))
@@ -223,7 +223,7 @@ impl ActiveNemesis {
         }
     }
 
-    /// Crashes a peer until `end`, or for good, unless that exceeds the fault model.
+    /// Crashes a peer until `end`, or permanently for `None`, unless that would exceed the fault model.
     fn crash(&mut self, time: u64, end: Option<u64>, peer: u32, stage: &dyn Stage, out: &mut Decided) {
         let has_room = self.nemesis.down_max.is_none_or(|most| self.down.len() < most as usize)
             && (end.is_some() || 2 * (self.killed + 1) < self.victims.len());

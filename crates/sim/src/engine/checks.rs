@@ -13,7 +13,6 @@ use crate::recording::{Kinds, Recording};
 use crate::shard::Shard;
 
 impl<P: Simulable, F: Form<P>> Engine<P, F> {
-    /// Checks these properties from now on.
     pub(crate) fn install_monitors(&mut self, checks: &Checks<P>) {
         let peers = self.settings.peers;
         for shard in &mut self.shards {
@@ -28,12 +27,11 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         self.shards.iter_mut().for_each(|shard| shard.recorder.build_only(kinds));
     }
 
-    /// What did not hold.
     pub(super) fn violations(&self) -> Vec<Violation> {
         self.shards[0].monitor.as_ref().map(|monitor| monitor.violations.clone()).unwrap_or_default()
     }
 
-    /// The run has ended: was it all right? A violation that its last window showed outweighs how it ended.
+    /// Runs the final property checks. A violation overrides the outcome `Completed` or `TimeLimit`.
     pub(super) fn check_end(&mut self, sink: &mut dyn FnMut(&TraceEvent)) {
         let Some(mut monitor) = self.shards[0].monitor.take() else { return };
         let known = monitor.violations.len();
@@ -53,7 +51,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 }
 
-/// All peers of a run, wherever they are.
+/// The peers of all shards.
 struct Everyone<'a, P: Protocol, F: Form<P>>(&'a [Shard<P, F>]);
 
 impl<P: Simulable, F: Form<P>> Peers<P> for Everyone<'_, P, F> {

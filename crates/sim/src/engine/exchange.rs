@@ -7,8 +7,8 @@ use rumormill_core::trace::Event as TraceEvent;
 
 use super::ShardStatus;
 
-/// Where shards meet. Everything is there twice, for even and odd windows: what was posted in one window
-/// is read while the next one posts.
+/// The mailboxes and barrier shared by all shards. Mailboxes are double-buffered by window parity, so one window's
+/// posts can be read while the next window's are written.
 pub(super) struct Exchange<E> {
     shards: usize,
     sides: [Side<E>; 2],
@@ -17,7 +17,7 @@ pub(super) struct Exchange<E> {
 
 struct Side<E> {
     statuses: Vec<Mutex<ShardStatus>>,
-    /// From each shard to each.
+    /// One mailbox for each (sender, receiver) pair of shards.
     letters: Vec<Mutex<Vec<(u64, E)>>>,
     records: Vec<Mutex<Vec<TraceEvent>>>,
 }
@@ -36,7 +36,7 @@ impl<E> Exchange<E> {
         Self { shards, sides: [side(), side()], barrier: Barrier::new(shards) }
     }
 
-    /// Posts what a shard did in a window; its letters are swapped for empty boxes.
+    /// Posts a shard's output for a window. The vectors in `outgoing` are swapped for empty ones.
     pub(super) fn post(
         &self,
         window: usize,
@@ -53,7 +53,7 @@ impl<E> Exchange<E> {
         *lock(&side.records[shard]) = record;
     }
 
-    /// Posts a standing anew.
+    /// Replaces the status that a shard has posted.
     pub(super) fn correct(&self, window: usize, shard: usize, shard_status: ShardStatus) {
         *lock(&self.sides[window % 2].statuses[shard]) = shard_status;
     }
@@ -63,19 +63,18 @@ impl<E> Exchange<E> {
         self.barrier.wait()
     }
 
-    /// What all shards posted.
     pub(super) fn statuses(&self, window: usize) -> Vec<ShardStatus> {
         self.sides[window % 2].statuses.iter().map(|shard_status| *lock(shard_status)).collect()
     }
 
-    /// Hands a shard its letters, sender by sender.
+    /// Passes a shard's mailboxes to `accept` in sender order.
     pub(super) fn collect(&self, window: usize, shard: usize, mut accept: impl FnMut(&mut Vec<(u64, E)>)) {
         for from in 0..self.shards {
             accept(&mut lock(&self.sides[window % 2].letters[from * self.shards + shard]));
         }
     }
 
-    /// Everything that was recorded in a window.
+    /// Takes the trace events that all shards recorded in a window.
     pub(super) fn record(&self, window: usize) -> Vec<TraceEvent> {
         let records = self.sides[window % 2].records.iter().map(|record| std::mem::take(&mut *lock(record)));
         let joined = records.reduce(|mut all, mut more| {
@@ -85,19 +84,18 @@ impl<E> Exchange<E> {
         joined.unwrap_or_default()
     }
 
-    /// Tells the others when this thread panics, so that they do not wait for it for ever.
+    /// Returns a guard that breaks the barrier if this thread panics, so that the others do not wait forever.
     pub(super) fn watch(&self) -> Watch<'_> {
         Watch { barrier: &self.barrier, ended_well: false }
     }
 }
 
-/// A panicked thread has broken the barrier already; what it left in a box does not matter.
+/// Ignores poisoning: a panicked thread has already broken the barrier, so its mailbox contents do not matter.
 fn lock<T>(mutex: &Mutex<T>) -> MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }
 
-/// A barrier that spins for a moment, since windows are short, and then sleeps, since other threads may
-/// need the core.
+/// A barrier that spins briefly, because windows are short, and then sleeps, because other threads may need the core.
 struct Barrier {
     parties: usize,
     arrived: AtomicUsize,
@@ -146,8 +144,7 @@ impl Barrier {
         if self.round.load(Ordering::Acquire) == round { Err(Broken) } else { Ok(()) }
     }
 
-    /// Wakes those who sleep. They look at the round with the lock held before they sleep, so taking it
-    /// here lets none of them miss the call.
+    /// Wakes all sleeping threads. They check the round while holding the lock, so taking it here prevents lost wakeups.
     fn wake_all(&self) {
         if *lock(&self.sleepers) > 0 {
             self.wake.notify_all();
@@ -155,14 +152,14 @@ impl Barrier {
     }
 }
 
-/// Breaks the barrier when it is dropped early: its thread panicked.
+/// Breaks the barrier if it is dropped without being disarmed, which means that its thread panicked.
 pub(super) struct Watch<'a> {
     barrier: &'a Barrier,
     ended_well: bool,
 }
 
 impl Watch<'_> {
-    /// The thread has no more to do.
+    /// Disarms the guard.
     pub(super) fn end(mut self) {
         self.ended_well = true;
     }

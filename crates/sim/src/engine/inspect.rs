@@ -12,7 +12,7 @@ use crate::recording::{Recording, name_of, text_of};
 use crate::shard::Shard;
 
 impl<P: Simulable, F: Form<P>> Engine<P, F> {
-    /// What is kept of a peer, at most `limit` of each kind.
+    /// Returns a peer's runtime state, with at most `limit` items of each kind.
     pub(super) fn look_at(&self, peerid: u32, limit: usize) -> Option<Inspection> {
         let book = self.cell(peerid)?.book;
         let (shard, index) = self.place_of(peerid);
@@ -63,7 +63,7 @@ fn status(book: crate::peers::Book, backlog: Option<bool>) -> PeerStatus {
     }
 }
 
-/// Something that comes, or waits, in words.
+/// Describes a scheduled or queued input.
 fn pending<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, time: Option<u64>, event: &EventOf<P, F>) -> Pending {
     let at = time.map(Instant::from_nanos);
     match &event.input {
@@ -109,7 +109,7 @@ fn disk<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, index: usize, limit: usiz
     };
     DiskView {
         bytes: durable.iter().map(|(key, value)| (key.len() + value.len()) as u64).sum(),
-        // What is being written is news, and stands first.
+        // Pending writes come first, so that the limit cuts off the older entries instead.
         entries: Listed::of(in_flight.flatten().chain(durable.iter().map(entry)), limit),
     }
 }

@@ -8,34 +8,32 @@ use crate::calendar::BUCKET_BITS;
 use crate::network::Model;
 use crate::settings::{Settings, StopRule};
 
-/// Where a run is.
+/// The virtual time, current window and outcome of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Scheduler {
-    /// Buckets of a window.
+    /// The width of a window in buckets.
     width: u64,
     time_limit: u64,
     stop: StopRule,
-    /// Everything up to this time has happened.
+    /// All events up to this time have occurred.
     time: u64,
-    /// The window under way, when a stop fell into it: it reaches to before this bucket. Whether the run is
-    /// over is asked between windows only, or the answer would depend on where somebody stopped it.
+    /// The exclusive end bucket of the current window, if the run was paused inside it. Termination is checked only
+    /// between windows; otherwise the outcome would depend on where the run was paused.
     window: Option<u64>,
-    /// How it ended.
     pub(crate) ended: Option<Outcome>,
-    /// The time of its end.
     pub(crate) ended_at: Option<u64>,
-    /// Is no peer left?
+    /// Whether all peers are permanently down.
     deserted: bool,
 }
 
-/// What to do next.
+/// The next step of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Step {
-    /// Go through the buckets before `end`, up to this time.
+    /// Process the buckets before `end`, up to `time_max`.
     Window { end: u64, time_max: u64 },
-    /// The same, and then wait: the rest of the window is later than asked for.
+    /// Like `Window`, then pause: the rest of the window is after the requested time.
     Part { end: u64, time_max: u64 },
-    /// Wait: whatever comes next is later than asked for.
+    /// Pause: the next event is after the requested time.
     Pause,
     /// The run is over.
     End,
@@ -55,7 +53,7 @@ impl Scheduler {
         }
     }
 
-    /// Does it go in the windows that these settings ask for?
+    /// Returns whether this (loaded) scheduler is consistent with the settings.
     pub(crate) fn is_of(&self, settings: &Settings) -> bool {
         let fresh = Self::new(settings, Model::new(&settings.plan.network.latency).least());
         let time_fits = self.time <= u64::MAX >> 1;
@@ -66,17 +64,17 @@ impl Scheduler {
             && self.window.is_none_or(holds_now)
     }
 
-    /// The time up to which everything has happened, and nothing after it.
+    /// Returns the current time. All events up to it have occurred, and no later one.
     pub(crate) fn now(&self) -> u64 {
         self.time
     }
 
-    /// Why it failed, if it did so by itself.
+    /// Returns the reason if the scheduler itself failed the run.
     pub(crate) fn failure(&self) -> Option<String> {
         self.deserted.then(|| "all peers are permanently down".into())
     }
 
-    /// Decides what comes next, without passing `until`, from what all shards say.
+    /// Decides the next step from the statuses of all shards, without passing `until`.
     pub(crate) fn step(&mut self, shards: &[ShardStatus], until: u64) -> Step {
         if self.ended.is_some() {
             return Step::End;
@@ -84,7 +82,7 @@ impl Scheduler {
         if let Some(end) = self.window {
             return self.window(end, until);
         }
-        // The window before ended with this time.
+        // The exclusive end of the previous window.
         let over = self.time + 1;
         if let Some(at) = shards.iter().find_map(|shard| shard.violated) {
             return self.end(Outcome::Violated, at);
@@ -108,7 +106,7 @@ impl Scheduler {
         }
     }
 
-    /// The window that ends before this bucket, or the part of it that was asked for.
+    /// Returns the window that ends before bucket `end`, or its part up to `until`.
     fn window(&mut self, end: u64, until: u64) -> Step {
         let over = end << BUCKET_BITS;
         if until < over.min(self.time_limit) {
@@ -121,12 +119,12 @@ impl Scheduler {
         Step::Window { end, time_max: if over > self.time_limit { self.time_limit } else { u64::MAX } }
     }
 
-    /// It was stopped early, at this time of the window that ends before a bucket.
+    /// Records that the run was paused at `time`, inside the window that ends before bucket `end`.
     pub(crate) fn stopped(&mut self, end: u64, time: u64) {
         (self.window, self.time) = (Some(end), time);
     }
 
-    /// Nothing happens up to this time.
+    /// Advances the time to `until`. No event occurs by then.
     fn pause(&mut self, until: u64) -> Step {
         self.time = self.time.max(until.min(self.time_limit));
         Step::Pause

@@ -11,8 +11,8 @@ use crate::recording::Recording;
 use crate::shard::probe::Probe;
 
 impl<P: Simulable, F: Form<P>> Engine<P, F> {
-    /// Goes on until right after this event, but not beyond `until`; says whether it happened. Whatever else
-    /// happens at its time in other shards has happened then.
+    /// Advances to just after `event`, but not beyond `until`, and returns whether it occurred. Other shards also
+    /// process all their events of the same time.
     pub(super) fn go_to(&mut self, event: EventId, until: u64) -> bool {
         let owner = if event.peerid() == 0 { 0 } else { self.place_of(event.peerid()).0 };
         self.look_for(Some(event));
@@ -39,8 +39,8 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         }
     }
 
-    /// Goes on by about this many activations, at least one window, but not beyond `until`; the outcome when
-    /// the run has ended.
+    /// Advances by about `activations` and at least one window, but not beyond `until`. Returns the outcome if the run
+    /// has ended.
     pub(super) fn go_some(&mut self, until: u64, activations: u64) -> Option<Outcome> {
         self.look_for(None);
         let enough = self.tally().events.saturating_add(activations);
@@ -57,7 +57,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         self.scheduler.ended
     }
 
-    /// Looks for this event from now on, and for no other.
+    /// Sets the event to seek, replacing the previous one.
     pub(super) fn look_for(&mut self, event: Option<EventId>) {
         for shard in &mut self.shards {
             shard.recorder.seek(event);
@@ -70,7 +70,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         }
     }
 
-    /// Watches a peer, and what else is found, from now on.
+    /// Installs probes that capture this peer's state and the sought event's message.
     pub(super) fn put_probe(&mut self, peerid: u32, clone: fn(&P) -> P) {
         let watched = (1..=self.settings.peers).contains(&peerid).then(|| self.place_of(peerid));
         for (number, shard) in self.shards.iter_mut().enumerate() {

@@ -12,7 +12,7 @@ use crate::machine::Simulable;
 use crate::recording::Recording;
 use crate::shard::Shard;
 
-/// Makes several things at once, each on a thread of its own.
+/// Maps each input on its own thread.
 pub(super) fn in_parallel<I: Send, T: Send>(inputs: Vec<I>, make: impl Fn(I) -> T + Sync) -> Vec<T> {
     let made: Vec<Mutex<Option<T>>> = inputs.iter().map(|_| Mutex::new(None)).collect();
     std::thread::scope(|scope| {
@@ -29,7 +29,7 @@ pub(super) fn in_parallel<I: Send, T: Send>(inputs: Vec<I>, make: impl Fn(I) -> 
     made.into_iter().filter_map(|place| place.into_inner().unwrap_or_else(std::sync::PoisonError::into_inner)).collect()
 }
 
-/// Moves a run on, each shard by a thread of its own; the calling thread takes the first.
+/// Advances a run with one thread for each shard. The calling thread runs the first shard.
 pub(super) fn advance<P: Simulable, F: Form<P>>(
     shards: &mut [Shard<P, F>],
     scheduler: &mut Scheduler,
@@ -48,7 +48,7 @@ pub(super) fn advance<P: Simulable, F: Form<P>>(
     });
 }
 
-/// What each thread does: the decision about the next window is made by all of them, from the same facts.
+/// The loop of one thread. All threads compute the same next window from the same statuses.
 fn follow<P: Simulable, F: Form<P>>(
     exchange: &Exchange<EventOf<P, F>>,
     shard: &mut Shard<P, F>,
@@ -62,7 +62,7 @@ fn follow<P: Simulable, F: Form<P>>(
     for window in 0.. {
         let record = shard.take_record();
         exchange.post(window, index, shard.shard_status(), &mut shard.outgoing, record);
-        // The thread that panicked tells why: the scope passes its panic on.
+        // Another thread has panicked, and the scope propagates its panic.
         let Ok(()) = exchange.meet() else { break };
         exchange.collect(window, index, |letters| shard.accept(letters));
         if F::Recorder::ON && index == 0 {
@@ -71,11 +71,11 @@ fn follow<P: Simulable, F: Form<P>>(
             recorded(&mut record);
         }
         if F::Recorder::ON && shard.monitor.is_some() {
-            // What the first shard read may end the run, and all must know before they decide.
+            // The first shard may have just found a violation, which all shards must see before they decide.
             exchange.correct(window, index, shard.shard_status());
             let Ok(()) = exchange.meet() else { break };
         }
-        // What a part of a window sent and recorded has been handed over.
+        // Stop only here, after the output of a partial window has been exchanged.
         if is_enough {
             break;
         }

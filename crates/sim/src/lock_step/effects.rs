@@ -1,4 +1,4 @@
-//! The runtime that a Rust protocol sees in a lock-step child: it collects effects, and asks the host for the rest.
+//! The runtime of a Rust protocol in a lock-step child. It collects effects and forwards queries to the host.
 
 use std::collections::BTreeMap;
 use std::fmt;

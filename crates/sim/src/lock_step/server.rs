@@ -17,7 +17,7 @@ use super::effects::{Collector, QueryHost, Timers};
 use super::wire::{Check, Command, Greeting, Handle, Hello, Octets, PropertyInfo, Query, Reply, Scope, VERSION};
 use crate::catch_panic;
 
-/// Serves a protocol to the `rumormill` that started this program, until that one is done with it. Call it from `main`,
+/// Serves a protocol to the `rumormill` that started this program, until it disconnects. Call this from `main`,
 /// and name the program in an experiment: `protocol = lock_step(["cargo", "run", "--release"])`.
 ///
 /// A run has the same digest as in this process. A search is slower, and is not guided by coverage.
@@ -88,7 +88,7 @@ struct HostedPeer<P: Launch> {
 
 struct Server<P: Launch> {
     properties: Vec<Property<P>>,
-    /// Each with its number of peers.
+    /// Each configuration with its number of peers.
     configs: BTreeMap<Handle, (P::Config, u32)>,
     peers: BTreeMap<Handle, HostedPeer<P>>,
     invariants: BTreeMap<Handle, Box<dyn Invariant<P>>>,

@@ -17,8 +17,8 @@ pub const VERSION: u32 = 1;
 /// The maximum length of a line from the child.
 pub const LINE_BYTES_MAX: u64 = 16 << 20;
 
-/// What an error begins with if it is about the program's source and not about the run. A search then ends without a
-/// counterexample.
+/// The prefix of an error that concerns the program's source rather than the run. Such an error ends a search without
+/// a counterexample.
 pub const REFUSED: &str = "invalid program: ";
 
 /// Names an object in the child: a configuration, a peer, or a property's memory. The host chooses it.
@@ -31,7 +31,7 @@ pub type Handle = u64;
 pub struct Greeting {
     #[serde(flatten)]
     pub hello: Hello,
-    /// What the user should know about the program's source.
+    /// Warnings about the program's source.
     pub warnings: Vec<String>,
     /// Whether [`Command::State`] of a trace property's memory returns its evidence.
     pub reports_evidence: bool,
@@ -173,7 +173,7 @@ pub enum Effect {
     Publish(String, u64, String),
 }
 
-/// What stands for a message in the trace and the digest, if its body is not readable itself.
+/// Represents a message in the trace and the digest if its body is opaque.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub struct Description {
     pub text: String,
@@ -181,7 +181,7 @@ pub struct Description {
     pub hash: u64,
 }
 
-/// A question during an activation. The answer is a list of byte strings, which is empty for "no".
+/// A query to the host during an activation. The answer is a list of byte strings, which is empty for "no".
 #[derive(Debug, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 pub enum Query {

@@ -10,12 +10,12 @@ use rumormill_core::{Rng, time::nanos};
 /// The minimum latency of the simulated network, 100 µs. Shorter latencies are raised to it.
 pub const LATENCY_MIN: Duration = Duration::from_micros(100);
 
-/// The longest latency drawn: an hour. Lognormal spans have no end of their own.
+/// The cap on sampled latencies, one hour. The lognormal distribution is unbounded.
 const LATENCY_MAX: f64 = 3.6e12;
 
 const LEAST: u64 = 100_000;
 
-/// A latency in the form in which it is drawn: nanoseconds.
+/// A latency distribution in nanoseconds, prepared for sampling.
 #[derive(Clone)]
 pub(crate) enum Model {
     Constant(u64),
@@ -34,7 +34,7 @@ impl Model {
                 Self::Uniform { min, width: nanos(*max).max(min) - min + 1 }
             }
             Latency::LogNormal { min, median, sigma } => {
-                // The logarithm of a median of zero is no number; a nanosecond is as good as none.
+                // The logarithm of zero is undefined, so a zero median is raised to one nanosecond.
                 let mu = libm::log(nanos(*median).max(1) as f64);
                 Self::LogNormal { min: nanos(*min).max(LEAST), mu, sigma: *sigma }
             }
@@ -44,12 +44,12 @@ impl Model {
                 latency: regions.latency.iter().map(|&latency| nanos(latency).max(LEAST)).collect(),
                 jitter: regions.jitter,
             },
-            // Settings with another one do not pass their check.
+            // Validation rejects any other model.
             _ => Self::Constant(LEAST),
         }
     }
 
-    /// What every message takes at least.
+    /// Returns the minimum latency.
     pub(crate) fn least(&self) -> u64 {
         match self {
             Self::Constant(latency) => *latency,
@@ -59,7 +59,7 @@ impl Model {
         }
     }
 
-    /// How long a message from one peer to another takes.
+    /// Samples the latency of one message.
     #[inline]
     pub(crate) fn latency(&self, draw: &mut Rng, from: u32, to: u32) -> u64 {
         match self {
@@ -82,7 +82,7 @@ fn one_way(round_trip_us: u32) -> u64 {
     (u64::from(round_trip_us) * 500).max(LEAST)
 }
 
-/// By Box and Muller's transform of two uniform draws (Annals of Mathematical Statistics, 1958).
+/// Uses the Box-Muller transform of two uniform samples (Annals of Mathematical Statistics, 1958).
 fn log_normal(draw: &mut Rng, mu: f64, sigma: f64) -> u64 {
     let radius = libm::sqrt(-2.0 * libm::log(1.0 - draw.unit()));
     let normal = radius * libm::cos(TAU * draw.unit());

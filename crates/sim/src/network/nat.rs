@@ -16,13 +16,13 @@ use crate::peers::Sparse;
 const SENT: u64 = 1 << 31;
 const RECEIVED: u64 = 1 << 30;
 
-/// Stands for every destination.
+/// The wildcard destination.
 const ANY: u32 = 0;
 
 /// The NATs of all peers, and the mappings of one shard's peers.
 #[derive(Clone, Default)]
 pub(crate) struct Nats {
-    /// The last one that names a peer applies.
+    /// The NAT faults in effect. The last one that names a peer applies to it.
     pub(super) faults: Vec<Arc<Moment>>,
     /// When each entry expires.
     pub(super) entries: Sparse<u64>,
@@ -39,7 +39,7 @@ pub(super) const fn is_entry(key: u64) -> bool {
 
 impl Nats {
     pub(super) fn apply(&mut self, moment: &Arc<Moment>) {
-        // The mappings of these peers end, and so does what others know of their ports.
+        // Remove the mappings of these peers, and the ports of theirs that others have learned.
         self.entries.retain(|&key, _| {
             !moment.names(if key & SENT == 0 { (key & !RECEIVED) as u32 } else { (key >> 32) as u32 })
         });

@@ -15,7 +15,7 @@ fn packet(from: u32, to: u32, sequence: u32) -> Packet {
     Packet { time: 1_000, from, to, sequence, bytes: 100 }
 }
 
-/// What becomes of ten thousand messages.
+/// Sends 10,000 messages from peer 1 to peer 2.
 fn fates(network: &mut Network) -> Vec<Fate> {
     (0..10_000).map(|sequence| network.fate(packet(1, 2, sequence))).collect()
 }
@@ -68,7 +68,7 @@ fn a_link_of_limited_bandwidth_queues_and_overflows() {
 
 #[test]
 fn all_links_of_a_peer_share_its_line() {
-    // 100 bytes at 8 Mbit/s take 100 µs, and as long again on a link that is no faster.
+    // 100 bytes at 8 Mbit/s take 100 µs on the uplink, and another 100 µs on a link of the same bandwidth.
     let mut shared = network(Conditions { upload: Some(8_000_000), ..Conditions::default() });
     let arrivals = [2, 3, 4].map(|to| shared.fate(packet(1, to, to)));
     assert_eq!(arrivals, [1, 2, 3].map(|before| Fate::Arrives(ON_TIME + before * 100_000)));

@@ -4,16 +4,15 @@ use std::collections::VecDeque;
 
 use crate::limits::WAITING_PER_PEER;
 
-/// A backlog and what waits before it.
 #[derive(Clone)]
 pub(crate) struct Backlog<E> {
     pub(crate) paused: bool,
-    /// Nanoseconds that each input takes.
+    /// The processing time of each input in nanoseconds.
     pub(crate) by: u64,
-    /// Is a wake-up on its way, which takes the first input in?
+    /// Whether a wake-up is scheduled to handle the first input.
     pub(crate) waking: bool,
     waiting: VecDeque<E>,
-    /// How many of those are messages.
+    /// The number of messages in `waiting`.
     messages: usize,
 }
 
@@ -24,7 +23,7 @@ impl<E> Default for Backlog<E> {
 }
 
 impl<E> Backlog<E> {
-    /// Lets an input wait; a message beyond the bound comes back.
+    /// Queues an input. Returns it instead if it is a message and the queue is full.
     pub(crate) fn push(&mut self, input: E, is_message: bool) -> Option<E> {
         if is_message && self.messages == WAITING_PER_PEER {
             return Some(input);
@@ -34,7 +33,6 @@ impl<E> Backlog<E> {
         None
     }
 
-    /// The first input that waits.
     pub(crate) fn pop(&mut self, is_message: impl Fn(&E) -> bool) -> Option<E> {
         let first = self.waiting.pop_front()?;
         self.messages -= usize::from(is_message(&first));
@@ -45,13 +43,12 @@ impl<E> Backlog<E> {
         self.waiting.is_empty()
     }
 
-    /// Is it of no use any more?
+    /// Returns whether the backlog can be removed: it is empty, and the peer is neither paused nor slow.
     pub(crate) fn is_open(&self) -> bool {
         !self.paused && self.by == 0 && self.waiting.is_empty()
     }
 
-    /// The peer crashed: nothing waits any more, and a frozen process is gone. A slow machine stays slow.
-    /// Returns what waited.
+    /// Takes the queued input after a crash. A crash ends a pause, but a slow machine stays slow.
     pub(crate) fn crash(&mut self) -> VecDeque<E> {
         (self.paused, self.waking, self.messages) = (false, false, 0);
         std::mem::take(&mut self.waiting)

@@ -2,10 +2,10 @@
 
 use serde::{Deserialize, Serialize};
 
-/// A peer's clock, which was off by `offset_ns` at `since` and drifts from there.
+/// A peer's clock, which had the offset `offset_ns` at time `since` and drifts from then on.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Clock {
-    /// On the run's clock.
+    /// In the run's time.
     pub(crate) since: u64,
     pub(crate) offset_ns: i64,
     pub(crate) drift_ppm: i32,
@@ -13,23 +13,23 @@ pub(crate) struct Clock {
 
 const MILLION: i128 = 1_000_000;
 
-/// The fastest drift, in parts per million either way.
+/// The maximum absolute drift in parts per million.
 pub(crate) const DRIFT_PPM_MAX: u32 = 500_000;
 
 impl Clock {
-    /// Does it go forward, and not absurdly fast?
+    /// Returns whether the drift is within bounds, which also keeps the clock moving forward.
     pub(crate) fn is_sound(&self) -> bool {
         self.drift_ppm.unsigned_abs() <= DRIFT_PPM_MAX
     }
 
-    /// What it shows at this time of the run; never less than zero.
+    /// Converts the run's time to local time, saturating at zero.
     pub(crate) fn shows(&self, time: u64) -> u64 {
         let passed = i128::from(time.saturating_sub(self.since)) * (MILLION + i128::from(self.drift_ppm)) / MILLION;
         let shown = i128::from(self.since) + i128::from(self.offset_ns) + passed;
         u64::try_from(shown.max(0)).unwrap_or(u64::MAX)
     }
 
-    /// How long the run takes while this clock goes on by `span`.
+    /// Converts a duration on this clock to a duration in the run's time.
     pub(crate) fn takes(&self, span: u64) -> u64 {
         let taken = i128::from(span) * MILLION / (MILLION + i128::from(self.drift_ppm));
         u64::try_from(taken).unwrap_or(u64::MAX)

@@ -8,24 +8,24 @@ use serde::{Deserialize, Serialize};
 
 use crate::limits::HELD_PER_PEER;
 
-/// A key and its new value; none removes the key.
+/// A key and its new value. `None` removes the key.
 pub(crate) type Write = (Vec<u8>, Option<Vec<u8>>);
 
-/// The writes of several activations, each with the time at which they are durable.
+/// The writes of several activations, each batch with the time at which it becomes durable.
 pub(crate) type Behind = VecDeque<(u64, Vec<Write>)>;
 
-/// A peer's disk. `W` is an effect that may have to wait.
+/// A peer's disk. `W` is the type of the effects that wait for writes.
 #[derive(Clone)]
 pub(crate) struct Disk<W> {
     durable: BTreeMap<Vec<u8>, Vec<u8>>,
-    /// Writes and what came after them, in order.
+    /// Awaited writes and the effects queued behind them, in order.
     outbox: VecDeque<Held<W>>,
     /// Writes for which no effect waits. They are newer than all writes in the outbox.
     pub(crate) behind: Behind,
     pub(crate) faults: FaultState,
 }
 
-/// What a disk remembers for its faults.
+/// The state needed to simulate disk faults.
 #[derive(Clone, Default, Serialize, Deserialize)]
 pub(crate) struct FaultState {
     /// The contents to which a rollback returns.
@@ -37,21 +37,20 @@ pub(crate) struct FaultState {
     pub(crate) is_rolled_back: bool,
 }
 
-/// Something that waits for a disk.
+/// An entry of a disk's outbox.
 #[derive(Clone, Serialize, Deserialize)]
 pub(crate) enum Held<W> {
     /// The writes of one activation.
     Writes {
-        /// When they are durable.
         durable_at: u64,
-        /// In the order asked for.
+        /// In the order in which they were issued.
         writes: Vec<Write>,
     },
-    /// An effect that leaves once everything before it is durable.
+    /// An effect that is released once all earlier writes are durable.
     Effect(W),
 }
 
-/// More is held back than memory has room for.
+/// A disk's queue has exceeded its bound.
 #[derive(Debug)]
 pub(crate) struct OutOfMemory;
 
@@ -93,7 +92,6 @@ impl<W> Disk<W> {
         (key, before)
     }
 
-    /// Applies a fault.
     pub(crate) fn suffer(&mut self, fault: DiskFault, mut draw: Rng) {
         match fault {
             DiskFault::Copy => self.faults.copy.clone_from(&self.durable),
@@ -137,7 +135,7 @@ impl<W> Disk<W> {
         if self.behind.len() > HELD_PER_PEER { Err(OutOfMemory) } else { Ok(()) }
     }
 
-    /// Lets something wait for what was held before it.
+    /// Appends an entry to the outbox.
     pub(crate) fn hold(&mut self, held: Held<W>) -> Result<(), OutOfMemory> {
         if self.outbox.len() == HELD_PER_PEER {
             return Err(OutOfMemory);
@@ -146,7 +144,7 @@ impl<W> Disk<W> {
         Ok(())
     }
 
-    /// Makes durable what is due and returns the next effect that need not wait any longer.
+    /// Commits the writes that are due by `time`, and returns the next effect that is no longer blocked.
     pub(crate) fn release(&mut self, time: u64) -> Option<W> {
         loop {
             while self.outbox.is_empty() {
@@ -163,13 +161,13 @@ impl<W> Disk<W> {
         }
     }
 
-    /// Does nothing wait?
+    /// Returns whether the outbox is empty.
     pub(crate) fn is_idle(&self) -> bool {
         self.outbox.is_empty()
     }
 
-    /// A crash: what waited never leaves. Of the writes under way all are lost, or with the plan's
-    /// probability a random prefix stays.
+    /// Discards the held effects and the pending writes. With probability `keeps_unsynced`, a random prefix of the
+    /// writes survives.
     pub(crate) fn crash(&mut self, plan: plan::Disk, mut draw: Rng) {
         let outbox = std::mem::take(&mut self.outbox);
         let written = outbox.into_iter().filter_map(|held| match held {
@@ -183,19 +181,19 @@ impl<W> Disk<W> {
         }
     }
 
-    /// The disk is replaced by an empty one.
+    /// Replaces the disk with an empty one.
     pub(crate) fn wipe(&mut self) {
         self.durable.clear();
         self.faults.undo.clear();
         self.faults.is_rolled_back = false;
     }
 
-    /// What is durable and what waits, for a snapshot.
+    /// Returns the durable entries and the outbox, for a snapshot.
     pub(crate) fn store(&self) -> (&BTreeMap<Vec<u8>, Vec<u8>>, impl Iterator<Item = &Held<W>>) {
         (&self.durable, self.outbox.iter())
     }
 
-    /// A disk as it was stored.
+    /// Restores a disk from a snapshot.
     pub(crate) fn put_back(durable: BTreeMap<Vec<u8>, Vec<u8>>, outbox: impl IntoIterator<Item = Held<W>>) -> Self {
         Self { durable, outbox: outbox.into_iter().collect(), ..Self::default() }
     }

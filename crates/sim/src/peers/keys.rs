@@ -5,16 +5,16 @@ use std::sync::{Mutex, OnceLock, PoisonError};
 use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
 use rumormill_core::{PeerId, Signature};
 
-/// Good signatures that are remembered, at most: 512 KiB. A newer one takes the place of an older.
+/// The number of slots (512 KiB) in the cache of valid signatures. A new entry evicts the one in its slot.
 const REMEMBERED: usize = 1 << 14;
 
-/// The keys of all peers of a run, each made when it is first needed. A run without signatures has none.
+/// The keys of all peers, derived lazily. A run without signatures derives none.
 pub(crate) struct Keys {
     seed: u64,
     peers: u32,
     made: OnceLock<Box<[OnceLock<SigningKey>]>>,
-    /// BLAKE3 hashes of (public key, signature, bytes) that verified, each at the place that its first bytes
-    /// say. A message goes through many peers; each checks it, but here the sums are done once.
+    /// A direct-mapped cache of the BLAKE3 hashes of verified (public key, signature, bytes). Many peers verify the
+    /// same message, and the cache lets them share one verification.
     good: Mutex<Box<[[u8; 32]]>>,
 }
 
@@ -24,11 +24,10 @@ impl Keys {
     }
 
     pub(crate) fn sign(&self, me: PeerId, bytes: &[u8]) -> Signature {
-        // A peer of the run has a key; another cannot sign.
+        // A peer outside the run has no key and gets an invalid signature.
         self.key(me).map_or(Signature([0; 64]), |key| Signature(key.sign(bytes).to_bytes()))
     }
 
-    /// The public key of a peer, if it has one.
     pub(crate) fn public(&self, peer: PeerId) -> Option<[u8; 32]> {
         self.key(peer).map(|key| key.verifying_key().to_bytes())
     }

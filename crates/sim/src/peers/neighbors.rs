@@ -9,24 +9,24 @@ use super::Book;
 /// The neighbors of the peers of a shard.
 #[derive(Clone)]
 pub(crate) enum Neighbors {
-    /// One row after the other; each peer's [`Book`] says where its row is. Branches of a run share them.
+    /// Concatenated lists, which branches of a run share. Each peer's [`Book`] has the position of its list.
     Rows(Arc<Vec<PeerId>>),
-    /// Everybody but the peer itself: one list for all, in which one peer is left out at the moment.
+    /// A complete graph: one shared list of all peers, which omits the peer that was last activated.
     Everybody {
         /// The first peer of the shard.
         first: u32,
-        /// The peer that is left out.
+        /// The peer that is currently omitted.
         without: u32,
-        /// All others, ascending.
+        /// All other peers in ascending order.
         ids: Vec<PeerId>,
     },
 }
 
-/// Up to this many peers have a row each even when everybody knows everybody.
+/// Up to this many peers, each has its own list even in a complete graph.
 const ROWS_MAX: u32 = 1_024;
 
 impl Neighbors {
-    /// For the peers from number `first` on; notes in their books where their rows are.
+    /// Builds the lists of the peers from number `first` on, and stores each list's position in `books`.
     pub(crate) fn new<'a>(
         topology: Topology,
         seed: u64,
@@ -57,7 +57,7 @@ impl Neighbors {
         Self::Rows(Arc::new(ids))
     }
 
-    /// Reads both ends of a row, so that it is near when it is asked for.
+    /// Prefetches a peer's list by reading both of its ends.
     #[inline]
     pub(crate) fn touch(&self, book: Book) -> u32 {
         let Self::Rows(ids) = self else { return 0 };
@@ -65,14 +65,14 @@ impl Neighbors {
         end(book.row) ^ end((book.row + book.degree).wrapping_sub(1))
     }
 
-    /// The neighbors of the peer at this index of the shard, which has this book.
+    /// Returns the neighbors of the peer at this index in the shard.
     #[inline]
     pub(crate) fn of(&mut self, index: usize, book: Book) -> &[PeerId] {
         match self {
             Self::Rows(ids) => &ids[book.row as usize..][..book.degree as usize],
             Self::Everybody { first, without, ids } => {
                 let me = *first + index as u32;
-                // Between the old and the new gap every peer moves by one place; the rest stays.
+                // Only the entries between the old and the new gap shift by one position.
                 for number in *without..me {
                     ids[number as usize - 1] = PeerId(u64::from(number));
                 }

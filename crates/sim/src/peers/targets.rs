@@ -8,7 +8,7 @@ use serde::{Deserialize, Serialize};
 use crate::TargetReport;
 use crate::digest::hash_bytes;
 
-/// The targets of a shard's peers. There are few.
+/// The targets of a shard's peers. There are few, so lookup is linear.
 #[derive(Clone)]
 pub(crate) struct Targets {
     peers: usize,
@@ -24,7 +24,7 @@ struct Target {
     reported: u32,
 }
 
-/// Where a peer stands with a target.
+/// One peer's status for one target.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) enum TargetState {
     /// Never reported.
@@ -42,7 +42,7 @@ impl Targets {
         Self { peers: peers as usize, all: Vec::new() }
     }
 
-    /// The number of the target of this name, which becomes known by it.
+    /// Returns the index of the target with this name, registering it if it is new.
     #[inline]
     pub(crate) fn number(&mut self, name: &'static str) -> u16 {
         match self.all.iter().position(|target| target.name == name) {
@@ -68,12 +68,12 @@ impl Targets {
         self.all[usize::from(number)].name.clone()
     }
 
-    /// A hash of the name, for the digest: numbers differ between shards.
+    /// Returns a hash of the target's name. The digest uses it because indices differ between shards.
     pub(crate) fn hash(&self, number: u16) -> u64 {
         self.all[usize::from(number)].hash
     }
 
-    /// Notes where a peer stands; returns where it stood.
+    /// Records whether a peer meets a target, and returns its previous status.
     #[inline]
     pub(crate) fn report(&mut self, number: u16, index: usize, met: bool) -> TargetState {
         let target = &mut self.all[usize::from(number)];
@@ -85,7 +85,7 @@ impl Targets {
         before
     }
 
-    /// A peer crashed: what it reported no longer holds.
+    /// Invalidates the reports of a peer that has crashed.
     pub(crate) fn forget(&mut self, index: usize) {
         for target in &mut self.all {
             let target_state = &mut target.target_states[index];
@@ -96,7 +96,7 @@ impl Targets {
         }
     }
 
-    /// Adds what this shard knows to `total`.
+    /// Adds this shard's counts to `total`.
     pub(crate) fn sum_into(&self, total: &mut BTreeMap<String, TargetReport>) {
         for target in &self.all {
             let sum = total.entry(target.name.clone().into_owned()).or_default();
@@ -105,12 +105,12 @@ impl Targets {
         }
     }
 
-    /// Name and standings of each target, for a snapshot.
+    /// Returns each target's name and per-peer statuses, for a snapshot.
     pub(crate) fn store(&self) -> impl Iterator<Item = (&str, &[TargetState])> {
         self.all.iter().map(|target| (target.name.as_ref(), target.target_states.as_slice()))
     }
 
-    /// The number of a target whose name was stored.
+    /// Like `number`, for a name from a snapshot.
     pub(crate) fn number_of_stored(&mut self, name: &str) -> u16 {
         match self.all.iter().position(|target| target.name == name) {
             Some(number) => number as u16,
@@ -118,7 +118,7 @@ impl Targets {
         }
     }
 
-    /// Puts back where a peer stood.
+    /// Restores a peer's status from a snapshot.
     pub(crate) fn put_back(&mut self, number: u16, index: usize, target_state: TargetState) {
         let target = &mut self.all[usize::from(number)];
         target.target_states[index] = target_state;

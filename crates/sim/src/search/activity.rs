@@ -7,7 +7,7 @@ use std::time::Duration;
 use rumormill_core::plan::words::span;
 use serde::{Deserialize, Serialize};
 
-/// The most kinds of operations that are told apart. Further ones count as `other`.
+/// The maximum number of distinct operation kinds. Further kinds count as `other`.
 const KINDS_MAX: usize = 16;
 
 /// What happened in the seeds that passed, without their branches.

@@ -1,6 +1,6 @@
-//! What a search has covered, and the moments from which it branches.
+//! The coverage of a search, and the points from which it branches.
 //!
-//! As in Go-Explore (Ecoffet et al., Nature 590, 2021), each coverage value keeps a few ways to reach it, and the search
+//! As in Go-Explore (Ecoffet et al., Nature 590, 2021), each coverage value keeps a few paths to it, and the search
 //! returns to those that few runs have reached.
 
 use std::collections::{BTreeMap, BTreeSet};
@@ -12,16 +12,16 @@ use rumormill_core::Rng;
 use crate::peers::Sparse;
 use crate::shard::coverage::Hit;
 
-/// The most values that are kept for each coverage item.
+/// The maximum number of values kept for each coverage item.
 const CELLS_MAX: usize = 1 << 18;
 
-/// The most ways that are kept for one value.
+/// The maximum number of paths kept for one value.
 const WAYS_MAX: usize = 16;
 
-/// The most values among which the rarest is chosen.
+/// The maximum number of sampled values among which the rarest is chosen.
 const CANDIDATES_MAX: u64 = 12;
 
-/// How many runs a value counts as having been reached by for each time that it was chosen.
+/// Each time a value is chosen counts as this many runs that reached it.
 const CHOICE_WEIGHT: u64 = 16;
 
 /// A way to reproduce a run: its seed, and the points at which its director was reseeded.
@@ -46,7 +46,7 @@ struct Cell {
     runs: u64,
     /// The number of times that it was chosen.
     chosen: u64,
-    /// Ways to reach it while faults were still possible, each from another seed.
+    /// Paths that reach the value while faults are still possible, each from a different seed.
     ways: Vec<(Arc<Path>, Hit)>,
 }
 
@@ -60,7 +60,7 @@ struct Item {
 pub(super) type Covered = BTreeMap<u32, Vec<Vec<(u64, u64)>>>;
 
 impl Item {
-    /// The cell of a value, unless the item is full.
+    /// Returns the cell of a value, creating it unless the item is full.
     fn cell(&mut self, key: u64) -> Option<&mut Cell> {
         if self.cells.len() < CELLS_MAX && !self.index.contains_key(&key) {
             self.index.insert(key, self.cells.len());
@@ -83,7 +83,7 @@ pub(super) struct Corpus {
 }
 
 impl Corpus {
-    /// Adds what a run covered. The search can branch from its moments within `window`.
+    /// Adds a run's coverage. Hits within `window` become branch points.
     pub(super) fn add(&mut self, path: &Arc<Path>, hits: &[Hit], window: &Range<u64>, rng: &mut Rng) {
         let items = self.sizes.entry(path.peers).or_default();
         for hit in hits {
@@ -105,10 +105,10 @@ impl Corpus {
         }
     }
 
-    /// Chooses a moment of a run with this many peers: that of the rarest of some values of one item.
+    /// Chooses a branch point among the runs with this many peers: the rarest of some sampled values of a random item.
     pub(super) fn choose(&mut self, peers: u32, rng: &mut Rng) -> Option<(Arc<Path>, Hit)> {
         let items = self.sizes.get_mut(&peers)?;
-        // An assertion has one value, and message orders say less than a protocol's own states.
+        // Weight items by size. Message orders (item 0) are less informative than the protocol's own states.
         let weight = |place: usize, item: &Item| (item.cells.len() as u64).min(if place == 0 { 1 } else { 32 });
         let mut draw = rng.below((0..).zip(&*items).map(|(place, item)| weight(place, item)).sum::<u64>().max(1));
         let mut items = (0..).zip(items);
@@ -125,7 +125,7 @@ impl Corpus {
         self.sizes.iter().map(|(&peers, items)| (peers, items.iter().map(Item::covered).collect())).collect()
     }
 
-    /// Adds the coverage of another search, without ways to reach it.
+    /// Adds the coverage of another search, without its paths.
     pub(super) fn absorb(&mut self, covered: Covered) {
         for (peers, theirs) in covered {
             let items = self.sizes.entry(peers).or_default();

@@ -1,4 +1,4 @@
-//! Decides whether a search without a failure has shown anything.
+//! Decides whether a search without failures is a pass or inconclusive.
 
 use std::collections::BTreeMap;
 use std::fmt;
@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 use super::{Handlers, Operations, Search};
 use crate::testing::Summary;
 
-/// Why a search without a failure is no pass.
+/// Why a search without failures is inconclusive.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Inconclusive {
@@ -106,7 +106,7 @@ pub(super) fn judge(search: &Search<'_>, summary: &Summary, witnessed: &Witnesse
         let is_idle = message + timer + request == 0;
         is_idle.then(|| format!("no run got beyond on_start: no message, timer or request was handled. {later}"))
     };
-    // The properties that every protocol has say little about one that has its own.
+    // If the protocol has its own properties, the built-in ones do not count as evidence.
     let all = search.subject.names();
     let names = if search.subject.own.is_empty() { &all } else { &search.subject.own };
     let is_unchecked = !names.is_empty() && !names.iter().any(|name| witnessed.is_seen(name));
@@ -116,7 +116,7 @@ pub(super) fn judge(search: &Search<'_>, summary: &Summary, witnessed: &Witnesse
             "no run gave {names} anything to check. Add the faults or requests that they are about, or other properties"
         )
     });
-    // An earlier gap is the cause of this one, so allowing that is enough.
+    // A missing operation or an idle run already explains the lack of evidence, so allowing that gap is enough.
     let unchecked = unchecked.filter(|_| operations.is_none() && idle.is_none()).map(|text| (Gap::NoEvidence, text));
     let mut gaps = [operations, idle.map(|text| (Gap::Idle, text)), unchecked].into_iter().flatten();
     gaps.find(|(gap, _)| !search.allowed.contains(gap)).map(|(gap, text)| {

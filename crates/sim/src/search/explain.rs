@@ -10,15 +10,15 @@ use super::subject::{Purpose, Subject, advance, reason};
 use crate::Settings;
 use crate::machine::Control;
 
-/// The most recent events among which causes are looked for.
+/// The number of recent events that are searched for causes.
 const RECENT_MAX: usize = 100_000;
 
-/// The most lines about faults and operations, about changes of state, and about the messages that led to the failure.
+/// The maximum numbers of lines for faults and operations, for state changes, and for the causal chain.
 const FAULTS_MAX: usize = 40;
 const STATES_MAX: usize = 12;
 const CHAIN_MAX: usize = 6;
 
-/// The most characters of a message or an indication.
+/// The maximum number of characters shown of a message or an indication.
 const TEXT_MAX: usize = 100;
 
 /// Returns why a run fails, and a line for each fault, operation and recent change of state, and for the causal chain
@@ -46,7 +46,7 @@ pub(super) fn explain(subject: &Subject, settings: &Settings) -> Result<(String,
     let by_id: BTreeMap<EventId, &Event> = recent.iter().map(|event| (event.id, event)).collect();
     let cause = |event: &Event| by_id.get(&event.cause?).copied();
     let last = violation.and_then(|violation| by_id.get(&violation.event?).copied());
-    // A timer's cause is mostly the same timer before it.
+    // Stop at a timer, whose cause is usually just the previous firing of the same timer.
     let chain = std::iter::successors(last, |event| cause(event).filter(|_| event.kind != Kind::Timer));
     let mut shown: Vec<&Event> = chain.filter(|event| event.kind != Kind::Sent).take(CHAIN_MAX).collect();
     shown.reverse();

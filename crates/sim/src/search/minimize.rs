@@ -1,7 +1,7 @@
-//! Shrinks a failing run to a local minimum of peers, operations, faults, single message faults and time.
+//! The shrinker: reduces a failing run to a local minimum of peers, operations, faults, message faults and time.
 //!
 //! A smaller run counts only if it fails in the same way, recovers from every fault that the original recovers from, and
-//! would still be live without faults. So it blames the protocol, and passes once that is fixed.
+//! would still be live without faults. So the failure is the protocol's fault, and disappears once that is fixed.
 
 use std::collections::BTreeSet;
 use std::time::Duration;
@@ -17,17 +17,17 @@ use super::{Case, Counterexample, Finding, Progress, Search, explain};
 use crate::machine::{CheckedEngine, Control};
 use crate::{Digest, Report, Settings, lighter_plans};
 
-/// The most runs that shrinking tries. It also ends after 30 million events.
+/// The maximum number of runs that shrinking tries. It also ends after 30 million events.
 pub const SHRINK_TRIES_MAX: u32 = 10_000;
 const EVENTS_MAX: u64 = 30_000_000;
 
-/// The range of events for finding the failure anew in smaller settings.
+/// The bounds of the event budget for reproducing the failure with smaller settings.
 const RETRY_EVENTS: (u64, u64) = (50_000, 1_000_000);
 
 /// Selections of up to this many peers are replaced with their numbers.
 const NAMED_MAX: usize = 16;
 
-/// Random message faults are replaced with single ones if there are at most so many before and after shrinking.
+/// The maximum numbers of per-message faults, before and after shrinking, that may replace random link conditions.
 const ITEMIZED_MAX: (usize, usize) = (2_000, 20);
 
 const MILLISECOND: Duration = Duration::from_millis(1);
@@ -176,7 +176,7 @@ impl Shrinker<'_> {
         self.run(&calm, |_| {}).is_some_and(|run| !self.search.subject.lacks_liveness(&run.report()))
     }
 
-    /// Makes a candidate the best run if it fails likewise.
+    /// Makes a candidate the best run if it fails in the same way.
     fn attempt(&mut self, mut candidate: Settings) -> bool {
         candidate.plan.faults.sort_by_key(|timed| timed.at);
         if !tidy(&mut candidate).is_subset(&self.lasting) || candidate == self.best {
@@ -262,7 +262,7 @@ impl Shrinker<'_> {
     fn reduce_size(&mut self) -> bool {
         let mut has_shrunk = false;
         while (self.search.smaller)(&self.best).into_iter().any(|smaller| {
-            // What a nemesis did may be outside of the fault model of a smaller run, such as one lost disk of two.
+            // The nemesis's faults may exceed the fault model of a smaller run, such as losing one of two disks.
             let mut adaptive = Settings { peers: smaller.peers, ..self.adaptive.clone() };
             restrict(&mut adaptive);
             if smaller.plan.is_adaptive() && nemeses(&smaller.plan).ne(nemeses(&adaptive.plan)) {
@@ -357,7 +357,7 @@ fn nemeses(plan: &Plan) -> impl Iterator<Item = &Fault> {
     plan.faults.iter().map(|timed| &timed.fault).filter(|fault| matches!(fault, Fault::Nemesis(_)))
 }
 
-/// Whether a fault is part of the run's input and not of its adversary.
+/// Returns whether a plan entry is workload rather than an adversarial fault.
 fn is_input(fault: &Fault) -> bool {
     matches!(fault, Fault::Request { .. } | Fault::Join { .. } | Fault::Set { .. } | Fault::Wait)
 }

@@ -1,4 +1,5 @@
-//! Which faults of a plan are never recovered from. Shrinking adds none of those: they make any protocol fail to be live.
+//! Finds the faults that a plan never recovers from. Shrinking must not add any, because they break liveness for every
+//! protocol.
 
 use std::collections::BTreeSet;
 
@@ -20,7 +21,7 @@ pub(super) enum Lasting {
     Hold(String),
 }
 
-/// Returns whether all that a fault does is to end others.
+/// Returns whether a fault only ends other faults.
 pub(super) fn is_recovery(fault: &Fault) -> bool {
     match fault {
         Fault::Heal | Fault::Restart { .. } | Fault::Resume { .. } | Fault::Link { conditions: None, .. } => true,
@@ -33,7 +34,7 @@ pub(super) fn is_recovery(fault: &Fault) -> bool {
     }
 }
 
-/// Removes the recoveries that end nothing from a plan in time order, and returns what is in effect after its last fault.
+/// Removes redundant recoveries from a time-ordered plan, and returns the faults still in effect at its end.
 pub(super) fn tidy(settings: &mut Settings) -> BTreeSet<Lasting> {
     let (seed, count, usual) = (settings.seed, settings.peers, settings.plan.network.conditions);
     let stops_peers = settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Disk { .. }));

@@ -21,19 +21,19 @@ use crate::shard::coverage::Hit;
 use crate::testing::Summary;
 use crate::{Settings, Verdict, explore};
 
-/// The seeds in one round of a guided search, and the moments from which it branches.
+/// The numbers of seeds and of branch points in one round of a guided search.
 const SEEDS_PER_ROUND: u64 = 8;
 const MOMENTS_PER_ROUND: usize = 24;
 
 /// The seeds in one round of an unguided search, for each thread.
 const SEEDS_PER_THREAD: u64 = 64;
 
-/// The most branches from one moment at a time.
+/// The maximum number of branches in one job.
 const BRANCHES_MAX: u64 = 64;
 
 enum Job {
     Seed(u64),
-    /// Branches from a moment of a run, for about this many events.
+    /// Branches from one point of a run, with a budget of about `events` events.
     Branches {
         path: Arc<Path>,
         moment: Hit,
@@ -174,7 +174,7 @@ impl Search<'_> {
         Ok(())
     }
 
-    /// Replays a path up to a moment, and continues from there several times, each with other faults.
+    /// Replays a path up to a branch point, and continues from there several times with different faults.
     fn branch(
         &self,
         path: &Path,
@@ -208,7 +208,7 @@ impl Search<'_> {
             let horizon = moment.time + log_uniform(&mut rng, duration / 200, duration / 6);
             let Some(()) = advance(&mut run, Instant::from_nanos(horizon), &mut |_| {}, is_over) else { break };
             let (hits, faulty_events) = (take_hits(&mut run), run.events());
-            // Only the end of a run shows liveness, but it is expensive. Invariants leave it a quarter of the events.
+            // Only a complete run shows liveness, but it is expensive. With invariants, it gets a quarter of the events.
             if !self.subject.has_invariants() || 4 * healing_events <= done.totals.events && rng.chance(0.25) {
                 run.shards[0].coverage = None;
                 run.shards[0].direct(|director, _| director.heal_by(horizon + 1));

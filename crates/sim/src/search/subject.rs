@@ -12,7 +12,7 @@ use crate::machine::{self, CheckedEngine, Control};
 use crate::shard::coverage::CoverageRecorder;
 use crate::{Checks, Report, Settings, Simulate, catch_panic, determinism};
 
-/// A protocol and what to check of it.
+/// A protocol and the properties to check.
 pub struct Subject {
     pub(super) type_name: &'static str,
     configure: Box<Configure>,
@@ -22,19 +22,19 @@ pub struct Subject {
     audit: Checks<Dynamic>,
     /// The protocol's properties that are not checked.
     pub(super) unchecked: Vec<&'static str>,
-    /// Those that are checked, without the ones that every protocol has.
+    /// The protocol's properties that are checked, without the built-in ones.
     pub(super) own: Vec<&'static str>,
     pub(super) coverage: Arc<[Coverage<Dynamic>]>,
 }
 
 type Configure = dyn Fn(&Parameters) -> Result<Config, ParameterError> + Send + Sync;
 
-/// What a run is for.
+/// The purpose of a run.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub(crate) enum Purpose {
     /// Searching: it records coverage.
     Search,
-    /// Only its result matters.
+    /// Checking: only the result matters.
     Check,
     /// Like `Check`, with the sampled properties too.
     Audit,
@@ -107,7 +107,7 @@ impl Subject {
         self.checks.properties.iter().any(|property| !matches!(property.rule, Rule::Eventually(_) | Rule::Trace(_)))
     }
 
-    /// Whether a run has missed its time limit, or something that should have happened by its end.
+    /// Returns whether a run reached its time limit or violated an `Eventually` property.
     pub(super) fn lacks_liveness(&self, report: &Report) -> bool {
         let mut eventual = self.audit.properties.iter().filter(|property| matches!(property.rule, Rule::Eventually(_)));
         report.outcome == Outcome::TimeLimit

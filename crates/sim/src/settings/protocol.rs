@@ -15,7 +15,7 @@ impl Settings {
         self.validate_with(Validators {
             is_request: &|text| P::request(text).is_some(),
             check_parameters: &|parameters| P::config(parameters).map(drop),
-            // Without parameters there may be no configuration to ask with. The run then fails at the first call.
+            // Without parameters there may be no configuration to validate against. The run then fails at the first call.
             operation: &|| P::config(&self.parameters).ok().map(|config| P::operation(&config, &mut Rng::new(1), 1)),
         })
     }
@@ -42,7 +42,7 @@ impl Settings {
 pub(crate) struct Validators<'a> {
     pub(crate) is_request: &'a dyn Fn(&str) -> bool,
     pub(crate) check_parameters: &'a dyn Fn(&Parameters) -> Result<(), ParameterError>,
-    /// Draws an operation, if the protocol can be asked.
+    /// Draws an operation. Returns `None` if no configuration is available.
     pub(crate) operation: &'a dyn Fn() -> Option<Option<String>>,
 }
 
@@ -56,7 +56,7 @@ impl Validators<'_> {
         })
     }
 
-    /// Checks faults in the order in which they happen. Returns the parameters after all of them.
+    /// Validates faults in time order. Returns the parameters after all of them.
     pub(crate) fn check<'a>(
         self,
         parameters: &Parameters,
@@ -99,7 +99,7 @@ impl Validators<'_> {
     }
 }
 
-/// Parameters that the run does not have, or that nothing can change.
+/// Rejects changes to unknown parameters and to the number of peers.
 fn names_known(field: &str, now: &Parameters, changes: &Parameters) -> Result<(), SettingsError> {
     changes.0.iter().try_for_each(|(name, value)| {
         let why = match now.0.get(name) {

@@ -11,7 +11,7 @@ use super::{Settings, SettingsError};
 use crate::limits;
 use crate::peers::clock::DRIFT_PPM_MAX;
 
-/// The longest span that means anything: a year. Sums of a few never overflow.
+/// The maximum duration, one year. Sums of a few such durations cannot overflow.
 const SPAN_MAX: Duration = Duration::from_secs(365 * 24 * 60 * 60);
 
 impl Settings {
@@ -56,7 +56,7 @@ impl Settings {
         if fits { Ok(()) } else { Err(SettingsError::Topology { peers, degree: u64::from(degree) }) }
     }
 
-    /// Checks a fault, also one that a person injects.
+    /// Validates a planned or injected fault.
     pub(crate) fn check_fault(&self, field: &str, fault: &Fault) -> Result<(), SettingsError> {
         let wrong = |why: &str| Err(SettingsError::Value { field: field.into(), why: why.into() });
         match fault {
@@ -281,7 +281,7 @@ fn conditions(field: &str, given: &Conditions) -> Result<(), SettingsError> {
 }
 
 fn probability(field: &str, value: f64) -> Result<(), SettingsError> {
-    // Not a number is in no range.
+    // The range check also rejects NaN.
     if (0.0..=1.0).contains(&value) { Ok(()) } else { Err(SettingsError::Probability { field: field.into(), value }) }
 }
 

@@ -14,7 +14,7 @@ use crate::peers::disk::Held;
 use crate::peers::{HELD, SKEWED};
 use crate::recording::{Kinds, Recording};
 
-/// Which peer is activated when, and what led to it.
+/// The time, peer and cause of an activation.
 pub(crate) struct Trigger<C> {
     pub(crate) time: u64,
     pub(crate) index: usize,
@@ -94,7 +94,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.effects = effects;
     }
 
-    /// What was asked for by an activation that wrote to its disk, or whose peer still waits for it.
+    /// Handles the effects of an activation that wrote to disk, or whose peer has earlier writes pending.
     fn apply_after_writes(&mut self, trigger: &Trigger<CauseOf<P, F>>, effects: &mut Vec<Effect<P>>) {
         let &Trigger { time, index, cause } = trigger;
         if let Some(why) = self.failure_of(index, effects) {
@@ -111,7 +111,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                     self.tally.digest.add(Entry::Write, time, place, content);
                     writes.push(*write);
                 }
-                // A timer is the peer's own business: nobody else sees when it was set.
+                // Timers need not wait for the disk, because no other peer can observe them.
                 timer => self.apply_effect(trigger, timer),
             }
         }
@@ -139,7 +139,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// Why an activation with these effects stops its peer, if it does.
+    /// Returns the reason if these effects crash their peer.
     fn failure_of(&self, index: usize, effects: &[Effect<P>]) -> Option<String> {
         let is_full = self.disks.get(&(index as u64)).is_some_and(|disk| disk.faults.is_full);
         effects.iter().find_map(|effect| match effect {
@@ -149,12 +149,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         })
     }
 
-    /// Writes became durable: what waited for them leaves.
+    /// Commits the writes that are due, and applies the effects that waited for them.
     pub(super) fn flush(&mut self, time: u64, index: usize) {
         self.flush_until(time, index, time);
     }
 
-    /// Makes the writes durable that are due by `until`, and applies the effects that waited for them.
+    /// Commits the writes that are due by `until`, and applies the effects that waited for them.
     pub(super) fn flush_until(&mut self, time: u64, index: usize, until: u64) {
         while let Some((effect, cause)) = self.disks.get_mut(&(index as u64)).and_then(|disk| disk.release(until)) {
             self.apply_effect(&Trigger { time, index, cause }, effect);
@@ -163,7 +163,6 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.cells[index].book.set(HELD, !idle);
     }
 
-    /// A message is handed over.
     #[inline]
     pub(super) fn deliver(&mut self, trigger: Trigger<CauseOf<P, F>>, from: u32, message: P::Message) {
         self.tally.messages.delivered += 1;
@@ -173,19 +172,17 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.activate(trigger, Entry::Message, input, |state, cx| state.on_message(cx, sender, message));
     }
 
-    /// A timer runs out.
     #[inline]
     pub(super) fn fire(&mut self, trigger: Trigger<CauseOf<P, F>>, timer: F::Timer) {
         let trigger = self.record_timer(trigger, timer.value());
         self.activate(trigger, Entry::Timer, (0, ""), |state, cx| state.on_timer(cx, timer.release()));
     }
 
-    /// The layer above asks for something.
     pub(crate) fn request(&mut self, trigger: Trigger<CauseOf<P, F>>, request: P::Request) {
         self.activate(trigger, Entry::Request, (0, "request"), |state, cx| state.on_request(cx, request));
     }
 
-    /// The peer and its count of activations, as the digest wants them.
+    /// Packs the peer number and its activation count, for the digest.
     pub(super) fn place(&self, index: usize) -> u64 {
         u64::from(self.first + index as u32) << 32 | u64::from(self.cells[index].book.activations)
     }

@@ -15,7 +15,7 @@ use crate::event::{Form, Input};
 use crate::machine::Simulable;
 use crate::search::{Activity, Handlers};
 
-/// The most characters in the name of a kind of operation.
+/// The maximum number of characters in the name of an operation kind.
 const KIND_CHARS_MAX: usize = 40;
 
 #[derive(Default)]

@@ -12,11 +12,11 @@ use crate::event::{Form, Hold, Input};
 use crate::machine::Simulable;
 use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
 
-/// The most activations in one batch.
+/// The maximum number of activations in one batch.
 pub(super) const BATCH: usize = 256;
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// Announces the next messages and timers. Returns for how many events that suffices, at least 1.
+    /// Announces the next messages and timers. Returns the number of events covered, at least 1.
     pub(super) fn announce(&mut self, time_max: u64) -> usize {
         // A director may cause a fault after any activation.
         if self.director.is_some() {

@@ -12,10 +12,10 @@ use crate::peers::keys::Keys;
 use crate::peers::targets::Targets;
 use crate::recording::{Kinds, name_of, text_of, text_of_arguments};
 
-/// One thing that a protocol asked for.
+/// An effect that a protocol requested.
 ///
-/// Effects are listed while the activation runs and carried out after it: only then it is known whether
-/// it wrote to its disk, in which case all of them have to wait.
+/// Effects are buffered during the activation and applied after it. Only then is it known whether the activation wrote
+/// to disk, in which case they must wait until the write is durable.
 pub(crate) enum Effect<P: Protocol> {
     Send {
         to: PeerId,
@@ -39,13 +39,13 @@ pub(crate) enum Effect<P: Protocol> {
     Skipped(Kind),
 }
 
-/// Something for the trace only.
+/// An observation for the trace.
 #[derive(Clone)]
 pub(crate) struct Observed {
     pub(crate) kind: Kind,
     pub(crate) name: String,
     pub(crate) text: String,
-    /// How much was measured, or how many peers are known.
+    /// The measured value, or the number of related peers.
     pub(crate) value: u64,
     /// A community that the peer joined.
     pub(crate) community: &'static str,
@@ -67,11 +67,11 @@ impl<P: Protocol> Clone for Effect<P> {
     }
 }
 
-/// Where the effects of one activation are listed.
+/// Collects the effects of one activation.
 pub(crate) struct EffectBuffer<'a, P: Protocol, const RECORDING: bool> {
     pub(crate) effects: &'a mut Vec<Effect<P>>,
     pub(crate) targets: &'a mut Targets,
-    /// Did it write to its disk?
+    /// Whether the activation wrote to disk.
     pub(crate) wrote: bool,
     /// The kinds of events that are recorded.
     kinds: Kinds,
@@ -184,13 +184,13 @@ impl<P: Protocol, const RECORDING: bool> Effects<P> for EffectBuffer<'_, P, RECO
     }
 
     fn halt(&mut self, why: std::fmt::Arguments<'_>) {
-        // Only the path for activations that wrote looks for this, which keeps it off the fast one.
+        // Only the path for activations that wrote checks for a halt, which keeps the check off the fast path.
         self.wrote = true;
         self.observed(Kind::Crashed, String::new(), text_of_arguments(why));
     }
 }
 
-/// Signatures, and the disks of a shard's peers.
+/// Serves signatures and disk reads to a shard's peers.
 pub(crate) struct ShardHost<'a, W> {
     pub(crate) keys: &'a Keys,
     pub(crate) disks: &'a Sparse<Disk<W>>,

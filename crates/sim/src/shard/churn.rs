@@ -12,7 +12,7 @@ use crate::machine::Simulable;
 use crate::peers::{AWAY, UP};
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// Puts the first absences into the calendar.
+    /// Schedules the initial churn events.
     pub(super) fn plan_churn(&mut self) {
         let shared = std::sync::Arc::clone(&self.shared);
         let own = self.first..self.first + self.cells.len() as u32;
@@ -31,7 +31,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// A peer leaves without a word.
+    /// Crashes a peer that leaves, and schedules its next churn event.
     pub(super) fn leave(&mut self, time: u64, index: usize) {
         let number = self.first + index as u32;
         let was_up = self.cells[index].book.is(UP);
@@ -50,7 +50,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// A peer comes back, unless something else has brought it back already.
+    /// Restarts a peer that left, unless a fault has already restarted it.
     pub(super) fn come_back(&mut self, time: u64, index: usize, disk: DiskFate) {
         if self.cells[index].book.is(AWAY) {
             self.reboot(time, index, disk);
@@ -58,7 +58,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.plan_leave(time, self.first + index as u32);
     }
 
-    /// Draws when a peer leaves next, if sessions end by themselves.
+    /// Schedules a peer's next departure if session lengths are exponential.
     fn plan_leave(&mut self, time: u64, number: u32) {
         let shared = std::sync::Arc::clone(&self.shared);
         if let Some(Churn::Exponential { mean_up, until, .. }) = &shared.churn {
@@ -69,7 +69,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// A memoryless span, by inversion; `which` of an incarnation's two.
+    /// Samples an exponential duration by inversion. `which` is 0 for a session and 1 for an absence.
     fn exponential(&self, mean: Duration, number: u32, which: u64) -> u64 {
         let book = self.cells[(number - self.first) as usize].book;
         let incarnation = u64::from(number) << 32 | u64::from(book.activations);

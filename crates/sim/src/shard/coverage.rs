@@ -15,7 +15,7 @@ use crate::machine::Simulable;
 use crate::monitor::Cells;
 use crate::peers::Sparse;
 
-/// The most distinct values that one run records.
+/// The maximum number of distinct values that one run records.
 const HITS_MAX: usize = 1 << 16;
 
 /// The first time in a run at which a coverage item had a value.

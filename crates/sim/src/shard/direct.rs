@@ -45,7 +45,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.director = Some(director);
     }
 
-    /// The director's turn, unless an earlier one has replaced it.
+    /// Wakes the director, unless this wake-up has been superseded.
     pub(super) fn wake_director(&mut self, time: u64) {
         if self.director_due.take_if(|due| *due == time).is_some() {
             self.direct(|director, shard| director.wake(time, shard));
@@ -73,7 +73,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         });
     }
 
-    /// Reports a message to another peer, and lists what chance has done to it.
+    /// Reports a sent message to the director, and records its random loss, delay or duplication as a fault.
     pub(super) fn signal_send(&mut self, packet: Packet, message: &P::Message, fate: Fate) {
         let flight = |arrives| Flight { from: packet.from, to: packet.to, kind: message.kind(), arrives };
         if let Some((itemized, latency)) = &mut self.itemized {

@@ -18,7 +18,6 @@ use crate::peers::{DONE, FINISHED, SKEWED, UP};
 use crate::recording::{Recording, name_of, text_of};
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// Carries out one effect, now.
     #[inline]
     pub(super) fn apply_effect(&mut self, trigger: &Trigger<CauseOf<P, F>>, effect: Effect<P>) {
         match effect {
@@ -94,7 +93,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// Puts a message into its receiver's future.
+    /// Schedules the delivery of a message, in this shard or the receiver's.
     #[inline]
     fn dispatch(&mut self, at: u64, to: u32, from: u32, cause: CauseOf<P, F>, message: P::Message) {
         let event = Event { to, from, cause, input: Input::Message(F::Message::hold(message)) };
@@ -105,7 +104,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// The message as its receiver decodes it; the run fails when that is another one.
+    /// Returns the message after an encode/decode round trip. Fails the run if that changes the message.
     fn through_codec(&mut self, message: P::Message, measure: Measure) -> P::Message {
         self.encoded.clear();
         message.encode(&mut self.encoded);
@@ -156,7 +155,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.recount(time, index);
     }
 
-    /// Looks anew at whether a peer counts as done.
+    /// Recomputes whether a peer counts as done.
     #[inline]
     pub(crate) fn recount(&mut self, time: u64, index: usize) {
         let book = &mut self.cells[index].book;
@@ -211,7 +210,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         Trigger { time, index, cause }
     }
 
-    /// A message is lost at peer `at`: its sender, or its receiver.
+    /// Records the loss of a message at peer `at`, which is its sender or its receiver.
     pub(super) fn record_loss(
         &mut self,
         time: u64,
@@ -240,7 +239,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 }
 
-/// What every event about a message says of it.
+/// Sets the fields that all message events share.
 fn describe<M: Wire>(event: &mut rumormill_core::trace::Event, other: PeerId, message: &M) {
     event.other = Some(other);
     event.name = Cow::Borrowed(message.kind());

@@ -17,12 +17,12 @@ use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
 use crate::recording::Recording;
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// A fault of the timeline happens.
+    /// Applies the fault at this timeline index.
     pub(super) fn fault(&mut self, time: u64, place: usize) {
         let moment = Arc::clone(&self.timeline[place]);
         self.happened[place] = true;
         if self.leads() {
-            // The how manieth it is, and not its place: one that was injected stands behind those still to come.
+            // Hash the number of applied faults, not the index: injected faults are appended after future planned ones.
             self.tally.digest.add(Entry::Fault, time, self.faults, content(&moment.fault));
         }
         self.faults += 1;
@@ -57,17 +57,17 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// From now on some parameters are others.
+    /// Changes some parameters and rebuilds the configuration.
     fn set(&mut self, changes: &Parameters) {
         self.parameters.0.extend(changes.0.clone());
         match P::reconfigure(&self.config, &self.parameters) {
             Ok(config) => self.config = Arc::new(config),
-            // Unless the protocol changed its mind: the plan was checked.
+            // The plan was validated, so this fails only if the protocol's validation is inconsistent.
             Err(error) => _ = self.failure.get_or_insert(error.to_string()),
         }
     }
 
-    /// What a fault does to one of the peers that it names.
+    /// Applies a fault to one of its peers.
     fn fault_at(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize, fault: &Fault) {
         let Trigger { time, index, cause } = trigger;
         let book = self.cells[index].book;
@@ -105,7 +105,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// A peer is asked what the fault at this place of the timeline asks.
+    /// Submits the request at this timeline index to a peer.
     pub(super) fn ask(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize) {
         let moment = Arc::clone(&self.timeline[place]);
         if let Fault::Request { text, .. } = &moment.fault
@@ -116,7 +116,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 }
 
-/// What the digest keeps of a fault besides its time: what else it is shows in what it does.
+/// Hashes the contents of a request or parameter change. Other faults reach the digest through their effects.
 fn content(fault: &Fault) -> u64 {
     match fault {
         Fault::Request { text, .. } => hash_bytes(text.as_bytes()),

@@ -10,7 +10,6 @@ use crate::network::Loss;
 use crate::peers::{BACKLOGGED, INTERCEPTED, UP};
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// Lets an event happen.
     #[inline]
     pub(super) fn handle(&mut self, time: u64, event: EventOf<P, F>) {
         let Event { to, from, cause, input } = event;
@@ -46,7 +45,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// A message for a peer that some fault affects.
+    /// Handles a message for a peer that a fault affects.
     #[cold]
     fn arrive(&mut self, time: u64, event: EventOf<P, F>) {
         let index = event.to.wrapping_sub(self.first) as usize;
@@ -58,7 +57,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// Hands over what waited before a backlog, or did not have to.
+    /// Calls the handler for a message, timer or request, bypassing the backlog.
     pub(super) fn let_in(&mut self, time: u64, event: EventOf<P, F>) {
         let Event { to, from, cause, input } = event;
         let index = to.wrapping_sub(self.first) as usize;
@@ -74,13 +73,13 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// A timer or a flush of an earlier incarnation means nothing.
+    /// Events that an earlier incarnation scheduled are ignored.
     #[inline]
     fn is_current_incarnation(&self, index: usize, incarnation: u32) -> bool {
         u32::from(self.cells[index].book.incarnation) == incarnation
     }
 
-    /// A message, timer or request for a peer that is down, paused or slow.
+    /// Drops the input of a peer that is down, or queues the input of one that is paused or slow.
     #[cold]
     pub(super) fn obstructed(&mut self, time: u64, event: EventOf<P, F>) {
         let index = event.to.wrapping_sub(self.first) as usize;
@@ -99,7 +98,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.work_off(time, index);
     }
 
-    /// Notes that a message is lost at its receiver.
+    /// Counts and records a message that is dropped at its receiver.
     pub(super) fn lose(&mut self, time: u64, event: &EventOf<P, F>, loss: Loss) {
         if let Input::Message(message) = &event.input {
             self.tally.messages.dropped += 1;
@@ -108,7 +107,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// Lets in what waits: all of it, or for a slow peer one after the other.
+    /// Drains a peer's backlog: all at once, or one input per wake-up if the peer is slow.
     pub(super) fn work_off(&mut self, time: u64, index: usize) {
         loop {
             let Some(backlog) = self.backlogs.get_mut(&(index as u64)) else { return };
@@ -137,7 +136,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.calendar.push(at, Event { to: self.first + index as u32, from: incarnation, cause, input: Input::Wake });
     }
 
-    /// A slow peer has worked off an input: its handler is called.
+    /// Handles a slow peer's next input after its processing delay.
     fn wake(&mut self, time: u64, index: usize) {
         let Some(backlog) = self.backlogs.get_mut(&(index as u64)) else { return };
         backlog.waking = false;

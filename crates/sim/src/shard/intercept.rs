@@ -10,7 +10,7 @@ use crate::machine::Simulable;
 use crate::network::Loss;
 use crate::peers::INTERCEPTED;
 
-/// What intercepts the messages to one peer.
+/// The intercept rules and held messages of one receiver.
 #[derive(Clone)]
 pub(crate) struct Intercepts<E> {
     /// The timeline indices of the faults in effect. The first one that selects a message applies.

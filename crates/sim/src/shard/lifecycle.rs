@@ -16,9 +16,9 @@ use crate::peers::{AWAY, BACKLOGGED, CRASHED, DONE, FINISHED, GONE, HELD, UP};
 use crate::recording::Recording;
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// The first boot of all peers that are there from the start.
+    /// Boots all peers that are present from the start.
     pub(super) fn begin(&mut self, time: u64) {
-        // A start is a few events, and room that stays unused is never touched.
+        // Each start records a few events. Unused capacity is never touched, so it costs nothing.
         self.recorder.reserve(4 * self.cells.len());
         for index in 0..self.cells.len() {
             if index % BATCH == 0 && P::takes_announcements(&self.config) {
@@ -31,7 +31,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.begun = true;
     }
 
-    /// Does the plan let this peer join at a time of its own?
+    /// Returns whether the plan defers this peer's start with a join.
     pub(crate) fn joins_later(&self, index: usize) -> bool {
         let number = self.first + index as u32;
         self.timeline.iter().any(|moment| matches!(moment.fault, Fault::Join { .. }) && moment.names(number))
@@ -74,7 +74,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.disks.entry(index as u64).or_default().suffer(fault, draw);
     }
 
-    /// Boots a crashed peer again.
+    /// Restarts a crashed peer with a fresh state.
     pub(super) fn reboot(&mut self, time: u64, index: usize, fate: DiskFate) {
         if fate == DiskFate::Lost
             && let Some(disk) = self.disks.get_mut(&(index as u64))
@@ -87,11 +87,10 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.boot(time, index, Kind::Restarted);
     }
 
-    /// Stops a peer at once.
     pub(super) fn crash(&mut self, time: u64, index: usize, why: &str) {
         if !self.cells[index].book.is(UP) {
-            // At time zero, before the first boot, a peer can be taken down for later. Otherwise it is
-            // down already, or not there yet.
+            // A crash at time zero, before the first boot, keeps the peer from booting. In any other case the peer is
+            // already down or has not joined yet.
             if !self.begun && !self.cells[index].book.is(CRASHED) && !self.joins_later(index) {
                 self.cells[index].book.set(CRASHED, true);
                 self.count_out(index);
@@ -136,7 +135,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// A peer that went down no longer counts unless the plan brings it back.
+    /// Stops waiting for a crashed peer to be done, unless the plan or churn restarts it.
     fn count_out(&mut self, index: usize) {
         let number = self.first + index as u32;
         let restarts = |fault: &Fault| matches!(fault, Fault::Restart { .. });

@@ -9,16 +9,16 @@ use crate::event::Form;
 use crate::machine::Simulable;
 use crate::recording::Recording;
 
-/// What is kept of a peer, and of the event that is looked for.
+/// The data captured for the watched peer and the sought event.
 pub(crate) struct Probe<P> {
-    /// The peer's index in the shard; none when only the event is of interest.
+    /// The watched peer's index, or `None` if this shard has no watched peer.
     pub(crate) index: Option<usize>,
     pub(crate) clone: fn(&P) -> P,
-    /// Its state before its last activation up to the event that is looked for.
+    /// The peer's state before its last activation up to the sought event.
     pub(crate) before: Option<P>,
-    /// Its state right after that event, when its next activation came at once.
+    /// The peer's state just after the sought event, if another activation followed immediately.
     pub(crate) after: Option<P>,
-    /// The event's message, when it is about one.
+    /// The sought event's message, if it has one.
     pub(crate) message: Option<Body>,
 }
 
@@ -32,7 +32,7 @@ pub struct Body {
 }
 
 impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    /// A peer is about to be activated, by this cause.
+    /// Captures the watched peer's state before an activation.
     #[inline]
     pub(super) fn probe_state(&mut self, index: usize, cause: CauseOf<P, F>) {
         if !F::Recorder::ON {
@@ -40,7 +40,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
         let Some(probe) = self.probe.as_deref_mut().filter(|probe| probe.index == Some(index)) else { return };
         let state = (probe.clone)(&self.cells[index].state);
-        // What opens an activation is written before it: then this is the one that is looked for.
+        // The event that starts an activation is recorded before the handler runs, so it may already be the sought one.
         let opening = F::Recorder::id(cause);
         let opens = |event: &Event| opening == Some(event.id) || opening.is_some() && opening == event.cause;
         if self.recorder.found().is_some_and(|event| !opens(event)) {
@@ -50,7 +50,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
     }
 
-    /// An event about a message was written.
+    /// Captures the message if the sought event has just been recorded.
     #[inline]
     pub(super) fn probe_message(&mut self, message: &P::Message) {
         let is_about_one = |event: &Event| matches!(event.kind, Kind::Sent | Kind::Delivered | Kind::Dropped);

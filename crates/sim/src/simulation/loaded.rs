@@ -26,10 +26,9 @@ use crate::settings::protocol::Validators;
 use crate::shard::buffer::Effect;
 use crate::shard::{Shard, Tally};
 
-/// More targets than this are not believed: each costs memory for every peer.
+/// The maximum number of targets in a saved run. Each costs memory for every peer.
 const TARGETS_MAX: usize = 256;
 
-/// A run from bytes.
 pub(super) fn load<P>(config: P::Config, bytes: &[u8], threads: u32) -> Result<Box<dyn Machine<Dynamic>>, LoadError>
 where
     P: Simulate + DeserializeOwned,
@@ -108,7 +107,7 @@ fn settings(head: &Head, threads: u32) -> Result<Settings, LoadError> {
     Ok(settings)
 }
 
-/// The parameters after the faults that have happened. Those still to come must mean something, too.
+/// Validates all requests and parameter changes, and returns the parameters after those already applied.
 fn parameters(head: &Head, protocol: Validators<'_>) -> Result<Parameters, LoadError> {
     let mut timeline: Vec<&(u64, Fault, bool)> = head.timeline.iter().collect();
     timeline.sort_by_key(|(at, ..)| *at);
@@ -118,7 +117,7 @@ fn parameters(head: &Head, protocol: Validators<'_>) -> Result<Parameters, LoadE
     Ok(protocol.check(&head.parameters, past.map(|(_, fault, _)| ("timeline".to_string(), fault)))?)
 }
 
-/// Do the parts fit together? What passes can go on without a panic.
+/// Checks that the parts are consistent, so that the run can continue without a panic.
 fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> Result<(), LoadError> {
     let ensure = |holds: bool, why| if holds { Ok(()) } else { Err(LoadError::Inconsistent(why)) };
     let peers = head.peers;
@@ -184,7 +183,7 @@ fn put_back_head<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, head: Head
             let book = &mut shard.cells[index].book;
             let crate::peers::Book { row, degree, .. } = *book;
             *book = crate::peers::Book { row, degree, ..head.books[peer as usize - 1] };
-            // Derived from what follows; a stored one is not believed.
+            // These fields are recomputed below, because the stored values are untrusted.
             book.unmet = 0;
             book.set(HELD | BACKLOGGED | FINISHED, false);
             book.set(GONE, book.is(GONE) && !book.is(UP));

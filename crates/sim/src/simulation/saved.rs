@@ -21,7 +21,7 @@ use crate::settings::{SettingsError, StopRule};
 use crate::shard::buffer::Effect;
 use crate::shard::{HeldEffect, Shard, Tally};
 
-/// The first byte of a stored run.
+/// The format version, which is the first byte of a saved run.
 pub(super) const VERSION: u8 = 4;
 
 /// The last version that does not end with the fault states of the disks.
@@ -75,7 +75,7 @@ pub enum LoadError {
     Settings(#[from] SettingsError),
 }
 
-/// Everything but what each peer is. Peers follow, then events: with a state of their own types.
+/// The protocol-independent part of a saved run. The body, with peer states and events, follows it.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Head {
     pub(super) seed: u64,
@@ -89,12 +89,12 @@ pub(crate) struct Head {
     pub(super) scheduler: Scheduler,
     pub(super) tally: Tally,
     pub(super) begun: bool,
-    /// Time, fault, and whether it has happened.
+    /// Each fault with its time and whether it has been applied.
     pub(super) timeline: Vec<(u64, Fault, bool)>,
-    /// Places in the timeline of the network's faults that hold now, in order.
+    /// The timeline indices of the active network faults, in order.
     pub(super) network: Vec<u32>,
     pub(super) conditions: Conditions,
-    /// Also the entries of NATs.
+    /// Includes the NAT mappings.
     pub(super) link_queues: Vec<(u64, u64)>,
     pub(super) books: Vec<Book>,
     pub(super) clocks: BTreeMap<u32, Clock>,
@@ -115,7 +115,7 @@ pub(super) struct Pending {
     pub(super) intercepts: BTreeMap<u32, Vec<u32>>,
 }
 
-/// What differs with the protocol: `S` is its state, `D` what is durable on a disk.
+/// The protocol-specific part of a saved run. `S` is a peer's state and `D` the durable contents of a disk.
 #[derive(Serialize, Deserialize)]
 pub(crate) struct Body<S, M, T, D> {
     pub(super) states: Vec<S>,
@@ -124,7 +124,7 @@ pub(crate) struct Body<S, M, T, D> {
     pub(super) backlogs: Vec<StoredBacklog<M, T>>,
 }
 
-/// An event: receiver, sender or incarnation, and what will happen.
+/// An event's receiver, sender or incarnation, and payload.
 pub(super) type StoredEvent<M, T> = (u32, u32, Input<M, T>);
 
 #[derive(Serialize, Deserialize)]
@@ -143,7 +143,7 @@ pub(super) struct StoredBacklog<M, T> {
     pub(super) waiting: Vec<StoredEvent<M, T>>,
 }
 
-/// An effect that waits for a disk. Timers and writes never do; what only a trace would see is left out.
+/// An effect that waits for a disk. Timers and writes never do, and trace-only effects are omitted.
 #[derive(Serialize, Deserialize)]
 pub(super) enum StoredEffect<M> {
     Send(PeerId, M),
@@ -151,11 +151,11 @@ pub(super) enum StoredEffect<M> {
     Done,
 }
 
-/// What is durable on a disk.
+/// The durable contents of a disk.
 pub(crate) type Durable = BTreeMap<Vec<u8>, Vec<u8>>;
 /// A body that borrows from a run.
 pub(crate) type BodyOf<'a, P> = Body<&'a P, &'a <P as Protocol>::Message, &'a <P as Protocol>::Timer, &'a Durable>;
-/// A body that was read.
+/// A deserialized body.
 pub(super) type BodyRead<P> = Body<P, <P as Protocol>::Message, <P as Protocol>::Timer, Durable>;
 
 impl Head {
@@ -203,7 +203,7 @@ pub(crate) fn parts<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> (Head, B
     let mut body = BodyOf::<P> { states: Vec::new(), events: Vec::new(), disks: Vec::new(), backlogs: Vec::new() };
     for shard in &engine.shards {
         body.states.extend(shard.cells.iter().map(|cell| &cell.state));
-        // What happens to the run as a whole stands in every shard's calendar, and once in the file.
+        // Events for the whole run are in every shard's queue, but are saved only once.
         let own = shard.calendar.entries().into_iter().filter(|(_, event)| event.to > 0 || shard.leads());
         body.events.extend(own.map(|(time, event)| (time, stored::<P, F>(event))));
         let held = shard.intercepts.values().flat_map(|intercepts| &intercepts.held);

@@ -4,29 +4,27 @@ use serde::ser::{self, Serialize};
 
 use super::Tree;
 
-/// Items of one list or map that are shown.
+/// The maximum number of items shown of one list or map.
 const ITEMS_MAX: usize = 100;
 
-/// Nodes of one tree that are shown.
+/// The maximum number of nodes in one tree.
 const NODES_MAX: usize = 4_000;
 
-/// How deep a tree goes.
 const DEPTH_MAX: usize = 24;
 
-/// Characters of a text that are shown.
+/// The maximum number of characters shown of a string.
 const TEXT_MAX: usize = 500;
 
-/// Bytes of a byte string that are shown.
+/// The maximum number of bytes shown of a byte string.
 const BYTES_MAX: usize = 64;
 
-/// A value as a tree. What a type's own `Serialize` cannot say stands there as a leaf.
+/// Converts a value to a tree. If serialization fails, the tree is a leaf with the error.
 pub fn tree<T: Serialize + ?Sized>(value: &T) -> Tree {
     let mut seen = Seen::default();
     let encoder = Encoder { seen: &mut seen, depth: 0 };
     value.serialize(encoder).unwrap_or_else(|Wrong(why)| Tree::leaf(format!("({why})")))
 }
 
-/// Why a value could not be encoded.
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
 struct Wrong(String);
@@ -42,16 +40,15 @@ struct Encoder<'a> {
     depth: usize,
 }
 
-/// What was seen of a value so far.
+/// The state that the encoders of one tree share.
 #[derive(Default)]
 struct Seen {
     nodes: usize,
-    /// The last value, when that was a byte.
+    /// The last value, if it was a byte.
     byte: Option<u8>,
 }
 
-/// A value whose type has been forgotten: there are hundreds of them, and whatever is done with a value is compiled
-/// for each type.
+/// A type-erased value. It keeps the code that handles a value from being compiled for each of hundreds of types.
 trait Show {
     fn show(&self, encoder: Encoder<'_>) -> Result<Tree, Wrong>;
 }
@@ -62,17 +59,17 @@ impl<T: Serialize + ?Sized> Show for &T {
     }
 }
 
-/// What is gathered of a compound value.
+/// Builds the tree of a compound value.
 struct Gather<'a> {
     seen: &'a mut Seen,
-    /// Nodes that there were before it.
+    /// The number of nodes before this value.
     nodes_before: usize,
     depth: usize,
     shape: Shape,
     name: String,
     entries: Vec<(String, Tree)>,
     key: Option<String>,
-    /// The bytes, as long as there is nothing else.
+    /// The elements so far, if all of them are bytes.
     bytes: Option<Vec<u8>>,
     more: u64,
 }
@@ -100,7 +97,7 @@ impl<'a> Encoder<'a> {
 }
 
 impl Gather<'_> {
-    /// Adds a value under this name, or else its place; or counts it when there is no room.
+    /// Adds a value under `name`, or under its index if it has no name. Beyond the limits, only counts it.
     fn add(&mut self, name: Option<&str>, value: &dyn Show) -> Result<(), Wrong> {
         let is_room = self.entries.len() < ITEMS_MAX && self.seen.nodes < NODES_MAX && self.depth < DEPTH_MAX;
         let tree = if is_room || self.bytes.is_some() {
@@ -108,7 +105,7 @@ impl Gather<'_> {
         } else {
             Tree::leaf("…")
         };
-        // A list of bytes is shown as one, so that a hash is no list of numbers.
+        // A list of bytes becomes one leaf, so that a hash is not shown as a list of numbers.
         match (&mut self.bytes, self.seen.byte.take()) {
             (Some(bytes), Some(byte)) => bytes.push(byte),
             _ => self.bytes = None,
@@ -137,7 +134,7 @@ impl Gather<'_> {
     }
 }
 
-/// Bytes as a person reads them: as text where they are, in hexadecimal otherwise.
+/// Formats bytes as a quoted string if they are printable UTF-8, and in hexadecimal otherwise.
 #[must_use]
 pub fn bytes_text(bytes: &[u8]) -> String {
     let is_plain = |letter: char| !letter.is_control() || letter == '\n' || letter == '\t';

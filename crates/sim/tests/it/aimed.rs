@@ -1,4 +1,4 @@
-//! Faults that are aimed at messages, roles and moments, and the semantics that real peers share.
+//! Faults that target messages, roles and trigger points, and the semantics shared with real peers.
 
 use std::time::Duration;
 
@@ -55,7 +55,7 @@ fn a_clock_that_is_set_back_runs_on_and_does_not_move_timers() {
     assert_eq!(ticks[..3], [100, 50, 150].map(|millis| Instant::ZERO + ms(millis)));
 }
 
-/// Does what a request names, and then sends a message to all peers, itself included. Peer 2 starts as the leader.
+/// Performs the action that a request names, then sends a message to all peers, itself included. Peer 2 starts as leader.
 #[derive(Default)]
 struct Scripted {
     has_record: bool,

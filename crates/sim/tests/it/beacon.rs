@@ -9,14 +9,13 @@ use rumormill_core::{
 use rumormill_sim::{Settings, Simulation, StopRule};
 use serde::{Deserialize, Serialize};
 
-/// What one peer heard and saw.
+/// One peer's log. All times are on its local clock.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Beacon {
-    /// By its own clock: when, from whom, what.
+    /// The time, sender and contents of each received message.
     pub heard: Vec<(Instant, u64, Beat)>,
-    /// When its timer ran out, by its own clock.
+    /// The times at which the timer fired.
     pub ticks: Vec<Instant>,
-    /// When it booted, by its own clock.
     pub booted: Option<Instant>,
     beats: u32,
 }
@@ -68,13 +67,12 @@ impl Launch for Beacon {
 }
 
 impl Beacon {
-    /// Beats heard from a peer.
     pub fn beats_from(&self, from: u64) -> Vec<u32> {
         self.heard.iter().filter(|(_, sender, _)| *sender == from).map(|(_, _, beat)| beat.0).collect()
     }
 }
 
-/// Four peers who all know each other, 10 ms apart, for one second: beats 1 to 9 arrive.
+/// Four fully connected peers with a latency of 10 ms, for one second. Beats 1 to 9 arrive in that time.
 pub fn settings() -> Settings {
     let mut settings = Settings { topology: Topology::Full, stop: StopRule::TimeLimit, ..Settings::new(1, 4) };
     settings.plan.network.latency = Latency::Constant(Duration::from_millis(10));
@@ -82,7 +80,7 @@ pub fn settings() -> Settings {
     settings
 }
 
-/// Settings with a fault.
+/// The default settings with these faults, at times in milliseconds.
 pub fn with<const N: usize>(faults: [(u64, Fault); N]) -> Settings {
     let mut settings = settings();
     let timed = |(millis, fault)| Timed { at: Duration::from_millis(millis), fault };
@@ -90,12 +88,11 @@ pub fn with<const N: usize>(faults: [(u64, Fault); N]) -> Settings {
     settings
 }
 
-/// The peers of these numbers.
 pub fn peers<const N: usize>(numbers: [u32; N]) -> Peers {
     Peers::Numbers(numbers.into())
 }
 
-/// A run to its end, alike on one thread and on two.
+/// Runs to the end, and checks that one and two threads give the same report.
 pub fn run(settings: Settings) -> Simulation<Beacon> {
     let mut simulation = Simulation::new((), settings.clone()).unwrap();
     let report = simulation.run();

@@ -23,7 +23,7 @@ fn a_schedule_is_kept_exactly() {
     assert_eq!(simulation.state(3).unwrap().beats_from(1), [1, 2, 1, 2, 3, 4, 5]);
 }
 
-/// Lengths of the sessions and absences of 200 peers in seconds.
+/// Returns the lengths of all sessions and absences in seconds, in a run of 200 peers.
 fn spans(mean_up: u64, mean_down: u64) -> (Vec<f64>, Vec<f64>) {
     let mut settings = Settings { stop: StopRule::TimeLimit, ..Settings::new(5, 200) };
     settings.time_limit = Duration::from_secs(200);
@@ -57,7 +57,7 @@ fn sessions_and_absences_have_their_means() {
     assert!(up.len() > 1_500, "{}", up.len());
     assert!((5.5..6.3).contains(&mean(&up)), "mean session {}", mean(&up));
     assert!((1.85..2.15).contains(&mean(&down)), "mean absence {}", mean(&down));
-    // Memoryless: a share of 1/e lasts longer than the mean.
+    // In an exponential distribution, a fraction of 1/e exceeds the mean.
     let longer = down.iter().filter(|&&span| span > 2.0).count() as f64 / down.len() as f64;
     assert!((0.33..0.41).contains(&longer), "{longer}");
 }

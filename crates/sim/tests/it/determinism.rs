@@ -9,7 +9,7 @@ use rumormill_sim::{Report, Settings, Simulation};
 
 use crate::gossip::{Gossip, config};
 
-/// A run in which everything goes wrong that can.
+/// Settings with bad link conditions, churn, and many kinds of faults.
 pub fn rough(seed: u64, peers: u32) -> Settings {
     let mut settings = Settings::new(seed, peers);
     let millis = Duration::from_millis;

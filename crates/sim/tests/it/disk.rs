@@ -12,7 +12,7 @@ fn server() -> Peers {
     Peers::Numbers(vec![1])
 }
 
-/// A server that crashes after 50 to 60 ms and comes back, and one client.
+/// One client, and a server that crashes after 50 to 60 ms and restarts.
 fn settings(seed: u64, disk: Disk, fate: DiskFate) -> Settings {
     let mut settings = Settings { topology: Topology::Full, stop: StopRule::TimeLimit, ..Settings::new(seed, 2) };
     settings.plan.network.latency = Latency::Uniform { min: Duration::from_millis(1), max: Duration::from_millis(3) };
@@ -26,7 +26,7 @@ fn settings(seed: u64, disk: Disk, fate: DiskFate) -> Settings {
     settings
 }
 
-/// What the client holds for written that the server lost, and what the server kept beyond that.
+/// Returns the numbers of acknowledged writes that the server lost, and of unacknowledged writes that it kept.
 fn lost_and_kept(order: Order, settings: Settings) -> (usize, usize) {
     let mut simulation = Simulation::<Ledger>::new(order, settings).unwrap();
     simulation.run_until(Instant::from_nanos(79_000_000));
@@ -81,7 +81,7 @@ fn acknowledgements_wait_for_the_disk() {
         }
         now.as_nanos() / 1_000_000
     };
-    // Sent at 1 ms, there at 3, back at 5 and seen within the window of 2 ms that follows.
+    // Sent at 1 ms, received at 3 ms, acknowledged at 5 ms, and observed within the following 2 ms window.
     assert!((5..=8).contains(&first(disk(0, 0.0))), "{}", first(disk(0, 0.0)));
     assert_eq!(first(disk(20, 0.0)), first(disk(0, 0.0)) + 20);
 }

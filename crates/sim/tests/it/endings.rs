@@ -31,7 +31,7 @@ fn a_run_is_complete_when_its_last_peer_is_done() {
 #[test]
 fn peers_that_are_down_for_good_do_not_count() {
     let mut settings = Settings::new(1, 20);
-    // It has told its number by then.
+    // Peer 3 has spread its number before it crashes.
     settings.plan.faults = vec![at(900, Fault::Crash { peers: peers(&[3]) })];
     settings.plan.faults.push(at(500, Fault::Partition { groups: vec![peers(&[7])] }));
     settings.plan.faults.push(at(1_500, Fault::Heal));
@@ -100,7 +100,7 @@ fn wrong_settings_are_refused() {
     assert_eq!(refused(Settings::new(1, u32::MAX)).field(), "peers");
 }
 
-/// A protocol with faults of its own: what peer 1 sends depends on the request.
+/// A protocol with a lossy codec and a panicking handler. A request selects the message to send.
 #[derive(Clone, Debug, Default)]
 struct Faulty;
 

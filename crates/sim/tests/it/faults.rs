@@ -13,7 +13,7 @@ fn millis(millis: u64) -> Instant {
     Instant::from_nanos(millis * 1_000_000)
 }
 
-/// What peer `to` heard of peer `from`.
+/// Returns the beats that peer `to` received from peer `from`.
 fn heard(simulation: &rumormill_sim::Simulation<Beacon>, to: u32, from: u64) -> Vec<u32> {
     simulation.state(to).unwrap().beats_from(from)
 }
@@ -24,7 +24,7 @@ fn without_faults_everything_arrives_on_time() {
     assert_eq!(heard(&simulation, 1, 4), ALL);
     assert_eq!(simulation.state(1).unwrap().heard[0].0, millis(110));
     let messages = simulation.report().messages;
-    // Ten beats of four peers to three each; the tenth, at one second, is under way at the end.
+    // Four peers send ten beats to three peers each. The tenth, sent at one second, is still in flight at the end.
     assert_eq!((messages.sent, messages.delivered, messages.dropped), (120, 108, 0));
     assert_eq!(messages.bytes, 120);
 }
@@ -80,7 +80,7 @@ fn a_crash_is_the_end_until_a_restart() {
     let restart = Fault::Restart { peers: Peers::All, disk: DiskFate::Kept };
     let simulation = run(with([(205, crash.clone()), (555, restart)]));
     let first = simulation.state(1).unwrap();
-    // A new life begins with nothing, not even the timers of the old one.
+    // A new incarnation starts with a fresh state and none of the old timers.
     assert_eq!(first.booted, Some(millis(555)));
     assert_eq!(first.ticks, [655, 755, 855, 955].map(millis));
     assert_eq!(heard(&simulation, 1, 2), [6, 7, 8, 9]);
@@ -104,7 +104,7 @@ fn a_paused_peer_works_through_what_waited() {
     let first = simulation.state(1).unwrap();
     assert_eq!(heard(&simulation, 1, 2), ALL);
     assert_eq!(first.heard.iter().filter(|heard| heard.0 == millis(565)).count(), 4 * 3, "beats 2 to 5 of the others");
-    // The timer of 300 ms fires late and the next one is set from there.
+    // The timer due at 300 ms fires late, and the next one is set from then.
     assert_eq!(first.ticks, [100, 200, 565, 665, 765, 865, 965].map(millis));
     assert_eq!(simulation.report().messages.dropped, 0);
 }
@@ -125,9 +125,9 @@ fn a_slow_peer_works_off_one_input_after_the_other() {
     let simulation = run(with([(150, slow(20)), (450, slow(0))]));
     let first = simulation.state(1).unwrap();
     let times: Vec<Instant> = first.heard.iter().filter(|heard| heard.2.0 == 2).map(|heard| heard.0).collect();
-    // Its own timer at 200 is worked off until 220; beats of 210 follow, 20 ms each.
+    // The timer due at 200 ms is handled at 220 ms. The beats that arrive at 210 ms follow, 20 ms each.
     assert_eq!(times, [240, 260, 280].map(millis));
-    // The timer of 320 comes after the beats of 310, which take until 370.
+    // The timer due at 320 ms queues behind the beats that arrive at 310 ms, which take until 370 ms.
     assert_eq!(first.ticks[..3], [100, 220, 390].map(millis));
     assert_eq!(heard(&simulation, 1, 2), ALL, "nothing is lost");
 }
@@ -137,10 +137,10 @@ fn a_clock_jumps_and_drifts_and_can_be_put_right() {
     let clock = |offset_ns, drift_ppm| Fault::Clock { peers: peers([1]), offset_ns, drift_ppm };
     let simulation = run(with([(150, clock(1_000_000_000, 250_000)), (750, clock(0, 0))]));
     let ticks = &simulation.state(1).unwrap().ticks;
-    // At 200 ms its clock shows 50 * 1.25 ms more than 150 + 1,000. From then on 100 ms of it pass in 80.
+    // At 200 ms the clock shows 150 + 1,000 + 50 * 1.25 ms. From then on, 100 local ms take 80 real ms.
     assert_eq!(ticks[1], Instant::from_nanos(1_212_500_000));
     assert_eq!(ticks[2], Instant::from_nanos(1_312_500_000));
-    // True times are 280, 360 and so on to 760, when the clock is right again.
+    // The real tick times are 280, 360 and so on up to 760 ms, when the clock is correct again.
     assert_eq!(ticks[8], millis(760));
     assert_eq!(heard(&simulation, 2, 1).len(), 11);
 }

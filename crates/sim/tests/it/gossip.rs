@@ -6,14 +6,13 @@ use rumormill_core::{Context, Launch, ParameterError, Parameters, PeerId, Protoc
 use rumormill_sim::Settings;
 use serde::{Deserialize, Serialize};
 
-/// Every peer counts how many different numbers it has heard; all begin with their own.
+/// Each peer starts with its own number and collects the numbers of all peers.
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Gossip {
     pub heard: Vec<u32>,
     pub bad: u32,
 }
 
-/// How many numbers there are, whether they are signed, and to how many peers one talks at a time.
 pub struct Config {
     pub peers: u32,
     pub signed: bool,
@@ -40,7 +39,7 @@ pub enum Timer {
     Again { round: u32 },
 }
 
-/// Ask all neighbors.
+/// A request to pull from all neighbors.
 #[derive(Debug)]
 pub struct AskAll;
 
@@ -132,7 +131,6 @@ impl Launch for Gossip {
     }
 }
 
-/// A configuration for the settings.
 pub fn config(settings: &Settings) -> Config {
     Config { peers: settings.peers, signed: settings.peers <= 16, fanout: 2 }
 }

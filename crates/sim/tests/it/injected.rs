@@ -69,14 +69,14 @@ fn fault() -> impl Strategy<Value = Fault> {
             offset_ns: offset * 1_000_000,
             drift_ppm,
         }),
-        // Those that the plan lets join later: 2 and the last.
+        // The plan defers the starts of only these two peers.
         Just(Fault::Join { peers: Peers::Numbers(vec![2, PEERS]) }),
         peers().prop_map(|peers| Fault::Request { peers, text: "ask all".into() }),
         (0_u64..=5).prop_map(fanout),
     ]
 }
 
-/// A run into which faults are injected, and its plan together with them.
+/// Runs with injected faults. Returns the report, the trace, and settings whose plan includes those faults.
 fn by_hand(settings: &Settings, faults: &[(u64, Fault)]) -> (Report, Vec<Event>, Settings) {
     let (mut run, mut planned) = (new(settings), settings.clone());
     for (at, fault) in faults {
@@ -153,7 +153,7 @@ fn a_request_reaches_peers_that_are_up_and_names_its_cause() {
             .filter(|event| event.kind == Kind::Sent && event.cause == Some(cause.id))
             .map(|event| (event.peer.0, event.time.as_nanos() / 1_000_000))
             .collect();
-        // Seven neighbors each: at once, and when it goes on.
+        // Each sends to seven neighbors: peer 3 immediately, and peer 5 when it resumes.
         assert_eq!(asked, [[(3, 300); 7], [(5, 400); 7]].concat());
     }
 }
@@ -200,7 +200,7 @@ fn a_stored_run_keeps_its_requests_and_changed_parameters() {
     let mut settings = base(4, 1);
     let timed = |at, fault| Timed { at: Duration::from_millis(at), fault };
     let asked = Fault::Request { peers: Peers::All, text: "ask all".into() };
-    // Some peers are paused then, so that the request waits before them.
+    // Some peers are paused at 270 ms, so the request is queued in their backlogs.
     settings.plan.faults.extend([timed(260, fanout(4)), timed(270, asked), timed(600, fanout(1))]);
     let report = new(&settings).run();
     for millis in [100, 280, 450, 700] {

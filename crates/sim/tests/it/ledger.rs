@@ -10,7 +10,7 @@ const SERVER: PeerId = PeerId(1);
 
 #[derive(Clone, Debug, Default, Serialize, Deserialize)]
 pub struct Ledger {
-    /// The client: what was acknowledged. The server: what its disk held when it booted.
+    /// On the client, the acknowledged writes. On the server, the disk's contents at boot.
     pub entries: BTreeSet<u32>,
     next: u32,
 }
@@ -23,14 +23,13 @@ pub enum Message {
 
 impl Wire for Message {}
 
-/// How the server goes about it.
+/// The order in which the server persists and acknowledges a write.
 #[derive(Clone, Copy, PartialEq, Eq)]
 pub enum Order {
-    /// It writes, then acknowledges.
     WriteFirst,
-    /// It asks for both the other way round, within one activation.
+    /// Acknowledges, then persists in the same activation.
     AcknowledgeFirst,
-    /// It acknowledges what it never wrote.
+    /// Acknowledges without persisting.
     Never,
 }
 

@@ -17,7 +17,7 @@ fn cut(from: u32, to: u32) -> Fault {
     Fault::Cut { from: peers([from]), to: peers([to]), both: false }
 }
 
-/// Peer 1 is behind this NAT. After each `(from, to)` was sent in turn, 20 ms apart: has the last one arrived?
+/// Puts peer 1 behind this NAT, sends each `(from, to)` 20 ms apart, and returns whether the last message arrived.
 fn arrives(kind: NatKind, messages: &[(u32, u32)]) -> bool {
     let mut simulation = Simulation::<Beacon>::new((), with([(0, nat(1, kind))])).unwrap();
     simulation.run_for(Duration::from_millis(1));

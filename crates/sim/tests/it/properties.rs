@@ -17,8 +17,8 @@ fn checked(settings: Settings, property: Property<Beacon>) -> (Report, Vec<Event
     (simulation.run(), simulation.into_sink())
 }
 
-/// The one violation of a run, which is the same on any number of threads, without a record, and however
-/// often the run is stopped; and the event that showed it.
+/// Returns a run's only violation and the event that exposed it. Checks that the thread count, recording and pausing
+/// do not change the result.
 fn violation(property: &Property<Beacon>) -> (Violation, Event) {
     let (report, trace) = checked(settings(), property.clone());
     assert_eq!((report.outcome, report.violations.len()), (Outcome::Violated, 1), "{report:?}");
@@ -66,12 +66,12 @@ fn all_peers_are_looked_at_after_every_activation() {
         if ticks < 18 { Ok(()) } else { Err(format!("{ticks} ticks")) }
     });
     let (found, event) = violation(&property);
-    // Each of four peers ticks every 100 ms, one after the other.
+    // Each of the four peers ticks every 100 ms, in peer order.
     assert_eq!((found.time, found.peer), (Instant::ZERO + Duration::from_millis(500), 2));
     assert_eq!((&*found.text, event.kind, event.peer.0), ("18 ticks", Kind::Timer, 2));
 }
 
-/// Nobody hears more than so many messages.
+/// Fails when peer 2 has received `left` messages, or else at the end of the run.
 struct Heard {
     left: u32,
 }
@@ -90,7 +90,7 @@ impl Monitor for Heard {
 #[test]
 fn a_trace_is_read_in_order() {
     let (found, event) = violation(&Property::on_trace("heard", "peer 2 hears nine", || Heard { left: 10 }));
-    // Three messages at 110 ms, 210 ms and so on: the tenth is the first of the fourth time.
+    // Three messages arrive at 110 ms, 210 ms and so on, so the tenth is the first of the fourth round.
     assert_eq!((found.time, found.peer), (Instant::ZERO + Duration::from_millis(410), 2));
     assert_eq!((event.kind, event.other.unwrap().0, &*found.text), (Kind::Delivered, 1, "heard enough"));
 }
@@ -138,7 +138,7 @@ fn a_run_that_is_checked_is_the_same_run() {
             ]
         };
         for threads in [1, 2] {
-            // The monitor finds fault with the end; the others with nothing.
+            // Only the trace monitor reports a violation, at the end of the run.
             for properties in [properties(), properties().drain(..3).collect(), properties().drain(..1).collect()] {
                 let finds_fault = properties.len() == 4;
                 let settings = Settings { threads, ..rough(seed, 40) };

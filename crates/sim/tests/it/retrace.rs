@@ -69,7 +69,7 @@ fn the_state_before_is_that_of_the_activation_before() {
         run.watch(5);
         run.go_to(event.id, Instant::MAX).unwrap();
         let (before, after) = (run.before().unwrap(), run.state(5).unwrap());
-        // What was heard in this activation, and nothing else.
+        // The two states differ only by the number received in this activation.
         let Some(Message::Heard(number, _)) = heard(&settings, event) else { panic!("{event:?}") };
         let mut expected = before.heard.clone();
         if !expected.contains(&number) {
@@ -90,7 +90,7 @@ fn heard(settings: &Settings, event: &Event) -> Option<Message> {
 fn a_peer_that_goes_on_in_one_go_is_stopped_between_its_activations() {
     let settings = rough(7, 40);
     let events = recorded(&settings);
-    // A paused peer gets all that waited at once when it resumes.
+    // A paused peer handles its whole backlog at once when it resumes.
     let resumed = events.iter().find(|event| event.name == "resume").unwrap();
     let at_once = |peer: u64| {
         let of_peer = events.iter().filter(|event| event.peer.0 == peer && event.time == resumed.time);

@@ -12,7 +12,7 @@ use rumormill_sim::{Checks, Settings, Simulation};
 
 use crate::beacon::Beat;
 
-/// Each peer counts on its disk how often in a row it restarted at a lucky time, one of eight. `LIMIT` is a violation.
+/// Each peer persists its count of consecutive restarts at a lucky time (1 in 8). Reaching `LIMIT` is a violation.
 #[derive(Clone)]
 struct Ladder<const LIMIT: u8>(u8);
 

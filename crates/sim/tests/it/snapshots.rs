@@ -81,7 +81,7 @@ fn bytes_that_are_no_run_are_refused() {
     for cut in (1..bytes.len()).step_by(501) {
         assert!(load(&bytes[..cut]).is_err(), "{cut} bytes");
     }
-    // Whatever else is wrong in them, it is refused or it runs: it never panics.
+    // Any other corruption is either rejected or runs without a panic.
     for place in (1..bytes.len()).step_by(41) {
         let mut broken = bytes.clone();
         broken[place] ^= 0x15;

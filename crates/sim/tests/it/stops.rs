@@ -8,7 +8,7 @@ use crate::determinism::rough;
 use crate::gossip::{Gossip, config};
 use crate::snapshots::slow_disk;
 
-/// Everything that a person can see of a run.
+/// Returns all observable state of a run.
 fn seen<S: rumormill_core::trace::Sink>(simulation: &Simulation<Gossip, S>, peers: u32) -> (Report, Vec<String>) {
     let peer = |id| format!("{:?} {}", simulation.state(id), simulation.is_up(id));
     (simulation.report(), (1..=peers).map(peer).collect())
@@ -28,7 +28,7 @@ fn a_run_stops_after_exactly_what_happens_by_then() {
     let end = whole.run().virtual_time.as_nanos() as u64;
     let events: Vec<Event> = whole.into_sink();
     let mut rng = Rng::new(1);
-    // Also right at events, and right before them.
+    // Also pause exactly at events, and one nanosecond before them.
     let on = |rng: &mut Rng| events[rng.below(events.len() as u64) as usize].time.as_nanos();
     let samples = rumormill_test_kit::scaled(6, 25);
     let mut times: Vec<u64> = (0..samples).map(|_| rng.below(end)).collect();

@@ -45,7 +45,7 @@ fn causes_come_first_and_fit() {
             (Kind::Dropped, Some(sent)) => {
                 assert_eq!(sent.kind, Kind::Sent);
                 assert!(!event.text.is_empty() && event.bytes == sent.bytes);
-                // Lost at its sender or at its receiver: whoever is not the cause's peer is the other.
+                // The drop is recorded at the sender, or at the receiver with the sender as `other`.
                 assert!(event.peer == sent.peer || event.other == Some(sent.peer));
             }
             (Kind::Started | Kind::Restarted | Kind::Crashed | Kind::Fault, None) => {}
