@@ -1,4 +1,4 @@
-//! Keys and values: bytes of any kind, short ones without an allocation.
+//! A byte string for keys and values, which stores short contents without an allocation.
 
 use std::borrow::Borrow;
 use std::cmp::Ordering;
@@ -9,24 +9,24 @@ use std::ops::Deref;
 use serde::de::{Error, Visitor};
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 
-/// The most bytes that lie in the value itself.
+/// The maximum number of bytes stored inline.
 const SHORT: usize = 22;
 
-/// Bytes of any kind, mostly text. Up to 22 of them lie in the value itself.
+/// A byte string, usually text. Up to 22 bytes are stored inline.
 ///
-/// People are shown text: a serializer for them gets a string, in which bytes that are no UTF-8 are replaced.
+/// Human-readable formats serialize it as a string, in which invalid UTF-8 is replaced.
 #[derive(Clone, PartialEq, Eq)]
 pub struct Bytes(Form);
 
-/// The same bytes always have the same form: short ones are copied and compared as a few words.
+/// The representation is canonical, so short values can be copied and compared as a few machine words.
 #[derive(Clone, PartialEq, Eq)]
 enum Form {
-    /// Filled up with zeros, and how many they are.
+    /// The zero-padded bytes and their length.
     Short([u8; SHORT], u8),
     Long(Box<[u8]>),
 }
 
-// Every call, record and cell has some.
+// The size matters, because every call, record and cell contains these.
 const _: () = assert!(size_of::<Option<Bytes>>() == 24);
 
 impl Default for Bytes {
@@ -39,7 +39,7 @@ impl Ord for Bytes {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
         let (Form::Short(left, _), Form::Short(right, _)) = (&self.0, &other.0) else { return self[..].cmp(other) };
-        // The two words overlap; where they do, they are equal if the second is asked.
+        // The two words overlap. That is harmless: the second is compared only if the first ones are equal.
         let words = |bytes: &[u8; SHORT]| {
             (bytes.first_chunk().copied().map(u128::from_be_bytes), bytes.last_chunk().copied().map(u64::from_be_bytes))
         };
@@ -60,7 +60,7 @@ impl Hash for Bytes {
 }
 
 impl Bytes {
-    /// No bytes.
+    /// Creates an empty byte string.
     #[must_use]
     pub fn new() -> Self {
         Self::default()
@@ -79,7 +79,7 @@ impl Deref for Bytes {
     }
 }
 
-/// Ordered and compared as its bytes are, so that maps can be asked with a slice.
+/// Ordering, equality and hashing match those of the slice, so maps can be queried with a slice.
 impl Borrow<[u8]> for Bytes {
     fn borrow(&self) -> &[u8] {
         self
@@ -122,7 +122,7 @@ impl From<String> for Bytes {
     }
 }
 
-/// As its decimal digits.
+/// Formats the number in decimal.
 impl From<i64> for Bytes {
     fn from(number: i64) -> Self {
         let (mut digits, mut first, mut rest) = ([0; 20], 20, number.unsigned_abs());

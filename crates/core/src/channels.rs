@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Context, PeerId, Protocol, Wire};
 
-/// The most messages of a channel that are retransmitted at once, or buffered after a gap.
+/// The maximum number of messages in a channel that are retransmitted at once, or buffered after a gap.
 const WINDOW: usize = 256;
 
 /// A message with its sequence number, or an acknowledgement.
@@ -77,7 +77,7 @@ impl<M> Channels<M> {
         Self { epoch, peers: BTreeMap::new() }
     }
 
-    /// Returns their epoch.
+    /// Returns the epoch.
     #[must_use]
     pub const fn epoch(&self) -> u64 {
         self.epoch
@@ -124,7 +124,8 @@ impl<M: Wire> Channels<M> {
         ready
     }
 
-    /// Sends again what has been unacknowledged since the previous call. Call it at an interval above the round-trip time.
+    /// Resends the messages that have been unacknowledged since the previous call. Call it at an interval above the
+    /// round-trip time.
     pub fn retransmit<P: Protocol<Message = Packet<M>>>(&mut self, cx: &mut Context<'_, P>) {
         for (&to, channel) in &mut self.peers {
             let overdue = (channel.acknowledged..channel.overdue).zip(&channel.unacknowledged);

@@ -163,7 +163,7 @@ impl<'a, P: Protocol> Context<'a, P> {
         self.host.is_rolled_back(self.me)
     }
 
-    /// Moves a record that cannot be decoded under [`SET_ASIDE`], where it is kept but no longer in the way.
+    /// Quarantines a record that cannot be decoded, by moving it under the prefix [`SET_ASIDE`].
     pub fn set_aside(&mut self, key: &[u8]) {
         if let Some(value) = self.stored(key) {
             self.persist(&[SET_ASIDE, &self.now.as_nanos().to_be_bytes(), key].concat(), &value);

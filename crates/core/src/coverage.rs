@@ -10,7 +10,7 @@ use crate::Protocol;
 use crate::property::{Peer, World};
 use crate::rng::mix;
 
-/// Something whose occurrence a search records.
+/// A coverage item: an assertion or an abstract state that a search records.
 #[non_exhaustive]
 pub struct Coverage<P: Protocol> {
     /// The name in reports.

@@ -170,7 +170,7 @@ impl fmt::Debug for Signature {
 
 impl Serialize for Signature {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
-        // Serde's derive stops at arrays of 32; two halves encode to the same 64 bytes.
+        // Serde supports arrays of up to 32 elements. Two halves encode to the same 64 bytes.
         let (low, high) = self.0.split_at(32);
         let halves: (&[u8; 32], &[u8; 32]) = match (low.try_into(), high.try_into()) {
             (Ok(low), Ok(high)) => (low, high),

@@ -11,7 +11,7 @@ pub fn xml(text: &str) -> impl Display {
             '>' => f.write_str("&gt;"),
             '"' => f.write_str("&quot;"),
             '\'' => f.write_str("&#39;"),
-            // A reader turns a bare one into something else.
+            // An XML parser would normalize these if they were not escaped.
             '\n' | '\r' | '\t' => write!(f, "&#{};", u32::from(c)),
             '\0'..='\x1f' | '\u{fffe}' | '\u{ffff}' => f.write_char('\u{fffd}'),
             c => f.write_char(c),
@@ -58,7 +58,7 @@ pub fn csv(text: &str) -> impl Display {
     })
 }
 
-/// Makes the control characters that a terminal would obey visible, except for line feeds and tabs.
+/// Escapes the control characters that a terminal would interpret, except for line feeds and tabs.
 pub fn terminal(text: &str) -> impl Display {
     fmt::from_fn(move |f| {
         text.chars().try_for_each(|c| match c {

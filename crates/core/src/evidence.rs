@@ -1,15 +1,15 @@
-//! Whether a property had anything to check, and the ways in which a search can show nothing.
+//! Whether a run exercised a property, and the reasons for which a search can be inconclusive.
 
 use serde::{Deserialize, Serialize};
 
-/// What one run gave a property to check. A search reports a property as checked only if some run gave it evidence.
+/// Whether one run exercised a property. A search reports a property as checked only if some run did.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]
 pub enum Evidence {
     /// The run had events that the property is about.
     Seen,
-    /// It had none, so the property holds vacuously.
+    /// The run had no such events, so the property holds vacuously.
     Absent,
     /// The clients' history lacks these operations, such as "a successful read". If that is so in every run, the search is
     /// inconclusive.

@@ -63,7 +63,7 @@ pub trait Launch: Protocol {
         Vec::new()
     }
 
-    // The rest is for a protocol in another process, which only its configuration can reach.
+    // The remaining methods serve a protocol in another process, which is reachable only through its configuration.
 
     /// Like [`Launch::config`], when the parameters of a run change.
     #[doc(hidden)]
@@ -110,13 +110,13 @@ pub enum Announced<'a, P: Protocol> {
     Timer(&'a P::Timer),
 }
 
-/// What a peer knows when it is created.
+/// The arguments with which a peer is created.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct Init {
-    /// Its number and the size of its run.
+    /// The peer's number and the size of its run.
     pub seat: Seat,
-    /// Its id.
+    /// The peer's id.
     pub me: PeerId,
     /// Random numbers, different for each peer and each restart.
     pub rng: Rng,
@@ -302,7 +302,7 @@ impl Parameters {
     }
 }
 
-/// Values for a million peers are mostly equal: in files they stand as (value, how many in a row).
+/// Run-length encodes per-peer values as (value, count), because those of a million peers are mostly equal.
 mod runs_of_equals {
     use std::sync::Arc;
 

@@ -6,7 +6,7 @@ use serde::Serialize;
 use crate::rng::mix;
 use crate::wire::Measure;
 
-/// A postcard flavour that keeps nothing but the length and a running hash, eight bytes at a time.
+/// A postcard flavour that computes only the length and a running hash over 8-byte words.
 struct Meter {
     hash: u64,
     word: u64,
@@ -34,7 +34,7 @@ impl Flavor for Meter {
         Ok(())
     }
 
-    /// The same, of many bytes at a time.
+    /// Equivalent to pushing each byte, but absorbs whole words.
     #[inline]
     fn try_extend(&mut self, mut data: &[u8]) -> postcard::Result<()> {
         while !self.bytes.is_multiple_of(8) && !data.is_empty() {
@@ -49,7 +49,7 @@ impl Flavor for Meter {
 
     #[inline]
     fn finalize(mut self) -> postcard::Result<Measure> {
-        // The length goes in too: a partial word of zero bytes must not hash like none.
+        // Mix in the length, so that trailing zero bytes change the hash.
         self.absorb(self.word ^ (u64::from(self.bytes) << 56));
         Ok(Measure { bytes: self.bytes, hash: mix(self.hash) })
     }
@@ -60,7 +60,7 @@ pub(crate) fn measure<T: Serialize + ?Sized>(value: &T) -> Measure {
     let meter = Meter { hash: 0x243f_6a88_85a3_08d3, word: 0, bytes: 0 };
     match postcard::serialize_with_flavor(value, meter) {
         Ok(measure) => measure,
-        // See `Wire::encode`: only a type of unknown length fails.
+        // See `Wire::encode`: only a sequence of unknown length fails.
         Err(error) => unreachable!("message of unknown length: {error}"),
     }
 }

@@ -11,10 +11,10 @@ use serde::{Deserialize, Serialize};
 
 use crate::Instant;
 
-/// Events that are kept of each member, the last ones.
+/// The number of recent events kept for each member.
 const EVENTS_MAX: usize = 16;
 
-/// Who reports a member is remembered, up to so many.
+/// The maximum number of reporters recorded for each member.
 const REPORTERS_MAX: usize = 64;
 
 /// The timeouts and the size limit of a membership table.
@@ -245,7 +245,7 @@ impl<T> Member<T> {
     }
 
     fn happened(&mut self, at: Instant, event: Event, by: Option<String>) {
-        // Announcements follow each other: of several in a row, the last one says all.
+        // Consecutive updates are coalesced into the latest one.
         let is_again = event == Event::Update && self.events.back().is_some_and(|last| last.event == event);
         if is_again {
             self.events.pop_back();

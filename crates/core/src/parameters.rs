@@ -64,13 +64,13 @@ pub fn with_current_names<T: Clone>(
     renamed.collect()
 }
 
-/// Yes or no; no when it is not given.
+/// Returns a boolean parameter, or false if it is absent.
 pub fn flag(parameters: &Parameters, name: &str) -> Result<bool, ParameterError> {
     let name = declared_name(parameters, name);
     if parameters.0.contains_key(name) { parameters.flag(name) } else { Ok(false) }
 }
 
-/// A number of things in this range.
+/// Returns a count, or `usual` if the parameter is absent. The result must be in `range`.
 pub fn count(
     parameters: &Parameters,
     name: &str,
@@ -86,7 +86,7 @@ pub fn count(
     Err(ParameterError::Range { name: name.into(), why })
 }
 
-/// A span of time of at least a millisecond.
+/// Returns a duration, or `usual` if the parameter is absent. The result must be at least one millisecond.
 pub fn span(parameters: &Parameters, name: &str, usual: Duration) -> Result<Duration, ParameterError> {
     let name = declared_name(parameters, name);
     let span = if parameters.0.contains_key(name) { parameters.span(name)? } else { usual };
@@ -96,7 +96,7 @@ pub fn span(parameters: &Parameters, name: &str, usual: Duration) -> Result<Dura
     Err(ParameterError::Range { name: name.into(), why: "must be at least 1ms".into() })
 }
 
-/// The value with the name that the parameter gives. `None` if the parameter is absent or is `none`.
+/// Returns the value in `named` that the parameter selects, or `None` if the parameter is absent or is `none`.
 pub fn choice<T: Copy>(parameters: &Parameters, name: &str, named: &[(T, &str)]) -> Result<Option<T>, ParameterError> {
     let name = declared_name(parameters, name);
     let given = if parameters.0.contains_key(name) { parameters.text(name)? } else { "none" };

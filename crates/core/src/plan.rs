@@ -73,7 +73,7 @@ pub enum Latency {
 }
 
 impl Default for Latency {
-    /// 5 to 50 ms: peers on one continent.
+    /// Uniform from 5 to 50 ms, typical of peers on one continent.
     fn default() -> Self {
         Self::Uniform { min: Duration::from_millis(5), max: Duration::from_millis(50) }
     }
@@ -131,7 +131,7 @@ pub struct Disk {
 }
 
 impl Default for Disk {
-    /// 1 ms, and a crash loses what was not durable half of the time.
+    /// A latency of 1 ms. Half of all crashes lose every pending write, and the others keep a random prefix.
     fn default() -> Self {
         Self { latency: Duration::from_millis(1), keeps_unsynced: 0.5 }
     }
@@ -260,15 +260,15 @@ pub enum Fault {
     DropInFlight,
     /// The run does not complete before this time, even if all peers are done.
     Wait,
-    /// From this time on, waits for a moment of the protocol, and then causes faults once.
+    /// From this time on, waits for a trigger in the protocol, and then injects faults once.
     When {
-        /// The moment.
+        /// The trigger.
         trigger: Trigger,
-        /// The peers at which it counts.
+        /// The peers at which the trigger counts.
         peers: Peers,
-        /// Which occurrence, from 1.
+        /// The occurrence of the trigger that fires, counted from 1.
         nth: u32,
-        /// The faults, timed from that moment. [`Peers::Triggering`] names the peer at which it occurred.
+        /// The faults, timed relative to the trigger. [`Peers::Triggering`] names the peer at which it occurred.
         #[serde(deserialize_with = "aim::nested")]
         faults: Vec<Timed>,
     },
@@ -280,7 +280,7 @@ pub enum Fault {
     Nat {
         /// The affected peers.
         peers: Peers,
-        /// What the NAT lets in.
+        /// The type of NAT, which determines the inbound messages that it accepts.
         kind: NatKind,
         /// How long a mapping lasts after its last outbound message.
         timeout: Duration,
@@ -321,7 +321,7 @@ impl NatKind {
     }
 }
 
-/// The most commits that [`DiskFault::LoseTail`] can lose.
+/// The maximum number of commits that [`DiskFault::LoseTail`] can lose.
 pub const LOST_COMMITS_MAX: u32 = 16;
 
 /// A fault of a disk. The three that lose data first crash a peer that is up.
@@ -339,7 +339,7 @@ pub enum DiskFault {
     /// Undoes the last durable commits, as a truncated journal does. A commit is the writes of one activation. It is
     /// always detected.
     LoseTail {
-        /// How many, 1 to [`LOST_COMMITS_MAX`].
+        /// The number of commits, 1 to [`LOST_COMMITS_MAX`].
         commits: u32,
     },
     /// Cuts the value of one random record short. Bit flips are not modelled: a real node's checksums turn them into a
@@ -453,7 +453,7 @@ impl Peers {
     }
 }
 
-/// Draws `count` of the items. A sample of many would look through all that it has picked for each new one.
+/// Samples `count` items. Large samples use a shuffle, because `Rng::sample` takes quadratic time.
 fn draw_some(mut rng: crate::Rng, mut all: Vec<u32>, count: usize) -> Vec<u32> {
     const FEW: usize = 64;
     if count <= FEW {

@@ -35,11 +35,11 @@ pub enum Rule<P: Protocol> {
     Eventually(Arc<WorldCheck<P>>),
     /// Checks the trace, event by event.
     Trace(Arc<NewMonitor>),
-    /// Checks the global state after each activation, with a memory of its own. Each run gets a fork of this value.
+    /// Checks the global state after each activation, and keeps state between checks. Each run gets a fork of this value.
     Incremental(Arc<dyn Invariant<P>>),
 }
 
-/// An invariant that remembers what it has seen: see [`Property::incremental`].
+/// A stateful invariant: see [`Property::incremental`].
 pub trait Invariant<P: Protocol>: Send + Sync {
     /// Checks the global state after an activation of `peer`.
     ///
@@ -51,7 +51,7 @@ pub trait Invariant<P: Protocol>: Send + Sync {
     fn fork(&self) -> Box<dyn Invariant<P>>;
 }
 
-/// A memory and the check that uses it.
+/// An invariant's state and its check function.
 struct Remembering<S, F>(S, Arc<F>);
 
 impl<P: Protocol, S: Clone + Send + Sync + 'static, F> Invariant<P> for Remembering<S, F>
@@ -222,7 +222,7 @@ impl<P: Protocol> Property<P> {
     }
 }
 
-/// What is wrong, in the check's own words or in the property's.
+/// Returns the check's explanation, or a default built from the property's description if that is empty.
 fn said(why: String, otherwise: &str, about: &str) -> String {
     if why.is_empty() { format!("{otherwise}: {about}") } else { why }
 }
@@ -398,7 +398,6 @@ mod tests {
     use super::*;
     use crate::{Context, Never, PeerId, Wire};
 
-    /// A peer that is a number.
     struct Number(u32);
 
     #[derive(Clone, Debug, Serialize, Deserialize)]

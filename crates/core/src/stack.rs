@@ -54,7 +54,7 @@ impl<P: Protocol> Context<'_, P> {
             effects: &mut lift,
         };
         activate(&mut inner);
-        // The outer goes on where the inner stopped drawing: no number is drawn twice.
+        // The outer protocol continues the inner one's random stream, so that no number is drawn twice.
         self.rng = inner.rng.clone();
         lift.indications
     }
@@ -119,7 +119,7 @@ where
     }
 }
 
-/// The outer's host as the inner protocol sees it: with a part of the disk of its own.
+/// The inner protocol's view of the host, which prefixes all disk keys.
 struct PrefixedHost<'a> {
     host: &'a dyn Host,
     prefix: &'a str,
@@ -180,7 +180,7 @@ mod tests {
     use crate::testing::{Effect, TestPeer};
     use crate::{Never, Wire};
 
-    /// Counts what it hears, on disk, and answers with the count.
+    /// Adds each received number to a persisted counter and replies with the total.
     struct Counter;
 
     #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
@@ -209,7 +209,7 @@ mod tests {
         }
     }
 
-    /// Has a counter inside, and a disk key of the same name.
+    /// Embeds a counter, and uses the same disk key as the counter.
     struct Outer(Counter);
 
     #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]

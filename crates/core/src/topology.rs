@@ -78,9 +78,9 @@ fn random(seed: u64, peers: u32, me: u32, degree: u32, neighbors: &mut Vec<u32>)
     }
 }
 
-/// The peers stand on a ring in random order. Each further pair of neighbors comes from a permutation that shuffles
-/// places within blocks and then shifts them. The distances that it can produce are a band of its own, so no two links
-/// coincide.
+/// Arranges the peers on a ring in random order. Each further pair of neighbors comes from a permutation that shuffles
+/// positions within blocks and then shifts them. Each permutation produces a disjoint band of ring distances, so no
+/// two links coincide.
 fn regular(seed: u64, peers: u32, me: u32, degree: u32, neighbors: &mut Vec<u32>) {
     let order = Permutation::new(mix(seed), peers);
     let (place, half, is_odd) = (order.place_of(me), peers / 2, !degree.is_multiple_of(2));
@@ -116,8 +116,8 @@ fn grid(peers: u32, me: u32, neighbors: &mut Vec<u32>) {
     neighbors.extend(Some(me + width).filter(|&below| below < peers));
 }
 
-/// A random order of `0..len`, invertible at any place without a table: a Feistel network over the next
-/// power of four, walked until the value falls into range (Black and Rogaway, CT-RSA 2002).
+/// A random permutation of `0..len` that is invertible without a table: a Feistel network over the next power of four,
+/// with cycle walking until the value is in range (Black and Rogaway, CT-RSA 2002).
 struct Permutation {
     keys: [u64; 4],
     half_bits: u32,
@@ -131,7 +131,7 @@ impl Permutation {
         Self { keys, half_bits: bits.div_ceil(2).max(1), len }
     }
 
-    /// What stands at this place of the order.
+    /// Returns the item at this position.
     fn at(&self, place: u32) -> u32 {
         let mut value = u64::from(place);
         loop {
@@ -142,7 +142,7 @@ impl Permutation {
         }
     }
 
-    /// The place at which `item` stands: the inverse of [`Permutation::at`].
+    /// Returns the position of `item`: the inverse of [`Permutation::at`].
     fn place_of(&self, item: u32) -> u32 {
         let mut value = u64::from(item);
         loop {

@@ -92,7 +92,7 @@ pub const POSITION: &str = "position";
 /// 1 clockwise from the top.
 pub const RANGES: &str = "ranges";
 
-/// The name of a note that says what its peer calls itself, where that is not its number.
+/// The name of a note that gives its peer's display name, to be shown instead of its number.
 pub const LABEL: &str = "label";
 
 /// The name of a note whose text is a point that its peer [reached](crate::Context::reach).

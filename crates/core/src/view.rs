@@ -55,7 +55,7 @@ pub enum View {
     States,
     /// Plots over time.
     Metrics,
-    /// How far each replica is with each stream of updates.
+    /// The progress of each replica in each update stream.
     Replicas,
 }
 
@@ -106,7 +106,7 @@ impl<P: Protocol> Context<'_, P> {
         }
     }
 
-    /// Sets one cell of a peer-by-peer matrix: what this peer holds of `other`, such as `suspect`.
+    /// Sets one cell of a peer-by-peer matrix: this peer's view of `other`, such as `suspect`.
     pub fn show_matrix(&mut self, title: &str, other: PeerId, value: impl Display) {
         if self.is_shown(self.me) && self.is_shown(other) {
             let other = self.peer_number(other).unwrap_or_default();

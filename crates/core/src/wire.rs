@@ -39,8 +39,8 @@ pub trait Wire: Serialize + DeserializeOwned + Clone + std::fmt::Debug {
     /// Appends the encoded message to `buffer`.
     fn encode(&self, buffer: &mut Vec<u8>) {
         if let Err(error) = postcard::serialize_with_flavor(self, Append(buffer)) {
-            // Postcard fails only for types of unknown length (an iterator without a size hint), which is a
-            // fault of the message's own `Serialize`: found by the first test that sends one.
+            // Postcard fails only for a sequence of unknown length (an iterator without a size hint). That is a bug in
+            // the message's `Serialize` implementation, which the first test that sends the message finds.
             unreachable!("message of unknown length: {error}")
         }
     }
@@ -70,7 +70,7 @@ pub fn variant_name(message: &impl Serialize) -> &'static str {
     serde_variant::to_variant_name(message).unwrap_or("message")
 }
 
-/// A postcard flavour that appends to a buffer. Its own one for that copies byte by byte.
+/// A postcard flavour that appends whole slices to a buffer. Postcard's own flavour for that copies byte by byte.
 struct Append<'a>(&'a mut Vec<u8>);
 
 impl Flavor for Append<'_> {

@@ -1,4 +1,4 @@
-//! Faults that are aimed at chosen messages or at a moment of the protocol.
+//! Faults that target selected messages, or a trigger point in the protocol.
 
 use std::time::Duration;
 
@@ -49,7 +49,7 @@ pub enum Intercept {
     Release,
 }
 
-/// A moment in a peer's execution.
+/// A point in a peer's execution at which faults can be injected.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(rename_all = "snake_case")]
 #[non_exhaustive]

@@ -6,22 +6,22 @@ use serde::{Deserialize, Serialize};
 
 use super::Peers;
 
-/// Random faults for a while, then a period without any.
+/// A generator of random faults, followed by a fault-free period.
 ///
 /// Each seed draws its own subset of the fault kinds, and its own rates and durations (swarm testing: Groce, Zhang,
 /// Eide, Chen, Regehr, ISSTA 2012). Some faults come at random times, and some just after a write, a send, a change
 /// of state or a [named point](crate::Context::reach).
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Nemesis {
-    /// How long it causes faults. Then it ends all of them.
+    /// How long the nemesis injects faults. Then it recovers from all of them.
     pub duration: Duration,
     /// How long the run continues after that, at least, so that liveness can be checked.
     pub settle: Duration,
     /// The kinds from which each seed chooses.
     pub kinds: Vec<FaultKind>,
-    /// The peers that may crash, pause or get a wrong clock. Network faults affect all peers.
+    /// The peers that may crash, pause or have their clocks skewed. Network faults affect all peers.
     pub peers: Peers,
-    /// The most peers that are down at once, or `None` for no limit.
+    /// The maximum number of peers that are down at once, or `None` for no limit.
     pub down_max: Option<u32>,
     /// The peers that may restart with an empty disk.
     pub lose_disks: Peers,

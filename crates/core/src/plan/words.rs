@@ -5,10 +5,10 @@ use std::time::Duration;
 
 use super::{Conditions, DiskFate, DiskFault, Fault, Intercept, Latency, Messages, Peers, Trigger};
 
-/// What precedes the text of a request in its description. Checkers find requests in a trace by it.
+/// The marker before a request's text in its description. Checkers use it to find requests in a trace.
 pub const REQUEST: &str = " asked: ";
 
-/// Numbers of peers named one by one, at most.
+/// The maximum number of peers that are listed individually.
 const SHOWN: usize = 8;
 
 /// Formats a duration in the unit that needs few digits: `250 ms`, `1.5 s`.
@@ -77,9 +77,9 @@ impl Fault {
     }
 }
 
-/// A one-line description: `3 random peers crash`.
 const HALVES: [Peers; 2] = [Peers::Share { from: 0.0, to: 0.5 }, Peers::Share { from: 0.5, to: 1.0 }];
 
+/// A one-line description: `3 random peers crash`.
 impl fmt::Display for Fault {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         match self {
@@ -184,7 +184,7 @@ impl fmt::Display for Trigger {
 }
 
 impl Peers {
-    /// What they do, with the verb's form for several or for one.
+    /// Writes a sentence with these peers as its subject, choosing the plural or singular form of the verb.
     fn act(&self, f: &mut fmt::Formatter<'_>, [several, one]: [&str; 2], rest: &str) -> fmt::Result {
         let is_one = matches!(self, Self::Random { count: 1, .. } | Self::Role(_) | Self::Triggering)
             || matches!(self, Self::Numbers(numbers) if numbers.len() == 1);
@@ -241,7 +241,7 @@ impl fmt::Display for Conditions {
     }
 }
 
-/// Bits per second: `10 Mbit/s`.
+/// Formats bits per second, for example `10 Mbit/s`.
 fn rate(bits: u64) -> String {
     match bits {
         1_000_000.. => format!("{} Mbit/s", trimmed(bits as f64 / 1e6)),
