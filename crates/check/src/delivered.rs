@@ -21,9 +21,9 @@ pub const PENDING_MAX: usize = 1 << 16;
 #[derive(Debug, Default)]
 pub struct DeliveredWasSent {
     sent: BTreeMap<EventId, Letter>,
-    /// The same by age.
+    /// The keys of `sent`, oldest first.
     order: VecDeque<EventId>,
-    /// Of each peer: how far its trace is known, what is no longer remembered of it, and its last crash.
+    /// For each peer: its latest event, its latest evicted send, and its latest crash.
     known: BTreeMap<u32, Known>,
     pending: BTreeMap<EventId, Letter>,
     has_delivery: bool,
@@ -53,7 +53,7 @@ impl Monitor for DeliveredWasSent {
             Kind::Delivered => self.delivered(event),
             Kind::Crashed => {
                 known.crashed = known.crashed.max(event.id);
-                // What it did not get to tell of before it was killed.
+                // A killed peer may not have flushed its last sends to the trace.
                 self.pending.retain(|sent, _| sent.peerid() != event.id.peerid() || *sent > event.id);
                 Ok(())
             }
@@ -94,7 +94,7 @@ impl DeliveredWasSent {
     fn delivered(&mut self, event: &Event) -> Result<(), String> {
         let from = event.other.unwrap_or_default();
         let arrived = Letter { from, to: Some(event.peer), name: event.name.clone() };
-        // Of a sender whose trace is not kept, nothing is known.
+        // A delivery has no cause if its sender's trace is not recorded.
         let Some(cause) = event.cause else { return Ok(()) };
         if let Some(letter) = self.sent.get(&cause) {
             return arrived.is(letter);

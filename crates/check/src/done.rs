@@ -28,7 +28,7 @@ impl Monitor for DoneMeansTargetsMet {
                 let peer = self.peers.entry(peerid).or_default();
                 peer.targets.insert(event.name.clone(), (event.value, event.goal));
             }
-            // A life begins anew.
+            // A new incarnation starts without targets and is not done.
             Kind::Crashed => _ = self.peers.remove(&peerid),
             _ => {}
         }

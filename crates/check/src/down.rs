@@ -21,7 +21,7 @@ impl Monitor for NobodyActsWhileDown {
         match event.kind {
             Kind::Crashed | Kind::Stopped => _ = self.crashed.insert(peerid, event.id),
             Kind::Started | Kind::Restarted => _ = self.crashed.remove(&peerid),
-            // Not its doing: messages to it are lost, and others measure it and break it.
+            // These events are not actions of the peer, so they may occur while it is down.
             Kind::Dropped | Kind::Measured | Kind::Fault | Kind::Violated => {}
             kind => {
                 if self.crashed.get(&peerid).is_some_and(|&crashed| event.id > crashed) {

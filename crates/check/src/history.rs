@@ -128,10 +128,10 @@ impl History {
         self.operations.iter().map(|operation| operation.id.session).collect::<BTreeSet<_>>().len()
     }
 
-    /// Its operations by session, and in each by their numbers.
+    /// Returns the operations sorted by session, then by number.
     ///
     /// # Errors
-    /// When the history contradicts itself.
+    /// When the history is malformed.
     pub(crate) fn sorted(&self) -> Result<Vec<&Operation>, Malformed> {
         let mut sorted: Vec<&Operation> = self.operations.iter().collect();
         sorted.sort_by_key(|operation| operation.id);
@@ -161,7 +161,7 @@ impl Replica {
         Self { replica, steps: calls.into_iter().map(Step::Executed).collect(), digest: None }
     }
 
-    /// What is known of it and these calls.
+    /// Returns a copy restricted to these calls.
     fn only(&self, ids: &BTreeSet<OperationId>) -> Self {
         let steps = self.steps.iter().filter_map(|step| match step {
             Step::Executed(call) => ids.contains(call).then_some(Step::Executed(*call)),

@@ -36,7 +36,7 @@ pub use timeline::timeline;
 pub use txn::Consistency;
 pub use workload::Workload;
 
-/// The most operations of a witness that an explanation lists.
+/// The maximum number of operations of a witness that an explanation lists.
 const LISTED_MAX: usize = 20;
 
 const RAISE_LIMIT: &str = "; `rumormill check` raises the limit with --scale-limits";

@@ -6,7 +6,6 @@ use rumormill_core::{Instant, PeerId};
 
 use crate::{DeliveredWasSent, DoneMeansTargetsMet, NobodyActsWhileDown};
 
-/// The `count`th event of a peer.
 fn event(peer: u32, count: u64, kind: Kind) -> Event {
     Event::new(EventId::new(peer, count), Instant::from_nanos(count), PeerId(peer.into()), kind)
 }
@@ -20,7 +19,7 @@ fn delivered(peer: u32, count: u64, from: u32, cause: u64) -> Event {
     Event { other: Some(PeerId(from.into())), name: "push".into(), cause, ..event(peer, count, Kind::Delivered) }
 }
 
-/// Reads events and then the end; the place of the one that was wrong, the number of events for the end.
+/// Feeds the events and then the end to a monitor. The error has the failing event's index, or the length for the end.
 fn check(mut monitor: impl Monitor, events: &[Event]) -> Result<(), (usize, String)> {
     for (place, event) in events.iter().enumerate() {
         monitor.event(event).map_err(|why| (place, why))?;
@@ -34,7 +33,7 @@ fn what_was_sent_may_arrive_often_and_early() {
     assert_eq!(check(DeliveredWasSent::default(), &often), Ok(()));
     let known_late = [delivered(2, 1, 1, 1), sent(1, 1, 2)];
     assert_eq!(check(DeliveredWasSent::default(), &known_late), Ok(()));
-    // It was killed before its trace could tell.
+    // The sender was killed before its sends reached the trace.
     let killed = [delivered(2, 1, 1, 1), event(1, 99, Kind::Crashed), delivered(3, 1, 1, 2)];
     assert_eq!(check(DeliveredWasSent::default(), &killed), Ok(()));
 }

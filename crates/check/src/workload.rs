@@ -26,9 +26,9 @@ pub use models::{Counter, CounterOp, KeyValue, KeyValueOp, Register, RegisterOp,
 
 /// Operations and their sequential specification. The implementing type is the state, and its default the initial one.
 pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {
-    /// What a client asks for.
+    /// A client's operation.
     type Operation: Clone + Debug + Send + Serialize + DeserializeOwned;
-    /// What it gets back.
+    /// The reply to an operation.
     type Reply: Clone + Debug + PartialEq + Send + Serialize + DeserializeOwned;
 
     /// Draws an operation. `id` is unique in the run, so it makes a good value to write.
@@ -51,7 +51,7 @@ pub trait Workload: Clone + Default + Ord + Send + Sync + 'static {
 pub struct Call<W: Workload> {
     /// Unique in the run.
     pub id: u64,
-    /// What the client asks for.
+    /// The operation.
     pub operation: W::Operation,
 }
 
@@ -86,9 +86,9 @@ impl<W: Workload> Debug for Call<W> {
 pub struct Record<W: Workload> {
     /// The call's id as the number, and a session: calls that completed one after another at one peer.
     pub id: OperationId,
-    /// What the client asked for.
+    /// The operation.
     pub operation: W::Operation,
-    /// When, on the run's clock.
+    /// The invocation time on the run's clock.
     pub invoked: Instant,
     /// The time of its completion and the reply, unless its outcome is unknown.
     pub completed: Option<(Instant, W::Reply)>,

@@ -182,7 +182,6 @@ impl Session<'_> {
     }
 }
 
-/// The moment so many seconds after the beginning.
 fn seconds(count: u64) -> Instant {
     Instant::from_nanos(count.saturating_mul(1_000_000_000))
 }

@@ -50,14 +50,14 @@ pub fn memory(history: &History) -> Verdict {
     check(history, memory::find)
 }
 
-/// Looks for the patterns of causal consistency, and then for further ones.
+/// Searches for the bad patterns of causal consistency, and then for those of `further`.
 fn check(history: &History, further: impl Fn(&Relation<'_, '_>) -> Result<(), Verdict>) -> Verdict {
     let index = match Index::new(history) {
         Ok(index) => index,
         Err(malformed) => return malformed.into(),
     };
     let judged = index.len();
-    // What is certain first: what is found then does not hang on a guess.
+    // Check the unambiguous reads first, so that a reported violation never depends on a guessed source.
     let found = patterns(&index).and_then(|()| further(&order(&index)?));
     let found = found.and_then(|()| {
         let resolved = unclear::resolve(&index)?;
@@ -70,7 +70,7 @@ fn check(history: &History, further: impl Fn(&Relation<'_, '_>) -> Result<(), Ve
     found.err().unwrap_or(Verdict::Holds { judged })
 }
 
-/// The causal order. What reads of sets show tells more of it, in rounds.
+/// Computes the causal order. Set reads imply further edges, which are added until a fixpoint is reached.
 pub(super) fn order<'i, 'a>(index: &'i Index<'a>) -> Result<Relation<'i, 'a>, Verdict> {
     let mut edges = Vec::new();
     loop {
@@ -86,7 +86,7 @@ pub(super) fn order<'i, 'a>(index: &'i Index<'a>) -> Result<Relation<'i, 'a>, Ve
     }
 }
 
-/// The patterns of causal consistency.
+/// Searches for the bad patterns of causal consistency.
 fn patterns(index: &Index<'_>) -> Result<(), Verdict> {
     if let Some(read) = index.nodes().find(|&node| index.source[node as usize] == Source::Nobody) {
         return Err(words::thin_air(index, read));
@@ -99,7 +99,7 @@ fn patterns(index: &Index<'_>) -> Result<(), Verdict> {
     })
 }
 
-/// A write before this read that had overwritten what it would return if it had its value from there.
+/// Returns a write in the read's causal past that overwrites `source`, if there is one.
 fn overwritten(order: &Relation<'_, '_>, read: Node, source: Source) -> Option<Node> {
     match source {
         Source::Initial => order.last_writes(read).next(),

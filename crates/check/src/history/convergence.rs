@@ -35,7 +35,7 @@ pub fn convergence(history: &History) -> Verdict {
     Verdict::Holds { judged: up.len() + reads.len() }
 }
 
-/// The reads that began when all was quiet and ended before anything was changed again.
+/// Returns the reads that were invoked in quiescence and returned before the next update.
 fn last_reads<'a>(history: &History, operations: &[&'a Operation]) -> Vec<&'a Operation> {
     let Some(quiet) = history.quiet else { return Vec::new() };
     let late = |operation: &&&Operation| operation.returned.map_or(operation.invoked >= quiet, |at| at > quiet);
@@ -50,7 +50,7 @@ fn last_reads<'a>(history: &History, operations: &[&'a Operation]) -> Vec<&'a Op
     reads.filter(before).copied().collect()
 }
 
-/// What a read said, without what the store told besides.
+/// Normalizes a read's result: drops its reported source, and sorts its members.
 fn answer(kind: &Kind) -> Kind {
     match kind {
         Kind::Read { key, value, .. } => Kind::Read { key: key.clone(), value: value.clone(), from: None },
@@ -84,7 +84,7 @@ fn differ(history: &History, one: &Replica, two: &Replica) -> Verdict {
     Verdict::violated("Divergence", text, &shown)
 }
 
-/// The first calls that two replicas executed in different orders.
+/// Returns the two replicas' calls at the first position where their executions differ.
 fn first_swap(one: &Replica, two: &Replica) -> Option<(OperationId, OperationId)> {
     let executed = |replica: &Replica| -> Vec<OperationId> {
         let call = |step: &Step| match step {

@@ -6,14 +6,14 @@ use super::causal::{self, relation::Relation};
 use super::index::{Index, Node, Source};
 use super::{History, OperationId, Replica, Step, Verdict};
 
-/// What a replica must have executed before an update of a session.
+/// The updates that a replica must execute before an update of a session.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Needs {
-    /// What the session changed before.
+    /// The session's earlier updates.
     OwnUpdates,
-    /// The writes that the session had read.
+    /// The writes that the session has read.
     WhatWasRead,
-    /// All updates before it in the causal order.
+    /// All updates in its causal past.
     Everything,
 }
 
@@ -36,7 +36,7 @@ pub fn causal_delivery(history: &History) -> Verdict {
     check(history, &index, Needs::Everything).err().unwrap_or(Verdict::Holds { judged })
 }
 
-/// Looks for an update that some replica executed too early.
+/// Searches for an update that a replica executed before one of its dependencies.
 pub(super) fn check(history: &History, index: &Index<'_>, needs: Needs) -> Result<(), Verdict> {
     let order = match needs {
         Needs::Everything => Some(causal::order(index)?),
@@ -52,11 +52,11 @@ struct Checker<'i, 'a> {
     order: Option<Relation<'i, 'a>>,
 }
 
-/// What a replica's state has in it.
+/// The calls that a replica's state includes.
 #[derive(Default)]
 struct State {
     executed: BTreeSet<OperationId>,
-    /// How many operations of each chain were found to be there as far as they are needed.
+    /// For each chain, the length of the prefix whose required updates are known to have been executed.
     complete: Vec<u32>,
 }
 
@@ -93,7 +93,7 @@ impl Checker<'_, '_> {
         self.complete(chain as usize, place + 1, state).map_err(|missing| self.tell(replica, call, missing))
     }
 
-    /// Is all there that the first operations of a chain need? If not, what is missing.
+    /// Checks that the updates required by a chain's first `count` operations were executed. The error is a missing one.
     fn complete(&self, chain: usize, count: u32, state: &mut State) -> Result<(), Node> {
         while state.complete[chain] < count {
             let node = self.index.chains[chain][state.complete[chain] as usize];

@@ -35,18 +35,18 @@ pub fn one_order(history: &History) -> Verdict {
     found.err().unwrap_or(Verdict::Holds { judged })
 }
 
-/// The sequence as far as it is known.
+/// The known prefix of the forced order.
 struct Sequence<'a> {
-    /// What is forced.
+    /// The forced and immediate updates.
     calls: BTreeMap<OperationId, &'a Operation>,
     order: Vec<OperationId>,
     place: BTreeMap<OperationId, usize>,
-    /// The replica from which each place is known.
+    /// For each position, the replica whose execution revealed it.
     names: Vec<u64>,
 }
 
 impl<'a> Sequence<'a> {
-    /// Reads what replicas executed. Of those that got another's state, the sequence must be known that far.
+    /// Merges the replicas' executions. A replica with a state transfer is deferred until its updates have positions.
     fn read_all(&mut self, replicas: &[Replica]) -> Result<usize, Verdict> {
         let mut judged = 0;
         let mut open: Vec<&Replica> = replicas.iter().collect();
@@ -71,7 +71,7 @@ impl<'a> Sequence<'a> {
         Ok(judged)
     }
 
-    /// Reads what one replica executed; none when it got a state that reaches further than what is known.
+    /// Merges one replica's execution. Returns `None` if it received a state with updates beyond the known prefix.
     fn read(&mut self, replica: &Replica) -> Result<Option<usize>, Verdict> {
         let (mut at, mut judged) = (0, 0);
         for step in &replica.steps {
@@ -122,7 +122,7 @@ impl<'a> Sequence<'a> {
         }
     }
 
-    /// What came with a state must be a beginning of the sequence; how long it is.
+    /// Checks that the updates in a transferred state are a prefix of the sequence, and returns their number.
     fn receive(&self, replica: &Replica, calls: &[OperationId]) -> Result<usize, Verdict> {
         let Some(&last) = calls.iter().max_by_key(|call| self.place[call]) else { return Ok(0) };
         let missing = self.order[..self.place[&last]].iter().find(|call| !calls.contains(call));
@@ -136,10 +136,10 @@ impl<'a> Sequence<'a> {
         Err(self.violated("ForcedOrder", text, &[missing, last]))
     }
 
-    /// Does the sequence agree with the causal order?
+    /// Checks that the sequence respects the causal order.
     fn is_causal(&self, index: &Index<'a>) -> Result<(), Verdict> {
         let order = causal::order(index)?;
-        // Of each chain: what is forced in it, in its order, and how much of that the sequence had so far.
+        // The forced updates of each chain, in chain order.
         let mut forced: Vec<Vec<u32>> = vec![Vec::new(); index.chains.len()];
         for &call in self.calls.keys() {
             if let Some(node) = index.node(call) {
@@ -163,7 +163,7 @@ impl<'a> Sequence<'a> {
         Ok(())
     }
 
-    /// Does the store hold what comes later in the sequence for the newer?
+    /// Checks that versions increase along the sequence.
     fn is_by_version(&self) -> Result<(), Verdict> {
         let told = self.order.iter().filter_map(|call| Some((self.calls[call].version?, *call)));
         let told: Vec<(Version, OperationId)> = told.collect();

@@ -5,57 +5,54 @@ use std::collections::{BTreeMap, BTreeSet};
 use super::sets::Sets;
 use super::{History, Kind, Malformed, Operation, OperationId, Value};
 
-/// An operation's number.
+/// The index of an operation.
 pub(super) type Node = u32;
 
-/// Where a read has what it returned from.
+/// The origin of the value that a read returned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Source {
-    /// It is no read of a key.
+    /// The operation is not a register read.
     None,
-    /// Nobody: the key was absent from the beginning.
+    /// The key was initially absent.
     Initial,
-    /// This write.
     Write(Node),
-    /// Nobody wrote that.
+    /// No operation wrote the value.
     Nobody,
-    /// One of several: see [`Index::unclear`].
+    /// There are several candidates: see [`Index::unclear`].
     Unclear,
 }
 
-/// The operations of a history in chains: each session is one, in which every operation comes after the one
-/// before it.
+/// The operations of a history, arranged in totally ordered chains. Each session is one chain.
 ///
-/// What was never answered stands at the side, as a chain of its own that begins after its session's last
-/// operation before it: it came after that, but what its session did next need not come after it.
+/// An operation that never returned forms a chain of its own. It follows its session's previous operation, but the
+/// session's next operation need not follow it.
 #[derive(Clone, Debug)]
 pub(super) struct Index<'a> {
-    /// The operations, by (session, number).
+    /// The operations, sorted by (session, number).
     pub operations: Vec<&'a Operation>,
-    /// Of each operation: its chain, and its place there.
+    /// Each operation's chain and its position in that chain.
     pub place: Vec<(u32, u32)>,
-    /// The operations of each chain.
     pub chains: Vec<Vec<Node>>,
-    /// Of each operation: the one that its session did before.
+    /// Each operation's predecessor in its session.
     pub before: Vec<Option<Node>>,
-    /// Of each operation: the one of another session that its session was told of before.
+    /// For each operation, the operation of another session that precedes it through a session token.
     pub after: Vec<Option<Node>>,
-    /// Of each read: what it has its value from.
+    /// Each operation's source.
     pub source: Vec<Source>,
-    /// Of each operation: its key.
+    /// Each operation's key, as an index.
     pub key: Vec<u32>,
-    /// Of each key: its writes, by chain, in each by place.
+    /// Each key's writes, grouped by chain and in chain order.
     pub writes: Vec<Vec<(u32, Vec<Node>)>>,
-    /// The reads that may have their value from several: [`Source::Initial`] or writes.
+    /// The candidates of each ambiguous read: [`Source::Initial`] or writes.
     pub unclear: BTreeMap<Node, Vec<Source>>,
-    /// The updates that were never answered and that no read shows to have happened, and after which
-    /// operation of its session each was asked. They are not among the operations.
+    /// The updates that never returned and that no read observed, each with its predecessor in its session. They are
+    /// not in `operations`.
     pub unseen: BTreeMap<OperationId, Option<Node>>,
-    /// Who put what into which set, and who took it out; also what is unseen.
+    /// The inserts and removals of all sets, including unobserved ones.
     pub sets: Sets<'a>,
 }
 
-/// Who wrote each value of each key.
+/// The writes of each (key, value).
 type Writers<'a> = BTreeMap<(&'a str, Option<&'a Value>), Vec<&'a Operation>>;
 
 impl<'a> Index<'a> {
@@ -91,22 +88,20 @@ impl<'a> Index<'a> {
         Ok(index)
     }
 
-    /// The number of operations.
     pub fn len(&self) -> usize {
         self.operations.len()
     }
 
-    /// All operations.
     pub fn nodes(&self) -> impl Iterator<Item = Node> + use<> {
         0..self.operations.len() as Node
     }
 
-    /// The operation's number, if it is among those that count.
+    /// Returns an operation's index, unless the operation was omitted.
     pub fn node(&self, id: OperationId) -> Option<Node> {
         self.operations.binary_search_by_key(&id, |operation| operation.id).ok().map(|place| place as Node)
     }
 
-    /// The last of a chain's writes of a key that is among its first `count` operations.
+    /// Returns the last of `writes`, which belong to one chain, among that chain's first `count` operations.
     pub fn last_before(&self, writes: &[Node], count: u32) -> Option<Node> {
         let known = writes.partition_point(|&write| self.place[write as usize].1 < count);
         known.checked_sub(1).map(|place| writes[place])
@@ -128,7 +123,7 @@ impl<'a> Index<'a> {
         }
     }
 
-    /// Adds an operation behind another one of its chain, or else to a new one.
+    /// Appends an operation to the chain of `behind`, or starts a new chain with it.
     fn push(&mut self, operation: &'a Operation, behind: Option<Node>, before: Option<Node>) -> Node {
         let node = self.operations.len() as Node;
         let chain = behind.map_or_else(
@@ -198,8 +193,7 @@ impl<'a> Index<'a> {
     }
 }
 
-/// The updates that put into sets what somebody found there, and that nobody else had put there: they happened,
-/// answered or not.
+/// Returns the inserts that are the only insert of a member that was read. They took effect even if they never returned.
 fn put(operations: &[&Operation], sets: &Sets<'_>) -> BTreeSet<OperationId> {
     let mut seen = BTreeSet::new();
     for read in operations.iter().filter(|operation| operation.is_answered()) {
@@ -212,7 +206,7 @@ fn put(operations: &[&Operation], sets: &Sets<'_>) -> BTreeSet<OperationId> {
     seen
 }
 
-/// The writes whose value a read returned: they happened, answered or not.
+/// Returns the writes whose value a read returned. They count as applied even if they never returned.
 fn seen(operations: &[&Operation], writers: &Writers<'_>) -> Result<BTreeSet<OperationId>, Malformed> {
     let known: BTreeSet<OperationId> = operations.iter().map(|operation| operation.id).collect();
     let mut seen = BTreeSet::new();

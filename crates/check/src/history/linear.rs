@@ -104,7 +104,7 @@ fn of_keys(operations: &[&Operation]) -> Verdict {
             _ => None,
         })
         .collect();
-    // What was neither answered nor read may as well not have happened.
+    // A write that never returned and was never read can be assumed not to have taken effect.
     let counts = |operation: &&&Operation| match &operation.kind {
         _ if operation.is_answered() => true,
         Kind::Write { key, value } => read.contains(&(key.as_str(), value.as_ref())),

@@ -60,7 +60,7 @@ pub fn nothing_lost(history: &History) -> Verdict {
 }
 
 impl Replica {
-    /// The calls that its state has in it at the end.
+    /// Returns the calls that the replica's final state includes.
     pub(super) fn has(&self) -> BTreeSet<OperationId> {
         let mut has = BTreeSet::new();
         for step in &self.steps {
@@ -73,7 +73,7 @@ impl Replica {
     }
 }
 
-/// Did the replica execute each call once at most? How many it executed.
+/// Checks that a replica executed each call at most once, and returns the number of executions.
 fn executed_once(replica: &Replica, calls: &BTreeMap<OperationId, &Operation>) -> Result<usize, Verdict> {
     let (mut has, mut judged) = (BTreeSet::new(), 0);
     for step in &replica.steps {
@@ -98,7 +98,7 @@ fn executed_once(replica: &Replica, calls: &BTreeMap<OperationId, &Operation>) -
     Ok(judged)
 }
 
-/// Do counters, sets and keys that are overwritten stand where they can? How many reads were judged.
+/// Checks that reads of counters, sets and registers returned possible values, and returns the number checked.
 fn sums(operations: &[&Operation], quiet: Option<Instant>) -> Result<usize, Verdict> {
     let mut updates: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     for operation in operations.iter().filter(|operation| operation.is_update()) {
@@ -111,7 +111,7 @@ fn sums(operations: &[&Operation], quiet: Option<Instant>) -> Result<usize, Verd
         let is_final = quiet.is_some_and(|quiet| read.invoked >= quiet);
         let updates = updates.get(read.key()).map_or(&[][..], Vec::as_slice);
         let asked = updates.iter().filter(|update| update.invoked <= returned);
-        // Of those that must have happened: answered before all was quiet.
+        // A final read must reflect every update that was acknowledged before quiescence.
         let must = |update: &Operation| is_final && update.returned.is_some_and(|answered| Some(answered) <= quiet);
         match &read.kind {
             Kind::Total { total, .. } => counter(read, *total, asked.map(|update| (*update, must(update))))?,
@@ -126,7 +126,7 @@ fn sums(operations: &[&Operation], quiet: Option<Instant>) -> Result<usize, Verd
     Ok(judged)
 }
 
-/// Can the counter stand there? Updates come with whether they must have happened.
+/// Checks that a counter's total is within bounds. Each update comes with whether the read must reflect it.
 fn counter<'a>(
     read: &'a Operation,
     total: i64,
@@ -154,8 +154,8 @@ fn counter<'a>(
     Err(Verdict::violated("WrongTotal", text, &[read]))
 }
 
-/// When all is quiet: did what a key holds come from the newest of the writes that must have happened, or one that may
-/// be newer? Updates come with whether they must have happened.
+/// Checks that a read in quiescence returned the newest required write, or one that may be newer. Each update comes
+/// with whether the read must reflect it.
 fn newest<'a>(
     read: &'a Operation,
     (value, from): (Option<&Value>, Option<OperationId>),
@@ -177,11 +177,11 @@ fn newest<'a>(
     Err(Verdict::violated("Lost", text, &[newest, read]))
 }
 
-/// What was asked for when a set was read.
+/// The time bounds on the updates that a set read may and must reflect.
 struct Asked {
-    /// When the read was answered.
+    /// The read's response time.
     upto: Instant,
-    /// What was answered before must have happened.
+    /// The read must reflect the updates that were acknowledged by this time.
     quiet: Option<Instant>,
 }
 
@@ -194,14 +194,14 @@ impl Knowledge for Asked {
         update.operation.invoked <= self.upto
     }
 
-    /// Of the causal order, what can be told of two updates by themselves.
+    /// Uses only session order, which is the part of the causal order that two updates reveal by themselves.
     fn is_before(&self, first: Update<'_>, second: Update<'_>) -> bool {
         let (first, second) = (first.operation, second.operation);
         first.is_answered() && first.id.session == second.id.session && first.id < second.id
     }
 }
 
-/// Can the set have these members?
+/// Checks that the members returned by a set read are possible.
 fn set(read: &Operation, sets: &Sets<'_>, asked: &Asked) -> Result<(), Verdict> {
     for (member, is_there, reason) in sets.reasons(read, asked) {
         let Reason::None(update) = reason else { continue };

@@ -206,7 +206,7 @@ impl Operation {
     }
 }
 
-/// `session 3 wrote x = 5`.
+/// For example `session 3 wrote x = 5`.
 impl fmt::Display for Operation {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "session {} {}", self.id.session, self.deed())
@@ -226,7 +226,7 @@ impl fmt::Display for Value {
     }
 }
 
-/// `[3, 0, 1]`.
+/// For example `[3, 0, 1]`.
 impl fmt::Display for Label {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         write!(f, "{:?}", self.0)

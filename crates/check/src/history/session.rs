@@ -24,7 +24,6 @@ use super::{History, Kind, Label, Verdict, causal};
 mod observed;
 mod sets;
 
-/// Which of the four.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 enum Guarantee {
     ReadYourWrites,
@@ -67,7 +66,7 @@ fn check(history: &History, guarantee: Guarantee) -> Verdict {
 }
 
 impl Guarantee {
-    /// What is so whatever the unclear reads have their values from.
+    /// Runs the checks that do not depend on the sources of ambiguous reads.
     fn certain(self, history: &History, index: &Index<'_>) -> Result<(), Verdict> {
         match self {
             Self::ReadYourWrites | Self::MonotonicReads => self.labels(index)?,
@@ -81,13 +80,12 @@ impl Guarantee {
         observed::find(self, &order)
     }
 
-    /// What is so when they have them from where it is likeliest.
+    /// Repeats the check of read values with each ambiguous read assigned its most likely source.
     fn probable(self, index: &Index<'_>) -> Result<(), Verdict> {
         if index.unclear.is_empty() {
             return Ok(());
         }
-        // Nothing possible was left: that is found as a violation of causal consistency, and is not of one
-        // guarantee alone.
+        // A read without a possible source violates causal consistency, but not any single session guarantee.
         let resolved = causal::resolve(index).map_err(cyclic)?;
         let order = causal::order(&resolved.index).map_err(cyclic)?;
         observed::find(self, &order).map_err(|violated| match resolved.guessed {
@@ -96,7 +94,7 @@ impl Guarantee {
         })
     }
 
-    /// Do the labels of a session's reads cover those that came before?
+    /// Checks that the label of each read covers the session's earlier labels.
     fn labels(self, index: &Index<'_>) -> Result<(), Verdict> {
         for chain in &index.chains {
             let mut last: Option<(Node, &Label)> = None;
@@ -115,7 +113,7 @@ impl Guarantee {
                     );
                     return Err(Verdict::violated(self.name(), text, &[known, operation]));
                 }
-                // Labels of a session that keeps its promises grow, so the last one is the largest.
+                // Labels grow within a session that satisfies the guarantee, so the last one is the largest.
                 if operation.is_update() == (self == Self::ReadYourWrites) {
                     last = Some((node, label));
                 }
@@ -133,12 +131,12 @@ impl Guarantee {
         }
     }
 
-    /// Is it about the session's own past, not about that of those whose writes it saw?
+    /// Returns whether the guarantee concerns the session's own past, rather than the pasts of the writers it observed.
     fn is_own(self) -> bool {
         matches!(self, Self::ReadYourWrites | Self::MonotonicReads)
     }
 
-    /// The write that whoever is to know this operation must know.
+    /// Returns the write that this operation obliges later observers to reflect: the operation itself, or its source.
     fn told_by(self, index: &Index<'_>, node: Node) -> Option<Node> {
         match self {
             Self::ReadYourWrites | Self::MonotonicWrites => {

@@ -9,58 +9,58 @@ use std::collections::BTreeMap;
 use super::index::Node;
 use super::{Kind, Operation, OperationId, Value, Version};
 
-/// An update of a member, and its number among those that count.
+/// An insert or removal, and its node if it is in the index.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Update<'a> {
     pub operation: &'a Operation,
     pub node: Option<Node>,
 }
 
-/// The updates of one member of one set, answered or not.
+/// The updates of one member of one set, including those that never returned.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Updates<'a> {
     inserts: Vec<Update<'a>>,
     removals: Vec<Update<'a>>,
 }
 
-/// The updates of all members of all sets, by key, and what reads found.
+/// The updates of all set members by key, and the results of all set reads.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Sets<'a> {
     keys: BTreeMap<&'a str, Vec<(&'a Value, Updates<'a>)>>,
     reads: BTreeMap<OperationId, Found<'a>>,
 }
 
-/// What a read found.
+/// The result of a set read.
 #[derive(Clone, Debug, Default)]
 struct Found<'a> {
-    /// The places of members that somebody put there or took out, ascending.
+    /// The sorted indices of the returned members that have updates.
     members: Vec<u32>,
-    /// Others.
+    /// The returned members that no operation inserted or removed.
     strange: Vec<&'a Value>,
 }
 
-/// Why a member was found in a set, or was not.
+/// The explanation for a member's presence or absence in a read.
 #[derive(Clone, Copy, Debug)]
 pub(super) enum Reason<'a> {
-    /// By what is known to have happened before.
+    /// The updates known to precede the read explain it.
     Known,
-    /// By this update alone: it has happened before, too.
+    /// Only this update explains it, so the update must precede the read.
     Only(Update<'a>),
-    /// By one of several.
+    /// Several updates could explain it.
     Several,
-    /// By nothing: this update, which is known to have happened before, says the contrary. None: nobody put it there.
+    /// Nothing explains it. This update precedes the read and contradicts it; `None` if the member was never inserted.
     None(Option<Update<'a>>),
 }
 
-/// What is known of updates when a set is read.
+/// The known order of updates relative to one set read.
 pub(super) trait Knowledge {
-    /// Has it happened before the read?
+    /// Returns whether the update certainly precedes the read.
     fn is_known(&self, update: Update<'_>) -> bool;
 
-    /// May it have happened before the read?
+    /// Returns whether the update may precede the read.
     fn is_possible(&self, update: Update<'_>) -> bool;
 
-    /// Is the first certainly before the second, in the causal order?
+    /// Returns whether `first` certainly precedes `second` in the causal order.
     fn is_before(&self, first: Update<'_>, second: Update<'_>) -> bool;
 }
 
@@ -82,7 +82,7 @@ impl<'a> Sets<'a> {
         sets
     }
 
-    /// Gives updates their numbers.
+    /// Assigns each update its node.
     pub fn number(&mut self, node: impl Fn(OperationId) -> Option<Node>) {
         for (_, updates) in self.keys.values_mut().flatten() {
             for update in updates.inserts.iter_mut().chain(&mut updates.removals) {
@@ -108,7 +108,7 @@ impl<'a> Sets<'a> {
         self.keys.get(key)?.binary_search_by_key(&member, |(name, _)| *name).ok()
     }
 
-    /// Each member that a read of a set says something about, whether it found it, and why that is so.
+    /// Returns each member that was updated or returned, whether the read returned it, and the explanation.
     pub fn reasons<'s>(
         &'s self,
         read: &Operation,
@@ -128,7 +128,7 @@ impl<'a> Sets<'a> {
         members.chain(strange.map(|&member| (member, true, Reason::None(None))))
     }
 
-    /// The updates that put this there: a read that finds it shows that one of them happened.
+    /// Returns the inserts of a member. A read that returns the member proves that one of them took effect.
     pub fn inserts(&self, key: &str, member: &Value) -> &[Update<'a>] {
         self.place(key, member).map_or(&[], |place| &self.keys[key][place].1.inserts)
     }
@@ -139,7 +139,7 @@ impl<'a> Updates<'a> {
         let (like, unlike) = if is_there { (&self.inserts, &self.removals) } else { (&self.removals, &self.inserts) };
         let against = Against::new(unlike, knowledge);
         if !is_there && against.is_empty() {
-            // Nobody had put it there yet.
+            // No insert is known to precede the read.
             return Reason::Known;
         }
         let known = like.iter().filter(|update| knowledge.is_known(**update));
@@ -156,12 +156,12 @@ impl<'a> Updates<'a> {
     }
 }
 
-/// What is known to have happened, and says the contrary of what was found.
+/// The updates that are known to precede a read and that contradict its result.
 struct Against<'a> {
-    /// The newest of those with a version.
+    /// The newest of those that have a version.
     newest: Option<(Version, Update<'a>)>,
     all: Vec<Update<'a>>,
-    /// Have all of them a version?
+    /// Whether all of them have a version.
     are_told: bool,
 }
 
@@ -178,19 +178,19 @@ impl<'a> Against<'a> {
         self.all.is_empty()
     }
 
-    /// Is one of them certainly newer than this?
+    /// Returns whether one of these updates is certainly newer than `update`.
     fn is_newer(&self, update: Update<'_>, knowledge: &impl Knowledge) -> bool {
         let version = update.operation.version;
         if version.is_some() && self.newest.as_ref().is_some_and(|(newest, _)| Some(*newest) > version) {
             return true;
         }
-        // Where a version is missing, the causal order tells.
+        // Where a version is missing, the causal order decides.
         let is_untold = |other: &&Update<'_>| version.is_none() || other.operation.version.is_none();
         let ask = version.is_none() || !self.are_told;
         ask && self.all.iter().filter(is_untold).any(|other| knowledge.is_before(update, *other))
     }
 
-    /// One to tell of.
+    /// Returns the update to show in a witness.
     fn newest(&self) -> Option<Update<'a>> {
         self.newest.map(|(_, update)| update).or(self.all.last().copied())
     }

@@ -73,7 +73,7 @@ impl Verdict {
         Err(format!("{pattern}: {text} (operations {})", operations.iter().map(name).collect::<Vec<_>>().join(", ")))
     }
 
-    /// It was not kept, as these operations show.
+    /// Creates a violation whose witness is these operations.
     pub(crate) fn violated(pattern: &'static str, text: String, operations: &[&Operation]) -> Self {
         let operations = operations.iter().map(|operation| operation.id).collect();
         Self::Violated(Witness { pattern, text, operations })

@@ -5,7 +5,7 @@ use serde::Serialize;
 use super::order::{self, Order};
 use super::{BadInput, Datum, History, Operation, Outcome};
 
-/// The most unknown fields that are told apart and named.
+/// The maximum number of distinct unknown fields that are tracked by name.
 const FIELDS_MAX: usize = 31;
 
 /// How many events of a file were read, used and ignored.
@@ -22,7 +22,7 @@ pub struct EventCounts {
     pub other_lines: usize,
 }
 
-/// What a history's file showed apart from its operations.
+/// Information about a history's file, apart from its operations.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Source {
     pub(super) counts: EventCounts,
@@ -86,7 +86,7 @@ impl Event {
     }
 }
 
-/// How often something occurs, and on which line first.
+/// A count of occurrences, and the line of the first.
 #[derive(Default)]
 pub(super) struct Tally {
     count: usize,

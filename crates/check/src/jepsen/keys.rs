@@ -4,7 +4,7 @@ use std::collections::BTreeMap;
 
 use super::{BadInput, Checker, Datum, Entry, History, Model, Operation};
 
-/// Groups the operations by key. The field `key` splits only `kv`, unless the checker is told so: in other histories it
+/// Groups the operations by key. The field `key` splits only `kv`, unless keys are declared independent: elsewhere it
 /// may mean anything, and a wrong split hides anomalies.
 pub(super) fn partition<'a>(
     checker: &Checker,

@@ -11,7 +11,7 @@ use crate::history::OperationId;
 use crate::history::linear::{self, Found, REMEMBERED_MAX, Timed, search_within};
 use cell::Cell;
 
-/// The memory limit of each search for a smaller witness, in words, and the most operations that are minimized.
+/// The limits of witness minimization: the memory of each search in words, and the number of operations.
 const WITNESS_WORDS_MAX: usize = 1 << 18;
 const WITNESS_OPERATIONS_MAX: usize = 512;
 

@@ -32,7 +32,7 @@ pub(super) struct ByTime {
     positions: Vec<usize>,
     /// Whether a success precedes an invocation only by time, so that a valid history may become invalid.
     pub(super) may_invalidate: bool,
-    /// Whether one does only in the file, and no index confirms it, so that an invalid history may become valid.
+    /// Whether one does so only in the file, and no index confirms it, so that an invalid history may become valid.
     pub(super) may_validate: bool,
 }
 

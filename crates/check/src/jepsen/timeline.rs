@@ -7,7 +7,7 @@ use rumormill_core::escape::xml;
 
 use super::{Analysis, Anomaly, History, Operation};
 
-/// The most operations of a witness, and the most others, in one timeline.
+/// The maximum numbers of witness operations and of other operations in one timeline.
 const WITNESS_MAX: usize = 200;
 const CONTEXT_MAX: usize = 24;
 

@@ -5,8 +5,8 @@ use super::super::index::{Node, Source};
 use super::relation::{Edge, NoOrder, Relation, Why};
 use super::{too_large, words};
 
-/// Looks for a cycle of the causal order and the conflict order: a write comes before another one of its key
-/// that a read preferred though it was after the first, or that wins as the store says.
+/// Searches for a cycle in the union of the causal order and the conflict order. Write `a` precedes write `b` of the
+/// same key in the conflict order if a read with `a` in its causal past returned `b`, or if `b` has the higher version.
 pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     let index = order.index;
     let edges: Vec<Edge> = order.further().chain(conflicts(order, index.nodes())).chain(versions(order)).collect();
@@ -17,8 +17,8 @@ pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     }
 }
 
-/// What these reads say about the order of writes, as far as it is not known. Of the writes in a chain, the
-/// last one before a read says it for all.
+/// Returns the conflict edges that these reads imply and that are not in the causal order. Only the last write of each
+/// chain in a read's past needs an edge; the others follow by transitivity.
 pub(super) fn conflicts(order: &Relation<'_, '_>, reads: impl Iterator<Item = Node>) -> Vec<Edge> {
     let mut edges = Vec::new();
     for read in reads {
@@ -30,7 +30,7 @@ pub(super) fn conflicts(order: &Relation<'_, '_>, reads: impl Iterator<Item = No
     edges
 }
 
-/// The order of each key's writes that the store tells, as far as it is not the causal one.
+/// Returns the edges of each key's reported version order that are not in the causal order.
 fn versions(order: &Relation<'_, '_>) -> Vec<Edge> {
     let index = order.index;
     let version = |write: Node| index.operations[write as usize].version;

@@ -5,11 +5,11 @@ use super::super::index::{Node, Source};
 use super::relation::{Edge, NoOrder, Relation, Why};
 use super::{too_large, words};
 
-/// Looks, for each session, for what contradicts its happened-before: the least order with the causal one in
-/// which a write is before another of its key when the session read the second though the first was before.
+/// Searches each session's happened-before relation for a contradiction. That relation is the least extension of the
+/// causal order in which write `a` precedes write `b` of the same key if the session read `b` after `a` happened.
 ///
-/// What the last operation of a session knows includes what earlier ones knew, so it is enough to look at all
-/// reads of a session together.
+/// The relation of a session's last operation includes those of its earlier ones, so it suffices to consider all reads
+/// of a session together.
 pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     order.index.chains.iter().try_for_each(|chain| {
         let mut mind = Mind::new(order, chain);
@@ -17,21 +17,21 @@ pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     })
 }
 
-/// What a session can conclude from its reads.
+/// The happened-before relation of one session.
 ///
-/// All that it concludes is that something comes before a write that it read. So beside the causal order it is
-/// enough to keep what comes before those.
+/// Every inferred edge ends at a write that the session read, so only the pasts of those writes are stored in addition
+/// to the causal order.
 struct Mind<'o, 'i, 'a> {
     order: &'o Relation<'i, 'a>,
-    /// Its reads that returned something, and what wrote that, as a place in `read`.
+    /// The session's reads that have a source write, each with that write's index in `read`.
     reads: Vec<(Node, usize)>,
-    /// Its reads of keys that were absent from the beginning.
+    /// The session's reads of initially absent keys.
     absent: Vec<Node>,
-    /// The writes that it read.
+    /// The writes that the session read, sorted.
     read: Vec<Node>,
-    /// What comes before each of those, if that is more than in the causal order.
+    /// The past of each of those writes, if it is larger than its causal past.
     past: Vec<Option<Vec<u32>>>,
-    /// What it concluded.
+    /// The inferred edges, each with its target's index in `read`.
     edges: Vec<(Edge, usize)>,
     contradicts: bool,
 }
@@ -59,7 +59,7 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
         }
     }
 
-    /// Concludes all that there is to conclude, in rounds: what is new may lead to more.
+    /// Infers edges until a fixpoint is reached, and returns whether the result has no contradiction.
     fn is_consistent(&mut self) -> bool {
         let mut more = true;
         while more && !self.contradicts {
@@ -79,11 +79,11 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
         !self.contradicts && !self.absent.iter().any(unexpected)
     }
 
-    /// Whatever of its key is before a read is before what it returned. Is there anything new?
+    /// Orders every write of the key in a read's past before the read's source. Returns whether anything changed.
     fn look_at(&mut self, read: Node, place: usize) -> bool {
         let preferred = self.read[place];
         let mut others: Vec<Node> = self.order.last_writes_in(&self.known(read), read).collect();
-        // The last ones most likely have the others before them.
+        // Start with the latest writes, whose pasts are likely to contain the others.
         others.sort_unstable_by_key(|&write| self.order.index.operations[write as usize].invoked);
         let mut more = false;
         for from in others.into_iter().rev().filter(|&write| write != preferred) {
@@ -100,14 +100,14 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
         more
     }
 
-    /// What is before the beginning of an edge is before its end.
+    /// Adds the past of an edge's source to that of its target, and detects a cycle. Returns whether anything changed.
     fn conclude(&mut self, edge: Edge, place: usize) -> bool {
         let known = self.known(edge.from);
         self.contradicts |= self.order.is_in(edge.to, &known);
         self.learn(known, place)
     }
 
-    /// These come before a write that was read. Is there anything new?
+    /// Merges `known` into the past of a write that was read. Returns whether anything changed.
     fn learn(&mut self, known: Vec<u32>, place: usize) -> bool {
         let past = self.past[place].as_deref().unwrap_or_else(|| self.order.past(self.read[place]));
         if known.iter().zip(past).all(|(known, past)| known <= past) {
@@ -118,7 +118,7 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
         true
     }
 
-    /// What comes before an operation, as far as it is known.
+    /// Returns an operation's past under the edges inferred so far.
     fn known(&self, node: Node) -> Vec<u32> {
         let mut known = self.order.past(node).to_vec();
         for (&write, past) in self.read.iter().zip(&self.past) {
@@ -130,7 +130,7 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
         known
     }
 
-    /// What the contradiction is.
+    /// Describes the contradiction.
     fn tell(&self) -> Verdict {
         let edges: Vec<Edge> = self.order.further().chain(self.edges.iter().map(|(edge, _)| *edge)).collect();
         let index = self.order.index;

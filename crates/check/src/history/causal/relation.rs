@@ -5,26 +5,24 @@ use std::collections::VecDeque;
 use super::super::OperationId;
 use super::super::index::{Index, Node, Source};
 
-/// Numbers that a closure may have, of four bytes each: half a gigabyte. Ten thousand operations in as many
-/// sessions fit.
+/// The maximum number of 4-byte entries in a closure (512 MiB). That fits 10,000 operations in 10,000 sessions.
 const CLOSURE_MAX: usize = 1 << 27;
 
-/// Why one operation is directly before another.
+/// The reason for an edge.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in super::super) enum Why {
-    /// They are of one session.
+    /// Both operations belong to one session.
     Session,
-    /// The session of the second was handed a token that covers the first.
+    /// The second operation's session received a token that covers the first.
     Token,
-    /// The second read what the first wrote.
+    /// The second operation read the first one's write.
     Reads,
-    /// Both write the key of this read, which had the second's value though the first was before it.
+    /// Both write the key of this read, which returned the second's value with the first in its past.
     Conflict(Node),
-    /// Both write one key, and the store holds the second for the newer.
+    /// Both write one key, and the second has the higher version.
     Version,
 }
 
-/// One operation directly before another.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(in super::super) struct Edge {
     pub from: Node,
@@ -32,27 +30,26 @@ pub(in super::super) struct Edge {
     pub why: Why,
 }
 
-/// The transitive closure of the order of sessions, reads-from, and further edges.
+/// The transitive closure of session order, reads-from and additional edges.
 ///
-/// Sessions are chains. So what is before an operation is, in each chain, a beginning of it, and is told by
-/// its length: one number a chain in place of one bit an operation.
+/// Sessions are chains, so an operation's past is a prefix of each chain. It is therefore stored as a vector clock: one
+/// length per chain instead of one bit per operation.
 pub(in super::super) struct Relation<'i, 'a> {
     pub index: &'i Index<'a>,
-    /// By the operation that they lead to.
+    /// The additional edges, indexed by target.
     further: Vec<Vec<Edge>>,
-    /// A row an operation: how many of each chain are before it, itself counted.
+    /// One vector clock per operation: the number of operations of each chain in its past, including itself.
     past: Vec<u32>,
 }
 
-/// There is no such order, or it is too large.
+/// The reason why a relation cannot be built.
 pub(in super::super) enum NoOrder {
-    /// Each of these is before the next, the last before the first.
     Cycle(Vec<Edge>),
     TooLarge,
 }
 
 impl<'i, 'a> Relation<'i, 'a> {
-    /// The least order with these edges.
+    /// Builds the closure with these additional edges.
     pub fn new(index: &'i Index<'a>, edges: &[Edge]) -> Result<Self, NoOrder> {
         let size = index.len().saturating_mul(index.chains.len());
         if size > CLOSURE_MAX {
@@ -71,23 +68,23 @@ impl<'i, 'a> Relation<'i, 'a> {
         Ok(relation)
     }
 
-    /// The edges that it has besides those of sessions and of values read.
+    /// Returns the additional edges.
     pub fn further(&self) -> impl Iterator<Item = Edge> {
         self.further.iter().flatten().copied()
     }
 
-    /// The updates that a read of a set shows to have happened before it.
+    /// Returns the updates that a set read is inferred to have observed.
     pub fn shown_by(&self, read: Node) -> impl Iterator<Item = Node> {
         self.further[read as usize].iter().filter(|edge| edge.why == Why::Reads).map(|edge| edge.from)
     }
 
-    /// How many operations of each chain are before this one, itself counted.
+    /// Returns an operation's vector clock, which counts the operation itself.
     pub fn past(&self, node: Node) -> &[u32] {
         let width = self.index.chains.len();
         &self.past[node as usize * width..][..width]
     }
 
-    /// How many operations of each chain are before a call, itself not counted; none when nothing is known of it.
+    /// Returns a call's vector clock without the call itself, or `None` if nothing is known about its past.
     pub fn before_call(&self, call: OperationId) -> Option<Vec<u32>> {
         let Some(node) = self.index.node(call) else {
             let before = self.index.unseen.get(&call).copied().flatten();
@@ -99,30 +96,30 @@ impl<'i, 'a> Relation<'i, 'a> {
         Some(past)
     }
 
-    /// Is the first before the second, or the same?
+    /// Returns whether `first` precedes or equals `second`.
     pub fn is_before(&self, first: Node, second: Node) -> bool {
         self.is_in(first, self.past(second))
     }
 
-    /// Is the operation among the first of each chain, so many?
+    /// Returns whether the vector clock `past` covers an operation.
     pub fn is_in(&self, node: Node, past: &[u32]) -> bool {
         let (chain, place) = self.index.place[node as usize];
         past[chain as usize] > place
     }
 
-    /// The last write of a chain, for each chain, of the key of this operation that is before it.
+    /// Returns each chain's last write of this operation's key in the operation's past.
     pub fn last_writes(&self, node: Node) -> impl Iterator<Item = Node> {
         self.last_writes_in(self.past(node), node)
     }
 
-    /// The last write of a chain, for each chain, of the key of this operation among the first of each chain.
+    /// Returns each chain's last write of this operation's key that the vector clock `past` covers.
     pub fn last_writes_in(&self, past: &[u32], node: Node) -> impl Iterator<Item = Node> {
         let key = self.index.key[node as usize] as usize;
         let writes = self.index.writes[key].iter();
         writes.filter_map(|(chain, writes)| self.index.last_before(writes, past[*chain as usize]))
     }
 
-    /// The way from one operation to a later one, with as few messages between sessions as possible.
+    /// Returns a path from an operation to a later one, with the fewest edges between sessions.
     pub fn path(&self, first: Node, second: Node) -> Vec<Edge> {
         self.search(first, second).unwrap_or_default()
     }
@@ -141,7 +138,6 @@ impl<'i, 'a> Relation<'i, 'a> {
         self.past[node as usize * width..][..width].copy_from_slice(&row);
     }
 
-    /// What is directly before an operation.
     fn edges_into(&self, node: Node) -> impl Iterator<Item = Edge> {
         let at = node as usize;
         let session = self.index.before[at].map(|from| Edge { from, to: node, why: Why::Session });
@@ -153,8 +149,8 @@ impl<'i, 'a> Relation<'i, 'a> {
         session.into_iter().chain(token).chain(reads).chain(self.further[at].iter().copied())
     }
 
-    /// All operations, each after those before it (Kahn, CACM 5(11), 1962). When there is a cycle: which
-    /// operations are on one or after one.
+    /// Sorts the operations topologically (Kahn, CACM 5(11), 1962). If there is a cycle, the error marks the operations
+    /// that are on or after one.
     fn topological(&self) -> Result<Vec<Node>, Vec<bool>> {
         let mut next = vec![Vec::new(); self.index.len()];
         let mut waits_for = vec![0_u32; self.index.len()];
@@ -179,7 +175,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         if order.len() == self.index.len() { Ok(order) } else { Err(stuck()) }
     }
 
-    /// A cycle with few edges between sessions: the best through an edge to some cycle's operations.
+    /// Returns a cycle with few edges between sessions: the shortest through any edge into the nodes of one cycle.
     fn short_cycle(&self, stuck: &[bool]) -> Vec<Edge> {
         const TRIED_MAX: usize = 64;
         let mut best = Vec::new();
@@ -194,7 +190,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         best
     }
 
-    /// The operations of some cycle: whoever goes backward for ever among those that are stuck comes around.
+    /// Returns the nodes of some cycle. A backward walk among the `stuck` nodes must eventually repeat one.
     fn some_cycle(&self, stuck: &[bool]) -> Vec<Node> {
         let Some(start) = self.index.nodes().find(|&node| stuck[node as usize]) else { return Vec::new() };
         let (mut way, mut seen) = (vec![start], vec![false; self.index.len()]);
@@ -208,8 +204,8 @@ impl<'i, 'a> Relation<'i, 'a> {
         way.split_off(first + 1)
     }
 
-    /// A way from one operation to another with the fewest edges between sessions, and of those the fewest
-    /// steps within them: breadth first, backward, in which a step within a session costs nothing.
+    /// Finds a path with the fewest edges between sessions, by a backward 0-1 breadth-first search in which edges
+    /// within a session cost nothing.
     fn search(&self, first: Node, second: Node) -> Option<Vec<Edge>> {
         let mut onward: Vec<Option<Edge>> = vec![None; self.index.len()];
         let mut seen = vec![false; self.index.len()];
@@ -232,7 +228,7 @@ impl<'i, 'a> Relation<'i, 'a> {
         None
     }
 
-    /// The way that a search found, a session's steps in a row as one.
+    /// Reconstructs the path that a search found, merging consecutive edges within a session.
     fn walk(&self, first: Node, second: Node, onward: &[Option<Edge>]) -> Vec<Edge> {
         let mut way: Vec<Edge> = Vec::new();
         let mut at = first;
@@ -248,7 +244,7 @@ impl<'i, 'a> Relation<'i, 'a> {
     }
 }
 
-/// What makes a cycle hard to read.
+/// Ranks a cycle for display: by its edges between sessions, then by all its edges.
 fn length(cycle: &[Edge]) -> (usize, usize) {
     (cycle.iter().filter(|edge| edge.why != Why::Session).count(), cycle.len())
 }

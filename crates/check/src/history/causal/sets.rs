@@ -6,7 +6,7 @@ use super::super::{Kind, Verdict};
 use super::relation::{Edge, Relation, Why};
 use super::words;
 
-/// What is before a read in the causal order.
+/// The causal past of a read.
 struct Past<'o, 'i, 'a> {
     order: &'o Relation<'i, 'a>,
     read: Node,
@@ -26,25 +26,23 @@ impl Knowledge for Past<'_, '_, '_> {
     }
 }
 
-/// Is one update before another in the causal order?
+/// Returns whether one update strictly precedes another in the causal order.
 pub(in super::super) fn before(order: &Relation<'_, '_>, first: Update<'_>, second: Update<'_>) -> bool {
     first.node.zip(second.node).is_some_and(|(first, second)| first != second && order.is_before(first, second))
 }
 
-/// The reads of sets.
 fn reads(index: &Index<'_>) -> impl Iterator<Item = Node> {
     index.nodes().filter(|&node| matches!(index.operations[node as usize].kind, Kind::Members { .. }))
 }
 
-/// The updates that reads of sets show to have happened before them, as far as that is not known: of what explains
-/// what they found, there is only one left.
+/// Returns the new reads-from edges that set reads imply: those from an update that is the only explanation of a result.
 pub(super) fn shown(order: &Relation<'_, '_>) -> Vec<Edge> {
     let index = order.index;
     let mut edges = Vec::new();
     for read in reads(index) {
         let past = Past { order, read };
         for (_, _, reason) in index.sets.reasons(index.operations[read as usize], &past) {
-            // What was never answered is an operation only if it is sure that it happened.
+            // An update that never returned has a node only if it is certain to have taken effect.
             if let Reason::Only(update) = reason
                 && let Some(from) = update.node
             {
@@ -55,8 +53,7 @@ pub(super) fn shown(order: &Relation<'_, '_>) -> Vec<Edge> {
     edges
 }
 
-/// Looks for a read of a set that found a member which had been removed before it, or did not find one which had been
-/// put there.
+/// Searches for a set read that returned a member removed in its causal past, or missed one inserted there.
 pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     let index = order.index;
     reads(index).try_for_each(|read| {

@@ -9,18 +9,18 @@ use super::super::{Operation, Verdict};
 use super::relation::Relation;
 use super::{order, overwritten, words};
 
-/// An index without unclear reads.
+/// An index in which every ambiguous read has been assigned a source.
 pub(in super::super) struct Resolved<'a> {
     pub index: Index<'a>,
-    /// How many could have had their value from elsewhere, too.
+    /// The number of reads whose source was chosen among several possible ones.
     pub guessed: usize,
 }
 
-/// Gives each unclear read a source. A source is impossible when it comes after the read, or was overwritten
-/// before it; what is the only one left tells more of the order, in rounds. Then one is chosen of those left.
+/// Assigns a source to each ambiguous read. A candidate is impossible if it follows the read or was overwritten before
+/// it. A sole remaining candidate extends the causal order, so elimination is repeated. The rest are then guessed.
 ///
 /// # Errors
-/// When a read has nothing left that it could have its value from, or the causal order is none.
+/// When a read has no possible source, or the causal order is cyclic or too large.
 pub(in super::super) fn resolve<'a>(index: &Index<'a>) -> Result<Resolved<'a>, Verdict> {
     let mut index = index.clone();
     let mut open = std::mem::take(&mut index.unclear);
@@ -41,7 +41,7 @@ pub(in super::super) fn resolve<'a>(index: &Index<'a>) -> Result<Resolved<'a>, V
     }
 }
 
-/// What a checker says when the sources that were chosen do not fit.
+/// Returns the verdict for a history whose guessed sources are inconsistent.
 pub(in super::super) fn undecided(guessed: usize) -> Verdict {
     let why = format!(
         "{guessed} reads have several possible source writes, and the likeliest ones do not fit; write unique \
@@ -50,7 +50,7 @@ pub(in super::super) fn undecided(guessed: usize) -> Verdict {
     Verdict::Undecided { why }
 }
 
-/// Takes what is impossible from the candidates of each read; those with one left.
+/// Removes each read's impossible candidates, and returns the reads that have exactly one left.
 fn eliminate(order: &Relation<'_, '_>, open: &mut BTreeMap<Node, Vec<Source>>) -> Result<Vec<(Node, Source)>, Verdict> {
     let mut settled = Vec::new();
     for (&read, candidates) in open.iter_mut() {
@@ -71,9 +71,9 @@ fn is_possible(order: &Relation<'_, '_>, read: Node, source: Source) -> bool {
     !after && overwritten(order, read, source).is_none()
 }
 
-/// The candidate that the store's own versions allow and that adds least to the causal order: of those before
-/// the read already the latest, or the beginning; else, of those asked for before the read was answered, the
-/// one that wins by the least, or the first.
+/// Returns the candidate that agrees with the store's versions and adds least to the causal order. The preference is:
+/// the latest write already in the read's past; the initial state; and, among the writes invoked before the read
+/// returned, the one with the lowest winning version, or else the earliest.
 fn likeliest(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Source {
     let operations = &order.index.operations;
     let answered = operations[read as usize].returned;

@@ -4,15 +4,14 @@ use super::super::index::{Index, Node, Source};
 use super::super::{Value, Verdict};
 use super::relation::{Edge, Relation, Why};
 
-/// `session 1 read y = 2, which nobody wrote`.
+/// Explains a read of a value that was never written.
 pub(super) fn thin_air(index: &Index<'_>, read: Node) -> Verdict {
     let read = index.operations[read as usize];
     let text = format!("{read}, but no operation wrote that value to {}", read.key());
     Verdict::violated("ThinAirRead", text, &[read])
 }
 
-/// A read of a set that found a member, or did not, though an update before it says the contrary; none: nobody put it
-/// there.
+/// Explains a set read that contradicts `update` in its causal past. `None` means that the member was never inserted.
 pub(super) fn member(
     order: &Relation<'_, '_>,
     read: Node,
@@ -34,7 +33,7 @@ pub(super) fn member(
     told(index, pattern, format!("{}. {why}", story(index, &way)), &way)
 }
 
-/// A read that returned what a write before it had overwritten.
+/// Explains a read of a value that was overwritten in its causal past.
 pub(super) fn stale(order: &Relation<'_, '_>, source: Source, write: Node, read: Node) -> Verdict {
     let index = order.index;
     let mut way = order.path(write, read);
@@ -55,20 +54,19 @@ pub(super) fn stale(order: &Relation<'_, '_>, source: Source, write: Node, read:
     told(index, "WriteCORead", text, &way)
 }
 
-/// A read of an absent key that its session knew to have been written.
+/// Explains a read that found a key absent although its session had observed a write to it.
 pub(super) fn found_absent(order: &Relation<'_, '_>, write: Node, read: Node) -> Verdict {
     let way = order.path(write, read);
     let text = format!("a session observed this order: {}. But it read the key as absent", reasons(order.index, &way));
     told(order.index, "WriteHBInitRead", text, &way)
 }
 
-/// Each of these before the next, and the last before the first.
 pub(super) fn cycle(index: &Index<'_>, pattern: &'static str, cycle: &[Edge]) -> Verdict {
     let text = format!("the required order has a cycle: {}", reasons(index, cycle));
     told(index, pattern, text, cycle)
 }
 
-/// A read all of whose candidates are impossible.
+/// Explains a read that has no possible source.
 pub(super) fn nothing_left(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Verdict {
     let index = order.index;
     if let Some(source) = candidates.iter().find(|source| super::overwritten(order, read, **source).is_some()) {
@@ -96,7 +94,7 @@ fn told(index: &Index<'_>, pattern: &'static str, text: String, way: &[Edge]) ->
     Verdict::violated(pattern, text, &operations)
 }
 
-/// `session 1 wrote x = 1 and then wrote y = 2; session 2 read y = 2 and then found x absent`.
+/// Formats a path as `session 1 wrote x = 1 and then wrote y = 2; session 2 read y = 2 and then found x absent`.
 fn story(index: &Index<'_>, way: &[Edge]) -> String {
     let Some(first) = way.first() else { return String::new() };
     let mut text = index.operations[first.from as usize].to_string();
@@ -111,7 +109,7 @@ fn story(index: &Index<'_>, way: &[Edge]) -> String {
     text
 }
 
-/// Each step with what is behind it.
+/// Formats each edge of a path with its reason.
 fn reasons(index: &Index<'_>, way: &[Edge]) -> String {
     let mut steps = Vec::new();
     for edge in way {

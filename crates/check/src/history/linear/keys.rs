@@ -58,7 +58,7 @@ impl Model for Keys {
 }
 
 impl Cell {
-    /// Is this what a read is answered?
+    /// Returns whether a read's result matches this state.
     fn answers(&self, kind: &Kind) -> bool {
         match kind {
             Kind::Read { value, .. } => self.value == *value,

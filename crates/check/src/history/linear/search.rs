@@ -11,38 +11,38 @@ use super::{Model, Timed};
 /// takes a dozen words or more, so the limit is about half a million configurations.
 pub const REMEMBERED_MAX: usize = 1 << 23;
 
-/// What an attempt takes besides its lists.
+/// The size of a memoized configuration in words, without its lists.
 const ATTEMPT_WORDS: usize = 12;
 
-/// What a search came to.
+/// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub(crate) enum Found {
-    /// This order, as places in the list of operations, explains all answers.
+    /// A linearization, as indices into the list of operations.
     Order(Vec<usize>),
-    /// There is none.
+    /// No linearization exists.
     NoOrder,
-    /// It would have to remember too much.
+    /// The search exceeded its memory limit.
     TooMuch,
 }
 
-/// A question or an answer.
+/// An invocation or a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
     Asked(usize),
     Answered(usize),
 }
 
-/// What was tried: which answered operations were taken, and the state after them.
+/// A memoized configuration: the set of linearized completed operations, and the state after them.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
 struct Attempt<S> {
-    /// So many of the answered ones are taken, all up to there.
+    /// The length of the prefix of completed operations that are all linearized.
     upto: usize,
-    /// Those taken after that, a bit each.
+    /// A bit set of the linearized operations after that prefix.
     further: Vec<u64>,
     state: S,
 }
 
-/// Looks for an order of the operations in which the model gives all their answers.
+/// Searches for an order of the operations in which the model allows all their results.
 pub(super) fn search<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> Found {
     search_within(model, operations, REMEMBERED_MAX)
 }
@@ -54,21 +54,21 @@ pub(crate) fn search_within<M: Model>(model: &M, operations: &[Timed<&M::Operati
 
 struct Search<'s, M: Model> {
     model: &'s M,
-    /// The answered ones by when they were asked, then those that were never answered.
+    /// The completed operations by invocation time, followed by those that never returned.
     operations: Vec<&'s Timed<&'s M::Operation>>,
-    /// Of each: its place in the list that was given.
+    /// Each operation's index in the caller's list.
     given: Vec<usize>,
     answered: usize,
-    /// Of each: the one that its session did before.
+    /// Each operation's predecessor in its session.
     after: Vec<Option<usize>>,
-    /// Of each answered one: how many answered ones were asked before it was answered.
+    /// For each completed operation, the number of completed operations that were invoked before it returned.
     overlap: Vec<usize>,
     events: List,
     taken: Vec<bool>,
-    /// The first answered one that is not taken.
+    /// The first completed operation that is not linearized.
     upto: usize,
     open: Vec<usize>,
-    /// For each attempt, the sets of unanswered operations that it was made with.
+    /// For each configuration, the sets of pending operations with which it was reached.
     tried: BTreeMap<Attempt<M::State>, Vec<Vec<usize>>>,
     remembered: usize,
 }
@@ -101,7 +101,7 @@ impl<'s, M: Model> Search<'s, M> {
     fn run(mut self, limit: usize) -> Found {
         let mut order: Vec<(usize, M::State)> = Vec::new();
         let mut state = self.model.start();
-        // Unanswered operations are tried in a second pass, so that attempts with fewer of them come first.
+        // Pending operations are tried in a second pass, so that configurations with fewer of them come first.
         let (mut at, mut is_second_pass) = (self.events.first(), false);
         while self.upto < self.answered {
             if let Some(Event::Asked(operation)) = self.events.event(at) {
@@ -122,13 +122,12 @@ impl<'s, M: Model> Search<'s, M> {
                 (at, is_second_pass) = (self.events.first(), true);
                 continue;
             }
-            // Somebody was answered who is not in the order yet: it was begun wrongly.
+            // This is the response of an operation that is not linearized yet, so backtrack.
             loop {
                 let Some((operation, before)) = order.pop() else { return Found::NoOrder };
                 self.put_back(operation);
                 state = before;
-                // What was answered and changes nothing is best taken as soon as it can be: to leave it for
-                // later does not help.
+                // Linearizing a completed read as early as possible never hurts, so there is no need to try it later.
                 let timed = self.operations[operation];
                 if timed.returned.is_none() || !self.model.is_read(timed.operation) {
                     (at, is_second_pass) = (self.events.next(self.events.asked[operation]), operation >= self.answered);
@@ -139,7 +138,7 @@ impl<'s, M: Model> Search<'s, M> {
         Found::Order(order.iter().map(|(operation, _)| self.given[*operation]).collect())
     }
 
-    /// Takes the operation as the next one, if that is possible and new; the state after it.
+    /// Linearizes an operation next and returns the new state, unless that is illegal or was already tried.
     fn take(&mut self, operation: usize, state: &M::State) -> Option<M::State> {
         let timed = self.operations[operation];
         let next = self.model.step(state, timed.operation, timed.returned.is_some())?;
@@ -149,7 +148,7 @@ impl<'s, M: Model> Search<'s, M> {
         self.mark(operation, true);
         let attempt = self.attempt(next.clone());
         let words = ATTEMPT_WORDS + attempt.further.len() + self.open.len();
-        // The same attempt with fewer unanswered operations had every choice that this one has.
+        // The same configuration with a subset of these pending operations had every choice that this one has.
         let earlier = self.tried.entry(attempt).or_default();
         if earlier.iter().any(|open| open.iter().all(|&other| self.taken[other])) {
             self.mark(operation, false);
@@ -161,12 +160,12 @@ impl<'s, M: Model> Search<'s, M> {
         Some(next)
     }
 
-    /// Is what its session did before in the order already?
+    /// Returns whether the operation's predecessor in its session is already linearized.
     fn is_possible(&self, operation: usize) -> bool {
         self.after[operation].is_none_or(|before| self.taken[before])
     }
 
-    /// Is there one alike that must be taken earlier, and can be now? To take that one in its place is as good.
+    /// Returns whether an equivalent operation that returns earlier can be linearized now, which is at least as good.
     fn stands_back(&self, operation: usize, state: &M::State) -> bool {
         let end = |operation: usize| match self.operations[operation].returned {
             Some(returned) => (returned, 0),
@@ -209,7 +208,7 @@ impl<'s, M: Model> Search<'s, M> {
     }
 
     fn attempt(&self, state: M::State) -> Attempt<M::State> {
-        // Whatever is taken was asked before the first one that is not taken was answered.
+        // Every linearized operation was invoked before the first unlinearized one returned.
         let end = self.overlap.get(self.upto).copied().unwrap_or(self.upto);
         let mut further = vec![0_u64; (end - self.upto).div_ceil(64)];
         for place in self.upto..end {
@@ -221,7 +220,7 @@ impl<'s, M: Model> Search<'s, M> {
     }
 }
 
-/// Of each operation: the last answered one that its session did before.
+/// Returns each operation's last completed predecessor in its session.
 fn after<O>(operations: &[&Timed<O>]) -> Vec<Option<usize>> {
     let ids: BTreeMap<OperationId, usize> = operations
         .iter()
@@ -236,13 +235,13 @@ fn after<O>(operations: &[&Timed<O>]) -> Vec<Option<usize>> {
     operations.iter().map(|operation| before(operation.id)).collect()
 }
 
-/// The events in their order, from which an operation's are taken out and put back in the reverse order.
+/// A doubly linked list of events in time order. Removed operations must be restored in reverse order.
 struct List {
     events: Vec<Event>,
-    /// Of each event, and of the head behind them all: who comes next, and who before.
+    /// The links of each event. The sentinel head has the last index.
     next: Vec<usize>,
     before: Vec<usize>,
-    /// Of each operation: where its events are.
+    /// The indices of each operation's events.
     asked: Vec<usize>,
     answered: Vec<Option<usize>>,
 }
@@ -255,7 +254,7 @@ impl List {
             .enumerate()
             .filter_map(|(place, one)| one.returned.map(|returned| (returned, Event::Answered(place))));
         let mut events: Vec<_> = asked.chain(answered).collect();
-        // At one moment, what is asked comes first: then they overlap.
+        // At equal times, invocations sort before responses, so the operations overlap.
         events.sort();
         let count = events.len();
         let mut list = Self {
@@ -282,7 +281,7 @@ impl List {
         self.next[at]
     }
 
-    /// None at the end.
+    /// Returns `None` at the sentinel.
     fn event(&self, at: usize) -> Option<Event> {
         self.events.get(at).copied()
     }

@@ -5,15 +5,15 @@ use std::collections::BTreeSet;
 use super::super::{Verdict, Witness};
 use super::{Found, Model, Timed, search};
 
-/// Operations before the one that does not fit that are told of.
+/// The maximum number of operations listed before the offending one.
 const TOLD_MAX: usize = 4;
 
-/// Finds the first answer that cannot be explained by what was known when it was given. Everything else then
-/// fits into an order, and the end of that is told.
+/// Finds the first response that makes the history non-linearizable. The history before that response has a
+/// linearization, whose last operations are listed.
 pub(super) fn tell<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> Verdict {
     let mut answers: Vec<usize> = (0..operations.len()).filter(|&place| operations[place].returned.is_some()).collect();
     answers.sort_by_key(|&place| (operations[place].returned, place));
-    // A history without an order has none either when more is known.
+    // Binary search works because every extension of a non-linearizable history is non-linearizable.
     let (mut fits, mut fails) = (0, answers.len());
     while fails - fits > 1 {
         let middle = fits + (fails - fits) / 2;
@@ -50,8 +50,8 @@ pub(super) fn tell<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> 
     Verdict::Violated(Witness { pattern: "NotLinearizable", text, operations })
 }
 
-/// Searches an order of what was asked before the last of these answers, of which only these are known. Gives
-/// the places of what was asked.
+/// Searches the prefix of the history that ends with the last of these responses, treating all other operations as
+/// pending. Also returns the indices of the operations in that prefix.
 fn try_first<M: Model>(model: &M, operations: &[Timed<&M::Operation>], answers: &[usize]) -> (Vec<usize>, Found) {
     let now = answers.last().and_then(|&place| operations[place].returned);
     let asked: Vec<usize> = (0..operations.len()).filter(|&place| Some(operations[place].invoked) <= now).collect();

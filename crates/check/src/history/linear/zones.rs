@@ -9,22 +9,22 @@ use std::collections::BTreeMap;
 
 use super::super::{Kind, Operation, Value, Verdict};
 
-/// A time, in nanoseconds; before the beginning and never, too.
+/// A time in nanoseconds, wide enough to represent "before the start" and "never".
 type Time = i128;
 
 /// A write and the reads of its value.
 struct Cluster<'a> {
     value: Option<&'a Value>,
     write: Option<&'a Operation>,
-    /// The one that was answered first, and when.
+    /// The earliest response time, and its operation.
     first: (Time, Option<&'a Operation>),
-    /// The one that was asked last, and when.
+    /// The latest invocation time, and its operation.
     last: (Time, &'a Operation),
 }
 
-/// Judges the operations on one key, in the order of sessions. None when this is not a case for it: there is
-/// something else than reads and writes, a value is written twice, the key is deleted, or what says that one
-/// operation is before another is only that they are of one session.
+/// Checks the operations on one key, which must be in session order. Returns `None` if the method does not apply: there
+/// are operations other than reads and writes, a value is written twice, the key is deleted, or two operations are
+/// ordered only by their session.
 pub(super) fn check(operations: &[&Operation]) -> Option<Result<(), Verdict>> {
     let mut clusters: BTreeMap<Option<&Value>, Cluster<'_>> = BTreeMap::new();
     for &write in operations {
@@ -77,7 +77,7 @@ impl<'a> Cluster<'a> {
         }
     }
 
-    /// Does it hold the key for a time, whatever the order is?
+    /// Returns whether the cluster has a forward zone: an interval in which the key has its value in any linearization.
     fn is_forward(&self) -> bool {
         self.first.0 < self.last.0
     }
@@ -87,14 +87,14 @@ impl<'a> Cluster<'a> {
     }
 }
 
-/// Two clusters that are each before the other. One of them at least holds the key for a time.
+/// Returns two clusters that precede each other. At least one of them has a forward zone.
 fn conflict<'c, 'a>(clusters: Vec<&'c Cluster<'a>>) -> Option<(&'c Cluster<'a>, &'c Cluster<'a>)> {
     let (mut forward, backward): (Vec<_>, Vec<_>) = clusters.into_iter().partition(|cluster| cluster.is_forward());
     forward.sort_by_key(|cluster| cluster.first.0);
     if let Some(pair) = forward.windows(2).find(|pair| pair[1].is_before(pair[0])) {
         return Some((pair[0], pair[1]));
     }
-    // They hold it one after the other, so the last one that is before another is the one to look at.
+    // The forward zones are disjoint here, so only the last one that precedes a backward cluster can conflict with it.
     backward.into_iter().find_map(|other| {
         let before = forward.partition_point(|cluster| cluster.is_before(other));
         let last = forward[..before].last()?;
@@ -102,7 +102,7 @@ fn conflict<'c, 'a>(clusters: Vec<&'c Cluster<'a>>) -> Option<(&'c Cluster<'a>, 
     })
 }
 
-/// Is one asked in the moment in which the one before of its session is answered?
+/// Returns whether an operation is invoked at the instant at which its session's previous one returns.
 fn touch(operations: &[&Operation]) -> bool {
     operations
         .windows(2)
@@ -134,7 +134,7 @@ fn tell(one: &Cluster<'_>, two: &Cluster<'_>) -> Verdict {
 }
 
 impl Cluster<'_> {
-    /// Why it is before another one.
+    /// Explains why this cluster precedes another.
     fn tell(&self, after: &Self) -> String {
         let name = |cluster: &Self| {
             cluster.value.map_or_else(|| "the absent value".into(), |value| format!("the value {value}"))

@@ -7,17 +7,17 @@ use super::super::index::{Index, Node, Source};
 use super::super::{Order, Verdict};
 use super::Guarantee;
 
-/// What each chain did with each key, in its order: (key, chain).
+/// For each (key, chain), the (operation, required write) pairs in chain order.
 type Accesses = BTreeMap<(u32, u32), Vec<(Node, Node)>>;
 
 struct Search<'o, 'i, 'a> {
     guarantee: Guarantee,
     order: &'o Relation<'i, 'a>,
-    /// The operations that tell of a write, each with that write.
+    /// The operations that make a write required, each with that write.
     told: Accesses,
 }
 
-/// Looks for a read that returned something older than what it must know, and for writes in a wrong order.
+/// Searches for a read that is older than a required write, and for writes in the wrong order.
 pub(super) fn find(guarantee: Guarantee, order: &Relation<'_, '_>) -> Result<(), Verdict> {
     let search = Search { guarantee, order, told: told(guarantee, order.index) };
     order.index.chains.iter().try_for_each(|chain| search.session(chain))
@@ -28,7 +28,7 @@ fn told(guarantee: Guarantee, index: &Index<'_>) -> Accesses {
     for node in index.nodes() {
         if let Some(write) = guarantee.told_by(index, node) {
             let list = told.entry((index.key[node as usize], index.place[node as usize].0)).or_default();
-            // To be told the same again says nothing new.
+            // Consecutive duplicates add no constraint.
             if list.last().is_none_or(|(_, last)| *last != write) {
                 list.push((node, write));
             }
@@ -43,7 +43,7 @@ impl<'a> Search<'_, '_, 'a> {
     }
 
     fn session(&self, chain: &[Node]) -> Result<(), Verdict> {
-        // How many operations of each chain the session must know the writes of.
+        // For each chain, the length of the prefix whose required writes the session must reflect.
         let mut upto: BTreeMap<u32, u32> = BTreeMap::new();
         for &node in chain {
             let (own, place) = self.index().place[node as usize];
@@ -70,14 +70,14 @@ impl<'a> Search<'_, '_, 'a> {
         Ok(())
     }
 
-    /// What was told in the first operations of a chain about a key, the last first.
+    /// Returns the (operation, required write) pairs for a key in a chain's first `upto` operations, latest first.
     fn told(&self, key: u32, chain: u32, upto: u32) -> impl Iterator<Item = (Node, Node)> {
         let list = self.told.get(&(key, chain)).map_or(&[][..], Vec::as_slice);
         let known = list.partition_point(|(node, _)| self.index().place[*node as usize].1 < upto);
         list[..known].iter().rev().copied()
     }
 
-    /// Does this read return something older than what these operations told?
+    /// Checks that a read is not older than any write required by a chain's first `upto` operations.
     fn read(&self, read: Node, chain: u32, upto: u32) -> Result<(), Verdict> {
         let index = self.index();
         let one = [index.source[read as usize]];
@@ -89,7 +89,7 @@ impl<'a> Search<'_, '_, 'a> {
         }
     }
 
-    /// Is this write older than what its session wrote, or read, before?
+    /// Checks that a write is not older than the writes that its session made or read earlier.
     fn written(&self, node: Node) -> Result<(), Verdict> {
         let index = self.index();
         let Some(before) = index.before[node as usize] else { return Ok(()) };
@@ -114,7 +114,7 @@ impl<'a> Search<'_, '_, 'a> {
         if let (Some(one), Some(two)) = (one.version, two.version) {
             return one < two;
         }
-        // The label of an ordered write may say more than that write came after: its place among other ordered ones.
+        // The label of a forced or immediate write may also encode its position in the total order.
         let is_plain = [one, two].iter().all(|write| write.version.is_none() && write.order == Order::Causal);
         if let (true, Some(one), Some(two)) = (is_plain, &one.label, &two.label) {
             return one.is_within(two) && !two.is_within(one);
@@ -148,7 +148,7 @@ impl<'a> Search<'_, '_, 'a> {
         Verdict::violated(self.guarantee.name(), told, &operations)
     }
 
-    /// The write of the teller's session after the teller, that the reader's session had read before.
+    /// Returns a write that the reader's session read earlier and that follows `teller` in that operation's session.
     fn seen_of(&self, teller: Node, read: Node) -> Node {
         let index = self.index();
         let (chain, place) = index.place[read as usize];

@@ -9,7 +9,7 @@ use super::super::sets::{Knowledge, Reason, Update};
 use super::super::{Kind, Operation, Value, Verdict};
 use super::Guarantee;
 
-/// What a session must know.
+/// The updates that a session's reads must reflect.
 struct Memory<'o, 'i, 'a> {
     order: &'o Relation<'i, 'a>,
     known: BTreeSet<Node>,
@@ -29,7 +29,7 @@ impl Knowledge for Memory<'_, '_, '_> {
     }
 }
 
-/// Looks for a read of a set that misses what its session did with it, or saw in it, before.
+/// Searches for a set read that misses an update that its session made or observed earlier.
 pub(super) fn find(guarantee: Guarantee, order: &Relation<'_, '_>) -> Result<(), Verdict> {
     order.index.chains.iter().try_for_each(|chain| session(guarantee, order, chain))
 }
@@ -46,7 +46,7 @@ fn session(guarantee: Guarantee, order: &Relation<'_, '_>, chain: &[Node]) -> Re
                 let mut reasons = order.index.sets.reasons(operation, &memory);
                 let wrong = reasons.find_map(|(member, is_there, reason)| match reason {
                     Reason::None(Some(update)) => Some((member, is_there, update)),
-                    // What nobody put there breaks another promise.
+                    // A member that was never inserted violates a different guarantee.
                     _ => None,
                 });
                 if let Some((member, is_there, update)) = wrong {

@@ -12,7 +12,7 @@ fn history(write: impl FnOnce(&mut Builder)) -> History {
     build.history()
 }
 
-/// The patterns that consistency, convergence and memory find; `""` for none.
+/// Returns the bad patterns that the consistency, convergence and memory checkers find; `""` for none.
 fn found(history: &History) -> [&'static str; 3] {
     [causal::consistency(history), causal::convergence(history), causal::memory(history)].map(|verdict| match verdict {
         Verdict::Holds { .. } => "",
@@ -137,13 +137,13 @@ fn what_was_never_answered_happened_when_it_was_read() {
         build.session(1).write("x", 1).write("x", 2).lost().read("x", 1);
     });
     assert_eq!(found(&unread), [""; 3]);
-    // It took effect, but late: the session need not have known.
+    // The write took effect late, so its session's next write does not depend on it.
     let late = history(|build| {
         build.session(1).write("x", 1).write("x", 2).lost().write("y", 3);
         build.session(2).read("y", 3).read("x", 1).read("x", 2);
     });
     assert_eq!(found(&late), [""; 3]);
-    // What its session did before is before it all the same.
+    // It still depends on its session's earlier operations.
     let early = history(|build| {
         build.session(1).write("x", 1).write("y", 2).lost();
         build.session(2).read("y", 2).absent("x");
@@ -153,10 +153,10 @@ fn what_was_never_answered_happened_when_it_was_read() {
 
 #[test]
 fn what_a_read_has_its_value_from_is_found_out() {
-    // It was deleted, and nothing else fits.
+    // The delete is the only possible source.
     let deleted = history(|build| _ = build.session(1).write("x", 1).delete("x").absent("x"));
     assert_eq!(found(&deleted), [""; 3]);
-    // It cannot have been the delete, as that was overwritten; nor the beginning.
+    // Neither the delete nor the initial state is a possible source, because both were overwritten.
     let undeleted = history(|build| _ = build.session(1).delete("x").write("x", 1).absent("x"));
     assert_eq!(found(&undeleted), ["WriteCOInitRead"; 3]);
     let same_value = history(|build| {
@@ -208,7 +208,7 @@ fn a_history_survives_a_file() {
     assert_eq!(serde_json::from_str::<History>(&text).unwrap(), written, "{text}");
 }
 
-/// The random histories are of all kinds, so that the tests with them prove something.
+/// Guards the differential tests against a generator that misses a pattern.
 #[test]
 fn random_histories_break_each_promise_and_keep_it() {
     use proptest::strategy::ValueTree;
@@ -232,7 +232,6 @@ fn random_histories_break_each_promise_and_keep_it() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 4_000)))]
 
-    /// Closed by number matrices of bits and straight from the definitions, the verdicts are the same.
     #[test]
     fn small_histories_are_judged_as_the_definitions_say(history in reads_and_writes()) {
         let naive = Naive::new(&history);
@@ -244,7 +243,7 @@ proptest! {
         }
     }
 
-    /// Where the store tells who wins, too; and where there are few writes, by trying all orders of them.
+    /// Includes reported versions. Histories with few writes are also checked against all orders of their writes.
     #[test]
     fn winners_are_judged_as_the_definitions_say(history in with_versions()) {
         let (naive, verdict) = (Naive::new(&history), causal::convergence(&history));

@@ -6,27 +6,27 @@ use rumormill_core::{Instant, Rng};
 use crate::history::linear::{Keys, Timed, linearizability, linearizability_of};
 use crate::history::{History, Kind, Operation, Promise, Value, causal};
 
-/// What a session is at.
+/// The progress of a session's current operation.
 enum Stage {
     Idle,
-    /// Asked: the operation's place in the history.
+    /// Invoked. Holds the operation's index in the history.
     Asked(usize),
-    /// And it has happened.
+    /// Applied, but not yet returned.
     Done(usize),
 }
 
 pub(super) struct Copy {
     rng: Rng,
-    /// Of each key, who wrote which values in which order; and what the counter stood at.
+    /// Each key's values in write order. `totals` is the same for the counter.
     values: Vec<Vec<u64>>,
     totals: Vec<i64>,
-    /// Reads that get an older value, of a hundred.
+    /// The percentage of reads that return an older value.
     stale: u64,
     history: History,
 }
 
 impl Copy {
-    /// The history of so many operations on a few keys. Some are never answered.
+    /// Generates a history. Some of its operations never return.
     pub fn history(seed: u64, operations: usize, sessions: usize, keys: usize, stale: u64) -> History {
         let (values, totals) = (vec![Vec::new(); keys], vec![0]);
         let mut copy = Self { rng: Rng::new(seed), values, totals, stale, history: History::default() };
@@ -41,7 +41,7 @@ impl Copy {
                     let number = copy.history.operations.len();
                     let kind = copy.question(number as u64);
                     copy.history.operations.push(Operation::new(session as u64, number as u64, kind, now));
-                    // Now and then nobody waits for the answer.
+                    // Occasionally the client abandons its operation.
                     if copy.rng.below(50) == 0 { Stage::Idle } else { Stage::Asked(number) }
                 }
                 Stage::Asked(number) => {
@@ -105,7 +105,6 @@ fn stale_reads_of_one_copy_are_found() {
     assert!(found >= 48, "in {found} of 50 histories");
 }
 
-/// Ten thousand operations of many sessions on few keys.
 #[test]
 fn a_large_history_of_one_copy_is_judged() {
     for (sessions, keys) in [(16, 4), (32, 1), (100, 10)] {
@@ -117,7 +116,7 @@ fn a_large_history_of_one_copy_is_judged() {
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(300, 3_000)))]
 
-    /// Where no value is written twice, zones in time and the search for an order say the same.
+    /// The zone algorithm applies because no value is written twice.
     #[test]
     fn zones_and_search_agree(seed in any::<u64>(), sessions in 1..6_usize, operations in 1..24_usize) {
         let history = Copy::history(seed, operations, sessions, 1, 20);

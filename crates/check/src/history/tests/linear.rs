@@ -33,7 +33,7 @@ fn a_read_sees_what_was_answered_before_it_was_asked() {
     assert_eq!(stale.witness().unwrap().to_string(), says);
     let thin = judged(|build| _ = build.session(1).read("x", 1));
     assert!(thin.witness().unwrap().text.ends_with("but no write of that value had been invoked by then"), "{thin}");
-    // With a value that is written twice, orders are tried.
+    // A value that is written twice forces the general search.
     let searched = judged(|build| {
         build.session(1).write("x", 1).write("x", 1);
         build.session(2).write("x", 2);
@@ -57,7 +57,7 @@ fn what_overlaps_may_come_in_any_order() {
     };
     assert!(overlaps(1, 1).holds() && overlaps(2, 2).holds());
     assert!(overlaps(1, 2).is_violated() && overlaps(2, 1).is_violated());
-    // Herlihy and Wing: once it was seen, it is there.
+    // Once a read has observed a write, all later reads must observe it (Herlihy and Wing).
     let seen = |second: Option<i32>| {
         judged(|build| {
             build.session(1).write("x", 1).during(0, 9);
@@ -122,7 +122,7 @@ fn only_what_is_immediate_is_promised_to_be_linearizable() {
 
 #[test]
 fn too_many_orders_are_undecided_not_silent() {
-    // Sums of many different amounts that all overlap, and none of which is right.
+    // Many concurrent additions of distinct amounts, and a total that no subset of them gives.
     let verdict = judged(|build| {
         for session in 0..40 {
             build.session(session).add("n", 1 << session).during(0, 9);
@@ -132,7 +132,7 @@ fn too_many_orders_are_undecided_not_silent() {
     assert!(matches!(&verdict, Verdict::Undecided { why } if why.contains("41 operations of n")), "{verdict}");
 }
 
-/// One machine of the other tester: three registers and a counter.
+/// The sequential specification for Stateright's testers: three registers and a counter.
 #[derive(Clone, Debug, Default)]
 struct Machine {
     registers: [Option<u8>; 3],
@@ -191,15 +191,15 @@ fn kind(question: &Question, answer: &Answer) -> Kind {
     }
 }
 
-/// One session goes on: it asks, or it is answered. What is asked takes effect at either end, and a few of the
-/// answers are taken from an older state.
+/// One step of a session: an invocation or a response. An operation takes effect at either of the two, and some
+/// responses are computed from an older state.
 type Move = (u64, Question, bool, Index);
 
 fn moves() -> impl Strategy<Value = Vec<Move>> {
     prop::collection::vec((0..4_u64, question(), any::<bool>(), any::<Index>()), 1..18)
 }
 
-/// Tells both testers the same; what the other one says, and the history for ours.
+/// Returns Stateright's verdict on these steps, and the equivalent history for our checker.
 fn both(moves: &[Move]) -> (bool, History) {
     let mut other = LinearizabilityTester::new(Machine::default());
     let (mut states, mut history) = (vec![Machine::default()], History::default());
@@ -223,7 +223,7 @@ fn both(moves: &[Move]) -> (bool, History) {
             }
             Some((question, answer, number)) => {
                 let answer = answer.unwrap_or_else(|| perform(&question));
-                // Now and then an answer from a state of the past.
+                // Occasionally respond from a stale state.
                 let answer = match (age.index(8), answer) {
                     (0, Answer::Value(_) | Answer::Total(_)) => age.get(&states).clone().invoke(&question),
                     (_, answer) => answer,
@@ -248,10 +248,10 @@ proptest! {
         prop_assert_eq!(verdict.is_violated(), !linearizable);
     }
 
-    /// What is sequentially consistent is causally consistent in every sense.
+    /// Sequential consistency implies causal convergence and causal memory.
     #[test]
     fn causal_checkers_let_pass_what_another_tester_finds_sequential(history in reads_and_writes()) {
-        // It tries all orders.
+        // Stateright tries all orders, so keep the history short.
         let mut history = history;
         history.operations.truncate(9);
         let mut other = SequentialConsistencyTester::new(Machine::default());
@@ -271,7 +271,7 @@ proptest! {
     }
 }
 
-/// Each operation by itself, one after the other.
+/// Makes the operations sequential.
 fn timed<O>(operations: Vec<O>) -> Vec<Timed<O>> {
     let at = |number: u64| Instant::from_nanos(number);
     let timed = |(number, operation): (u64, O)| {

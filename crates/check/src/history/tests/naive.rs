@@ -12,7 +12,7 @@ pub(super) struct Naive {
     po: Matrix,
     /// The causal order.
     co: Matrix,
-    /// Of each read: what wrote its value.
+    /// Each read's source write.
     from: Vec<Option<usize>>,
 }
 
@@ -68,14 +68,14 @@ impl Naive {
         self.consistency() && (0..self.operations.len()).all(|last| self.happened_before(last))
     }
 
-    /// Straight from what convergence means: is there one order of all writes, which agrees with the causal one and with
-    /// what the store tells, so that each read returns the last write of its key that it knows?
+    /// Checks convergence by its definition: some total order of the writes extends the causal order and the reported
+    /// versions, and each read returns the last write of its key in its causal past.
     pub fn has_winners(&self) -> bool {
         let writes: Vec<usize> = (0..self.operations.len()).filter(|&one| self.operations[one].is_update()).collect();
         self.consistency() && self.is_completed(&mut Vec::new(), &writes)
     }
 
-    /// Can these first writes be followed by the others?
+    /// Returns whether the prefix `order` can be extended to such a total order.
     fn is_completed(&self, order: &mut Vec<usize>, writes: &[usize]) -> bool {
         if order.len() == writes.len() {
             return (0..self.operations.len()).all(|read| {
@@ -100,7 +100,7 @@ impl Naive {
         )
     }
 
-    /// Is the happened-before of one operation without its bad patterns?
+    /// Returns whether the happened-before relation of one operation has no bad pattern.
     fn happened_before(&self, last: usize) -> bool {
         let count = self.operations.len();
         let known = |one: usize| one == last || self.co[one][last];
@@ -127,12 +127,12 @@ impl Naive {
         !initial && (0..count).all(|one| !before[one][one])
     }
 
-    /// Is it a read, of a value or of none?
+    /// Returns whether the operation is a read that found a value (if `some`) or found none.
     fn reads(&self, operation: usize, some: bool) -> bool {
         matches!(&self.operations[operation].kind, Kind::Read { value, .. } if value.is_some() == some)
     }
 
-    /// The writes of this operation's key.
+    /// Returns the writes of this operation's key.
     fn writes(&self, of: usize) -> impl Iterator<Item = usize> {
         let same = move |&other: &usize| {
             let other = &self.operations[other];
@@ -146,7 +146,7 @@ fn matrix(count: usize, holds: impl Fn(usize, usize) -> bool) -> Matrix {
     (0..count).map(|a| (0..count).map(|b| holds(a, b)).collect()).collect()
 }
 
-/// Warshall's algorithm.
+/// Computes the transitive closure with Warshall's algorithm.
 fn closed(mut matrix: Matrix) -> Matrix {
     for middle in 0..matrix.len() {
         for a in 0..matrix.len() {

@@ -9,19 +9,19 @@ const KEYS: [&str; 3] = ["x", "y", "z"];
 
 #[derive(Clone, Debug)]
 enum Act {
-    /// Writes a value of its own.
+    /// Writes a unique value.
     Write,
-    /// Reads what somebody wrote, only earlier ones or all, or finds the key absent.
+    /// Reads a written value or finds the key absent. The flag restricts the choice to earlier writes.
     Read(bool, Index),
-    /// Reads what this operation of the litmus history wrote.
+    /// Reads the value written by this operation of the litmus history.
     Of(usize),
     Absent,
 }
 
-/// Which session does it to which key.
+/// A session, a key and an action.
 type Operation = (u64, usize, Act);
 
-/// Figure 3 of the paper, (a) to (c), with the keys and sessions that the random operations have.
+/// Figure 3 (a) to (c) of Bouajjani et al. (POPL 2017), on the keys and sessions of the random operations.
 fn litmus() -> impl Strategy<Value = Vec<Operation>> {
     use Act::{Absent, Of, Write};
     prop_oneof![
@@ -42,8 +42,7 @@ fn some(count: std::ops::Range<usize>) -> impl Strategy<Value = Vec<Operation>> 
     prop::collection::vec((0..4_u64, key, act), count)
 }
 
-/// A few sessions that write and read three keys. In some histories, one that is known to be hard to judge is
-/// hidden among the rest.
+/// Generates a few sessions that write and read three keys. Some histories embed a litmus history.
 pub(super) fn reads_and_writes() -> impl Strategy<Value = History> {
     let parts = prop_oneof![
         2 => (some(1..17), Just(vec![]), Just(vec![])).boxed(),
@@ -55,12 +54,12 @@ pub(super) fn reads_and_writes() -> impl Strategy<Value = History> {
     })
 }
 
-/// The same, in which the store tells of some writes which one wins, and is often wrong.
+/// Like `reads_and_writes`, with reported versions on some writes. They are often inconsistent.
 pub(super) fn with_versions() -> impl Strategy<Value = History> {
     let clocks = prop::collection::vec(prop::option::weighted(0.7, 0..8_u64), 32);
     (reads_and_writes(), clocks, any::<bool>()).prop_map(|(mut history, clocks, in_time)| {
         for (place, (operation, clock)) in history.operations.iter_mut().zip(clocks).enumerate() {
-            // In the order in which they were asked, no version contradicts what sessions knew.
+            // Versions in invocation order agree with what the sessions had observed.
             let clock = clock.map(|clock| if in_time { place as u64 } else { clock });
             let OperationId { session, number } = operation.id;
             operation.version = clock.filter(|_| operation.is_update()).map(|clock| Version(clock, session, number));

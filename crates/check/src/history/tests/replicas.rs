@@ -8,7 +8,7 @@ fn judged(promise: Promise, write: impl FnOnce(&mut Builder)) -> Verdict {
     promise.check(&build.history())
 }
 
-/// What it says, from its pattern on; `""` when it holds.
+/// Returns the verdict as text, starting with its pattern; `""` if the guarantee holds.
 fn said(promise: Promise, write: impl FnOnce(&mut Builder)) -> String {
     match judged(promise, write) {
         Verdict::Holds { .. } => String::new(),
@@ -17,7 +17,7 @@ fn said(promise: Promise, write: impl FnOnce(&mut Builder)) -> String {
     }
 }
 
-/// Three forced updates of sessions that do not know of each other, and a causal one.
+/// Adds three concurrent forced updates and a causal one.
 fn forced(build: &mut Builder) {
     for session in 1..=3 {
         build.session(session).write("x", session).order(Order::Forced);
@@ -46,7 +46,7 @@ fn the_forced_order_is_known_also_to_those_that_received_a_state() {
     let order = |received: &[(u64, u64)], executed: &[(u64, u64)]| {
         said(Promise::OneOrder, |build| {
             forced(build);
-            // Read in any order of replicas: the second tells what the first one received.
+            // The order of the replicas does not matter: the second reveals the order of what the first received.
             build.replica(1, &[], "").received(received, executed);
             build.replica(2, &[(1, 0), (2, 0), (3, 0)], "");
         })
@@ -155,7 +155,7 @@ fn counters_stand_where_the_increments_put_them() {
          outcome) sum to between 2 and 5";
     assert_eq!(total(6, true), says);
     assert!(total(1, true).starts_with("WrongTotal"), "one of those answered is lost");
-    // Before all is quiet, some may not have arrived.
+    // Before quiescence, some additions may not have propagated.
     for fine in [-2, 0, 7] {
         assert_eq!(total(fine, false), "");
     }

@@ -5,7 +5,7 @@ use crate::history::{Builder, History, Promise, Verdict};
 const FOUR: [Promise; 4] =
     [Promise::ReadYourWrites, Promise::MonotonicReads, Promise::MonotonicWrites, Promise::WritesFollowReads];
 
-/// Which of the four a history breaks, and the text of the first.
+/// Returns the guarantees that a history violates, and the explanation of the first.
 fn broken(write: impl FnOnce(&mut Builder)) -> (Vec<&'static str>, String) {
     let mut build = History::build();
     write(&mut build);
@@ -41,7 +41,7 @@ fn not_reading_ones_own_write() {
         build.session(2).read("x", 1).write("x", 2).read("x", 1);
     });
     assert_eq!(found, ["ReadYourWrites"]);
-    // Of concurrent writes it may see either, unless the store says which is newer.
+    // A session may see either of two concurrent writes, unless the store reports which is newer.
     let (found, _) = broken(|build| {
         build.session(1).write("x", 1);
         build.session(2).write("x", 2).read("x", 1);
@@ -135,7 +135,7 @@ fn replicas_that_execute_too_early() {
         build.replica(7, &[(2, 1), (1, 0)], "");
     });
     assert_eq!(found, ["WritesFollowReads"]);
-    // It has what came with another's state, and has no longer what did not.
+    // A state transfer replaces the replica's whole set of executed calls.
     let received = |received: &[(u64, u64)]| {
         broken(|build| {
             build.session(1).write("x", 1).write("y", 1);

@@ -8,15 +8,15 @@ use crate::history::{History, Kind, Operation, OperationId, Order, Promise, Valu
 
 const MEMBERS: [&str; 2] = ["a", "b"];
 
-/// An update, its version, and what it knows of others, by their places, itself counted.
+/// An update, its version, and its causal past as a bit set of update indices, including itself.
 struct Update(Kind, Version, u16);
 
-/// The histories of small stores in which each session sees what it likes, and sometimes what cannot be.
+/// Generates a small history in which sessions observe random updates, and some reads are corrupted.
 fn small(seed: u64) -> History {
     let mut rng = Rng::new(seed);
     let (mut build, mut updates) = (History::build(), Vec::new());
     let (tells, is_wrong) = (rng.below(3), rng.below(2) == 0);
-    // What each session knows, and how much it has done; and all reads.
+    // Each session's causal past and operation count, and the total number of reads.
     let (mut knows, mut did, mut reads) = ([0_u16; 3], [0_u64; 3], 0);
     for _ in 0..3 + rng.below(5) {
         let me = rng.below(3) as usize;
@@ -55,7 +55,7 @@ fn known(updates: &[Update], known: u16) -> impl Iterator<Item = &Update> {
     (0..).zip(updates).filter(move |(place, _)| known & (1 << place) != 0).map(|(_, update)| update)
 }
 
-/// Has a set this member, where these updates are known?
+/// Returns whether the set contains this member after the updates in `knows`.
 fn has(updates: &[Update], knows: u16, name: &str) -> bool {
     let about = known(updates, knows).filter(|update| member_of(&update.0) == name);
     about.max_by_key(|update| update.1).is_some_and(|update| matches!(update.0, Kind::Insert { .. }))
@@ -68,8 +68,8 @@ fn member_of(kind: &Kind) -> &str {
     }
 }
 
-/// Is there any explanation: for each read, which updates it shows, and an order of all updates which agrees with
-/// their versions and with what each of them knew?
+/// Searches exhaustively for an explanation: the updates that each read observed, and a total order of the updates that
+/// agrees with their versions and their causal pasts.
 fn is_explained(history: &History) -> bool {
     let mut operations = history.operations.clone();
     operations.sort_by_key(|operation| operation.id);
@@ -113,7 +113,7 @@ fn is_explained(history: &History) -> bool {
     })
 }
 
-/// The orders of updates that agree with their versions and their pasts.
+/// Returns the total orders of the updates that agree with their versions and their causal pasts.
 fn orders<'a>(operations: &'a [Operation], updates: &[usize], past: &'a [u16]) -> impl Iterator<Item = Vec<usize>> {
     let mut all = vec![Vec::new()];
     for _ in updates {
@@ -135,14 +135,12 @@ fn orders<'a>(operations: &'a [Operation], updates: &[usize], past: &'a [u16]) -
     all.into_iter()
 }
 
-/// What is promised besides, to each session.
 const PROMISES: [Promise; 4] =
     [Promise::CausalConsistency, Promise::CausalConvergence, Promise::ReadYourWrites, Promise::MonotonicReads];
 
 proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 2_000)))]
 
-    /// No checker objects to what can be explained.
     #[test]
     fn what_can_be_explained_is_no_violation(seed in any::<u64>()) {
         let history = small(seed);
@@ -155,7 +153,7 @@ proptest! {
     }
 }
 
-/// Nearly all of what cannot be explained is found: all but what takes to try out what reads may show.
+/// The checker misses only violations that would need a search over the updates that each read observed.
 #[test]
 fn what_cannot_be_explained_is_found() {
     let (mut wrong, mut found) = (0, 0);
@@ -179,7 +177,7 @@ fn a_removal_that_is_lost_is_found_and_told() {
         assert!(verdict.is_violated(), "{promise}: {verdict}");
         assert!(verdict.to_string().contains("taken a out of s") || verdict.to_string().contains("took a out of s"));
     }
-    // Somebody may have put it there again, unless that is known to be older.
+    // Another session may have inserted the member again, unless that insert is known to be older.
     let mut build = History::build();
     build.session(1).insert("s", "a").version(1).remove("s", "a").version(5).members("s", &["a"]);
     build.session(2).insert("s", "a").version(7);
@@ -203,7 +201,7 @@ fn a_removal_that_takes_a_later_addition_along_is_found() {
     assert!(Promise::ExactlyOnce.check(&build.history()).is_violated());
 }
 
-/// Whoever finds a member gone knows of its removal, and of what was before that.
+/// A read that finds a member gone has its removal in its causal past, and with it the removal's own past.
 #[test]
 fn who_misses_a_member_has_seen_its_removal() {
     let mut build = History::build();
@@ -213,7 +211,7 @@ fn who_misses_a_member_has_seen_its_removal() {
     let Verdict::Violated(witness) = causal::consistency(&build.history()) else { panic!("nothing found") };
     assert_eq!(witness.pattern, "WriteCOInitRead");
     assert!(witness.operations.contains(&OperationId { session: 2, number: 1 }), "{witness}");
-    // The other way around, too.
+    // Likewise, a read that finds a member has observed its insert.
     let mut build = History::build();
     build.session(2).write("x", 1).insert("s", "a");
     build.session(1).members("s", &["a"]).absent("x");

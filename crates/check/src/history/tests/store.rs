@@ -9,31 +9,31 @@ use crate::history::{
     History, Kind, Label, Operation, OperationId, Order, Promise, Replica, Step, Value, Verdict, Version,
 };
 
-/// What is wrong with a store.
+/// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Mistake {
     None,
-    /// Replicas answer whoever asks, whatever they know of already.
+    /// Replicas serve reads without waiting for the session's dependencies.
     ReadsDoNotWait,
-    /// Replicas execute what they hear of at once.
+    /// Replicas execute updates without waiting for their dependencies.
     UpdatesDoNotWait,
-    /// A retried call is executed once more.
+    /// A retried call is executed again.
     NoCallTable,
-    /// Of concurrent writes, the one that comes last to a replica wins there.
+    /// Of concurrent writes, the last to arrive at a replica wins there.
     ArrivalWins,
     /// Forced updates are executed in any causal order.
     ForcedIsCausal,
-    /// Of two forced writes, the first may win.
+    /// Of two forced writes, the earlier may win.
     FirstForcedWins,
-    /// A replica forgets an update that it has answered.
+    /// A replica loses an acknowledged update.
     Forgets,
-    /// Some removals from a set are not done.
+    /// Some removals from a set are skipped.
     RemovalsAreLost,
-    /// A removal from a set takes along what was put there by newer updates.
+    /// A removal from a set also undoes newer inserts.
     RemovalsTakeMore,
 }
 
-/// How a history is recorded.
+/// The optional information that a history includes.
 #[derive(Clone, Copy, Debug)]
 pub(super) struct Recording {
     pub labels: bool,
@@ -48,12 +48,12 @@ pub(super) const NOTHING: Recording = Recording { labels: false, versions: false
 struct Update {
     id: OperationId,
     kind: Kind,
-    /// Where it was accepted.
+    /// The replica that accepted the update.
     origin: usize,
     after: Vec<u64>,
     label: Vec<u64>,
     version: Version,
-    /// Its place among the forced ones.
+    /// The update's position in the forced order.
     forced: Option<usize>,
 }
 
@@ -65,7 +65,7 @@ struct Node {
     forced: usize,
     values: BTreeMap<String, (Version, Option<Value>)>,
     counters: BTreeMap<String, i64>,
-    /// Of each member that ever was in the set: since when it is there, or is not.
+    /// For each member ever updated: the version of its last update, and whether it is present.
     members: BTreeMap<Value, (Version, bool)>,
 }
 
@@ -92,7 +92,7 @@ fn merge(into: &mut [u64], other: &[u64]) {
 }
 
 impl Node {
-    /// A member of the set is there since a version, or is not, unless there is a newer one.
+    /// Inserts or removes a member, unless a newer update has been applied.
     fn put(&mut self, member: &Value, version: Version, is_there: bool) {
         let known = self.members.entry(member.clone()).or_insert((version, is_there));
         if known.0 < version {
@@ -102,7 +102,7 @@ impl Node {
 }
 
 impl Store {
-    /// The history of a store with as many sessions as there are.
+    /// Generates a history.
     pub fn history(mistake: Mistake, recording: Recording, seed: u64, operations: usize, sessions: usize) -> History {
         const REPLICAS: usize = 3;
         let node = || Node { label: vec![0; REPLICAS], ..Node::default() };
@@ -144,7 +144,7 @@ impl Store {
         self.call(session, node, kind, order);
     }
 
-    /// What is done with the set. Some members are put there again and again, others once.
+    /// Draws a set operation. Some members are updated repeatedly, and others once.
     fn with_set(&mut self) -> Kind {
         let (key, often) = ("set".to_string(), self.rng.below(3));
         let member = if often < 2 { Value(format!("m{often}")) } else { Value::from(self.updates.len() as u64) };
@@ -183,7 +183,7 @@ impl Store {
     fn update(&mut self, node: usize, operation: &mut Operation, after: Vec<u64>) -> Vec<u64> {
         let forced = (operation.order == Order::Forced).then_some(self.forced);
         if forced.is_some() {
-            // The primary has executed all that was forced before.
+            // The primary executes all earlier forced updates first.
             self.forced += 1;
             let all = self.updates.iter().filter(|update| update.forced.is_some());
             let all = all.fold(vec![0; self.nodes.len()], |mut all, update| {
@@ -259,7 +259,7 @@ impl Store {
         let (update, node) = (&self.updates[place], &self.nodes[node]);
         let patient = self.mistake != Mistake::UpdatesDoNotWait;
         let in_turn = update.forced.is_none_or(|turn| turn == node.forced) || self.mistake == Mistake::ForcedIsCausal;
-        // An origin's updates come one after the other, so that a label says what a replica has.
+        // Updates from one origin are executed in order, so that a label identifies a replica's state.
         let next = update.label[update.origin] == node.label[update.origin] + 1;
         !node.has[place] && (!patient || next && covers(&node.label, &update.after) && in_turn)
     }
@@ -269,7 +269,7 @@ impl Store {
         self.execute(node, place);
     }
 
-    /// A few replicas hear of a few updates, in any order.
+    /// Delivers a few random updates to random replicas.
     fn gossip(&mut self) {
         for _ in 0..self.rng.below(3) {
             let node = self.rng.below(self.nodes.len() as u64) as usize;
@@ -281,7 +281,7 @@ impl Store {
         }
     }
 
-    /// A replica hears of updates until it knows as much as the label says.
+    /// Delivers updates to a replica until it covers `label`.
     fn catch_up(&mut self, node: usize, label: &[u64]) {
         while !covers(&self.nodes[node].label, label) {
             let ready: Vec<usize> = (0..self.updates.len()).filter(|&place| self.is_ready(node, place)).collect();
@@ -292,7 +292,7 @@ impl Store {
         }
     }
 
-    /// All is quiet, and every session reads everything.
+    /// Reaches quiescence, and then has every session read every key.
     fn end(&mut self) {
         for node in 0..self.nodes.len() {
             while let Some(place) = (0..self.updates.len()).find(|&place| self.is_ready(node, place)) {
@@ -320,13 +320,13 @@ impl Store {
     }
 }
 
-/// What a causal store promises. Not causal memory, which has no winners of concurrent writes.
+/// Returns the guarantees of this store. Causal memory is not one, because the store arbitrates concurrent writes.
 fn promised() -> impl Iterator<Item = Promise> {
     let not = [Promise::CausalMemory, Promise::Linearizability];
     Promise::ALL.into_iter().filter(move |promise| !not.contains(promise))
 }
 
-/// The promises that the histories of some seeds break.
+/// Returns, for each guarantee, the number of seeds whose history violates it.
 fn broken(mistake: Mistake, recording: Recording) -> BTreeMap<Promise, usize> {
     let mut broken = BTreeMap::new();
     for seed in 0..40 {
@@ -371,7 +371,6 @@ fn every_mistake_is_found() {
     }
 }
 
-/// From what clients see alone.
 #[test]
 fn mistakes_that_clients_can_see_are_found_without_the_replicas() {
     use Promise::{CausalConsistency, CausalConvergence, Convergence, ExactlyOnce, MonotonicReads, ReadYourWrites};
@@ -407,7 +406,7 @@ proptest! {
     }
 }
 
-/// Without knowing who wrote what is read: a key that was deleted may be absent for several reasons.
+/// Without reported sources, a read of a deleted key is ambiguous.
 #[test]
 fn what_is_not_recorded_makes_no_violation() {
     let (mut decided, mut judged) = (0, 0);
@@ -425,7 +424,7 @@ fn what_is_not_recorded_makes_no_violation() {
     assert!(decided * 10 >= judged * 9, "{decided} of {judged}");
 }
 
-/// The promise of the largest history: ten thousand operations in well under five seconds.
+/// The largest supported history, 10,000 operations, should take well under five seconds.
 #[test]
 fn a_large_history_is_judged() {
     let history = Store::history(Mistake::None, ALL, 1, rumormill_test_kit::scaled(2_000, 10_000), 50);

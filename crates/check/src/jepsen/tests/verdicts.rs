@@ -1,4 +1,4 @@
-//! What was not understood or not exercised is never valid, and honest files load.
+//! A history that is not understood or exercises nothing is never valid, and well-formed files load.
 
 use super::super::*;
 use super::{events, read, sequential};

@@ -21,7 +21,7 @@ impl Access {
     }
 }
 
-/// That one version precedes another, because one transaction precedes another.
+/// An order of two versions, inferred from the order of two transactions.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 struct Precedence {
     versions: [u32; 2],
