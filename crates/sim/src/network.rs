@@ -266,7 +266,7 @@ impl Network {
         }
     }
 
-    /// Queues a message on a bandwidth-limited link. Returns when it has been transmitted, or `None` if the queue is full.
+    /// Queues a message on a bandwidth-limited link. Returns its departure time, or `None` if the queue is full.
     fn queue(&mut self, packet: Packet, bandwidth: u64) -> Option<u64> {
         let link = u64::from(packet.from) << 32 | u64::from(packet.to);
         let until = self.busy_until.entry(link).or_insert(0);

@@ -48,8 +48,8 @@ impl Tree {
         Self::Leaf { text: text.into() }
     }
 
-    /// Returns the dot-separated paths at which this tree differs from `before`. A segment is a field name, a map key or
-    /// a 0-based index. A subtree that was added, removed or changed its kind is reported as one path.
+    /// Returns the dot-separated paths at which this tree differs from `before`. A segment is a field name, a map key
+    /// or a 0-based index. A subtree that was added, removed or changed its kind is reported as one path.
     #[must_use]
     pub fn differs_from(&self, before: &Self) -> Vec<String> {
         let mut paths = Vec::new();

@@ -93,7 +93,7 @@ impl Checker<'_, '_> {
         self.complete(chain as usize, place + 1, state).map_err(|missing| self.tell(replica, call, missing))
     }
 
-    /// Checks that the updates required by a chain's first `count` operations were executed. The error is a missing one.
+    /// Checks that the updates required by a chain's first `count` operations were executed, or returns a missing one.
     fn complete(&self, chain: usize, count: u32, state: &mut State) -> Result<(), Node> {
         while state.complete[chain] < count {
             let node = self.index.chains[chain][state.complete[chain] as usize];

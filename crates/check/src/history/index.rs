@@ -193,7 +193,7 @@ impl<'a> Index<'a> {
     }
 }
 
-/// Returns the inserts that are the only insert of a member that was read. They took effect even if they never returned.
+/// Returns the inserts that are the only insert of a member that was read. They took effect even without a response.
 fn put(operations: &[&Operation], sets: &Sets<'_>) -> BTreeSet<OperationId> {
     let mut seen = BTreeSet::new();
     for read in operations.iter().filter(|operation| operation.is_answered()) {

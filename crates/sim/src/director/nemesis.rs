@@ -60,12 +60,12 @@ impl ActiveNemesis {
         self.window.clone()
     }
 
-    /// Draws a new mix that applies from `time` on, and reschedules some of the pending recoveries.
+    /// Draws a new swarm configuration that applies from `time` on, and reschedules some of the pending recoveries.
     pub(super) fn reseed(&mut self, seed: u64, time: u64, focus: Option<u32>) {
         let time = time.max(self.window.start);
         self.rng = Rng::new(seed);
         let fresh = Mix::draw(&mut self.rng, &self.nemesis, nanos(self.nemesis.duration));
-        // Sometimes keep the mix that reached the rare state, because it may reach further ones.
+        // Sometimes keep the configuration that reached the rare state, because it may reach further ones.
         if focus.is_none() || self.rng.chance(0.7) {
             self.mix = fresh.clone();
         }

@@ -144,7 +144,7 @@ impl Barrier {
         if self.round.load(Ordering::Acquire) == round { Err(Broken) } else { Ok(()) }
     }
 
-    /// Wakes all sleeping threads. They check the round while holding the lock, so taking it here prevents lost wakeups.
+    /// Wakes all sleeping threads. They check the round under the lock, so taking it here prevents lost wakeups.
     fn wake_all(&self) {
         if *lock(&self.sleepers) > 0 {
             self.wake.notify_all();

@@ -55,7 +55,7 @@ fn a_clock_that_is_set_back_runs_on_and_does_not_move_timers() {
     assert_eq!(ticks[..3], [100, 50, 150].map(|millis| Instant::ZERO + ms(millis)));
 }
 
-/// Performs the action that a request names, then sends a message to all peers, itself included. Peer 2 starts as leader.
+/// Performs the requested action, then sends a message to all peers, itself included. Peer 2 starts as leader.
 #[derive(Default)]
 struct Scripted {
     has_record: bool,
