@@ -16,11 +16,11 @@ const SHORT: usize = 22;
 ///
 /// Human-readable formats serialize it as a string, in which invalid UTF-8 is replaced.
 #[derive(Clone, PartialEq, Eq)]
-pub struct Bytes(Form);
+pub struct Bytes(Repr);
 
 /// The representation is canonical, so short values can be copied and compared as a few machine words.
 #[derive(Clone, PartialEq, Eq)]
-enum Form {
+enum Repr {
     /// The zero-padded bytes and their length.
     Short([u8; SHORT], u8),
     Long(Box<[u8]>),
@@ -31,14 +31,14 @@ const _: () = assert!(size_of::<Option<Bytes>>() == 24);
 
 impl Default for Bytes {
     fn default() -> Self {
-        Self(Form::Short([0; SHORT], 0))
+        Self(Repr::Short([0; SHORT], 0))
     }
 }
 
 impl Ord for Bytes {
     #[inline]
     fn cmp(&self, other: &Self) -> Ordering {
-        let (Form::Short(left, _), Form::Short(right, _)) = (&self.0, &other.0) else { return self[..].cmp(other) };
+        let (Repr::Short(left, _), Repr::Short(right, _)) = (&self.0, &other.0) else { return self[..].cmp(other) };
         // The two words overlap. That is harmless: the second is compared only if the first ones are equal.
         let words = |bytes: &[u8; SHORT]| {
             (bytes.first_chunk().copied().map(u128::from_be_bytes), bytes.last_chunk().copied().map(u64::from_be_bytes))
@@ -73,8 +73,8 @@ impl Deref for Bytes {
     #[inline]
     fn deref(&self) -> &[u8] {
         match &self.0 {
-            Form::Short(bytes, length) => &bytes[..usize::from(*length)],
-            Form::Long(bytes) => bytes,
+            Repr::Short(bytes, length) => &bytes[..usize::from(*length)],
+            Repr::Long(bytes) => bytes,
         }
     }
 }
@@ -96,17 +96,17 @@ impl From<&[u8]> for Bytes {
     #[inline]
     fn from(bytes: &[u8]) -> Self {
         if bytes.len() > SHORT {
-            return Self(Form::Long(bytes.into()));
+            return Self(Repr::Long(bytes.into()));
         }
         let mut short = [0; SHORT];
         short[..bytes.len()].copy_from_slice(bytes);
-        Self(Form::Short(short, bytes.len() as u8))
+        Self(Repr::Short(short, bytes.len() as u8))
     }
 }
 
 impl From<Vec<u8>> for Bytes {
     fn from(bytes: Vec<u8>) -> Self {
-        if bytes.len() <= SHORT { Self::from(bytes.as_slice()) } else { Self(Form::Long(bytes.into())) }
+        if bytes.len() <= SHORT { Self::from(bytes.as_slice()) } else { Self(Repr::Long(bytes.into())) }
     }
 }
 
@@ -196,7 +196,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn bytes_travel_and_compare_as_they_are(one: Vec<u8>, other: Vec<u8>) {
+        fn bytes_round_trip_and_compare_like_slices(one: Vec<u8>, other: Vec<u8>) {
             let bytes = Bytes::from(one.as_slice());
             let sent = postcard::to_stdvec(&bytes).unwrap();
             prop_assert_eq!(postcard::from_bytes::<Bytes>(&sent).unwrap(), bytes.clone());
@@ -204,7 +204,7 @@ mod tests {
         }
 
         #[test]
-        fn those_that_differ_late_or_by_zeros_compare_as_they_are(
+        fn long_common_prefixes_and_trailing_zeros_compare_like_slices(
             same in prop::collection::vec(0..2_u8, 0..24),
             ends in prop::array::uniform2(prop::collection::vec(0..2_u8, 0..3)),
         ) {
@@ -214,7 +214,7 @@ mod tests {
         }
 
         #[test]
-        fn a_number_is_its_digits(number: i64) {
+        fn an_integer_converts_to_its_decimal_digits(number: i64) {
             let text = number.to_string();
             prop_assert_eq!(&*Bytes::from(number), text.as_bytes());
         }

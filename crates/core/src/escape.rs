@@ -73,7 +73,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_format_has_its_own_dangers() {
+    fn each_format_escapes_its_special_characters() {
         let wild = "a<b> & \"c\", 'd'\n;#{}\\ \u{1}é";
         assert_eq!(xml(wild).to_string(), "a&lt;b&gt; &amp; &quot;c&quot;, &#39;d&#39;&#10;;#{}\\ \u{fffd}é");
         assert_eq!(dot("a\"b\\c\nd").to_string(), r#"a\"b\\c d"#);

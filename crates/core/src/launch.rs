@@ -329,7 +329,7 @@ mod tests {
     use super::{Parameters, Value};
 
     #[test]
-    fn values_per_peer_come_back_from_a_file() {
+    fn per_peer_values_round_trip_compactly() {
         let values = Value::PerPeer([3, 3, 3, 0, 0, 7].into());
         let parameters = Parameters([("messages".to_string(), values)].into());
         let bytes = postcard::to_stdvec(&parameters).unwrap();

@@ -12,6 +12,7 @@
 mod bytes;
 pub mod channels;
 pub mod chart;
+mod composition;
 mod context;
 pub mod coverage;
 pub mod dynamic;
@@ -30,7 +31,6 @@ mod protocol;
 pub mod rng;
 #[deprecated(note = "renamed to `membership`")]
 pub mod roll;
-mod stack;
 pub mod testing;
 pub mod time;
 mod topology;
@@ -39,6 +39,7 @@ pub mod view;
 mod wire;
 
 pub use bytes::Bytes;
+pub use composition::Stacks;
 pub use context::{Activation, Context, SET_ASIDE};
 pub use effects::{Effects, Host, Observation, Signature};
 pub use id::PeerId;
@@ -46,7 +47,6 @@ pub use launch::{Announced, Announcement, Init, Launch, MAX_PEERS, ParameterErro
 pub use outcome::Outcome;
 pub use protocol::{Link, Never, Protocol};
 pub use rng::Rng;
-pub use stack::Stacks;
 pub use std::time::Duration;
 pub use time::Instant;
 pub use topology::Topology;

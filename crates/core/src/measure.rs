@@ -78,7 +78,7 @@ mod tests {
         }
 
         #[test]
-        fn bytes_hash_alike_one_by_one_and_at_once(before: Vec<u8>, value: Vec<u8>) {
+        fn bytewise_and_bulk_hashing_agree(before: Vec<u8>, value: Vec<u8>) {
             struct AtOnce<'a>(&'a [u8]);
             impl serde::Serialize for AtOnce<'_> {
                 fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {

@@ -178,7 +178,7 @@ impl<N: Ord + Clone, T: Default> MembershipTable<N, T> {
     /// Records a report that a member has failed.
     pub fn report(&mut self, name: &N, by: String, now: Instant) {
         let Some(member) = self.members.get_mut(name) else { return };
-        member.happened(now, Event::Remove, Some(by.clone()));
+        member.record_event(now, Event::Remove, Some(by.clone()));
         if member.reporters.len() < REPORTERS_MAX {
             member.reporters.insert(by, now);
         }
@@ -211,7 +211,7 @@ impl<N: Ord + Clone, T: Default> MembershipTable<N, T> {
             member.lives(now, Event::ProbeOk);
             return None;
         }
-        member.happened(now, Event::ProbeFail, None);
+        member.record_event(now, Event::ProbeFail, None);
         let silent = member.silent(now);
         let is_reported = member.reporters.len() >= enough && silent > self.rules.reported_silence;
         if is_reported || silent > self.rules.silence { self.remove(name, now, Event::Gone) } else { None }
@@ -224,7 +224,7 @@ impl<N: Ord + Clone, T: Default> MembershipTable<N, T> {
 
     fn remove(&mut self, name: &N, now: Instant, why: Event) -> Option<T> {
         let mut member = self.members.remove(name)?;
-        member.happened(now, why, None);
+        member.record_event(now, why, None);
         self.gone.insert(name.clone(), Gone { since: now, events: member.events });
         Some(member.about)
     }
@@ -233,7 +233,7 @@ impl<N: Ord + Clone, T: Default> MembershipTable<N, T> {
 impl<T> Member<T> {
     /// Marks the member as alive and adds `event` to its history.
     pub fn lives(&mut self, now: Instant, event: Event) {
-        self.happened(now, event, None);
+        self.record_event(now, event, None);
         self.heard(now);
     }
 
@@ -244,7 +244,7 @@ impl<T> Member<T> {
         self.reporters.clear();
     }
 
-    fn happened(&mut self, at: Instant, event: Event, by: Option<String>) {
+    fn record_event(&mut self, at: Instant, event: Event, by: Option<String>) {
         // Consecutive updates are coalesced into the latest one.
         let is_again = event == Event::Update && self.events.back().is_some_and(|last| last.event == event);
         if is_again {

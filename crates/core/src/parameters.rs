@@ -70,15 +70,15 @@ pub fn flag(parameters: &Parameters, name: &str) -> Result<bool, ParameterError>
     if parameters.0.contains_key(name) { parameters.flag(name) } else { Ok(false) }
 }
 
-/// Returns a count, or `usual` if the parameter is absent. The result must be in `range`.
+/// Returns a count, or `default` if the parameter is absent. The result must be in `range`.
 pub fn count(
     parameters: &Parameters,
     name: &str,
-    usual: u64,
+    default: u64,
     range: RangeInclusive<u64>,
 ) -> Result<u64, ParameterError> {
     let name = declared_name(parameters, name);
-    let count = if parameters.0.contains_key(name) { parameters.count(name)? } else { usual };
+    let count = if parameters.0.contains_key(name) { parameters.count(name)? } else { default };
     if range.contains(&count) {
         return Ok(count);
     }
@@ -86,10 +86,10 @@ pub fn count(
     Err(ParameterError::Range { name: name.into(), why })
 }
 
-/// Returns a duration, or `usual` if the parameter is absent. The result must be at least one millisecond.
-pub fn span(parameters: &Parameters, name: &str, usual: Duration) -> Result<Duration, ParameterError> {
+/// Returns a duration, or `default` if the parameter is absent. The result must be at least one millisecond.
+pub fn span(parameters: &Parameters, name: &str, default: Duration) -> Result<Duration, ParameterError> {
     let name = declared_name(parameters, name);
-    let span = if parameters.0.contains_key(name) { parameters.span(name)? } else { usual };
+    let span = if parameters.0.contains_key(name) { parameters.span(name)? } else { default };
     if span >= Duration::from_millis(1) {
         return Ok(span);
     }

@@ -1,8 +1,8 @@
 //! The fault plan of a run: its network model, disk model and faults. A plan is plain data. The simulator applies it
 //! between a peer's effects and the event queue, and a real node in its link layer.
 
-mod aim;
 mod nemesis;
+mod targeting;
 pub mod words;
 
 use std::ops::Range;
@@ -11,8 +11,8 @@ use std::time::Duration;
 
 use serde::{Deserialize, Serialize};
 
-pub use aim::{Intercept, Messages, Trigger};
 pub use nemesis::{Clients, FaultKind, Nemesis};
+pub use targeting::{Intercept, Messages, Trigger};
 
 /// The network, disk, faults and churn of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize, Deserialize)]
@@ -269,7 +269,7 @@ pub enum Fault {
         /// The occurrence of the trigger that fires, counted from 1.
         nth: u32,
         /// The faults, timed relative to the trigger. [`Peers::Triggering`] names the peer at which it occurred.
-        #[serde(deserialize_with = "aim::nested")]
+        #[serde(deserialize_with = "targeting::nested")]
         faults: Vec<Timed>,
     },
     /// Starts a nemesis.
@@ -443,7 +443,7 @@ impl Peers {
             Self::Random { count, draw } => {
                 let all: Vec<u32> = (1..=peers).collect();
                 let stream = crate::rng::mix(seed ^ 0x7065_6572_7300) ^ u64::from(*draw);
-                draw_some(crate::Rng::new(stream), all, *count as usize)
+                sample_peers(crate::Rng::new(stream), all, *count as usize)
             }
             Self::Role(_) | Self::Triggering => Vec::new(),
         };
@@ -454,7 +454,7 @@ impl Peers {
 }
 
 /// Samples `count` items. Large samples use a shuffle, because `Rng::sample` takes quadratic time.
-fn draw_some(mut rng: crate::Rng, mut all: Vec<u32>, count: usize) -> Vec<u32> {
+fn sample_peers(mut rng: crate::Rng, mut all: Vec<u32>, count: usize) -> Vec<u32> {
     const FEW: usize = 64;
     if count <= FEW {
         return rng.sample(&all, count).into_vec();
@@ -534,7 +534,7 @@ mod tests {
     }
 
     #[test]
-    fn a_random_draw_names_the_same_peers_each_time() {
+    fn a_random_selection_is_determined_by_its_seed_and_draw() {
         let draw = |seed, draw| Peers::Random { count: 3, draw }.resolve(seed, 100);
         assert_eq!(draw(1, 0), draw(1, 0));
         assert_ne!(draw(1, 0), draw(1, 1));

@@ -52,9 +52,9 @@ pub trait Invariant<P: Protocol>: Send + Sync {
 }
 
 /// An invariant's state and its check function.
-struct Remembering<S, F>(S, Arc<F>);
+struct Stateful<S, F>(S, Arc<F>);
 
-impl<P: Protocol, S: Clone + Send + Sync + 'static, F> Invariant<P> for Remembering<S, F>
+impl<P: Protocol, S: Clone + Send + Sync + 'static, F> Invariant<P> for Stateful<S, F>
 where
     F: Fn(&mut S, &Peer<'_, P>, &World<'_, P>) -> Result<(), String> + Send + Sync + 'static,
 {
@@ -118,7 +118,9 @@ impl<P: Protocol> Property<P> {
         about: &'static str,
         check: impl Fn(&World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
-        let check = move |world: &World<'_, P>| check(world).verdict().map_err(|why| said(why, "does not hold", about));
+        let check = move |world: &World<'_, P>| {
+            check(world).verdict().map_err(|why| message_or_default(why, "does not hold", about))
+        };
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
     }
 
@@ -129,7 +131,9 @@ impl<P: Protocol> Property<P> {
         about: &'static str,
         check: impl Fn(&Peer<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
-        let check = move |peer: &Peer<'_, P>| check(peer).verdict().map_err(|why| said(why, "does not hold", about));
+        let check = move |peer: &Peer<'_, P>| {
+            check(peer).verdict().map_err(|why| message_or_default(why, "does not hold", about))
+        };
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
     }
 
@@ -142,9 +146,9 @@ impl<P: Protocol> Property<P> {
         check: impl Fn(&mut S, &Peer<'_, P>, &World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
         let check = move |memory: &mut S, peer: &Peer<'_, P>, world: &World<'_, P>| {
-            check(memory, peer, world).verdict().map_err(|why| said(why, "does not hold", about))
+            check(memory, peer, world).verdict().map_err(|why| message_or_default(why, "does not hold", about))
         };
-        Self { name, about, rule: Rule::Incremental(Arc::new(Remembering(S::default(), Arc::new(check)))) }
+        Self { name, about, rule: Rule::Incremental(Arc::new(Stateful(S::default(), Arc::new(check)))) }
     }
 
     /// A condition on the global state that must never be true.
@@ -155,7 +159,7 @@ impl<P: Protocol> Property<P> {
         seen: impl Fn(&World<'_, P>) -> S + Send + Sync + 'static,
     ) -> Self {
         let check = move |world: &World<'_, P>| match seen(world).sighting() {
-            Some(what) => Err(said(what, "forbidden state reached", about)),
+            Some(what) => Err(message_or_default(what, "forbidden state reached", about)),
             None => Ok(()),
         };
         Self { name, about, rule: Rule::Always(Arc::new(check)) }
@@ -169,7 +173,7 @@ impl<P: Protocol> Property<P> {
         seen: impl Fn(&Peer<'_, P>) -> S + Send + Sync + 'static,
     ) -> Self {
         let check = move |peer: &Peer<'_, P>| match seen(peer).sighting() {
-            Some(what) => Err(said(what, "forbidden state reached", about)),
+            Some(what) => Err(message_or_default(what, "forbidden state reached", about)),
             None => Ok(()),
         };
         Self { name, about, rule: Rule::Each(Arc::new(check)) }
@@ -183,7 +187,7 @@ impl<P: Protocol> Property<P> {
         check: impl Fn(&World<'_, P>) -> V + Send + Sync + 'static,
     ) -> Self {
         let check = move |world: &World<'_, P>| {
-            check(world).verdict().map_err(|why| said(why, "does not hold at the end", about))
+            check(world).verdict().map_err(|why| message_or_default(why, "does not hold at the end", about))
         };
         Self { name, about, rule: Rule::Eventually(Arc::new(check)) }
     }
@@ -223,7 +227,7 @@ impl<P: Protocol> Property<P> {
 }
 
 /// Returns the check's explanation, or a default built from the property's description if that is empty.
-fn said(why: String, otherwise: &str, about: &str) -> String {
+fn message_or_default(why: String, otherwise: &str, about: &str) -> String {
     if why.is_empty() { format!("{otherwise}: {about}") } else { why }
 }
 
@@ -432,7 +436,7 @@ mod tests {
         }
     }
 
-    fn judged(property: &Property<Number>, numbers: &[u32]) -> Result<(), String> {
+    fn check_with(property: &Property<Number>, numbers: &[u32]) -> Result<(), String> {
         let numbers = Numbers(numbers.iter().map(|&number| Number(number)).collect());
         let world = World::new(Instant::ZERO, 7, &10, &numbers);
         match &property.rule {
@@ -443,7 +447,7 @@ mod tests {
     }
 
     #[test]
-    fn a_world_is_its_peers() {
+    fn a_world_distinguishes_live_peers_from_all_peers() {
         let numbers = Numbers(vec![Number(1), Number(2), Number(3)]);
         let world = World::new(Instant::ZERO, 7, &10, &numbers);
         let up: Vec<u32> = world.peers().map(|peer| peer.seat.peerid).collect();
@@ -453,22 +457,22 @@ mod tests {
     }
 
     #[test]
-    fn what_does_not_hold_says_why() {
+    fn a_violation_has_an_explanation() {
         let bounded = Property::always_each("bounded", "numbers are small", |peer: &Peer<'_, Number>| {
             if peer.state.0 <= *peer.config { Ok(()) } else { Err(format!("{} is large", peer.state.0)) }
         });
-        assert_eq!(judged(&bounded, &[1, 10, 99]), Ok(()), "peer 3 is down");
-        assert_eq!(judged(&bounded, &[1, 11]), Err("11 is large".into()));
+        assert_eq!(check_with(&bounded, &[1, 10, 99]), Ok(()), "peer 3 is down");
+        assert_eq!(check_with(&bounded, &[1, 11]), Err("11 is large".into()));
         let same = |world: &World<'_, Number>| world.peers().all(|peer| peer.state.0 == 1);
         assert_eq!(
-            judged(&Property::always("same", "all are one", same), &[2]),
+            check_with(&Property::always("same", "all are one", same), &[2]),
             Err("does not hold: all are one".into())
         );
         let never = Property::never("none", "all are one", same);
-        assert_eq!(judged(&never, &[1]), Err("forbidden state reached: all are one".into()));
-        assert_eq!(judged(&never, &[2]), Ok(()));
+        assert_eq!(check_with(&never, &[1]), Err("forbidden state reached: all are one".into()));
+        assert_eq!(check_with(&never, &[2]), Ok(()));
         let end = Property::eventually_each("end", "it is one", |peer: &Peer<'_, Number>| peer.state.0 == 1);
-        assert_eq!(judged(&end, &[1, 2]), Err("does not hold for peer 2: it is one".into()));
+        assert_eq!(check_with(&end, &[1, 2]), Err("does not hold for peer 2: it is one".into()));
         assert_eq!((end.rule.name(), bounded.rule.name()), ("the end", "each peer"));
     }
 }

@@ -157,7 +157,7 @@ mod tests {
     }
 
     #[test]
-    fn activations_and_peers_have_streams_of_their_own() {
+    fn each_seed_peer_and_activation_has_its_own_stream() {
         let first = Rng::for_activation(7, PeerId(3), 11).next_u64();
         assert_ne!(first, Rng::for_activation(7, PeerId(3), 12).next_u64());
         assert_ne!(first, Rng::for_activation(7, PeerId(4), 11).next_u64());
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_below_a_bound_are_spread_evenly() {
+    fn numbers_below_a_bound_are_uniform() {
         let mut rng = Rng::new(1);
         let mut seen = [0_u32; 10];
         (0..100_000).for_each(|_| seen[rng.below(10) as usize] += 1);
@@ -174,7 +174,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_sample_has_different_items(seed: u64, len in 0_usize..60, count in 0_usize..80) {
+        fn a_sample_has_no_duplicates(seed: u64, len in 0_usize..60, count in 0_usize..80) {
             let items: Vec<usize> = (0..len).collect();
             let mut sample = Rng::new(seed).sample(&items, count);
             prop_assert_eq!(sample.len(), count.min(len));

@@ -213,7 +213,7 @@ mod tests {
         }
 
         #[test]
-        fn a_permutation_meets_every_item_once(seed: u64, len in 1_u32..500) {
+        fn a_permutation_is_an_invertible_bijection(seed: u64, len in 1_u32..500) {
             let order = Permutation::new(seed, len);
             let mut met: Vec<u32> = (0..len).map(|place| order.at(place)).collect();
             prop_assert!((0..len).all(|place| order.place_of(order.at(place)) == place));
@@ -240,7 +240,7 @@ mod tests {
     }
 
     #[test]
-    fn a_random_graph_has_the_degree_asked_for() {
+    fn a_random_graph_has_nearly_the_requested_degree() {
         let graph = graph(Topology::Random { degree: 8 }, 5, 10_000);
         let mean = graph.iter().map(Vec::len).sum::<usize>() as f64 / 10_000.0;
         assert!((7.98..=8.0).contains(&mean), "{mean}");

@@ -251,7 +251,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whom_a_peer_knows_comes_back_from_its_text() {
+    fn related_peers_round_trip_through_text() {
         let peers: Vec<PeerId> = [7, 1, 900].map(PeerId).to_vec();
         let text = related_text(peers.iter().copied());
         assert_eq!(text, "7 1 900");

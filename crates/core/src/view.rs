@@ -181,19 +181,19 @@ struct Field<T>(T, usize);
 
 impl<T: Display> Display for Field<T> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let mut cut = Cut { out: f, left: self.1, is_cut: false };
+        let mut cut = Truncating { out: f, left: self.1, is_cut: false };
         let written = write!(cut, "{}", self.0);
         if cut.is_cut { f.write_char('…') } else { written }
     }
 }
 
-struct Cut<'a, 'f> {
+struct Truncating<'a, 'f> {
     out: &'a mut fmt::Formatter<'f>,
     left: usize,
     is_cut: bool,
 }
 
-impl Write for Cut<'_, '_> {
+impl Write for Truncating<'_, '_> {
     fn write_str(&mut self, text: &str) -> fmt::Result {
         text.chars().try_for_each(|letter| {
             self.is_cut = self.left == 0;
@@ -234,20 +234,20 @@ mod tests {
     }
 
     #[test]
-    fn a_log_is_runs_of_its_last_entries() {
+    fn a_log_is_published_as_its_run_length_encoded_tail() {
         assert_eq!(notes(1, |cx| cx.show_log("log", 3..=7, 4, |index| index / 5)), ["log 0 log\t3\t4\t2 0\t3 1"]);
         assert_eq!(notes(1, |cx| cx.show_log("log", 1..=1000, 0, |_| 7)), ["log 0 log\t873\t0\t128 7"]);
         assert_eq!(notes(1, |cx| cx.show_log("log", RangeInclusive::new(1, 0), 0, |_| 7)), ["log 0 log\t1\t0"]);
     }
 
     #[test]
-    fn text_cannot_leave_its_field() {
+    fn fields_are_truncated_and_have_no_control_characters() {
         let cut = format!("role 0 a b \t{}…", "é".repeat(SHORT));
         assert_eq!(notes(1, |cx| cx.show_role("a\tb\n", "é".repeat(SHORT + 1))), [cut]);
     }
 
     #[test]
-    fn only_the_first_peers_fill_tables() {
+    fn only_the_first_peers_publish_tables() {
         let publish = |cx: &mut Context<'_, Publisher>| {
             cx.show_matrix("m", PeerId(101), "x");
             cx.show_matrix("m", PeerId(2), "y");

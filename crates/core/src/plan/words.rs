@@ -94,12 +94,14 @@ impl fmt::Display for Fault {
             Self::Link { from, to, conditions: Some(holds) } => write!(f, "from {from} to {to}: {holds}"),
             Self::Link { from, to, conditions: None } => write!(f, "from {from} to {to}: default conditions"),
             Self::Conditions(holds) => write!(f, "network: {holds}"),
-            Self::Crash { peers } => peers.act(f, ["crash", "crashes"], ""),
-            Self::Restart { peers, disk: DiskFate::Kept } => peers.act(f, ["restart", "restarts"], " from disk"),
-            Self::Restart { peers, disk: DiskFate::Lost } => {
-                peers.act(f, ["restart", "restarts"], " with an empty disk")
+            Self::Crash { peers } => peers.write_sentence(f, ["crash", "crashes"], ""),
+            Self::Restart { peers, disk: DiskFate::Kept } => {
+                peers.write_sentence(f, ["restart", "restarts"], " from disk")
             }
-            Self::Shutdown { peers } => peers.act(f, ["shut", "shuts"], " down"),
+            Self::Restart { peers, disk: DiskFate::Lost } => {
+                peers.write_sentence(f, ["restart", "restarts"], " with an empty disk")
+            }
+            Self::Shutdown { peers } => peers.write_sentence(f, ["shut", "shuts"], " down"),
             Self::Disk { peers, fault } => match fault {
                 DiskFault::Copy => write!(f, "disk of {peers}: copied"),
                 DiskFault::RollBack { detected: true } => write!(f, "disk of {peers}: rolled back"),
@@ -109,19 +111,19 @@ impl fmt::Display for Fault {
                 DiskFault::Fill => write!(f, "disk of {peers}: full"),
                 DiskFault::Free => write!(f, "disk of {peers}: space freed"),
             },
-            Self::Pause { peers } => peers.act(f, ["pause", "pauses"], ""),
-            Self::Resume { peers } => peers.act(f, ["resume", "resumes"], ""),
-            Self::Slow { peers, by } if by.is_zero() => peers.act(f, ["are", "is"], " no longer slow"),
+            Self::Pause { peers } => peers.write_sentence(f, ["pause", "pauses"], ""),
+            Self::Resume { peers } => peers.write_sentence(f, ["resume", "resumes"], ""),
+            Self::Slow { peers, by } if by.is_zero() => peers.write_sentence(f, ["are", "is"], " no longer slow"),
             Self::Slow { peers, by } => {
-                peers.act(f, ["take", "takes"], &format!(" {} for each message or timer", span(*by)))
+                peers.write_sentence(f, ["take", "takes"], &format!(" {} for each message or timer", span(*by)))
             }
             Self::Clock { peers, offset_ns, drift_ppm } => {
                 let sign = if *offset_ns < 0 { '-' } else { '+' };
                 let jump = span(Duration::from_nanos(offset_ns.unsigned_abs()));
                 write!(f, "clocks of {peers}: {sign}{jump}, {drift_ppm} ppm")
             }
-            Self::Join { peers } => peers.act(f, ["join", "joins"], ""),
-            Self::Request { peers, text } => peers.act(f, ["are", "is"], &format!("{REQUEST}{text}")),
+            Self::Join { peers } => peers.write_sentence(f, ["join", "joins"], ""),
+            Self::Request { peers, text } => peers.write_sentence(f, ["are", "is"], &format!("{REQUEST}{text}")),
             Self::Set { parameters } => {
                 let changes: Vec<String> =
                     parameters.0.iter().map(|(name, value)| format!("{name} is now {value}")).collect();
@@ -147,10 +149,12 @@ impl fmt::Display for Fault {
                 write!(f, "a nemesis for {}: {}", span(nemesis.duration), kinds.join(", "))
             }
             Self::Clients(clients) => write!(f, "{} clients for {}", clients.count, span(clients.duration)),
-            Self::Nat { peers, kind: super::NatKind::Public, .. } => peers.act(f, ["are", "is"], " behind no NAT"),
+            Self::Nat { peers, kind: super::NatKind::Public, .. } => {
+                peers.write_sentence(f, ["are", "is"], " behind no NAT")
+            }
             Self::Nat { peers, kind, timeout } => {
                 let nat = format!(" behind a {} NAT with mappings of {}", kind.name(), span(*timeout));
-                peers.act(f, ["are", "is"], &nat)
+                peers.write_sentence(f, ["are", "is"], &nat)
             }
         }
     }
@@ -185,7 +189,7 @@ impl fmt::Display for Trigger {
 
 impl Peers {
     /// Writes a sentence with these peers as its subject, choosing the plural or singular form of the verb.
-    fn act(&self, f: &mut fmt::Formatter<'_>, [several, one]: [&str; 2], rest: &str) -> fmt::Result {
+    fn write_sentence(&self, f: &mut fmt::Formatter<'_>, [several, one]: [&str; 2], rest: &str) -> fmt::Result {
         let is_one = matches!(self, Self::Random { count: 1, .. } | Self::Role(_) | Self::Triggering)
             || matches!(self, Self::Numbers(numbers) if numbers.len() == 1);
         write!(f, "{self} {}{rest}", if is_one { one } else { several })
@@ -269,7 +273,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn faults_read_as_sentences() {
+    fn faults_are_formatted_as_sentences() {
         let groups = vec![Peers::Share { from: 0.0, to: 0.5 }];
         assert_eq!(Fault::Partition { groups }.to_string(), "partition: peers from 0 to 50 % | the rest");
         let cut = Fault::Cut { from: Peers::Numbers(vec![1, 2]), to: Peers::All, both: false };
@@ -288,8 +292,8 @@ mod tests {
     }
 
     #[test]
-    fn spans_are_said_briefly() {
-        let said = [0, 50, 5_000, 1_500_000, 300_000_000].map(|us| span(Duration::from_micros(us)));
-        assert_eq!(said, ["0 s", "50 µs", "5 ms", "1.5 s", "5 min"]);
+    fn durations_are_formatted_in_a_suitable_unit() {
+        let texts = [0, 50, 5_000, 1_500_000, 300_000_000].map(|us| span(Duration::from_micros(us)));
+        assert_eq!(texts, ["0 s", "50 µs", "5 ms", "1.5 s", "5 min"]);
     }
 }

@@ -254,7 +254,7 @@ mod tests {
     }
 
     #[test]
-    fn what_the_inner_asks_for_leaves_in_the_outers_words() {
+    fn inner_effects_are_mapped_to_the_outer_protocol() {
         let mut peer = TestPeer::new(Outer(Counter), (1, 7), PeerId(1), &[]);
         let persist = |key: &[u8], value| Effect::Persist { key: key.to_vec(), value: Some(vec![value]) };
         for count in 1..=2 {
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn the_inner_scans_only_its_own_part_of_the_disk() {
+    fn an_inner_protocol_scans_only_its_own_disk_prefix() {
         let mut peer = TestPeer::new(Outer(Counter), (1, 7), PeerId(1), &[]);
         peer.message(PeerId(2), Wrapped(Count(1)));
         let mut seen = Vec::new();
