@@ -14,25 +14,25 @@ mod builder;
 pub mod causal;
 mod convergence;
 mod delivery;
-mod forced;
+mod exactly_once;
+mod guarantee;
 mod index;
 pub mod linear;
-mod once;
 mod operation;
-mod promise;
 pub mod session;
 mod sets;
 #[cfg(test)]
 mod tests;
+mod total_order;
 mod verdict;
 
 pub use builder::{Builder, Session};
 pub use convergence::convergence;
 pub use delivery::causal_delivery;
-pub use forced::one_order;
-pub use once::{exactly_once, nothing_lost};
+pub use exactly_once::{exactly_once, nothing_lost};
+pub use guarantee::{NoSuchPromise, Promise};
 pub use operation::{Key, Kind, Label, Operation, OperationId, Order, Value, Version};
-pub use promise::{NoSuchPromise, Promise};
+pub use total_order::one_order;
 pub use verdict::{Verdict, Witness};
 
 use std::collections::BTreeSet;

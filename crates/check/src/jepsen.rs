@@ -5,7 +5,7 @@
 //! model and anomaly.
 
 mod checker;
-mod counts;
+mod counter_and_bank;
 mod datum;
 mod events;
 mod evidence;

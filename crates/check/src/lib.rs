@@ -9,21 +9,21 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod checker;
-mod delivered;
-mod done;
-mod down;
 mod general;
 pub mod history;
+mod inactive_while_down;
 pub mod jepsen;
+mod no_creation;
+mod targets_met;
 #[cfg(test)]
 mod tests;
 pub mod workload;
 
 pub use checker::TraceChecker;
-pub use delivered::{DeliveredWasSent, PENDING_MAX, SENT_MAX};
-pub use done::DoneMeansTargetsMet;
-pub use down::NobodyActsWhileDown;
 pub use general::{RUNTIME_PROPERTIES, general};
+pub use inactive_while_down::NobodyActsWhileDown;
+pub use no_creation::{DeliveredWasSent, PENDING_MAX, SENT_MAX};
+pub use targets_met::DoneMeansTargetsMet;
 
 /// The former name of [`TraceChecker`].
 #[deprecated(note = "renamed to `TraceChecker`")]

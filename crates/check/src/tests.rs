@@ -28,7 +28,7 @@ fn check(mut monitor: impl Monitor, events: &[Event]) -> Result<(), (usize, Stri
 }
 
 #[test]
-fn what_was_sent_may_arrive_often_and_early() {
+fn duplicate_deliveries_and_late_send_events_are_accepted() {
     let often = [sent(1, 1, 2), delivered(2, 1, 1, 1), delivered(2, 2, 1, 1)];
     assert_eq!(check(DeliveredWasSent::default(), &often), Ok(()));
     let known_late = [delivered(2, 1, 1, 1), sent(1, 1, 2)];
@@ -39,16 +39,16 @@ fn what_was_sent_may_arrive_often_and_early() {
 }
 
 #[test]
-fn what_was_not_sent_may_not_arrive() {
+fn a_delivery_without_a_matching_send_is_a_violation() {
     let wrong = |events: &[Event]| check(DeliveredWasSent::default(), events).unwrap_err();
     let never = wrong(&[delivered(2, 1, 1, 1)]);
     assert_eq!(never.0, 1, "found at the end");
     assert!(never.1.contains("the trace has no matching send"), "{}", never.1);
     let to_another = wrong(&[sent(1, 1, 3), delivered(2, 1, 1, 1)]);
     assert_eq!(to_another.0, 1);
-    let says =
+    let expected =
         "a push from peer 1 was delivered to peer 2, but the message that was sent was a push from peer 1 to peer 3";
-    assert_eq!(to_another.1, says);
+    assert_eq!(to_another.1, expected);
     let no_sending = wrong(&[event(1, 1, Kind::Timer), event(1, 2, Kind::Timer), delivered(2, 1, 1, 1)]);
     assert_eq!(no_sending.0, 2);
     let forged = Event { other: Some(PeerId(3)), ..delivered(2, 1, 1, 1) };
@@ -58,23 +58,23 @@ fn what_was_not_sent_may_not_arrive() {
 }
 
 #[test]
-fn the_dead_are_silent() {
+fn a_crashed_peer_must_not_act_until_it_restarts() {
     let crash = |count| event(1, count, Kind::Crashed);
     let rests = [event(1, 1, Kind::Started), crash(9), event(1, 10, Kind::Dropped), event(1, 20, Kind::Restarted)];
     assert_eq!(check(NobodyActsWhileDown::default(), &rests), Ok(()));
     let acts_again = [&rests[..], &[sent(1, 21, 2)]].concat();
     assert_eq!(check(NobodyActsWhileDown::default(), &acts_again), Ok(()));
-    assert_eq!(check(NobodyActsWhileDown::default(), &[crash(9), sent(1, 5, 2)]), Ok(()), "it was done before");
-    let walks = check(NobodyActsWhileDown::default(), &[crash(9), sent(1, 10, 2)]).unwrap_err();
-    assert_eq!(walks, (1, "peer 1 is down, but its trace has the event sent push".into()));
+    assert_eq!(check(NobodyActsWhileDown::default(), &[crash(9), sent(1, 5, 2)]), Ok(()), "sent before the crash");
+    let acts_while_down = check(NobodyActsWhileDown::default(), &[crash(9), sent(1, 10, 2)]).unwrap_err();
+    assert_eq!(acts_while_down, (1, "peer 1 is down, but its trace has the event sent push".into()));
 }
 
 #[test]
-fn who_is_done_meets_its_targets_at_the_end() {
+fn a_done_peer_must_meet_its_targets_at_the_end() {
     let progress = |count, value| Event { name: "all".into(), value, goal: 3, ..event(1, count, Kind::Progress) };
     let done = |count| event(1, count, Kind::Done);
     assert_eq!(check(DoneMeansTargetsMet::default(), &[progress(1, 1), done(2), progress(3, 3)]), Ok(()));
-    assert_eq!(check(DoneMeansTargetsMet::default(), &[progress(1, 1)]), Ok(()), "it never said so");
+    assert_eq!(check(DoneMeansTargetsMet::default(), &[progress(1, 1)]), Ok(()), "the peer never called done");
     let crashed = [progress(1, 1), done(2), event(1, 3, Kind::Crashed)];
     assert_eq!(check(DoneMeansTargetsMet::default(), &crashed), Ok(()));
     let wrong = check(DoneMeansTargetsMet::default(), &[progress(1, 3), done(2), progress(3, 2)]).unwrap_err();

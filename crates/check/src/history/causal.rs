@@ -16,16 +16,16 @@
 //! An operation that never returned counts if its value was read. A read with several possible sources is assigned one
 //! of them; if none of the assignments that were tried fits, the verdict is undecided.
 
+mod ambiguous;
 mod convergence;
+pub(super) mod explain;
 mod memory;
 pub(super) mod relation;
 mod sets;
-mod unclear;
-pub(super) mod words;
 
+pub(super) use self::ambiguous::{resolve, undecided};
 use self::relation::{NoOrder, Relation};
 pub(super) use self::sets::before;
-pub(super) use self::unclear::{resolve, undecided};
 use super::index::{Index, Node, Source};
 use super::{History, Verdict};
 
@@ -60,12 +60,12 @@ fn check(history: &History, further: impl Fn(&Relation<'_, '_>) -> Result<(), Ve
     // Check the unambiguous reads first, so that a reported violation never depends on a guessed source.
     let found = patterns(&index).and_then(|()| further(&order(&index)?));
     let found = found.and_then(|()| {
-        let resolved = unclear::resolve(&index)?;
+        let resolved = ambiguous::resolve(&index)?;
         if resolved.guessed == 0 {
-            return if index.unclear.is_empty() { Ok(()) } else { further(&order(&resolved.index)?) };
+            return if index.ambiguous.is_empty() { Ok(()) } else { further(&order(&resolved.index)?) };
         }
         let fits = patterns(&resolved.index).and_then(|()| further(&order(&resolved.index)?));
-        fits.map_err(|_| unclear::undecided(resolved.guessed))
+        fits.map_err(|_| ambiguous::undecided(resolved.guessed))
     });
     found.err().unwrap_or(Verdict::Holds { judged })
 }
@@ -75,7 +75,7 @@ pub(super) fn order<'i, 'a>(index: &'i Index<'a>) -> Result<Relation<'i, 'a>, Ve
     let mut edges = Vec::new();
     loop {
         let order = Relation::new(index, &edges).map_err(|why| match why {
-            NoOrder::Cycle(cycle) => words::cycle(index, "CyclicCO", &cycle),
+            NoOrder::Cycle(cycle) => explain::cycle(index, "CyclicCO", &cycle),
             NoOrder::TooLarge => too_large(index),
         })?;
         let shown = sets::shown(&order);
@@ -88,13 +88,13 @@ pub(super) fn order<'i, 'a>(index: &'i Index<'a>) -> Result<Relation<'i, 'a>, Ve
 
 /// Searches for the bad patterns of causal consistency.
 fn patterns(index: &Index<'_>) -> Result<(), Verdict> {
-    if let Some(read) = index.nodes().find(|&node| index.source[node as usize] == Source::Nobody) {
-        return Err(words::thin_air(index, read));
+    if let Some(read) = index.nodes().find(|&node| index.source[node as usize] == Source::NeverWritten) {
+        return Err(explain::thin_air(index, read));
     }
     let order = order(index)?;
     sets::find(&order)?;
     index.nodes().try_for_each(|read| match overwritten(&order, read, index.source[read as usize]) {
-        Some(write) => Err(words::stale(&order, index.source[read as usize], write, read)),
+        Some(write) => Err(explain::stale(&order, index.source[read as usize], write, read)),
         None => Ok(()),
     })
 }

@@ -67,15 +67,15 @@ fn answer(kind: &Kind) -> Kind {
 fn differ(history: &History, one: &Replica, two: &Replica) -> Verdict {
     let names = (one.replica, two.replica);
     let (ours, theirs) = (one.has(), two.has());
-    let tell = |call: OperationId| history.operations.iter().find(|operation| operation.id == call);
+    let find_operation = |call: OperationId| history.operations.iter().find(|operation| operation.id == call);
     let mut shown = Vec::new();
     let why = if let Some(&call) = ours.symmetric_difference(&theirs).next() {
         let (has, lacks) = if ours.contains(&call) { names } else { (names.1, names.0) };
-        shown.extend(tell(call));
-        format!("replica {has} executed {}, replica {lacks} did not", named(call, tell(call)))
+        shown.extend(find_operation(call));
+        format!("replica {has} executed {}, replica {lacks} did not", named(call, find_operation(call)))
     } else if let Some((first, second)) = first_swap(one, two) {
-        shown.extend(tell(first).into_iter().chain(tell(second)));
-        let (first, second) = (named(first, tell(first)), named(second, tell(second)));
+        shown.extend(find_operation(first).into_iter().chain(find_operation(second)));
+        let (first, second) = (named(first, find_operation(first)), named(second, find_operation(second)));
         format!("replica {} executed {first} where replica {} executed {second}", names.0, names.1)
     } else {
         "their recorded calls are the same and in the same order".into()

@@ -12,7 +12,7 @@ pub(super) enum Needs {
     /// The session's earlier updates.
     OwnUpdates,
     /// The writes that the session has read.
-    WhatWasRead,
+    ReadWrites,
     /// All updates in its causal past.
     Everything,
 }
@@ -82,7 +82,7 @@ impl Checker<'_, '_> {
         if let Some(order) = &self.order {
             let mut past = order.before_call(call).into_iter().flatten().enumerate();
             let missing = past.try_for_each(|(chain, count)| self.complete(chain, count, state));
-            return missing.map_err(|missing| self.tell(replica, call, missing));
+            return missing.map_err(|missing| self.explain(replica, call, missing));
         }
         let before = match self.index.node(call) {
             Some(node) => self.index.before[node as usize],
@@ -90,7 +90,7 @@ impl Checker<'_, '_> {
         };
         let Some(before) = before else { return Ok(()) };
         let (chain, place) = self.index.place[before as usize];
-        self.complete(chain as usize, place + 1, state).map_err(|missing| self.tell(replica, call, missing))
+        self.complete(chain as usize, place + 1, state).map_err(|missing| self.explain(replica, call, missing))
     }
 
     /// Checks that the updates required by a chain's first `count` operations were executed, or returns a missing one.
@@ -109,17 +109,17 @@ impl Checker<'_, '_> {
 
     fn needed(&self, node: Node) -> Option<Node> {
         match (self.needs, self.index.source[node as usize]) {
-            (Needs::WhatWasRead, Source::Write(write)) => Some(write),
-            (Needs::WhatWasRead, _) => None,
+            (Needs::ReadWrites, Source::Write(write)) => Some(write),
+            (Needs::ReadWrites, _) => None,
             _ => self.index.operations[node as usize].is_update().then_some(node),
         }
     }
 
-    fn tell(&self, replica: &Replica, call: OperationId, missing: Node) -> Verdict {
+    fn explain(&self, replica: &Replica, call: OperationId, missing: Node) -> Verdict {
         let (name, missing) = (replica.replica, self.index.operations[missing as usize]);
         let (pattern, why) = match self.needs {
             Needs::OwnUpdates => ("MonotonicWrites", "that came earlier in the same session"),
-            Needs::WhatWasRead => ("WritesFollowReads", "which that session had read before"),
+            Needs::ReadWrites => ("WritesFollowReads", "which that session had read before"),
             Needs::Everything => ("CausalDelivery", "on which it depends"),
         };
         let node = self.index.node(call).map(|node| self.index.operations[node as usize]);

@@ -17,9 +17,9 @@ pub(super) enum Source {
     Initial,
     Write(Node),
     /// No operation wrote the value.
-    Nobody,
-    /// There are several candidates: see [`Index::unclear`].
-    Unclear,
+    NeverWritten,
+    /// There are several candidates: see [`Index::ambiguous`].
+    Ambiguous,
 }
 
 /// The operations of a history, arranged in totally ordered chains. Each session is one chain.
@@ -44,7 +44,7 @@ pub(super) struct Index<'a> {
     /// Each key's writes, grouped by chain and in chain order.
     pub writes: Vec<Vec<(u32, Vec<Node>)>>,
     /// The candidates of each ambiguous read: [`Source::Initial`] or writes.
-    pub unclear: BTreeMap<Node, Vec<Source>>,
+    pub ambiguous: BTreeMap<Node, Vec<Source>>,
     /// The updates that never returned and that no read observed, each with its predecessor in its session. They are
     /// not in `operations`.
     pub unseen: BTreeMap<OperationId, Option<Node>>,
@@ -66,7 +66,7 @@ impl<'a> Index<'a> {
         }
         let sets = Sets::new(&sorted);
         let mut seen = seen(&sorted, &writers)?;
-        seen.extend(put(&sorted, &sets));
+        seen.extend(observed_inserts(&sorted, &sets));
         let mut index = Self { sets, ..Self::empty() };
         let mut last: Option<Node> = None;
         for operation in sorted {
@@ -117,7 +117,7 @@ impl<'a> Index<'a> {
             source: Vec::new(),
             key: Vec::new(),
             writes: Vec::new(),
-            unclear: BTreeMap::new(),
+            ambiguous: BTreeMap::new(),
             unseen: BTreeMap::new(),
             sets: Sets::default(),
         }
@@ -164,8 +164,8 @@ impl<'a> Index<'a> {
     }
 
     fn find_sources(&mut self, writers: &Writers<'_>) {
-        let tells = |operation: &&Operation| matches!(operation.kind, Kind::Read { from: Some(_), .. });
-        let tells = self.operations.iter().any(tells);
+        let names_sources = |operation: &&Operation| matches!(operation.kind, Kind::Read { from: Some(_), .. });
+        let names_sources = self.operations.iter().any(names_sources);
         for node in self.nodes() {
             let mut candidates = Vec::new();
             let Kind::Read { key, value, from } = &self.operations[node as usize].kind else {
@@ -176,17 +176,17 @@ impl<'a> Index<'a> {
                 candidates.push(Source::Initial);
             }
             for writer in writers.get(&(key.as_str(), value.as_ref())).into_iter().flatten() {
-                let initial = value.is_none() && from.is_none() && tells;
+                let initial = value.is_none() && from.is_none() && names_sources;
                 if from.is_none_or(|from| from == writer.id) && !initial {
                     candidates.extend(self.node(writer.id).map(Source::Write));
                 }
             }
             self.source.push(match candidates[..] {
-                [] => Source::Nobody,
+                [] => Source::NeverWritten,
                 [source] => source,
                 _ => {
-                    self.unclear.insert(node, candidates);
-                    Source::Unclear
+                    self.ambiguous.insert(node, candidates);
+                    Source::Ambiguous
                 }
             });
         }
@@ -194,7 +194,7 @@ impl<'a> Index<'a> {
 }
 
 /// Returns the inserts that are the only insert of a member that was read. They took effect even without a response.
-fn put(operations: &[&Operation], sets: &Sets<'_>) -> BTreeSet<OperationId> {
+fn observed_inserts(operations: &[&Operation], sets: &Sets<'_>) -> BTreeSet<OperationId> {
     let mut seen = BTreeSet::new();
     for read in operations.iter().filter(|operation| operation.is_answered()) {
         let Kind::Members { key, members } = &read.kind else { continue };

@@ -55,8 +55,8 @@ pub fn linearizability_of<M: Model>(model: &M, operations: &[Timed<M::Operation>
     for (name, part) in parts {
         match search(model, &part) {
             Found::Order(_) => {}
-            Found::NoOrder => return witness::tell(model, &part),
-            Found::TooMuch => undecided = undecided.or(Some((name, part.len()))),
+            Found::NoOrder => return witness::explain(model, &part),
+            Found::LimitExceeded => undecided = undecided.or(Some((name, part.len()))),
         }
     }
     match undecided {

@@ -71,7 +71,7 @@ impl Guarantee {
         match self {
             Self::ReadYourWrites | Self::MonotonicReads => self.labels(index)?,
             Self::MonotonicWrites => delivery::check(history, index, Needs::OwnUpdates)?,
-            Self::WritesFollowReads => delivery::check(history, index, Needs::WhatWasRead)?,
+            Self::WritesFollowReads => delivery::check(history, index, Needs::ReadWrites)?,
         }
         let order = causal::order(index).map_err(cyclic)?;
         if self.is_own() {
@@ -82,7 +82,7 @@ impl Guarantee {
 
     /// Repeats the check of read values with each ambiguous read assigned its most likely source.
     fn probable(self, index: &Index<'_>) -> Result<(), Verdict> {
-        if index.unclear.is_empty() {
+        if index.ambiguous.is_empty() {
             return Ok(());
         }
         // A read without a possible source violates causal consistency, but not any single session guarantee.
@@ -137,7 +137,7 @@ impl Guarantee {
     }
 
     /// Returns the write that this operation obliges later observers to reflect: the operation itself, or its source.
-    fn told_by(self, index: &Index<'_>, node: Node) -> Option<Node> {
+    fn required_write(self, index: &Index<'_>, node: Node) -> Option<Node> {
         match self {
             Self::ReadYourWrites | Self::MonotonicWrites => {
                 matches!(index.operations[node as usize].kind, Kind::Write { .. }).then_some(node)

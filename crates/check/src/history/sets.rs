@@ -36,7 +36,7 @@ struct Found<'a> {
     /// The sorted indices of the returned members that have updates.
     members: Vec<u32>,
     /// The returned members that no operation inserted or removed.
-    strange: Vec<&'a Value>,
+    unknown: Vec<&'a Value>,
 }
 
 /// The explanation for a member's presence or absence in a read.
@@ -97,7 +97,7 @@ impl<'a> Sets<'a> {
         for member in members {
             match self.place(key, member) {
                 Some(place) => found.members.push(place as u32),
-                None => found.strange.push(member),
+                None => found.unknown.push(member),
             }
         }
         found.members.sort_unstable();
@@ -118,14 +118,14 @@ impl<'a> Sets<'a> {
         let mut there = found.map_or(&[][..], |found| &found.members).iter().copied().peekable();
         let known = found.and_then(|_| self.keys.get(read.key())).into_iter().flatten();
         let members = (0..).zip(known).map(move |(place, (member, updates))| {
-            let mut is_there = false;
+            let mut is_present = false;
             while there.next_if_eq(&place).is_some() {
-                is_there = true;
+                is_present = true;
             }
-            (*member, is_there, updates.reason(is_there, knowledge))
+            (*member, is_present, updates.reason(is_present, knowledge))
         });
-        let strange = found.map_or(&[][..], |found| &found.strange).iter();
-        members.chain(strange.map(|&member| (member, true, Reason::None(None))))
+        let unknown = found.map_or(&[][..], |found| &found.unknown).iter();
+        members.chain(unknown.map(|&member| (member, true, Reason::None(None))))
     }
 
     /// Returns the inserts of a member. A read that returns the member proves that one of them took effect.
@@ -135,43 +135,43 @@ impl<'a> Sets<'a> {
 }
 
 impl<'a> Updates<'a> {
-    fn reason(&self, is_there: bool, knowledge: &impl Knowledge) -> Reason<'a> {
-        let (like, unlike) = if is_there { (&self.inserts, &self.removals) } else { (&self.removals, &self.inserts) };
-        let against = Against::new(unlike, knowledge);
-        if !is_there && against.is_empty() {
+    fn reason(&self, is_present: bool, knowledge: &impl Knowledge) -> Reason<'a> {
+        let (like, unlike) = if is_present { (&self.inserts, &self.removals) } else { (&self.removals, &self.inserts) };
+        let contradicting = Contradicting::new(unlike, knowledge);
+        if !is_present && contradicting.is_empty() {
             // No insert is known to precede the read.
             return Reason::Known;
         }
         let known = like.iter().filter(|update| knowledge.is_known(**update));
-        if known.into_iter().any(|update| !against.is_newer(*update, knowledge)) {
+        if known.into_iter().any(|update| !contradicting.is_newer(*update, knowledge)) {
             return Reason::Known;
         }
-        let mut left = like.iter().copied().filter(|update| !against.is_newer(*update, knowledge));
+        let mut left = like.iter().copied().filter(|update| !contradicting.is_newer(*update, knowledge));
         let mut left = left.by_ref().filter(|update| knowledge.is_possible(*update));
         match (left.next(), left.next()) {
             (Some(only), None) => Reason::Only(only),
             (Some(_), Some(_)) => Reason::Several,
-            (None, _) => Reason::None(against.newest()),
+            (None, _) => Reason::None(contradicting.newest()),
         }
     }
 }
 
 /// The updates that are known to precede a read and that contradict its result.
-struct Against<'a> {
+struct Contradicting<'a> {
     /// The newest of those that have a version.
     newest: Option<(Version, Update<'a>)>,
     all: Vec<Update<'a>>,
     /// Whether all of them have a version.
-    are_told: bool,
+    all_have_versions: bool,
 }
 
-impl<'a> Against<'a> {
+impl<'a> Contradicting<'a> {
     fn new(updates: &[Update<'a>], knowledge: &impl Knowledge) -> Self {
         let all: Vec<Update<'_>> = updates.iter().copied().filter(|update| knowledge.is_known(*update)).collect();
-        let told = all.iter().filter_map(|update| Some((update.operation.version?, *update)));
-        let newest = told.max_by_key(|(version, _)| *version);
-        let are_told = all.iter().all(|update| update.operation.version.is_some());
-        Self { newest, all, are_told }
+        let versioned = all.iter().filter_map(|update| Some((update.operation.version?, *update)));
+        let newest = versioned.max_by_key(|(version, _)| *version);
+        let all_have_versions = all.iter().all(|update| update.operation.version.is_some());
+        Self { newest, all, all_have_versions }
     }
 
     fn is_empty(&self) -> bool {
@@ -185,9 +185,9 @@ impl<'a> Against<'a> {
             return true;
         }
         // Where a version is missing, the causal order decides.
-        let is_untold = |other: &&Update<'_>| version.is_none() || other.operation.version.is_none();
-        let ask = version.is_none() || !self.are_told;
-        ask && self.all.iter().filter(is_untold).any(|other| knowledge.is_before(update, *other))
+        let lacks_version = |other: &&Update<'_>| version.is_none() || other.operation.version.is_none();
+        let ask = version.is_none() || !self.all_have_versions;
+        ask && self.all.iter().filter(lacks_version).any(|other| knowledge.is_before(update, *other))
     }
 
     /// Returns the update to show in a witness.

@@ -1,11 +1,11 @@
 //! Tests of the histories that the checkers accept and reject.
 
 mod causal;
-mod copy;
+mod causal_store;
 mod linear;
 mod naive;
 mod random;
 mod replicas;
 mod sessions;
 mod sets;
-mod store;
+mod single_copy;

@@ -2,7 +2,8 @@
 
 use super::order::ByTime;
 use super::{
-    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, counts, evidence, keys, linear, sets, txn,
+    Analysis, BadInput, Consistency, Datum, Entry, History, Model, Operation, counter_and_bank, evidence, keys, linear,
+    sets, txn,
 };
 
 /// A model and its options.
@@ -97,8 +98,8 @@ impl Checker {
             Model::Register | Model::CasRegister | Model::Kv | Model::Mutex | Model::MultiRegister => {
                 linear::check(self, entries, needs_witness, analysis)
             }
-            Model::Counter => counts::counter(self, entries, analysis),
-            Model::Bank => counts::bank(self, entries, analysis),
+            Model::Counter => counter_and_bank::counter(self, entries, analysis),
+            Model::Bank => counter_and_bank::bank(self, entries, analysis),
             Model::Set | Model::SetFull => sets::check(self.model, entries, analysis),
             Model::RwRegister | Model::ListAppend => txn::check(self, entries, analysis),
         }

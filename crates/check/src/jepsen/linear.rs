@@ -93,7 +93,7 @@ fn check_with<'a, S: Specification<'a>>(
                 let text = "no order explains these results, whichever other operations took effect";
                 (format!("starting from {start}, {text}"), operations, context)
             }
-            Found::TooMuch => match cells.iter().find_map(Cell::overwritten) {
+            Found::LimitExceeded => match cells.iter().find_map(Cell::overwritten) {
                 Some(operations) => (OVERWRITTEN.into(), operations.into(), Vec::new()),
                 None => {
                     let Some(read) = model.refute(&calls) else {

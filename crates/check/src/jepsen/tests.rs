@@ -1,7 +1,7 @@
 //! Parsing, each anomaly by example, and agreement with brute force.
 
 mod brute_force;
-mod damage;
+mod corruption;
 mod verdicts;
 
 use super::*;
@@ -113,7 +113,7 @@ fn keys_of_registers_are_independent() {
 }
 
 #[test]
-fn counters_sets_and_banks() {
+fn counter_set_and_bank_anomalies_are_detected() {
     for (model, history, expected) in [
         ("counter", "add 2 | add -5 | read -3", &[][..]),
         ("counter", "add 2 | add -5 | read 2", &["out-of-bounds"]),

@@ -3,7 +3,7 @@
 use super::super::Verdict;
 use super::super::index::{Node, Source};
 use super::relation::{Edge, NoOrder, Relation, Why};
-use super::{too_large, words};
+use super::{explain, too_large};
 
 /// Searches for a cycle in the union of the causal order and the conflict order. Write `a` precedes write `b` of the
 /// same key in the conflict order if a read with `a` in its causal past returned `b`, or if `b` has the higher version.
@@ -12,7 +12,7 @@ pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     let edges: Vec<Edge> = order.further().chain(conflicts(order, index.nodes())).chain(versions(order)).collect();
     match Relation::new(index, &edges) {
         Ok(_) => Ok(()),
-        Err(NoOrder::Cycle(cycle)) => Err(words::cycle(index, "CyclicCF", &cycle)),
+        Err(NoOrder::Cycle(cycle)) => Err(explain::cycle(index, "CyclicCF", &cycle)),
         Err(NoOrder::TooLarge) => Err(too_large(index)),
     }
 }
@@ -37,9 +37,9 @@ fn versions(order: &Relation<'_, '_>) -> Vec<Edge> {
     let mut edges = Vec::new();
     for chains in &index.writes {
         let writes = chains.iter().flat_map(|(_, writes)| writes).copied();
-        let mut told: Vec<Node> = writes.filter(|&write| version(write).is_some()).collect();
-        told.sort_by_key(|&write| version(write));
-        let pairs = told.windows(2).map(|pair| (pair[0], pair[1]));
+        let mut versioned: Vec<Node> = writes.filter(|&write| version(write).is_some()).collect();
+        versioned.sort_by_key(|&write| version(write));
+        let pairs = versioned.windows(2).map(|pair| (pair[0], pair[1]));
         let pairs = pairs.filter(|&(from, to)| version(from) < version(to) && !order.is_before(from, to));
         edges.extend(pairs.map(|(from, to)| Edge { from, to, why: Why::Version }));
     }

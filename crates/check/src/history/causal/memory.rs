@@ -3,7 +3,7 @@
 use super::super::Verdict;
 use super::super::index::{Node, Source};
 use super::relation::{Edge, NoOrder, Relation, Why};
-use super::{too_large, words};
+use super::{explain, too_large};
 
 /// Searches each session's happened-before relation for a contradiction. That relation is the least extension of the
 /// causal order in which write `a` precedes write `b` of the same key if the session read `b` after `a` happened.
@@ -12,8 +12,8 @@ use super::{too_large, words};
 /// of a session together.
 pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     order.index.chains.iter().try_for_each(|chain| {
-        let mut mind = Mind::new(order, chain);
-        if mind.is_consistent() { Ok(()) } else { Err(mind.tell()) }
+        let mut relation = HappenedBefore::new(order, chain);
+        if relation.is_consistent() { Ok(()) } else { Err(relation.explain_contradiction()) }
     })
 }
 
@@ -21,7 +21,7 @@ pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
 ///
 /// Every inferred edge ends at a write that the session read, so only the pasts of those writes are stored in addition
 /// to the causal order.
-struct Mind<'o, 'i, 'a> {
+struct HappenedBefore<'o, 'i, 'a> {
     order: &'o Relation<'i, 'a>,
     /// The session's reads that have a source write, each with that write's index in `read`.
     reads: Vec<(Node, usize)>,
@@ -36,7 +36,7 @@ struct Mind<'o, 'i, 'a> {
     contradicts: bool,
 }
 
-impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
+impl<'o, 'i, 'a> HappenedBefore<'o, 'i, 'a> {
     fn new(order: &'o Relation<'i, 'a>, session: &[Node]) -> Self {
         let source = |node: Node| order.index.source[node as usize];
         let written = |&node: &Node| match source(node) {
@@ -65,14 +65,14 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
         while more && !self.contradicts {
             more = false;
             for place in 0..self.read.len() {
-                more |= self.learn(self.known(self.read[place]), place);
+                more |= self.extend_past(self.known(self.read[place]), place);
             }
             for at in 0..self.edges.len() {
                 let (edge, place) = self.edges[at];
-                more |= self.conclude(edge, place);
+                more |= self.apply_edge(edge, place);
             }
             for at in 0..self.reads.len() {
-                more |= self.look_at(self.reads[at].0, self.reads[at].1);
+                more |= self.infer_from_read(self.reads[at].0, self.reads[at].1);
             }
         }
         let unexpected = |&read: &Node| self.order.last_writes_in(&self.known(read), read).next().is_some();
@@ -80,7 +80,7 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
     }
 
     /// Orders every write of the key in a read's past before the read's source. Returns whether anything changed.
-    fn look_at(&mut self, read: Node, place: usize) -> bool {
+    fn infer_from_read(&mut self, read: Node, place: usize) -> bool {
         let preferred = self.read[place];
         let mut others: Vec<Node> = self.order.last_writes_in(&self.known(read), read).collect();
         // Start with the latest writes, whose pasts are likely to contain the others.
@@ -94,21 +94,21 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
             if !before {
                 let edge = Edge { from, to: preferred, why: Why::Conflict(read) };
                 self.edges.push((edge, place));
-                more |= self.conclude(edge, place);
+                more |= self.apply_edge(edge, place);
             }
         }
         more
     }
 
     /// Adds the past of an edge's source to that of its target, and detects a cycle. Returns whether anything changed.
-    fn conclude(&mut self, edge: Edge, place: usize) -> bool {
+    fn apply_edge(&mut self, edge: Edge, place: usize) -> bool {
         let known = self.known(edge.from);
         self.contradicts |= self.order.is_in(edge.to, &known);
-        self.learn(known, place)
+        self.extend_past(known, place)
     }
 
     /// Merges `known` into the past of a write that was read. Returns whether anything changed.
-    fn learn(&mut self, known: Vec<u32>, place: usize) -> bool {
+    fn extend_past(&mut self, known: Vec<u32>, place: usize) -> bool {
         let past = self.past[place].as_deref().unwrap_or_else(|| self.order.past(self.read[place]));
         if known.iter().zip(past).all(|(known, past)| known <= past) {
             return false;
@@ -131,16 +131,16 @@ impl<'o, 'i, 'a> Mind<'o, 'i, 'a> {
     }
 
     /// Describes the contradiction.
-    fn tell(&self) -> Verdict {
+    fn explain_contradiction(&self) -> Verdict {
         let edges: Vec<Edge> = self.order.further().chain(self.edges.iter().map(|(edge, _)| *edge)).collect();
         let index = self.order.index;
         match Relation::new(index, &edges) {
-            Err(NoOrder::Cycle(cycle)) => words::cycle(index, "CyclicHB", &cycle),
+            Err(NoOrder::Cycle(cycle)) => explain::cycle(index, "CyclicHB", &cycle),
             Err(NoOrder::TooLarge) => too_large(index),
             Ok(happened) => {
                 let write = |&read: &Node| Some((happened.last_writes(read).next()?, read));
                 let (write, read) = self.absent.iter().find_map(write).unwrap_or_default();
-                words::found_absent(&happened, write, read)
+                explain::found_absent(&happened, write, read)
             }
         }
     }

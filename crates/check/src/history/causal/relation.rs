@@ -193,15 +193,15 @@ impl<'i, 'a> Relation<'i, 'a> {
     /// Returns the nodes of some cycle. A backward walk among the `stuck` nodes must eventually repeat one.
     fn some_cycle(&self, stuck: &[bool]) -> Vec<Node> {
         let Some(start) = self.index.nodes().find(|&node| stuck[node as usize]) else { return Vec::new() };
-        let (mut way, mut seen) = (vec![start], vec![false; self.index.len()]);
+        let (mut path, mut seen) = (vec![start], vec![false; self.index.len()]);
         let mut at = start;
         while !std::mem::replace(&mut seen[at as usize], true) {
             let Some(edge) = self.edges_into(at).find(|edge| stuck[edge.from as usize]) else { break };
             at = edge.from;
-            way.push(at);
+            path.push(at);
         }
-        let first = way.iter().position(|&node| node == at).unwrap_or(0);
-        way.split_off(first + 1)
+        let first = path.iter().position(|&node| node == at).unwrap_or(0);
+        path.split_off(first + 1)
     }
 
     /// Finds a path with the fewest edges between sessions, by a backward 0-1 breadth-first search in which edges
@@ -230,17 +230,17 @@ impl<'i, 'a> Relation<'i, 'a> {
 
     /// Reconstructs the path that a search found, merging consecutive edges within a session.
     fn walk(&self, first: Node, second: Node, onward: &[Option<Edge>]) -> Vec<Edge> {
-        let mut way: Vec<Edge> = Vec::new();
+        let mut path: Vec<Edge> = Vec::new();
         let mut at = first;
         while at != second {
             let Some(edge) = onward[at as usize] else { break };
             at = edge.to;
-            match way.last_mut() {
+            match path.last_mut() {
                 Some(last) if last.why == Why::Session && edge.why == Why::Session => last.to = edge.to,
-                _ => way.push(edge),
+                _ => path.push(edge),
             }
         }
-        way
+        path
     }
 }
 

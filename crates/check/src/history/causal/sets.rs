@@ -3,8 +3,8 @@
 use super::super::index::{Index, Node};
 use super::super::sets::{Knowledge, Reason, Update};
 use super::super::{Kind, Verdict};
+use super::explain;
 use super::relation::{Edge, Relation, Why};
-use super::words;
 
 /// The causal past of a read.
 struct Past<'o, 'i, 'a> {
@@ -59,13 +59,13 @@ pub(super) fn find(order: &Relation<'_, '_>) -> Result<(), Verdict> {
     reads(index).try_for_each(|read| {
         let past = Past { order, read };
         let mut reasons = index.sets.reasons(index.operations[read as usize], &past);
-        let wrong = reasons.find_map(|(member, is_there, reason)| match reason {
-            Reason::None(update) => Some((member, is_there, update)),
+        let wrong = reasons.find_map(|(member, is_present, reason)| match reason {
+            Reason::None(update) => Some((member, is_present, update)),
             _ => None,
         });
         match wrong {
-            Some((member, is_there, update)) => {
-                Err(words::member(order, read, (member, is_there), update.and_then(|update| update.node)))
+            Some((member, is_present, update)) => {
+                Err(explain::member(order, read, (member, is_present), update.and_then(|update| update.node)))
             }
             None => Ok(()),
         }

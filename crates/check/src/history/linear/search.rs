@@ -12,7 +12,7 @@ use super::{Model, Timed};
 pub const REMEMBERED_MAX: usize = 1 << 23;
 
 /// The size of a memoized configuration in words, without its lists.
-const ATTEMPT_WORDS: usize = 12;
+const CONFIGURATION_WORDS: usize = 12;
 
 /// The result of a search.
 #[derive(Clone, Debug, PartialEq, Eq)]
@@ -22,19 +22,19 @@ pub(crate) enum Found {
     /// No linearization exists.
     NoOrder,
     /// The search exceeded its memory limit.
-    TooMuch,
+    LimitExceeded,
 }
 
 /// An invocation or a response.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 enum Event {
-    Asked(usize),
-    Answered(usize),
+    Invoked(usize),
+    Returned(usize),
 }
 
 /// A memoized configuration: the set of linearized completed operations, and the state after them.
 #[derive(PartialEq, Eq, PartialOrd, Ord)]
-struct Attempt<S> {
+struct Configuration<S> {
     /// The length of the prefix of completed operations that are all linearized.
     upto: usize,
     /// A bit set of the linearized operations after that prefix.
@@ -58,7 +58,7 @@ struct Search<'s, M: Model> {
     operations: Vec<&'s Timed<&'s M::Operation>>,
     /// Each operation's index in the caller's list.
     given: Vec<usize>,
-    answered: usize,
+    completed: usize,
     /// Each operation's predecessor in its session.
     after: Vec<Option<usize>>,
     /// For each completed operation, the number of completed operations that were invoked before it returned.
@@ -67,10 +67,10 @@ struct Search<'s, M: Model> {
     taken: Vec<bool>,
     /// The first completed operation that is not linearized.
     upto: usize,
-    open: Vec<usize>,
+    pending: Vec<usize>,
     /// For each configuration, the sets of pending operations with which it was reached.
-    tried: BTreeMap<Attempt<M::State>, Vec<Vec<usize>>>,
-    remembered: usize,
+    tried: BTreeMap<Configuration<M::State>, Vec<Vec<usize>>>,
+    memory_used: usize,
 }
 
 impl<'s, M: Model> Search<'s, M> {
@@ -78,21 +78,21 @@ impl<'s, M: Model> Search<'s, M> {
         let mut places: Vec<usize> = (0..given.len()).collect();
         places.sort_by_key(|&place| (given[place].returned.is_none(), given[place].invoked, given[place].id));
         let operations: Vec<&Timed<&M::Operation>> = places.iter().map(|&place| &given[place]).collect();
-        let answered = operations.partition_point(|operation| operation.returned.is_some());
-        let overlap = operations[..answered]
-            .iter()
-            .map(|operation| operations[..answered].partition_point(|other| Some(other.invoked) <= operation.returned));
+        let completed = operations.partition_point(|operation| operation.returned.is_some());
+        let overlap = operations[..completed].iter().map(|operation| {
+            operations[..completed].partition_point(|other| Some(other.invoked) <= operation.returned)
+        });
         Self {
             model,
-            answered,
+            completed,
             after: after(&operations),
             overlap: overlap.collect(),
             events: List::new(&operations),
             taken: vec![false; operations.len()],
             upto: 0,
-            open: Vec::new(),
+            pending: Vec::new(),
             tried: BTreeMap::new(),
-            remembered: 0,
+            memory_used: 0,
             given: places,
             operations,
         }
@@ -103,13 +103,13 @@ impl<'s, M: Model> Search<'s, M> {
         let mut state = self.model.start();
         // Pending operations are tried in a second pass, so that configurations with fewer of them come first.
         let (mut at, mut is_second_pass) = (self.events.first(), false);
-        while self.upto < self.answered {
-            if let Some(Event::Asked(operation)) = self.events.event(at) {
-                if is_second_pass == (operation >= self.answered)
+        while self.upto < self.completed {
+            if let Some(Event::Invoked(operation)) = self.events.event(at) {
+                if is_second_pass == (operation >= self.completed)
                     && let Some(next) = self.take(operation, &state)
                 {
-                    if self.remembered > limit {
-                        return Found::TooMuch;
+                    if self.memory_used > limit {
+                        return Found::LimitExceeded;
                     }
                     order.push((operation, std::mem::replace(&mut state, next)));
                     (at, is_second_pass) = (self.events.first(), false);
@@ -118,19 +118,20 @@ impl<'s, M: Model> Search<'s, M> {
                 }
                 continue;
             }
-            if !is_second_pass && self.answered < self.operations.len() {
+            if !is_second_pass && self.completed < self.operations.len() {
                 (at, is_second_pass) = (self.events.first(), true);
                 continue;
             }
             // This is the response of an operation that is not linearized yet, so backtrack.
             loop {
                 let Some((operation, before)) = order.pop() else { return Found::NoOrder };
-                self.put_back(operation);
+                self.undo(operation);
                 state = before;
                 // Linearizing a completed read as early as possible never hurts, so there is no need to try it later.
                 let timed = self.operations[operation];
                 if timed.returned.is_none() || !self.model.is_read(timed.operation) {
-                    (at, is_second_pass) = (self.events.next(self.events.asked[operation]), operation >= self.answered);
+                    (at, is_second_pass) =
+                        (self.events.next(self.events.invocations[operation]), operation >= self.completed);
                     break;
                 }
             }
@@ -142,20 +143,20 @@ impl<'s, M: Model> Search<'s, M> {
     fn take(&mut self, operation: usize, state: &M::State) -> Option<M::State> {
         let timed = self.operations[operation];
         let next = self.model.step(state, timed.operation, timed.returned.is_some())?;
-        if !self.is_possible(operation) || self.stands_back(operation, state) {
+        if !self.is_possible(operation) || self.is_dominated(operation, state) {
             return None;
         }
         self.mark(operation, true);
-        let attempt = self.attempt(next.clone());
-        let words = ATTEMPT_WORDS + attempt.further.len() + self.open.len();
+        let configuration = self.configuration(next.clone());
+        let explain = CONFIGURATION_WORDS + configuration.further.len() + self.pending.len();
         // The same configuration with a subset of these pending operations had every choice that this one has.
-        let earlier = self.tried.entry(attempt).or_default();
-        if earlier.iter().any(|open| open.iter().all(|&other| self.taken[other])) {
+        let earlier = self.tried.entry(configuration).or_default();
+        if earlier.iter().any(|pending| pending.iter().all(|&other| self.taken[other])) {
             self.mark(operation, false);
             return None;
         }
-        earlier.push(self.open.clone());
-        self.remembered += words;
+        earlier.push(self.pending.clone());
+        self.memory_used += explain;
         self.events.lift(operation);
         Some(next)
     }
@@ -166,7 +167,7 @@ impl<'s, M: Model> Search<'s, M> {
     }
 
     /// Returns whether an equivalent operation that returns earlier can be linearized now, which is at least as good.
-    fn stands_back(&self, operation: usize, state: &M::State) -> bool {
+    fn is_dominated(&self, operation: usize, state: &M::State) -> bool {
         let end = |operation: usize| match self.operations[operation].returned {
             Some(returned) => (returned, 0),
             None => (Instant::MAX, operation),
@@ -177,7 +178,7 @@ impl<'s, M: Model> Search<'s, M> {
                 && self.model.step(state, other.operation, other.returned.is_some()).is_some()
         };
         let mut at = self.events.first();
-        while let Some(Event::Asked(other)) = self.events.event(at) {
+        while let Some(Event::Invoked(other)) = self.events.event(at) {
             if end(other) < end(operation) && alike(other) && self.is_possible(other) {
                 return true;
             }
@@ -186,20 +187,20 @@ impl<'s, M: Model> Search<'s, M> {
         false
     }
 
-    fn put_back(&mut self, operation: usize) {
+    fn undo(&mut self, operation: usize) {
         self.mark(operation, false);
         self.events.unlift(operation);
     }
 
     fn mark(&mut self, operation: usize, taken: bool) {
         self.taken[operation] = taken;
-        if operation >= self.answered {
-            match self.open.binary_search(&operation) {
-                Ok(place) => _ = self.open.remove(place),
-                Err(place) => self.open.insert(place, operation),
+        if operation >= self.completed {
+            match self.pending.binary_search(&operation) {
+                Ok(place) => _ = self.pending.remove(place),
+                Err(place) => self.pending.insert(place, operation),
             }
         } else if taken {
-            while self.upto < self.answered && self.taken[self.upto] {
+            while self.upto < self.completed && self.taken[self.upto] {
                 self.upto += 1;
             }
         } else {
@@ -207,7 +208,7 @@ impl<'s, M: Model> Search<'s, M> {
         }
     }
 
-    fn attempt(&self, state: M::State) -> Attempt<M::State> {
+    fn configuration(&self, state: M::State) -> Configuration<M::State> {
         // Every linearized operation was invoked before the first unlinearized one returned.
         let end = self.overlap.get(self.upto).copied().unwrap_or(self.upto);
         let mut further = vec![0_u64; (end - self.upto).div_ceil(64)];
@@ -216,7 +217,7 @@ impl<'s, M: Model> Search<'s, M> {
                 further[(place - self.upto) / 64] |= 1 << ((place - self.upto) % 64);
             }
         }
-        Attempt { upto: self.upto, further, state }
+        Configuration { upto: self.upto, further, state }
     }
 }
 
@@ -242,18 +243,18 @@ struct List {
     next: Vec<usize>,
     before: Vec<usize>,
     /// The indices of each operation's events.
-    asked: Vec<usize>,
-    answered: Vec<Option<usize>>,
+    invocations: Vec<usize>,
+    completed: Vec<Option<usize>>,
 }
 
 impl List {
     fn new<O>(operations: &[&Timed<O>]) -> Self {
-        let asked = operations.iter().enumerate().map(|(place, one)| (one.invoked, Event::Asked(place)));
-        let answered = operations
+        let invocations = operations.iter().enumerate().map(|(place, one)| (one.invoked, Event::Invoked(place)));
+        let completed = operations
             .iter()
             .enumerate()
-            .filter_map(|(place, one)| one.returned.map(|returned| (returned, Event::Answered(place))));
-        let mut events: Vec<_> = asked.chain(answered).collect();
+            .filter_map(|(place, one)| one.returned.map(|returned| (returned, Event::Returned(place))));
+        let mut events: Vec<_> = invocations.chain(completed).collect();
         // At equal times, invocations sort before responses, so the operations overlap.
         events.sort();
         let count = events.len();
@@ -261,13 +262,13 @@ impl List {
             events: events.into_iter().map(|(_, event)| event).collect(),
             next: (1..=count).chain([0]).collect(),
             before: [count].into_iter().chain(0..count).collect(),
-            asked: vec![0; operations.len()],
-            answered: vec![None; operations.len()],
+            invocations: vec![0; operations.len()],
+            completed: vec![None; operations.len()],
         };
         for (place, event) in list.events.iter().enumerate() {
             match *event {
-                Event::Asked(operation) => list.asked[operation] = place,
-                Event::Answered(operation) => list.answered[operation] = Some(place),
+                Event::Invoked(operation) => list.invocations[operation] = place,
+                Event::Returned(operation) => list.completed[operation] = Some(place),
             }
         }
         list
@@ -287,17 +288,17 @@ impl List {
     }
 
     fn lift(&mut self, operation: usize) {
-        self.unlink(self.asked[operation]);
-        if let Some(answered) = self.answered[operation] {
-            self.unlink(answered);
+        self.unlink(self.invocations[operation]);
+        if let Some(completed) = self.completed[operation] {
+            self.unlink(completed);
         }
     }
 
     fn unlift(&mut self, operation: usize) {
-        if let Some(answered) = self.answered[operation] {
-            self.link(answered);
+        if let Some(completed) = self.completed[operation] {
+            self.link(completed);
         }
-        self.link(self.asked[operation]);
+        self.link(self.invocations[operation]);
     }
 
     fn unlink(&mut self, at: usize) {

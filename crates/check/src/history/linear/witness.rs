@@ -6,31 +6,32 @@ use super::super::{Verdict, Witness};
 use super::{Found, Model, Timed, search};
 
 /// The maximum number of operations listed before the offending one.
-const TOLD_MAX: usize = 4;
+const LISTED_MAX: usize = 4;
 
 /// Finds the first response that makes the history non-linearizable. The history before that response has a
 /// linearization, whose last operations are listed.
-pub(super) fn tell<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> Verdict {
-    let mut answers: Vec<usize> = (0..operations.len()).filter(|&place| operations[place].returned.is_some()).collect();
-    answers.sort_by_key(|&place| (operations[place].returned, place));
+pub(super) fn explain<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> Verdict {
+    let mut responses: Vec<usize> =
+        (0..operations.len()).filter(|&place| operations[place].returned.is_some()).collect();
+    responses.sort_by_key(|&place| (operations[place].returned, place));
     // Binary search works because every extension of a non-linearizable history is non-linearizable.
-    let (mut fits, mut fails) = (0, answers.len());
+    let (mut fits, mut fails) = (0, responses.len());
     while fails - fits > 1 {
         let middle = fits + (fails - fits) / 2;
-        match try_first(model, operations, &answers[..middle]).1 {
+        match try_first(model, operations, &responses[..middle]).1 {
             Found::NoOrder => fails = middle,
             _ => fits = middle,
         }
     }
-    let culprit = answers[fails - 1];
-    let (known, found) = try_first(model, operations, &answers[..fails - 1]);
+    let culprit = responses[fails - 1];
+    let (known, found) = try_first(model, operations, &responses[..fails - 1]);
     let order = match found {
         Found::Order(order) => order,
         _ => Vec::new(),
     };
     let last: Vec<usize> = order.iter().map(|&place| known[place]).filter(|&place| place != culprit).collect();
-    let last = &last[last.len().saturating_sub(TOLD_MAX)..];
-    let say = |place: usize| {
+    let last = &last[last.len().saturating_sub(LISTED_MAX)..];
+    let describe = |place: usize| {
         let timed = &operations[place];
         let from = timed.invoked.as_secs_f64();
         let to = timed.returned.map_or_else(|| "never".into(), |at| format!("{:.3} s", at.as_secs_f64()));
@@ -40,23 +41,24 @@ pub(super) fn tell<M: Model>(model: &M, operations: &[Timed<&M::Operation>]) -> 
     let others = match last.len() {
         0 => "no operation precedes it".into(),
         _ => {
-            let told: Vec<String> = last.iter().map(|&place| say(place)).collect();
-            format!("the other operations have a linearization that ends with: {}", told.join("; "))
+            let listed: Vec<String> = last.iter().map(|&place| describe(place)).collect();
+            format!("the other operations have a linearization that ends with: {}", listed.join("; "))
         }
     };
     let text =
-        format!("{}, but no linearization of the operations invoked by then explains it; {others}", say(culprit));
+        format!("{}, but no linearization of the operations invoked by then explains it; {others}", describe(culprit));
     let operations = last.iter().chain([&culprit]).map(|&place| operations[place].id).collect();
     Verdict::Violated(Witness { pattern: "NotLinearizable", text, operations })
 }
 
 /// Searches the prefix of the history that ends with the last of these responses, treating all other operations as
 /// pending. Also returns the indices of the operations in that prefix.
-fn try_first<M: Model>(model: &M, operations: &[Timed<&M::Operation>], answers: &[usize]) -> (Vec<usize>, Found) {
-    let now = answers.last().and_then(|&place| operations[place].returned);
-    let asked: Vec<usize> = (0..operations.len()).filter(|&place| Some(operations[place].invoked) <= now).collect();
-    let known: BTreeSet<usize> = answers.iter().copied().collect();
-    let part: Vec<Timed<&M::Operation>> = asked
+fn try_first<M: Model>(model: &M, operations: &[Timed<&M::Operation>], responses: &[usize]) -> (Vec<usize>, Found) {
+    let now = responses.last().and_then(|&place| operations[place].returned);
+    let invoked_by_then: Vec<usize> =
+        (0..operations.len()).filter(|&place| Some(operations[place].invoked) <= now).collect();
+    let known: BTreeSet<usize> = responses.iter().copied().collect();
+    let part: Vec<Timed<&M::Operation>> = invoked_by_then
         .iter()
         .map(|&place| {
             let timed = &operations[place];
@@ -64,5 +66,5 @@ fn try_first<M: Model>(model: &M, operations: &[Timed<&M::Operation>], answers: 
         })
         .collect();
     let found = search(model, &part);
-    (asked, found)
+    (invoked_by_then, found)
 }

@@ -32,8 +32,8 @@ pub(super) fn check(operations: &[&Operation]) -> Option<Result<(), Verdict>> {
         let cluster = Cluster {
             value: value.as_ref(),
             write: Some(write),
-            first: (answered(write), Some(write)),
-            last: (asked(write), write),
+            first: (returned_at(write), Some(write)),
+            last: (invoked_at(write), write),
         };
         if value.is_none() || clusters.insert(value.as_ref(), cluster).is_some() {
             return None;
@@ -42,17 +42,18 @@ pub(super) fn check(operations: &[&Operation]) -> Option<Result<(), Verdict>> {
     for &read in operations.iter().filter(|operation| !operation.is_update()) {
         let Kind::Read { value, .. } = &read.kind else { return None };
         if value.is_none() && !clusters.contains_key(&None) {
-            let initial = Cluster { value: None, write: None, first: (Time::MIN, None), last: (asked(read), read) };
+            let initial =
+                Cluster { value: None, write: None, first: (Time::MIN, None), last: (invoked_at(read), read) };
             clusters.insert(None, initial);
         }
         match clusters.get_mut(&value.as_ref()) {
             Some(cluster) => {
-                if cluster.write.is_some_and(|write| answered(read) < asked(write)) {
-                    return Some(Err(nobody(read)));
+                if cluster.write.is_some_and(|write| returned_at(read) < invoked_at(write)) {
+                    return Some(Err(never_written(read)));
                 }
                 cluster.add(read);
             }
-            None => return Some(Err(nobody(read))),
+            None => return Some(Err(never_written(read))),
         }
     }
     let only_reads_and_writes =
@@ -61,7 +62,7 @@ pub(super) fn check(operations: &[&Operation]) -> Option<Result<(), Verdict>> {
         return None;
     }
     match conflict(clusters.values().collect()) {
-        Some((one, two)) => Some(Err(tell(one, two))),
+        Some((one, two)) => Some(Err(explain(one, two))),
         None if touch(operations) => None,
         None => Some(Ok(())),
     }
@@ -69,11 +70,11 @@ pub(super) fn check(operations: &[&Operation]) -> Option<Result<(), Verdict>> {
 
 impl<'a> Cluster<'a> {
     fn add(&mut self, read: &'a Operation) {
-        if answered(read) < self.first.0 {
-            self.first = (answered(read), Some(read));
+        if returned_at(read) < self.first.0 {
+            self.first = (returned_at(read), Some(read));
         }
-        if asked(read) > self.last.0 {
-            self.last = (asked(read), read);
+        if invoked_at(read) > self.last.0 {
+            self.last = (invoked_at(read), read);
         }
     }
 
@@ -109,22 +110,22 @@ fn touch(operations: &[&Operation]) -> bool {
         .any(|pair| pair[0].id.session == pair[1].id.session && pair[0].returned == Some(pair[1].invoked))
 }
 
-fn asked(operation: &Operation) -> Time {
+fn invoked_at(operation: &Operation) -> Time {
     Time::from(operation.invoked.as_nanos())
 }
 
-fn answered(operation: &Operation) -> Time {
+fn returned_at(operation: &Operation) -> Time {
     operation.returned.map_or(Time::MAX, |returned| Time::from(returned.as_nanos()))
 }
 
-fn nobody(read: &Operation) -> Verdict {
+fn never_written(read: &Operation) -> Verdict {
     let text = format!("{read}, but no write of that value had been invoked by then");
     Verdict::violated("NotLinearizable", text, &[read])
 }
 
-fn tell(one: &Cluster<'_>, two: &Cluster<'_>) -> Verdict {
+fn explain(one: &Cluster<'_>, two: &Cluster<'_>) -> Verdict {
     let mut shown: Vec<&Operation> = Vec::new();
-    let text = format!("{}; but {}", one.tell(two), two.tell(one));
+    let text = format!("{}; but {}", one.explain(two), two.explain(one));
     for operation in [one.first.1, Some(two.last.1), two.first.1, Some(one.last.1)].into_iter().flatten() {
         if !shown.iter().any(|known| known.id == operation.id) {
             shown.push(operation);
@@ -135,7 +136,7 @@ fn tell(one: &Cluster<'_>, two: &Cluster<'_>) -> Verdict {
 
 impl Cluster<'_> {
     /// Explains why this cluster precedes another.
-    fn tell(&self, after: &Self) -> String {
+    fn explain(&self, after: &Self) -> String {
         let name = |cluster: &Self| {
             cluster.value.map_or_else(|| "the absent value".into(), |value| format!("the value {value}"))
         };

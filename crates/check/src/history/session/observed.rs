@@ -14,27 +14,27 @@ struct Search<'o, 'i, 'a> {
     guarantee: Guarantee,
     order: &'o Relation<'i, 'a>,
     /// The operations that make a write required, each with that write.
-    told: Accesses,
+    required: Accesses,
 }
 
 /// Searches for a read that is older than a required write, and for writes in the wrong order.
 pub(super) fn find(guarantee: Guarantee, order: &Relation<'_, '_>) -> Result<(), Verdict> {
-    let search = Search { guarantee, order, told: told(guarantee, order.index) };
+    let search = Search { guarantee, order, required: required(guarantee, order.index) };
     order.index.chains.iter().try_for_each(|chain| search.session(chain))
 }
 
-fn told(guarantee: Guarantee, index: &Index<'_>) -> Accesses {
-    let mut told = Accesses::new();
+fn required(guarantee: Guarantee, index: &Index<'_>) -> Accesses {
+    let mut required = Accesses::new();
     for node in index.nodes() {
-        if let Some(write) = guarantee.told_by(index, node) {
-            let list = told.entry((index.key[node as usize], index.place[node as usize].0)).or_default();
+        if let Some(write) = guarantee.required_write(index, node) {
+            let list = required.entry((index.key[node as usize], index.place[node as usize].0)).or_default();
             // Consecutive duplicates add no constraint.
             if list.last().is_none_or(|(_, last)| *last != write) {
                 list.push((node, write));
             }
         }
     }
-    told
+    required
 }
 
 impl<'a> Search<'_, '_, 'a> {
@@ -71,8 +71,8 @@ impl<'a> Search<'_, '_, 'a> {
     }
 
     /// Returns the (operation, required write) pairs for a key in a chain's first `upto` operations, latest first.
-    fn told(&self, key: u32, chain: u32, upto: u32) -> impl Iterator<Item = (Node, Node)> {
-        let list = self.told.get(&(key, chain)).map_or(&[][..], Vec::as_slice);
+    fn required(&self, key: u32, chain: u32, upto: u32) -> impl Iterator<Item = (Node, Node)> {
+        let list = self.required.get(&(key, chain)).map_or(&[][..], Vec::as_slice);
         let known = list.partition_point(|(node, _)| self.index().place[*node as usize].1 < upto);
         list[..known].iter().rev().copied()
     }
@@ -81,10 +81,10 @@ impl<'a> Search<'_, '_, 'a> {
     fn read(&self, read: Node, chain: u32, upto: u32) -> Result<(), Verdict> {
         let index = self.index();
         let one = [index.source[read as usize]];
-        let sources = index.unclear.get(&read).map_or(&one[..], Vec::as_slice);
+        let sources = index.ambiguous.get(&read).map_or(&one[..], Vec::as_slice);
         let stale = |newer: Node| sources.iter().all(|&source| self.is_older(source, newer));
-        match self.told(index.key[read as usize], chain, upto).find(|&(_, write)| stale(write)) {
-            Some((teller, write)) => Err(self.tell_read(read, teller, write)),
+        match self.required(index.key[read as usize], chain, upto).find(|&(_, write)| stale(write)) {
+            Some((origin, write)) => Err(self.explain_read(read, origin, write)),
             None => Ok(()),
         }
     }
@@ -98,8 +98,8 @@ impl<'a> Search<'_, '_, 'a> {
         }
         let (chain, place) = index.place[before as usize];
         let older = |write: Node| write != node && self.is_older(Source::Write(node), write);
-        match self.told(index.key[node as usize], chain, place + 1).find(|&(_, write)| older(write)) {
-            Some((teller, _)) => Err(self.tell_written(node, teller)),
+        match self.required(index.key[node as usize], chain, place + 1).find(|&(_, write)| older(write)) {
+            Some((origin, _)) => Err(self.explain_write(node, origin)),
             None => Ok(()),
         }
     }
@@ -122,41 +122,41 @@ impl<'a> Search<'_, '_, 'a> {
         self.order.is_before(old, newer)
     }
 
-    fn tell_read(&self, read: Node, teller: Node, write: Node) -> Verdict {
+    fn explain_read(&self, read: Node, origin: Node, write: Node) -> Verdict {
         let index = self.index();
-        let [read_, teller_, write_] = [read, teller, write].map(|node| index.operations[node as usize]);
+        let [read_, origin_, write_] = [read, origin, write].map(|node| index.operations[node as usize]);
         let newer = match index.source[read as usize] {
             Source::Initial => "although the key was absent only before that",
             _ => "which is newer",
         };
-        let told = if self.guarantee.is_own() {
-            format!("{read_} after it {}, {newer}", teller_.deed_before())
+        let text = if self.guarantee.is_own() {
+            format!("{read_} after it {}, {newer}", origin_.deed_before())
         } else {
-            let seen = self.seen_of(teller, read);
+            let seen = self.seen_of(origin, read);
             let seen = index.operations[seen as usize];
             format!(
                 "{read_} though it had seen that {seen}, before which that session {}, {newer}",
-                teller_.deed_before()
+                origin_.deed_before()
             )
         };
         let mut operations = vec![write_];
-        for operation in [teller_, read_] {
+        for operation in [origin_, read_] {
             if operation.id != write_.id {
                 operations.push(operation);
             }
         }
-        Verdict::violated(self.guarantee.name(), told, &operations)
+        Verdict::violated(self.guarantee.name(), text, &operations)
     }
 
-    /// Returns a write that the reader's session read earlier and that follows `teller` in that operation's session.
-    fn seen_of(&self, teller: Node, read: Node) -> Node {
+    /// Returns a write that the reader's session read earlier and that follows `origin` in that operation's session.
+    fn seen_of(&self, origin: Node, read: Node) -> Node {
         let index = self.index();
         let (chain, place) = index.place[read as usize];
-        let (teller_chain, teller_place) = index.place[teller as usize];
+        let (origin_chain, origin_place) = index.place[origin as usize];
         let after = |write: &Node| {
             index.before[*write as usize].is_some_and(|before| {
                 let (chain, place) = index.place[before as usize];
-                chain == teller_chain && place >= teller_place
+                chain == origin_chain && place >= origin_place
             })
         };
         let earlier = &index.chains[chain as usize][..place as usize];
@@ -164,12 +164,12 @@ impl<'a> Search<'_, '_, 'a> {
             Source::Write(write) => Some(write),
             _ => None,
         });
-        sources.rfind(after).unwrap_or(teller)
+        sources.rfind(after).unwrap_or(origin)
     }
 
-    fn tell_written(&self, write: Node, teller: Node) -> Verdict {
-        let [write, teller] = [write, teller].map(|node| self.index().operations[node as usize]);
-        let text = format!("{write} after it {}, but the later write has the lower version", teller.deed_before());
-        Verdict::violated(self.guarantee.name(), text, &[teller, write])
+    fn explain_write(&self, write: Node, origin: Node) -> Verdict {
+        let [write, origin] = [write, origin].map(|node| self.index().operations[node as usize]);
+        let text = format!("{write} after it {}, but the later write has the lower version", origin.deed_before());
+        Verdict::violated(self.guarantee.name(), text, &[origin, write])
     }
 }

@@ -44,13 +44,13 @@ fn session(guarantee: Guarantee, order: &Relation<'_, '_>, chain: &[Node]) -> Re
             }
             Kind::Members { .. } => {
                 let mut reasons = order.index.sets.reasons(operation, &memory);
-                let wrong = reasons.find_map(|(member, is_there, reason)| match reason {
-                    Reason::None(Some(update)) => Some((member, is_there, update)),
+                let wrong = reasons.find_map(|(member, is_present, reason)| match reason {
+                    Reason::None(Some(update)) => Some((member, is_present, update)),
                     // A member that was never inserted violates a different guarantee.
                     _ => None,
                 });
-                if let Some((member, is_there, update)) = wrong {
-                    return Err(tell(guarantee, operation, (member, is_there), update.operation));
+                if let Some((member, is_present, update)) = wrong {
+                    return Err(explain(guarantee, operation, (member, is_present), update.operation));
                 }
                 drop(reasons);
                 if guarantee == Guarantee::MonotonicReads {
@@ -63,12 +63,17 @@ fn session(guarantee: Guarantee, order: &Relation<'_, '_>, chain: &[Node]) -> Re
     Ok(())
 }
 
-fn tell(guarantee: Guarantee, read: &Operation, (member, is_there): (&Value, bool), update: &Operation) -> Verdict {
-    let found = if is_there { "with" } else { "without" };
-    let told = match guarantee {
+fn explain(
+    guarantee: Guarantee,
+    read: &Operation,
+    (member, is_present): (&Value, bool),
+    update: &Operation,
+) -> Verdict {
+    let found = if is_present { "with" } else { "without" };
+    let detail = match guarantee {
         Guarantee::ReadYourWrites => format!("after it {}", update.deed_before()),
         _ => format!("after it had seen that {update}"),
     };
-    let text = format!("{read}, {found} {member}, {told}, and no newer update explains that");
+    let text = format!("{read}, {found} {member}, {detail}, and no newer update explains that");
     Verdict::violated(guarantee.name(), text, &[update, read])
 }

@@ -27,7 +27,7 @@ fn text(verdict: &Verdict) -> &str {
 
 /// Figure 3 of the paper.
 #[test]
-fn the_litmus_histories_of_the_paper() {
+fn the_litmus_histories_have_their_published_verdicts() {
     let a = history(|build| {
         build.session(1).write("x", 1).read("x", 2);
         build.session(2).write("x", 2).read("x", 1);
@@ -42,12 +42,12 @@ fn the_litmus_histories_of_the_paper() {
         build.session(1).write("x", 1);
         build.session(2).write("x", 2).read("x", 1).read("x", 2);
     });
-    assert_eq!(found(&c), ["", "CyclicCF", "CyclicHB"], "causally consistent, and no more");
+    assert_eq!(found(&c), ["", "CyclicCF", "CyclicHB"], "only causally consistent");
     let d = history(|build| {
         build.session(1).write("x", 1).absent("y").write("y", 1).read("x", 1);
         build.session(2).write("x", 2).absent("y").write("y", 2).read("x", 2);
     });
-    assert_eq!(found(&d), ["", "", ""], "all of it, though not sequentially consistent");
+    assert_eq!(found(&d), ["", "", ""], "all three hold, but not sequential consistency");
     let e = history(|build| {
         build.session(1).write("x", 1).write("y", 1);
         build.session(2).read("y", 1).write("x", 2);
@@ -57,29 +57,29 @@ fn the_litmus_histories_of_the_paper() {
 }
 
 #[test]
-fn each_pattern_is_told_in_words() {
+fn each_bad_pattern_has_an_explanation() {
     let out_of_thin_air = history(|build| _ = build.session(1).write("x", 1).read("x", 9));
     assert_eq!(found(&out_of_thin_air), ["ThinAirRead"; 3]);
-    let says = "session 1 read x = 9, but no operation wrote that value to x";
-    assert_eq!(text(&causal::consistency(&out_of_thin_air)), says);
+    let expected = "session 1 read x = 9, but no operation wrote that value to x";
+    assert_eq!(text(&causal::consistency(&out_of_thin_air)), expected);
 
     let forgotten = history(|build| {
         build.session(1).write("x", 1).write("y", 2);
         build.session(2).read("y", 2).absent("x");
     });
     assert_eq!(found(&forgotten), ["WriteCOInitRead"; 3]);
-    let says = "session 1 wrote x = 1 and then wrote y = 2; session 2 read y = 2 and then found x absent. The \
+    let expected = "session 1 wrote x = 1 and then wrote y = 2; session 2 read y = 2 and then found x absent. The \
          key cannot be absent: a write to it causally precedes the read";
-    assert_eq!(text(&causal::consistency(&forgotten)), says);
+    assert_eq!(text(&causal::consistency(&forgotten)), expected);
 
     let overwritten = history(|build| {
         build.session(1).write("x", 5).write("x", 7);
         build.session(3).read("x", 7).read("x", 5);
     });
     assert_eq!(found(&overwritten), ["WriteCORead"; 3]);
-    let says = "session 1 wrote x = 7; session 3 read x = 7 and then read x = 5. That value of x had been \
+    let expected = "session 1 wrote x = 7; session 3 read x = 7 and then read x = 5. That value of x had been \
          overwritten: session 1 wrote x = 5 and then wrote x = 7";
-    assert_eq!(text(&causal::consistency(&overwritten)), says);
+    assert_eq!(text(&causal::consistency(&overwritten)), expected);
 
     let oracle = history(|build| {
         build.session(1).read("x", 1).write("y", 1);
@@ -90,14 +90,14 @@ fn each_pattern_is_told_in_words() {
     assert_eq!(witness.operations.len(), 4, "{witness}");
     assert!(witness.text.contains("session 2 read y = 1 and then wrote x = 1"), "{witness}");
 
-    let two_minds = history(|build| {
+    let disagreement = history(|build| {
         build.session(1).write("x", 1);
         build.session(2).write("x", 2);
         build.session(3).read("x", 1).read("x", 2);
         build.session(4).read("x", 2).read("x", 1);
     });
-    assert_eq!(found(&two_minds), ["", "CyclicCF", ""]);
-    let witness = causal::convergence(&two_minds).witness().unwrap().clone();
+    assert_eq!(found(&disagreement), ["", "CyclicCF", ""]);
+    let witness = causal::convergence(&disagreement).witness().unwrap().clone();
     assert!(
         witness.text.contains("session 1 wrote x = 1 before session 2 wrote x = 2, because session 3 "),
         "{witness}"
@@ -115,7 +115,7 @@ fn reading_a_later_write_of_its_own_session_is_a_cycle() {
 }
 
 #[test]
-fn a_token_carries_what_its_session_knew() {
+fn a_session_token_carries_the_causal_past() {
     let handed = |covers: u64| {
         history(|build| {
             build.session(1).write("x", 1).write("x", 2);
@@ -124,15 +124,15 @@ fn a_token_carries_what_its_session_knew() {
     };
     assert_eq!(found(&handed(0)), [""; 3]);
     assert_eq!(found(&handed(1)), ["WriteCORead"; 3]);
-    let says = "session 1 wrote x = 2; with that session's token, session 2 read x = 1. That value of x had \
+    let expected = "session 1 wrote x = 2; with that session's token, session 2 read x = 1. That value of x had \
          been overwritten: session 1 wrote x = 1 and then wrote x = 2";
-    assert_eq!(text(&causal::consistency(&handed(1))), says);
+    assert_eq!(text(&causal::consistency(&handed(1))), expected);
     let verdict = causal::consistency(&handed(7));
     assert!(matches!(&verdict, Verdict::Undecided { why } if why.starts_with("2.0 depends on 1.7")), "{verdict}");
 }
 
 #[test]
-fn what_was_never_answered_happened_when_it_was_read() {
+fn a_write_without_a_response_counts_only_if_it_was_read() {
     let unread = history(|build| {
         build.session(1).write("x", 1).write("x", 2).lost().read("x", 1);
     });
@@ -152,7 +152,7 @@ fn what_was_never_answered_happened_when_it_was_read() {
 }
 
 #[test]
-fn what_a_read_has_its_value_from_is_found_out() {
+fn the_source_of_an_ambiguous_read_is_inferred() {
     // The delete is the only possible source.
     let deleted = history(|build| _ = build.session(1).write("x", 1).delete("x").absent("x"));
     assert_eq!(found(&deleted), [""; 3]);
@@ -174,7 +174,7 @@ fn what_a_read_has_its_value_from_is_found_out() {
 }
 
 #[test]
-fn what_cannot_be_judged_is_said() {
+fn a_malformed_history_is_undecided_with_a_reason() {
     let mut twice = history(|build| _ = build.session(1).write("x", 1));
     twice.operations.extend(twice.operations.clone());
     let verdict = causal::consistency(&twice);
@@ -188,17 +188,17 @@ fn what_cannot_be_judged_is_said() {
 }
 
 #[test]
-fn what_a_checker_says_can_be_a_property() {
+fn a_verdict_converts_to_a_property_result() {
     use rumormill_core::property::Verdict as _;
     let fine = history(|build| _ = build.session(1).write("x", 1));
     assert_eq!(causal::consistency(&fine).verdict(), Ok(()));
     let wrong = history(|build| _ = build.session(1).read("x", 1));
-    let says = "ThinAirRead: session 1 read x = 1, but no operation wrote that value to x (operations 1.0)";
-    assert_eq!(causal::consistency(&wrong).verdict(), Err(says.into()));
+    let expected = "ThinAirRead: session 1 read x = 1, but no operation wrote that value to x (operations 1.0)";
+    assert_eq!(causal::consistency(&wrong).verdict(), Err(expected.into()));
 }
 
 #[test]
-fn a_history_survives_a_file() {
+fn a_history_round_trips_through_json() {
     let written = history(|build| {
         build.session(1).write("x", 1).version(7).label(&[1, 0]).delete("x").lost();
         build.session(2).add("n", -3).insert("s", "a").members("s", &["a"]).read("x", 1).from(1, 0);
@@ -210,7 +210,7 @@ fn a_history_survives_a_file() {
 
 /// Guards the differential tests against a generator that misses a pattern.
 #[test]
-fn random_histories_break_each_promise_and_keep_it() {
+fn random_histories_include_valid_ones_and_each_order_violation() {
     use proptest::strategy::ValueTree;
     let mut runner = proptest::test_runner::TestRunner::deterministic();
     let mut patterns = std::collections::BTreeMap::<&str, usize>::new();
@@ -233,7 +233,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 4_000)))]
 
     #[test]
-    fn small_histories_are_judged_as_the_definitions_say(history in reads_and_writes()) {
+    fn verdicts_on_small_histories_match_the_definitions(history in reads_and_writes()) {
         let naive = Naive::new(&history);
         let verdicts = [causal::consistency(&history), causal::convergence(&history), causal::memory(&history)];
         let holds = verdicts.clone().map(|verdict| verdict.holds());
@@ -245,7 +245,7 @@ proptest! {
 
     /// Includes reported versions. Histories with few writes are also checked against all orders of their writes.
     #[test]
-    fn winners_are_judged_as_the_definitions_say(history in with_versions()) {
+    fn convergence_with_versions_matches_the_definition(history in with_versions()) {
         let (naive, verdict) = (Naive::new(&history), causal::convergence(&history));
         prop_assert_eq!(verdict.holds(), naive.convergence(), "{}", verdict);
         if history.operations.iter().filter(|operation| operation.is_update()).count() <= 6 {

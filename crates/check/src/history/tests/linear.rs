@@ -12,44 +12,44 @@ use crate::history::linear::{
 };
 use crate::history::{Builder, History, Kind, Operation, OperationId, Order, Value, Verdict, causal};
 
-fn judged(write: impl FnOnce(&mut Builder)) -> Verdict {
+fn check(write: impl FnOnce(&mut Builder)) -> Verdict {
     let mut build = History::build();
     write(&mut build);
     linearizability(&build.history())
 }
 
 #[test]
-fn a_read_sees_what_was_answered_before_it_was_asked() {
-    assert!(judged(|build| _ = build.session(1).write("x", 1).read("x", 1)).holds());
-    let stale = judged(|build| {
+fn a_read_reflects_writes_that_returned_before_its_invocation() {
+    assert!(check(|build| _ = build.session(1).write("x", 1).read("x", 1)).holds());
+    let stale = check(|build| {
         build.session(1).write("x", 1);
         build.session(2).write("x", 2);
         build.session(3).read("x", 1);
     });
-    let says = "NotLinearizable: the value 1 precedes the value 2, because session 1 wrote x = 1 (returned \
+    let expected = "NotLinearizable: the value 1 precedes the value 2, because session 1 wrote x = 1 (returned \
          1.000 s) before session 2 wrote x = 2 (invoked 2.000 s); but the value 2 precedes the value 1, because \
          session 2 wrote x = 2 (returned 3.000 s) before session 3 read x = 1 (invoked 4.000 s) (operations \
          1.0, 2.0, 3.0)";
-    assert_eq!(stale.witness().unwrap().to_string(), says);
-    let thin = judged(|build| _ = build.session(1).read("x", 1));
+    assert_eq!(stale.witness().unwrap().to_string(), expected);
+    let thin = check(|build| _ = build.session(1).read("x", 1));
     assert!(thin.witness().unwrap().text.ends_with("but no write of that value had been invoked by then"), "{thin}");
     // A value that is written twice forces the general search.
-    let searched = judged(|build| {
+    let searched = check(|build| {
         build.session(1).write("x", 1).write("x", 1);
         build.session(2).write("x", 2);
         build.session(3).read("x", 1);
     });
-    let says = "session 3 read x = 1 (invoked 6.000 s, returned 7.000 s), but no linearization of the \
+    let expected = "session 3 read x = 1 (invoked 6.000 s, returned 7.000 s), but no linearization of the \
          operations invoked by then explains it; the other operations have a linearization that ends with: \
          session 1 wrote x = 1 (invoked 0.000 s, returned 1.000 s); session 1 wrote x = 1 (invoked 2.000 s, \
          returned 3.000 s); session 2 wrote x = 2 (invoked 4.000 s, returned 5.000 s)";
-    assert_eq!(searched.witness().unwrap().text, says);
+    assert_eq!(searched.witness().unwrap().text, expected);
 }
 
 #[test]
-fn what_overlaps_may_come_in_any_order() {
+fn concurrent_operations_may_linearize_in_any_order() {
     let overlaps = |first: i32, second: i32| {
-        judged(|build| {
+        check(|build| {
             build.session(1).write("x", 1).during(0, 9);
             build.session(2).write("x", 2).during(1, 8);
             build.session(3).read("x", first).during(10, 11).read("x", second).during(12, 13);
@@ -59,7 +59,7 @@ fn what_overlaps_may_come_in_any_order() {
     assert!(overlaps(1, 2).is_violated() && overlaps(2, 1).is_violated());
     // Once a read has observed a write, all later reads must observe it (Herlihy and Wing).
     let seen = |second: Option<i32>| {
-        judged(|build| {
+        check(|build| {
             build.session(1).write("x", 1).during(0, 9);
             build.session(2).read("x", 1).during(1, 2);
             match second {
@@ -73,9 +73,9 @@ fn what_overlaps_may_come_in_any_order() {
 }
 
 #[test]
-fn touching_operations_overlap_unless_they_are_of_one_session() {
+fn operations_that_meet_at_an_instant_are_concurrent_across_sessions() {
     let touching = |session: u64| {
-        judged(|build| {
+        check(|build| {
             build.session(1).write("x", 1).during(0, 1);
             build.session(session).absent("x").during(1, 2);
         })
@@ -85,9 +85,9 @@ fn touching_operations_overlap_unless_they_are_of_one_session() {
 }
 
 #[test]
-fn what_was_never_answered_happens_once_or_not() {
+fn an_operation_without_a_response_takes_effect_at_most_once() {
     let unanswered = |totals: &[i64]| {
-        judged(|build| {
+        check(|build| {
             build.session(1).add("n", 1).unanswered(0);
             for (place, &total) in (0..).zip(totals) {
                 build.session(2).total("n", total).during(1 + 2 * place, 2 + 2 * place);
@@ -95,22 +95,22 @@ fn what_was_never_answered_happens_once_or_not() {
         })
     };
     assert!(unanswered(&[0, 0]).holds() && unanswered(&[0, 1]).holds() && unanswered(&[1, 1]).holds());
-    assert!(unanswered(&[1, 0]).is_violated(), "it does not unhappen");
-    assert!(unanswered(&[1, 2]).is_violated(), "nor happen twice");
+    assert!(unanswered(&[1, 0]).is_violated(), "the addition cannot be undone");
+    assert!(unanswered(&[1, 2]).is_violated(), "the addition cannot apply twice");
 }
 
 #[test]
-fn counters_and_sets_and_deletes_are_judged_too() {
-    assert!(judged(|build| _ = build.session(1).add("n", 2).add("n", -5).total("n", -3)).holds());
-    assert!(judged(|build| _ = build.session(1).add("n", 2).total("n", 3)).is_violated());
-    assert!(judged(|build| _ = build.session(1).insert("s", "b").insert("s", "a").members("s", &["b", "a"])).holds());
-    assert!(judged(|build| _ = build.session(1).insert("s", "a").members("s", &[])).is_violated());
-    assert!(judged(|build| _ = build.session(1).write("x", 1).delete("x").absent("x").write("x", 1)).holds());
-    assert!(judged(|build| _ = build.session(1).write("x", 1).delete("x").read("x", 1)).is_violated());
+fn counters_sets_and_deletes_are_checked() {
+    assert!(check(|build| _ = build.session(1).add("n", 2).add("n", -5).total("n", -3)).holds());
+    assert!(check(|build| _ = build.session(1).add("n", 2).total("n", 3)).is_violated());
+    assert!(check(|build| _ = build.session(1).insert("s", "b").insert("s", "a").members("s", &["b", "a"])).holds());
+    assert!(check(|build| _ = build.session(1).insert("s", "a").members("s", &[])).is_violated());
+    assert!(check(|build| _ = build.session(1).write("x", 1).delete("x").absent("x").write("x", 1)).holds());
+    assert!(check(|build| _ = build.session(1).write("x", 1).delete("x").read("x", 1)).is_violated());
 }
 
 #[test]
-fn only_what_is_immediate_is_promised_to_be_linearizable() {
+fn immediate_linearizability_checks_only_immediate_operations() {
     let mut build = History::build();
     build.session(1).write("x", 1).order(Order::Immediate).write("y", 1);
     build.session(2).absent("y").absent("x");
@@ -121,9 +121,9 @@ fn only_what_is_immediate_is_promised_to_be_linearizable() {
 }
 
 #[test]
-fn too_many_orders_are_undecided_not_silent() {
+fn a_search_that_exceeds_its_limit_is_undecided() {
     // Many concurrent additions of distinct amounts, and a total that no subset of them gives.
-    let verdict = judged(|build| {
+    let verdict = check(|build| {
         for session in 0..40 {
             build.session(session).add("n", 1 << session).during(0, 9);
         }
@@ -140,7 +140,7 @@ struct Machine {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-enum Question {
+enum Request {
     Write(usize, Option<u8>),
     Read(usize),
     Add(i64),
@@ -148,88 +148,88 @@ enum Question {
 }
 
 #[derive(Clone, Debug, PartialEq)]
-enum Answer {
+enum Response {
     Done,
     Value(Option<u8>),
     Total(i64),
 }
 
 impl SequentialSpec for Machine {
-    type Op = Question;
-    type Ret = Answer;
+    type Op = Request;
+    type Ret = Response;
 
-    fn invoke(&mut self, question: &Question) -> Answer {
-        match *question {
-            Question::Write(key, value) => self.registers[key] = value,
-            Question::Read(key) => return Answer::Value(self.registers[key]),
-            Question::Add(by) => self.counter += by,
-            Question::Total => return Answer::Total(self.counter),
+    fn invoke(&mut self, request: &Request) -> Response {
+        match *request {
+            Request::Write(key, value) => self.registers[key] = value,
+            Request::Read(key) => return Response::Value(self.registers[key]),
+            Request::Add(by) => self.counter += by,
+            Request::Total => return Response::Total(self.counter),
         }
-        Answer::Done
+        Response::Done
     }
 }
 
-fn question() -> impl Strategy<Value = Question> {
+fn request() -> impl Strategy<Value = Request> {
     prop_oneof![
-        (0..2_usize, prop::option::of(0..3_u8)).prop_map(|(key, value)| Question::Write(key, value)),
-        (0..2_usize).prop_map(Question::Read),
-        (1..3_i64).prop_map(Question::Add),
-        Just(Question::Total),
+        (0..2_usize, prop::option::of(0..3_u8)).prop_map(|(key, value)| Request::Write(key, value)),
+        (0..2_usize).prop_map(Request::Read),
+        (1..3_i64).prop_map(Request::Add),
+        Just(Request::Total),
     ]
 }
 
-fn kind(question: &Question, answer: &Answer) -> Kind {
+fn kind(request: &Request, response: &Response) -> Kind {
     let text = |value: Option<u8>| value.map(|value| Value::from(u64::from(value)));
     let name = |key: usize| ["x", "y"][key].to_string();
-    match (question, answer) {
-        (Question::Write(key, value), _) => Kind::Write { key: name(*key), value: text(*value) },
-        (Question::Read(key), Answer::Value(value)) => Kind::Read { key: name(*key), value: text(*value), from: None },
-        (Question::Read(key), _) => Kind::Read { key: name(*key), value: None, from: None },
-        (Question::Add(by), _) => Kind::Add { key: "n".into(), by: *by },
-        (Question::Total, Answer::Total(total)) => Kind::Total { key: "n".into(), total: *total },
-        (Question::Total, _) => Kind::Total { key: "n".into(), total: 0 },
+    match (request, response) {
+        (Request::Write(key, value), _) => Kind::Write { key: name(*key), value: text(*value) },
+        (Request::Read(key), Response::Value(value)) => Kind::Read { key: name(*key), value: text(*value), from: None },
+        (Request::Read(key), _) => Kind::Read { key: name(*key), value: None, from: None },
+        (Request::Add(by), _) => Kind::Add { key: "n".into(), by: *by },
+        (Request::Total, Response::Total(total)) => Kind::Total { key: "n".into(), total: *total },
+        (Request::Total, _) => Kind::Total { key: "n".into(), total: 0 },
     }
 }
 
 /// One step of a session: an invocation or a response. An operation takes effect at either of the two, and some
 /// responses are computed from an older state.
-type Move = (u64, Question, bool, Index);
+type Move = (u64, Request, bool, Index);
 
 fn moves() -> impl Strategy<Value = Vec<Move>> {
-    prop::collection::vec((0..4_u64, question(), any::<bool>(), any::<Index>()), 1..18)
+    prop::collection::vec((0..4_u64, request(), any::<bool>(), any::<Index>()), 1..18)
 }
 
 /// Returns Stateright's verdict on these steps, and the equivalent history for our checker.
 fn both(moves: &[Move]) -> (bool, History) {
     let mut other = LinearizabilityTester::new(Machine::default());
     let (mut states, mut history) = (vec![Machine::default()], History::default());
-    let mut open: [Option<(Question, Option<Answer>, usize)>; 4] = Default::default();
-    for (time, (session, asked, early, age)) in (0_u64..).zip(moves) {
+    let mut open: [Option<(Request, Option<Response>, usize)>; 4] = Default::default();
+    for (time, (session, invocation, early, age)) in (0_u64..).zip(moves) {
         let now = Instant::from_nanos(time * 1_000_000_000);
-        let mut perform = |question: &Question| {
+        let mut perform = |request: &Request| {
             let mut state = states.last().unwrap().clone();
-            let answer = state.invoke(question);
+            let response = state.invoke(request);
             states.push(state);
-            answer
+            response
         };
         match open[*session as usize].take() {
             None => {
-                other.on_invoke(*session, asked.clone()).unwrap();
-                let answer = early.then(|| perform(asked));
+                other.on_invoke(*session, invocation.clone()).unwrap();
+                let response = early.then(|| perform(invocation));
                 let number = history.operations.len();
-                let kind = kind(asked, &Answer::Done);
+                let kind = kind(invocation, &Response::Done);
                 history.operations.push(Operation::new(*session, number as u64, kind, now));
-                open[*session as usize] = Some((asked.clone(), answer, number));
+                open[*session as usize] = Some((invocation.clone(), response, number));
             }
-            Some((question, answer, number)) => {
-                let answer = answer.unwrap_or_else(|| perform(&question));
+            Some((request, response, number)) => {
+                let response = response.unwrap_or_else(|| perform(&request));
                 // Occasionally respond from a stale state.
-                let answer = match (age.index(8), answer) {
-                    (0, Answer::Value(_) | Answer::Total(_)) => age.get(&states).clone().invoke(&question),
-                    (_, answer) => answer,
+                let response = match (age.index(8), response) {
+                    (0, Response::Value(_) | Response::Total(_)) => age.get(&states).clone().invoke(&request),
+                    (_, response) => response,
                 };
-                other.on_return(*session, answer.clone()).unwrap();
-                history.operations[number].kind = kind(&question, &answer);
+                other.on_return(*session, response.clone()).unwrap();
+                history.operations[number].kind = kind(&request, &response);
                 history.operations[number].returned = Some(now);
             }
         }
@@ -241,7 +241,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 6_000)))]
 
     #[test]
-    fn another_tester_agrees_about_linearizability(moves in moves()) {
+    fn linearizability_verdicts_agree_with_stateright(moves in moves()) {
         let (linearizable, history) = both(&moves);
         let verdict = linearizability(&history);
         prop_assert_eq!(verdict.holds(), linearizable, "{} {:?}", verdict, history);
@@ -250,7 +250,7 @@ proptest! {
 
     /// Sequential consistency implies causal convergence and causal memory.
     #[test]
-    fn causal_checkers_let_pass_what_another_tester_finds_sequential(history in reads_and_writes()) {
+    fn causal_checkers_accept_sequentially_consistent_histories(history in reads_and_writes()) {
         // Stateright tries all orders, so keep the history short.
         let mut history = history;
         history.operations.truncate(9);
@@ -258,12 +258,12 @@ proptest! {
         for operation in &history.operations {
             let key = ["x", "y", "z"].iter().position(|name| *name == operation.key()).unwrap();
             let value = |value: &Option<Value>| value.as_ref().map(|value| value.0.parse::<u8>().unwrap());
-            let (question, answer) = match &operation.kind {
-                Kind::Write { value: written, .. } => (Question::Write(key, value(written)), Answer::Done),
-                Kind::Read { value: read, .. } => (Question::Read(key), Answer::Value(value(read))),
+            let (request, response) = match &operation.kind {
+                Kind::Write { value: written, .. } => (Request::Write(key, value(written)), Response::Done),
+                Kind::Read { value: read, .. } => (Request::Read(key), Response::Value(value(read))),
                 kind => panic!("{kind:?} is not among them"),
             };
-            other.on_invret(operation.id.session, question, answer).unwrap();
+            other.on_invret(operation.id.session, request, response).unwrap();
         }
         if other.is_consistent() {
             prop_assert!(causal::convergence(&history).holds() && causal::memory(&history).holds());
@@ -282,7 +282,7 @@ fn timed<O>(operations: Vec<O>) -> Vec<Timed<O>> {
 }
 
 #[test]
-fn any_model_can_be_judged() {
+fn the_register_and_counter_models_are_checked() {
     fn holds<M: Model>(model: &M, operations: Vec<M::Operation>) -> bool {
         linearizability_of(model, &timed(operations)).holds()
     }

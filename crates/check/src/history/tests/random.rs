@@ -50,7 +50,7 @@ pub(super) fn reads_and_writes() -> impl Strategy<Value = History> {
     ];
     parts.prop_map(|(before, litmus, after)| {
         let start = before.len();
-        written_down(start, &[before, litmus, after].concat())
+        to_history(start, &[before, litmus, after].concat())
     })
 }
 
@@ -68,7 +68,7 @@ pub(super) fn with_versions() -> impl Strategy<Value = History> {
     })
 }
 
-fn written_down(start: usize, operations: &[Operation]) -> History {
+fn to_history(start: usize, operations: &[Operation]) -> History {
     let mut build = History::build();
     let written = |key: usize, upto: usize| -> Vec<u64> {
         let writes = |operation: &Operation| operation.1 == key && matches!(operation.2, Act::Write);

@@ -19,7 +19,7 @@ fn broken(write: impl FnOnce(&mut Builder)) -> (Vec<&'static str>, String) {
 }
 
 #[test]
-fn a_session_that_sees_all_is_fine() {
+fn a_consistent_history_satisfies_all_four_guarantees() {
     let (found, _) = broken(|build| {
         build.session(1).write("x", 1).read("x", 1).write("x", 2).write("y", 3);
         build.session(2).absent("x").read("x", 1).read("y", 3).read("x", 2).write("z", 4);
@@ -29,7 +29,7 @@ fn a_session_that_sees_all_is_fine() {
 }
 
 #[test]
-fn not_reading_ones_own_write() {
+fn missing_an_own_write_violates_read_your_writes() {
     let (found, text) = broken(|build| _ = build.session(3).write("x", 5).absent("x"));
     assert_eq!(found, ["ReadYourWrites"]);
     assert_eq!(
@@ -55,7 +55,7 @@ fn not_reading_ones_own_write() {
 }
 
 #[test]
-fn reading_backward() {
+fn reading_an_older_value_violates_monotonic_reads() {
     let (found, text) = broken(|build| {
         build.session(1).write("x", 5).write("x", 7);
         build.session(3).read("x", 7).read("x", 5);
@@ -70,31 +70,31 @@ fn reading_backward() {
 }
 
 #[test]
-fn seeing_a_write_without_the_one_before() {
+fn seeing_a_write_without_its_predecessor_violates_monotonic_writes() {
     let (found, text) = broken(|build| {
         build.session(1).write("x", 1).write("y", 2);
         build.session(2).read("y", 2).absent("x");
     });
     assert_eq!(found, ["MonotonicWrites"]);
-    let says = "session 2 found x absent though it had seen that session 1 wrote y = 2, before which that \
+    let expected = "session 2 found x absent though it had seen that session 1 wrote y = 2, before which that \
          session had written x = 1, although the key was absent only before that";
-    assert_eq!(text, says);
+    assert_eq!(text, expected);
     let (found, text) = broken(|build| _ = build.session(1).write("x", 1).version(9).write("x", 2).version(3));
     assert_eq!(found, ["MonotonicWrites"]);
     assert_eq!(text, "session 1 wrote x = 2 after it had written x = 1, but the later write has the lower version");
 }
 
 #[test]
-fn seeing_a_write_without_what_its_session_had_read() {
+fn seeing_a_write_without_its_read_dependency_violates_writes_follow_reads() {
     let (found, text) = broken(|build| {
         build.session(1).write("x", 1);
         build.session(2).read("x", 1).write("y", 2);
         build.session(3).read("y", 2).absent("x");
     });
     assert_eq!(found, ["WritesFollowReads"]);
-    let says = "session 3 found x absent though it had seen that session 2 wrote y = 2, before which that \
+    let expected = "session 3 found x absent though it had seen that session 2 wrote y = 2, before which that \
          session had read x = 1, although the key was absent only before that";
-    assert_eq!(text, says);
+    assert_eq!(text, expected);
     let (found, _) = broken(|build| {
         build.session(1).write("x", 1).version(9);
         build.session(2).read("x", 1).write("x", 2).version(3);
@@ -103,12 +103,12 @@ fn seeing_a_write_without_what_its_session_had_read() {
 }
 
 #[test]
-fn labels_that_go_backward() {
+fn a_read_label_must_cover_the_earlier_labels_of_its_session() {
     let (found, text) = broken(|build| _ = build.session(1).write("x", 1).label(&[2, 0]).absent("y").label(&[1, 5]));
     assert_eq!(found, ["ReadYourWrites"]);
-    let says = "session 1 wrote x = 1 with label [2, 0], and then found y absent from a state with label [1, 5], which \
+    let expected = "session 1 wrote x = 1 with label [2, 0], and then found y absent from a state with label [1, 5], which \
                 does not cover it";
-    assert_eq!(text, says);
+    assert_eq!(text, expected);
     let (found, _) = broken(|build| _ = build.session(1).absent("x").label(&[0, 1]).absent("y").label(&[1]));
     assert_eq!(found, ["MonotonicReads"]);
     let (found, _) = broken(|build| _ = build.session(1).write("x", 1).label(&[2]).read("x", 1).label(&[2, 1]));
@@ -116,7 +116,7 @@ fn labels_that_go_backward() {
 }
 
 #[test]
-fn replicas_that_execute_too_early() {
+fn a_replica_must_not_execute_a_write_before_its_session_dependencies() {
     let own = |executed: &[(u64, u64)]| {
         broken(|build| {
             build.session(1).write("x", 1).add("n", 1);
@@ -126,9 +126,9 @@ fn replicas_that_execute_too_early() {
     assert_eq!(own(&[(1, 0), (1, 1)]).0, [""; 0]);
     let (found, text) = own(&[(1, 1), (1, 0)]);
     assert_eq!(found, ["MonotonicWrites"]);
-    let says = "replica 7 executed \"session 1 added 1 to n\" (1.1) before it had executed \"session 1 wrote x = 1\" \
+    let expected = "replica 7 executed \"session 1 added 1 to n\" (1.1) before it had executed \"session 1 wrote x = 1\" \
                 (1.0), that came earlier in the same session";
-    assert_eq!(text, says);
+    assert_eq!(text, expected);
     let (found, _) = broken(|build| {
         build.session(1).write("x", 1);
         build.session(2).read("x", 1).write("y", 2);
@@ -147,7 +147,7 @@ fn replicas_that_execute_too_early() {
 }
 
 #[test]
-fn without_a_causal_order_nothing_says_which_write_is_older() {
+fn a_cyclic_causal_order_makes_session_guarantees_undecided() {
     let mut build = History::build();
     build.session(1).read("x", 1).write("x", 1);
     let verdict = Promise::ReadYourWrites.check(&build.history());

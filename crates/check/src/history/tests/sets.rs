@@ -104,9 +104,9 @@ fn is_explained(history: &History) -> bool {
                         let last = order.iter().rev().find(|&&update| {
                             past[read] & (1 << update) != 0 && member_of(&operations[update].kind) == *member
                         });
-                        let is_there = last.is_some_and(|&last| matches!(operations[last].kind, Kind::Insert { .. }));
+                        let is_present = last.is_some_and(|&last| matches!(operations[last].kind, Kind::Insert { .. }));
                         let Kind::Members { members, .. } = &operations[read].kind else { panic!("a read") };
-                        members.iter().any(|found| found.0 == *member) == is_there
+                        members.iter().any(|found| found.0 == *member) == is_present
                     })
                 })
             })
@@ -142,7 +142,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(400, 2_000)))]
 
     #[test]
-    fn what_can_be_explained_is_no_violation(seed in any::<u64>()) {
+    fn a_set_history_with_a_valid_execution_is_never_rejected(seed in any::<u64>()) {
         let history = small(seed);
         if is_explained(&history) {
             for promise in PROMISES {
@@ -155,7 +155,7 @@ proptest! {
 
 /// The checker misses only violations that would need a search over the updates that each read observed.
 #[test]
-fn what_cannot_be_explained_is_found() {
+fn nearly_all_invalid_set_histories_are_detected() {
     let (mut wrong, mut found) = (0, 0);
     for seed in 0..3_000 {
         let history = small(seed);
@@ -169,7 +169,7 @@ fn what_cannot_be_explained_is_found() {
 }
 
 #[test]
-fn a_removal_that_is_lost_is_found_and_told() {
+fn a_lost_removal_is_detected_and_explained() {
     let mut build = History::build();
     build.session(1).insert("s", "a").remove("s", "a").members("s", &["a"]);
     for promise in [Promise::ReadYourWrites, Promise::CausalConsistency] {
@@ -189,7 +189,7 @@ fn a_removal_that_is_lost_is_found_and_told() {
 }
 
 #[test]
-fn a_removal_that_takes_a_later_addition_along_is_found() {
+fn a_removal_that_undoes_a_later_insert_is_detected() {
     let mut build = History::build();
     build.session(1).insert("s", "a").version(1).remove("s", "a").version(2).insert("s", "a").version(3);
     build.session(2).remove("s", "a").version(2);
@@ -203,7 +203,7 @@ fn a_removal_that_takes_a_later_addition_along_is_found() {
 
 /// A read that finds a member gone has its removal in its causal past, and with it the removal's own past.
 #[test]
-fn who_misses_a_member_has_seen_its_removal() {
+fn a_set_read_causally_follows_the_updates_that_it_reflects() {
     let mut build = History::build();
     build.session(1).insert("s", "a");
     build.session(2).members("s", &["a"]).write("x", 1).remove("s", "a");
@@ -219,7 +219,7 @@ fn who_misses_a_member_has_seen_its_removal() {
 }
 
 #[test]
-fn at_the_end_a_set_is_what_its_updates_make() {
+fn a_final_set_read_must_reflect_the_newest_update_of_each_member() {
     let history = |members: &[&str]| {
         let mut build = History::build();
         build.session(1).insert("s", "a").version(3).insert("s", "b").version(4);
@@ -228,14 +228,14 @@ fn at_the_end_a_set_is_what_its_updates_make() {
         build.quiet().session(3).members("s", members);
         Promise::ExactlyOnce.check(&build.history())
     };
-    assert!(history(&["b"]).holds() && history(&["b", "c"]).holds(), "nobody knows about c");
-    assert!(history(&["a", "b"]).is_violated(), "a was taken out");
-    assert!(history(&[]).is_violated(), "b was put there later");
-    assert!(history(&["b", "d"]).is_violated(), "nobody put d there");
+    assert!(history(&["b"]).holds() && history(&["b", "c"]).holds(), "the outcome of inserting c is unknown");
+    assert!(history(&["a", "b"]).is_violated(), "a was removed");
+    assert!(history(&[]).is_violated(), "the insert of b is newer");
+    assert!(history(&["b", "d"]).is_violated(), "d was never inserted");
 }
 
 #[test]
-fn one_copy_of_a_set_forgets_what_is_removed() {
+fn a_linearizable_set_omits_removed_members() {
     let history = |members: &[&str]| {
         let mut build = History::build();
         build.session(1).insert("s", "a").order(Order::Immediate).remove("s", "a").order(Order::Immediate);

@@ -17,8 +17,8 @@ fn verdict(checker: &Checker, history: Result<History, String>) -> String {
 /// `expected` is the verdict, a colon, and a part of the messages.
 #[track_caller]
 fn assert_verdict(checker: &Checker, history: Result<History, String>, expected: &str) {
-    let (said, (start, part)) = (verdict(checker, history), expected.split_once(':').unwrap());
-    assert!(said.starts_with(start) && said.contains(part.trim()), "expected {expected}, but it is {said}");
+    let (actual, (start, part)) = (verdict(checker, history), expected.split_once(':').unwrap());
+    assert!(actual.starts_with(start) && actual.contains(part.trim()), "expected {expected}, but it is {actual}");
 }
 
 /// Parses a model's name, and a consistency model after it.
@@ -89,7 +89,7 @@ fn log_lines_that_resemble_events_are_refused() {
 }
 
 #[test]
-fn index_and_time_that_contradict_the_file_count() {
+fn index_and_time_fields_that_contradict_the_file_order_affect_the_verdict() {
     let grouped = |field: &str, stamps: [&str; 4], value: &str| {
         let events = ["0 invoke read", &format!("0 ok read :value {value}"), "1 invoke write :value 1", "1 ok write"];
         edn(&events
@@ -146,7 +146,7 @@ fn a_history_that_exercised_nothing_is_not_valid() {
 }
 
 #[test]
-fn whatever_clojure_prints_is_read() {
+fn all_forms_that_clojure_prints_are_parsed() {
     let printed = r#"#'a.b/c #"\d+\"" #<Foo a->b [<init>> #object[Foo 0x1f "x"] #error {:at [a$b c "d" 1]} #:a{:b 1} 1/2 1.5M
         ##-Inf \( \newline ^{:a 1} [] #inst "2020" "\f\u00e9\ud83d\ude00" #=(a b) #(inc %)"#;
     let values = Datum::parse(&format!("[{printed}]")).unwrap();
@@ -224,7 +224,7 @@ fn necessary_conditions_need_no_search() {
 }
 
 #[test]
-fn every_final_read_of_a_set_counts() {
+fn every_final_read_of_a_set_is_checked() {
     for (reads, of_set, of_set_full) in [
         (
             "1 invoke read | 0 invoke read | 0 ok read :value [1] | 1 ok read :value []",

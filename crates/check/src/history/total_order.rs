@@ -102,15 +102,15 @@ impl<'a> Sequence<'a> {
                 let text = format!(
                     "after a common prefix of {at} forced updates, replica {} executed {}, but replica {} executed {}",
                     replica.replica,
-                    self.tell(call),
+                    self.describe(call),
                     self.names[at],
-                    self.tell(known)
+                    self.describe(known)
                 );
                 Err(self.violated("ForcedOrder", text, &[known, call]))
             }
             None if self.place.contains_key(&call) => {
                 let text =
-                    format!("replica {} executed {} twice in the forced order", replica.replica, self.tell(call));
+                    format!("replica {} executed {} twice in the forced order", replica.replica, self.describe(call));
                 Err(self.violated("ForcedOrder", text, &[call]))
             }
             None => {
@@ -130,8 +130,8 @@ impl<'a> Sequence<'a> {
         let text = format!(
             "replica {} installed a snapshot with {} but without {}, which precedes it in the forced order",
             replica.replica,
-            self.tell(last),
-            self.tell(missing)
+            self.describe(last),
+            self.describe(missing)
         );
         Err(self.violated("ForcedOrder", text, &[missing, last]))
     }
@@ -153,8 +153,8 @@ impl<'a> Sequence<'a> {
                 if self.place.get(&last).is_none_or(|&place| place > at) {
                     let text = format!(
                         "the forced order has {} before {}, on which it depends",
-                        self.tell(call),
-                        self.tell(last)
+                        self.describe(call),
+                        self.describe(last)
                     );
                     return Err(self.violated("ForcedAgainstCausal", text, &[last, call]));
                 }
@@ -165,19 +165,19 @@ impl<'a> Sequence<'a> {
 
     /// Checks that versions increase along the sequence.
     fn is_by_version(&self) -> Result<(), Verdict> {
-        let told = self.order.iter().filter_map(|call| Some((self.calls[call].version?, *call)));
-        let told: Vec<(Version, OperationId)> = told.collect();
-        let Some(pair) = told.windows(2).find(|pair| pair[0].0 >= pair[1].0) else { return Ok(()) };
+        let versioned = self.order.iter().filter_map(|call| Some((self.calls[call].version?, *call)));
+        let versioned: Vec<(Version, OperationId)> = versioned.collect();
+        let Some(pair) = versioned.windows(2).find(|pair| pair[0].0 >= pair[1].0) else { return Ok(()) };
         let (first, second) = (pair[0].1, pair[1].1);
         let text = format!(
             "{} follows {} in the forced order, but has the lower version",
-            self.tell(second),
-            self.tell(first)
+            self.describe(second),
+            self.describe(first)
         );
         Err(self.violated("ForcedOrder", text, &[first, second]))
     }
 
-    fn tell(&self, call: OperationId) -> String {
+    fn describe(&self, call: OperationId) -> String {
         self.calls.get(&call).map_or_else(|| call.to_string(), |operation| format!("\"{operation}\" ({call})"))
     }
 

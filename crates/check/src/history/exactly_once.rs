@@ -26,7 +26,7 @@ pub fn exactly_once(history: &History) -> Verdict {
     let calls = operations.iter().filter(|operation| operation.is_update());
     let calls: BTreeMap<OperationId, &Operation> = calls.map(|&operation| (operation.id, operation)).collect();
     let replicas = history.replicas.iter().try_fold(0, |sum, replica| Ok(sum + executed_once(replica, &calls)?));
-    let found = replicas.and_then(|judged| Ok(judged + sums(&operations, history.quiet)?));
+    let found = replicas.and_then(|judged| Ok(judged + check_reads(&operations, history.quiet)?));
     match found {
         Ok(judged) => Verdict::Holds { judged },
         Err(violated) => violated,
@@ -99,7 +99,7 @@ fn executed_once(replica: &Replica, calls: &BTreeMap<OperationId, &Operation>) -
 }
 
 /// Checks that reads of counters, sets and registers returned possible values, and returns the number checked.
-fn sums(operations: &[&Operation], quiet: Option<Instant>) -> Result<usize, Verdict> {
+fn check_reads(operations: &[&Operation], quiet: Option<Instant>) -> Result<usize, Verdict> {
     let mut updates: BTreeMap<&str, Vec<&Operation>> = BTreeMap::new();
     for operation in operations.iter().filter(|operation| operation.is_update()) {
         updates.entry(operation.key()).or_default().push(operation);
@@ -118,7 +118,9 @@ fn sums(operations: &[&Operation], quiet: Option<Instant>) -> Result<usize, Verd
             Kind::Read { value, from, .. } if is_final => {
                 newest(read, (value.as_ref(), *from), asked.map(|update| (*update, must(update))))?;
             }
-            Kind::Members { .. } => set(read, &sets, &Asked { upto: returned, quiet: quiet.filter(|_| is_final) })?,
+            Kind::Members { .. } => {
+                set(read, &sets, &TimeBounds { upto: returned, quiet: quiet.filter(|_| is_final) })?
+            }
             _ => continue,
         }
         judged += 1;
@@ -178,14 +180,14 @@ fn newest<'a>(
 }
 
 /// The time bounds on the updates that a set read may and must reflect.
-struct Asked {
+struct TimeBounds {
     /// The read's response time.
     upto: Instant,
     /// The read must reflect the updates that were acknowledged by this time.
     quiet: Option<Instant>,
 }
 
-impl Knowledge for Asked {
+impl Knowledge for TimeBounds {
     fn is_known(&self, update: Update<'_>) -> bool {
         update.operation.returned.is_some_and(|answered| Some(answered) <= self.quiet)
     }
@@ -202,10 +204,10 @@ impl Knowledge for Asked {
 }
 
 /// Checks that the members returned by a set read are possible.
-fn set(read: &Operation, sets: &Sets<'_>, asked: &Asked) -> Result<(), Verdict> {
-    for (member, is_there, reason) in sets.reasons(read, asked) {
+fn set(read: &Operation, sets: &Sets<'_>, asked: &TimeBounds) -> Result<(), Verdict> {
+    for (member, is_present, reason) in sets.reasons(read, asked) {
         let Reason::None(update) = reason else { continue };
-        let with = if is_there { format!(", including {member},") } else { format!(" without {member}") };
+        let with = if is_present { format!(", including {member},") } else { format!(" without {member}") };
         return Err(match update {
             Some(Update { operation: update, .. }) => {
                 let text = format!("{read}{with} after quiescence, although {update} and that was acknowledged");

@@ -32,7 +32,7 @@ pub enum Promise {
     Linearizability,
     /// [`linear::immediate_linearizability`].
     ImmediateLinearizability,
-    /// [`exactly_once`].
+    /// [`exactly_once`](fn@exactly_once).
     ExactlyOnce,
     /// [`nothing_lost`].
     NothingLost,

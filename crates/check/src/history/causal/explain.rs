@@ -15,7 +15,7 @@ pub(super) fn thin_air(index: &Index<'_>, read: Node) -> Verdict {
 pub(super) fn member(
     order: &Relation<'_, '_>,
     read: Node,
-    (member, is_there): (&Value, bool),
+    (member, is_present): (&Value, bool),
     update: Option<Node>,
 ) -> Verdict {
     let index = order.index;
@@ -24,50 +24,50 @@ pub(super) fn member(
         let text = format!("{read}, including {member}, but no operation inserted it");
         return Verdict::violated("ThinAirRead", text, &[read]);
     };
-    let way = order.path(update, read);
-    let (pattern, why) = if is_there {
+    let path = order.path(update, read);
+    let (pattern, why) = if is_present {
         ("WriteCORead", format!("The read returned {member}, but it was removed after every insert"))
     } else {
         ("WriteCOInitRead", format!("The read lacks {member}, but it was not removed after its insert"))
     };
-    told(index, pattern, format!("{}. {why}", story(index, &way)), &way)
+    violation(index, pattern, format!("{}. {why}", narrate(index, &path)), &path)
 }
 
 /// Explains a read of a value that was overwritten in its causal past.
 pub(super) fn stale(order: &Relation<'_, '_>, source: Source, write: Node, read: Node) -> Verdict {
     let index = order.index;
-    let mut way = order.path(write, read);
+    let mut path = order.path(write, read);
     let Source::Write(old) = source else {
         let text =
-            format!("{}. The key cannot be absent: a write to it causally precedes the read", story(index, &way));
-        return told(index, "WriteCOInitRead", text, &way);
+            format!("{}. The key cannot be absent: a write to it causally precedes the read", narrate(index, &path));
+        return violation(index, "WriteCOInitRead", text, &path);
     };
     let overwritten = order.path(old, write);
     let operations = &index.operations;
     let text = format!(
         "{}. That value of {} had been overwritten: {}",
-        story(index, &way),
+        narrate(index, &path),
         operations[old as usize].key(),
-        story(index, &overwritten)
+        narrate(index, &overwritten)
     );
-    way.splice(0..0, overwritten);
-    told(index, "WriteCORead", text, &way)
+    path.splice(0..0, overwritten);
+    violation(index, "WriteCORead", text, &path)
 }
 
 /// Explains a read that found a key absent although its session had observed a write to it.
 pub(super) fn found_absent(order: &Relation<'_, '_>, write: Node, read: Node) -> Verdict {
-    let way = order.path(write, read);
-    let text = format!("a session observed this order: {}. But it read the key as absent", reasons(order.index, &way));
-    told(order.index, "WriteHBInitRead", text, &way)
+    let path = order.path(write, read);
+    let text = format!("a session observed this order: {}. But it read the key as absent", reasons(order.index, &path));
+    violation(order.index, "WriteHBInitRead", text, &path)
 }
 
 pub(super) fn cycle(index: &Index<'_>, pattern: &'static str, cycle: &[Edge]) -> Verdict {
     let text = format!("the required order has a cycle: {}", reasons(index, cycle));
-    told(index, pattern, text, cycle)
+    violation(index, pattern, text, cycle)
 }
 
 /// Explains a read that has no possible source.
-pub(super) fn nothing_left(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Verdict {
+pub(super) fn no_possible_source(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Verdict {
     let index = order.index;
     if let Some(source) = candidates.iter().find(|source| super::overwritten(order, read, **source).is_some()) {
         let write = super::overwritten(order, read, *source).unwrap_or(read);
@@ -78,9 +78,9 @@ pub(super) fn nothing_left(order: &Relation<'_, '_>, read: Node, candidates: &[S
     Verdict::violated("CyclicCO", text, &[read])
 }
 
-fn told(index: &Index<'_>, pattern: &'static str, text: String, way: &[Edge]) -> Verdict {
+fn violation(index: &Index<'_>, pattern: &'static str, text: String, path: &[Edge]) -> Verdict {
     let mut operations = Vec::new();
-    for edge in way {
+    for edge in path {
         for node in [edge.from, edge.to].into_iter().chain(match edge.why {
             Why::Conflict(read) => Some(read),
             _ => None,
@@ -95,10 +95,10 @@ fn told(index: &Index<'_>, pattern: &'static str, text: String, way: &[Edge]) ->
 }
 
 /// Formats a path as `session 1 wrote x = 1 and then wrote y = 2; session 2 read y = 2 and then found x absent`.
-fn story(index: &Index<'_>, way: &[Edge]) -> String {
-    let Some(first) = way.first() else { return String::new() };
+fn narrate(index: &Index<'_>, path: &[Edge]) -> String {
+    let Some(first) = path.first() else { return String::new() };
     let mut text = index.operations[first.from as usize].to_string();
-    for edge in way {
+    for edge in path {
         let operation = index.operations[edge.to as usize];
         text += &match edge.why {
             Why::Session => format!(" and then {}", operation.deed()),
@@ -110,9 +110,9 @@ fn story(index: &Index<'_>, way: &[Edge]) -> String {
 }
 
 /// Formats each edge of a path with its reason.
-fn reasons(index: &Index<'_>, way: &[Edge]) -> String {
+fn reasons(index: &Index<'_>, path: &[Edge]) -> String {
     let mut steps = Vec::new();
-    for edge in way {
+    for edge in path {
         let (from, to) = (index.operations[edge.from as usize], index.operations[edge.to as usize]);
         steps.push(match edge.why {
             Why::Session => format!("{from} and then {}", to.deed()),

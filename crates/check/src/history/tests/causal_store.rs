@@ -11,7 +11,7 @@ use crate::history::{
 
 /// An injected bug.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(super) enum Mistake {
+pub(super) enum Bug {
     None,
     /// Replicas serve reads without waiting for the session's dependencies.
     ReadsDoNotWait,
@@ -71,7 +71,7 @@ struct Node {
 
 pub(super) struct Store {
     rng: Rng,
-    mistake: Mistake,
+    bug: Bug,
     recording: Recording,
     nodes: Vec<Node>,
     updates: Vec<Update>,
@@ -93,22 +93,22 @@ fn merge(into: &mut [u64], other: &[u64]) {
 
 impl Node {
     /// Inserts or removes a member, unless a newer update has been applied.
-    fn put(&mut self, member: &Value, version: Version, is_there: bool) {
-        let known = self.members.entry(member.clone()).or_insert((version, is_there));
+    fn put(&mut self, member: &Value, version: Version, is_present: bool) {
+        let known = self.members.entry(member.clone()).or_insert((version, is_present));
         if known.0 < version {
-            *known = (version, is_there);
+            *known = (version, is_present);
         }
     }
 }
 
 impl Store {
     /// Generates a history.
-    pub fn history(mistake: Mistake, recording: Recording, seed: u64, operations: usize, sessions: usize) -> History {
+    pub fn history(bug: Bug, recording: Recording, seed: u64, operations: usize, sessions: usize) -> History {
         const REPLICAS: usize = 3;
         let node = || Node { label: vec![0; REPLICAS], ..Node::default() };
         let mut store = Self {
             rng: Rng::new(seed),
-            mistake,
+            bug,
             recording,
             nodes: (0..REPLICAS).map(|_| node()).collect(),
             updates: Vec::new(),
@@ -130,7 +130,7 @@ impl Store {
         let node = self.rng.below(self.nodes.len() as u64) as usize;
         let key = format!("k{}", self.rng.below(4));
         let value = Some(Value::from(self.updates.len() as u64));
-        let has_sets = matches!(self.mistake, Mistake::None | Mistake::RemovalsAreLost | Mistake::RemovalsTakeMore);
+        let has_sets = matches!(self.bug, Bug::None | Bug::RemovalsAreLost | Bug::RemovalsTakeMore);
         let (kind, order) = match self.rng.below(100) {
             _ if has_sets && self.rng.below(3) == 0 => (self.with_set(), Order::Causal),
             0..30 => (Kind::Write { key, value }, Order::Causal),
@@ -160,8 +160,8 @@ impl Store {
         self.sessions[session].0 += 1;
         let invoked = Instant::from_nanos(self.time);
         let mut operation = Operation { order, ..Operation::new(session as u64, number, kind, invoked) };
-        let patient = self.mistake != Mistake::ReadsDoNotWait;
-        if patient || operation.is_update() {
+        let waits = self.bug != Bug::ReadsDoNotWait;
+        if waits || operation.is_update() {
             self.catch_up(node, &label);
         }
         let answer = if operation.is_update() {
@@ -194,7 +194,7 @@ impl Store {
         }
         let mut label = after.clone();
         label[node] = self.nodes[node].label[node] + 1;
-        let is_ordered = forced.is_some() && self.mistake != Mistake::FirstForcedWins;
+        let is_ordered = forced.is_some() && self.bug != Bug::FirstForcedWins;
         let is_before = |update: &&Update| covers(&label, &update.label) || is_ordered && update.forced.is_some();
         let clock = self.updates.iter().filter(is_before).map(|update| update.version.0).max();
         let version = Version(clock.unwrap_or(0) + 1, operation.id.session, operation.id.number);
@@ -219,7 +219,7 @@ impl Store {
             }
             Kind::Total { key, .. } => Kind::Total { total: node.counters.get(&key).copied().unwrap_or(0), key },
             Kind::Members { key, .. } => {
-                let there = node.members.iter().filter(|(_, (_, is_there))| *is_there);
+                let there = node.members.iter().filter(|(_, (_, is_present))| *is_present);
                 Kind::Members { key, members: there.map(|(member, _)| member.clone()).collect() }
             }
             other => other,
@@ -227,9 +227,9 @@ impl Store {
     }
 
     fn execute(&mut self, node: usize, place: usize) {
-        let twice = self.mistake == Mistake::NoCallTable && self.rng.below(20) == 0;
-        let loses = self.mistake == Mistake::RemovalsAreLost && self.rng.below(2) == 0;
-        let forgets = self.mistake == Mistake::Forgets && self.rng.below(20) == 0;
+        let twice = self.bug == Bug::NoCallTable && self.rng.below(20) == 0;
+        let loses = self.bug == Bug::RemovalsAreLost && self.rng.below(2) == 0;
+        let forgets = self.bug == Bug::Forgets && self.rng.below(20) == 0;
         let (update, node) = (&self.updates[place], &mut self.nodes[node]);
         node.has[place] = true;
         merge(&mut node.label, &update.label);
@@ -239,7 +239,7 @@ impl Store {
             match &update.kind {
                 Kind::Write { key, value } => {
                     let place = node.values.entry(key.clone()).or_insert((Version(0, 0, 0), None));
-                    if self.mistake == Mistake::ArrivalWins || place.0 < update.version {
+                    if self.bug == Bug::ArrivalWins || place.0 < update.version {
                         *place = (update.version, value.clone());
                     }
                 }
@@ -247,7 +247,7 @@ impl Store {
                 Kind::Insert { member, .. } => node.put(member, update.version, true),
                 Kind::Remove { .. } if loses => {}
                 Kind::Remove { member, .. } => match node.members.get_mut(member) {
-                    Some((_, is_there)) if self.mistake == Mistake::RemovalsTakeMore => *is_there = false,
+                    Some((_, is_present)) if self.bug == Bug::RemovalsTakeMore => *is_present = false,
                     _ => node.put(member, update.version, false),
                 },
                 kind => panic!("{kind:?} is no update"),
@@ -257,11 +257,11 @@ impl Store {
 
     fn is_ready(&self, node: usize, place: usize) -> bool {
         let (update, node) = (&self.updates[place], &self.nodes[node]);
-        let patient = self.mistake != Mistake::UpdatesDoNotWait;
-        let in_turn = update.forced.is_none_or(|turn| turn == node.forced) || self.mistake == Mistake::ForcedIsCausal;
+        let waits = self.bug != Bug::UpdatesDoNotWait;
+        let in_turn = update.forced.is_none_or(|turn| turn == node.forced) || self.bug == Bug::ForcedIsCausal;
         // Updates from one origin are executed in order, so that a label identifies a replica's state.
         let next = update.label[update.origin] == node.label[update.origin] + 1;
-        !node.has[place] && (!patient || next && covers(&node.label, &update.after) && in_turn)
+        !node.has[place] && (!waits || next && covers(&node.label, &update.after) && in_turn)
     }
 
     fn execute_one(&mut self, node: usize, ready: &[usize]) {
@@ -327,10 +327,10 @@ fn promised() -> impl Iterator<Item = Promise> {
 }
 
 /// Returns, for each guarantee, the number of seeds whose history violates it.
-fn broken(mistake: Mistake, recording: Recording) -> BTreeMap<Promise, usize> {
+fn broken(bug: Bug, recording: Recording) -> BTreeMap<Promise, usize> {
     let mut broken = BTreeMap::new();
     for seed in 0..40 {
-        let history = Store::history(mistake, recording, seed, 120, 5);
+        let history = Store::history(bug, recording, seed, 120, 5);
         for promise in promised() {
             *broken.entry(promise).or_default() += usize::from(promise.check(&history).is_violated());
         }
@@ -339,56 +339,48 @@ fn broken(mistake: Mistake, recording: Recording) -> BTreeMap<Promise, usize> {
 }
 
 #[test]
-fn every_mistake_is_found() {
+fn every_injected_bug_is_detected() {
     use Promise::{
         CausalConsistency, CausalConvergence, CausalDelivery, Convergence, ExactlyOnce, MonotonicReads, NothingLost,
         OneOrder, ReadYourWrites,
     };
-    let all = broken(Mistake::None, ALL);
+    let all = broken(Bug::None, ALL);
     assert!(all.values().all(|&count| count == 0), "{all:?}");
-    for (mistake, finds) in [
-        (Mistake::ReadsDoNotWait, &[ReadYourWrites, MonotonicReads, CausalConsistency][..]),
+    for (bug, finds) in [
+        (Bug::ReadsDoNotWait, &[ReadYourWrites, MonotonicReads, CausalConsistency][..]),
         (
-            Mistake::UpdatesDoNotWait,
+            Bug::UpdatesDoNotWait,
             &[CausalDelivery, Promise::MonotonicWrites, Promise::WritesFollowReads, CausalConsistency],
         ),
-        (Mistake::NoCallTable, &[ExactlyOnce]),
-        (Mistake::ArrivalWins, &[Convergence, CausalConvergence, ExactlyOnce]),
-        (Mistake::ForcedIsCausal, &[OneOrder]),
-        (Mistake::FirstForcedWins, &[OneOrder]),
-        (Mistake::Forgets, &[NothingLost, Convergence]),
-        (Mistake::RemovalsAreLost, &[ReadYourWrites, CausalConsistency, ExactlyOnce, Convergence]),
-        (Mistake::RemovalsTakeMore, &[CausalConsistency, ExactlyOnce]),
+        (Bug::NoCallTable, &[ExactlyOnce]),
+        (Bug::ArrivalWins, &[Convergence, CausalConvergence, ExactlyOnce]),
+        (Bug::ForcedIsCausal, &[OneOrder]),
+        (Bug::FirstForcedWins, &[OneOrder]),
+        (Bug::Forgets, &[NothingLost, Convergence]),
+        (Bug::RemovalsAreLost, &[ReadYourWrites, CausalConsistency, ExactlyOnce, Convergence]),
+        (Bug::RemovalsTakeMore, &[CausalConsistency, ExactlyOnce]),
     ] {
-        let found = broken(mistake, ALL);
+        let found = broken(bug, ALL);
         for promise in finds {
-            assert!(
-                found[promise] >= 10,
-                "{mistake:?} breaks {promise} in {} of 40 histories: {found:?}",
-                found[promise]
-            );
+            assert!(found[promise] >= 10, "{bug:?} breaks {promise} in {} of 40 histories: {found:?}", found[promise]);
         }
     }
 }
 
 #[test]
-fn mistakes_that_clients_can_see_are_found_without_the_replicas() {
+fn client_visible_bugs_are_detected_without_replica_data() {
     use Promise::{CausalConsistency, CausalConvergence, Convergence, ExactlyOnce, MonotonicReads, ReadYourWrites};
-    for (mistake, finds) in [
-        (Mistake::ReadsDoNotWait, &[ReadYourWrites, MonotonicReads, CausalConsistency][..]),
-        (Mistake::UpdatesDoNotWait, &[CausalConsistency]),
-        (Mistake::NoCallTable, &[ExactlyOnce]),
-        (Mistake::ArrivalWins, &[Convergence, CausalConvergence]),
-        (Mistake::Forgets, &[Convergence]),
-        (Mistake::RemovalsAreLost, &[Convergence]),
+    for (bug, finds) in [
+        (Bug::ReadsDoNotWait, &[ReadYourWrites, MonotonicReads, CausalConsistency][..]),
+        (Bug::UpdatesDoNotWait, &[CausalConsistency]),
+        (Bug::NoCallTable, &[ExactlyOnce]),
+        (Bug::ArrivalWins, &[Convergence, CausalConvergence]),
+        (Bug::Forgets, &[Convergence]),
+        (Bug::RemovalsAreLost, &[Convergence]),
     ] {
-        let found = broken(mistake, Recording { sources: true, ..NOTHING });
+        let found = broken(bug, Recording { sources: true, ..NOTHING });
         for promise in finds {
-            assert!(
-                found[promise] >= 3,
-                "{mistake:?} breaks {promise} in {} of 40 histories: {found:?}",
-                found[promise]
-            );
+            assert!(found[promise] >= 3, "{bug:?} breaks {promise} in {} of 40 histories: {found:?}", found[promise]);
         }
     }
 }
@@ -397,8 +389,8 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(rumormill_test_kit::scaled(60, 300)))]
 
     #[test]
-    fn a_causal_store_keeps_its_promises(seed in any::<u64>(), sessions in 1..8_usize, operations in 0..150_usize) {
-        let history = Store::history(Mistake::None, ALL, seed, operations, sessions);
+    fn a_correct_causal_store_satisfies_its_guarantees(seed in any::<u64>(), sessions in 1..8_usize, operations in 0..150_usize) {
+        let history = Store::history(Bug::None, ALL, seed, operations, sessions);
         for promise in promised() {
             let verdict = promise.check(&history);
             prop_assert!(verdict.holds(), "{}: {}", promise, verdict);
@@ -408,11 +400,11 @@ proptest! {
 
 /// Without reported sources, a read of a deleted key is ambiguous.
 #[test]
-fn what_is_not_recorded_makes_no_violation() {
+fn missing_optional_data_causes_no_false_violation() {
     let (mut decided, mut judged) = (0, 0);
     for seed in 0..200 {
         let recording = Recording { labels: seed % 3 == 1, versions: seed % 3 == 2, ..NOTHING };
-        let history = Store::history(Mistake::None, recording, seed, 100, 1 + (seed % 7) as usize);
+        let history = Store::history(Bug::None, recording, seed, 100, 1 + (seed % 7) as usize);
         let needs_replicas = [Promise::CausalDelivery, Promise::OneOrder, Promise::NothingLost];
         for promise in promised().filter(|promise| !needs_replicas.contains(promise)) {
             let verdict = promise.check(&history);
@@ -426,8 +418,8 @@ fn what_is_not_recorded_makes_no_violation() {
 
 /// The largest supported history, 10,000 operations, should take well under five seconds.
 #[test]
-fn a_large_history_is_judged() {
-    let history = Store::history(Mistake::None, ALL, 1, rumormill_test_kit::scaled(2_000, 10_000), 50);
+fn a_large_causal_history_is_decided() {
+    let history = Store::history(Bug::None, ALL, 1, rumormill_test_kit::scaled(2_000, 10_000), 50);
     for promise in promised().chain([Promise::CausalMemory]) {
         let verdict = promise.check(&history);
         let may_break = promise == Promise::CausalMemory;

@@ -20,7 +20,7 @@ fn lines(history: &History, format: u64) -> Vec<String> {
 }
 
 /// Renames a field or damages a line. It changes no value, because that would be another history.
-fn damage(lines: &mut [String], rng: &mut Rng) {
+fn corrupt(lines: &mut [String], rng: &mut Rng) {
     let name = *rng.choose(&["process", "type", "value", "index", "time", "f", "invoke", "ok", "fail"]).unwrap();
     let other = *rng.choose(&["val", "key", "x", "Value", "time", "index", "error"]).unwrap();
     let rename = |line: &mut String| {
@@ -44,7 +44,7 @@ fn damage(lines: &mut [String], rng: &mut Rng) {
 }
 
 #[test]
-fn damage_never_makes_an_invalid_history_valid_without_a_message() {
+fn corruption_never_silently_makes_an_invalid_history_valid() {
     let (mut tried, mut refused) = (0, 0);
     for name in [
         "cas-register",
@@ -69,7 +69,7 @@ fn damage_never_makes_an_invalid_history_valid_without_a_message() {
             let (expected, counts) = check(&original).unwrap();
             for _ in 0..if expected.is_valid() == Some(false) { 20 } else { 0 } {
                 let mut lines = original.clone();
-                damage(&mut lines, &mut rng);
+                corrupt(&mut lines, &mut rng);
                 tried += 1;
                 let Ok((analysis, other_counts)) = check(&lines).inspect_err(|_| refused += 1) else { continue };
                 let is_news = |note: &String| !expected.notes.contains(note) && !note.starts_with("not ruled out");

@@ -20,26 +20,26 @@ pub const PENDING_MAX: usize = 1 << 16;
 /// of a killed peer may never appear.
 #[derive(Debug, Default)]
 pub struct DeliveredWasSent {
-    sent: BTreeMap<EventId, Letter>,
+    sent: BTreeMap<EventId, Message>,
     /// The keys of `sent`, oldest first.
     order: VecDeque<EventId>,
     /// For each peer: its latest event, its latest evicted send, and its latest crash.
-    known: BTreeMap<u32, Known>,
-    pending: BTreeMap<EventId, Letter>,
+    known: BTreeMap<u32, PeerProgress>,
+    pending: BTreeMap<EventId, Message>,
     has_delivery: bool,
 }
 
 #[derive(Clone, Debug, PartialEq, Eq)]
-struct Letter {
+struct Message {
     from: PeerId,
     to: Option<PeerId>,
     name: Cow<'static, str>,
 }
 
 #[derive(Clone, Copy, Debug, Default)]
-struct Known {
+struct PeerProgress {
     up_to: EventId,
-    forgotten: EventId,
+    evicted: EventId,
     crashed: EventId,
 }
 
@@ -63,7 +63,7 @@ impl Monitor for DeliveredWasSent {
 
     fn end(&mut self) -> Result<(), String> {
         match self.pending.values().next() {
-            Some(letter) => Err(format!("{}, but the trace has no matching send", letter.arrived())),
+            Some(message) => Err(format!("{}, but the trace has no matching send", message.arrived())),
             None => Ok(()),
         }
     }
@@ -75,32 +75,32 @@ impl Monitor for DeliveredWasSent {
 
 impl DeliveredWasSent {
     fn sent(&mut self, event: &Event) -> Result<(), String> {
-        let letter = Letter { from: event.peer, to: event.other, name: event.name.clone() };
+        let message = Message { from: event.peer, to: event.other, name: event.name.clone() };
         if let Some(arrived) = self.pending.remove(&event.id) {
-            arrived.is(&letter)?;
+            arrived.is(&message)?;
         }
         if self.order.len() == SENT_MAX
             && let Some(oldest) = self.order.pop_front()
         {
             self.sent.remove(&oldest);
             let known = self.known.entry(oldest.peerid()).or_default();
-            known.forgotten = known.forgotten.max(oldest);
+            known.evicted = known.evicted.max(oldest);
         }
         self.order.push_back(event.id);
-        self.sent.insert(event.id, letter);
+        self.sent.insert(event.id, message);
         Ok(())
     }
 
     fn delivered(&mut self, event: &Event) -> Result<(), String> {
         let from = event.other.unwrap_or_default();
-        let arrived = Letter { from, to: Some(event.peer), name: event.name.clone() };
+        let arrived = Message { from, to: Some(event.peer), name: event.name.clone() };
         // A delivery has no cause if its sender's trace is not recorded.
         let Some(cause) = event.cause else { return Ok(()) };
-        if let Some(letter) = self.sent.get(&cause) {
-            return arrived.is(letter);
+        if let Some(message) = self.sent.get(&cause) {
+            return arrived.is(message);
         }
         let known = self.known.get(&cause.peerid()).copied().unwrap_or_default();
-        if cause <= known.forgotten || cause <= known.crashed {
+        if cause <= known.evicted || cause <= known.crashed {
             return Ok(());
         }
         if cause <= known.up_to {
@@ -114,7 +114,7 @@ impl DeliveredWasSent {
     }
 }
 
-impl Letter {
+impl Message {
     fn is(&self, sent: &Self) -> Result<(), String> {
         if self == sent {
             return Ok(());

@@ -7,7 +7,7 @@ use std::collections::BTreeMap;
 use super::super::index::{Index, Node, Source};
 use super::super::{Operation, Verdict};
 use super::relation::Relation;
-use super::{order, overwritten, words};
+use super::{explain, order, overwritten};
 
 /// An index in which every ambiguous read has been assigned a source.
 pub(in super::super) struct Resolved<'a> {
@@ -23,13 +23,13 @@ pub(in super::super) struct Resolved<'a> {
 /// When a read has no possible source, or the causal order is cyclic or too large.
 pub(in super::super) fn resolve<'a>(index: &Index<'a>) -> Result<Resolved<'a>, Verdict> {
     let mut index = index.clone();
-    let mut open = std::mem::take(&mut index.unclear);
+    let mut open = std::mem::take(&mut index.ambiguous);
     loop {
         let known = order(&index)?;
         let settled = eliminate(&known, &mut open)?;
         if settled.is_empty() {
             let guesses: Vec<(Node, Source)> =
-                open.iter().map(|(&read, candidates)| (read, likeliest(&known, read, candidates))).collect();
+                open.iter().map(|(&read, candidates)| (read, most_likely(&known, read, candidates))).collect();
             for &(read, source) in &guesses {
                 index.source[read as usize] = source;
             }
@@ -57,7 +57,7 @@ fn eliminate(order: &Relation<'_, '_>, open: &mut BTreeMap<Node, Vec<Source>>) -
         let was = candidates.clone();
         candidates.retain(|&source| is_possible(order, read, source));
         match candidates[..] {
-            [] => return Err(words::nothing_left(order, read, &was)),
+            [] => return Err(explain::no_possible_source(order, read, &was)),
             [source] => settled.push((read, source)),
             _ => {}
         }
@@ -74,7 +74,7 @@ fn is_possible(order: &Relation<'_, '_>, read: Node, source: Source) -> bool {
 /// Returns the candidate that agrees with the store's versions and adds least to the causal order. The preference is:
 /// the latest write already in the read's past; the initial state; and, among the writes invoked before the read
 /// returned, the one with the lowest winning version, or else the earliest.
-fn likeliest(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Source {
+fn most_likely(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Source {
     let operations = &order.index.operations;
     let answered = operations[read as usize].returned;
     let newest = order.last_writes(read).filter_map(|write| operations[write as usize].version).max();
@@ -88,5 +88,5 @@ fn likeliest(order: &Relation<'_, '_>, read: Node, candidates: &[Source]) -> Sou
             (wins, u8::from(Some(*invoked) <= answered), version.map(Reverse), !invoked.as_nanos())
         }
     };
-    candidates.iter().copied().max_by_key(merit).unwrap_or(Source::Nobody)
+    candidates.iter().copied().max_by_key(merit).unwrap_or(Source::NeverWritten)
 }

@@ -10,12 +10,12 @@ use crate::history::{History, Kind, Operation, Promise, Value, causal};
 enum Stage {
     Idle,
     /// Invoked. Holds the operation's index in the history.
-    Asked(usize),
+    Invoked(usize),
     /// Applied, but not yet returned.
-    Done(usize),
+    Applied(usize),
 }
 
-pub(super) struct Copy {
+pub(super) struct SingleCopy {
     rng: Rng,
     /// Each key's values in write order. `totals` is the same for the counter.
     values: Vec<Vec<u64>>,
@@ -25,39 +25,39 @@ pub(super) struct Copy {
     history: History,
 }
 
-impl Copy {
+impl SingleCopy {
     /// Generates a history. Some of its operations never return.
     pub fn history(seed: u64, operations: usize, sessions: usize, keys: usize, stale: u64) -> History {
         let (values, totals) = (vec![Vec::new(); keys], vec![0]);
-        let mut copy = Self { rng: Rng::new(seed), values, totals, stale, history: History::default() };
+        let mut store = Self { rng: Rng::new(seed), values, totals, stale, history: History::default() };
         let mut stages: Vec<Stage> = (0..sessions).map(|_| Stage::Idle).collect();
         let mut time = 0;
-        while copy.history.operations.len() < operations {
+        while store.history.operations.len() < operations {
             time += 1;
-            let session = copy.rng.below(sessions as u64) as usize;
+            let session = store.rng.below(sessions as u64) as usize;
             let now = Instant::from_nanos(time);
             stages[session] = match stages[session] {
                 Stage::Idle => {
-                    let number = copy.history.operations.len();
-                    let kind = copy.question(number as u64);
-                    copy.history.operations.push(Operation::new(session as u64, number as u64, kind, now));
+                    let number = store.history.operations.len();
+                    let kind = store.draw_kind(number as u64);
+                    store.history.operations.push(Operation::new(session as u64, number as u64, kind, now));
                     // Occasionally the client abandons its operation.
-                    if copy.rng.below(50) == 0 { Stage::Idle } else { Stage::Asked(number) }
+                    if store.rng.below(50) == 0 { Stage::Idle } else { Stage::Invoked(number) }
                 }
-                Stage::Asked(number) => {
-                    copy.perform(number);
-                    Stage::Done(number)
+                Stage::Invoked(number) => {
+                    store.perform(number);
+                    Stage::Applied(number)
                 }
-                Stage::Done(number) => {
-                    copy.history.operations[number].returned = Some(now);
+                Stage::Applied(number) => {
+                    store.history.operations[number].returned = Some(now);
                     Stage::Idle
                 }
             };
         }
-        copy.history
+        store.history
     }
 
-    fn question(&mut self, value: u64) -> Kind {
+    fn draw_kind(&mut self, value: u64) -> Kind {
         let key = format!("k{}", self.rng.below(self.values.len() as u64));
         match self.rng.below(10) {
             0..4 => Kind::Write { key, value: Some(Value::from(value)) },
@@ -85,8 +85,8 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(200))]
 
     #[test]
-    fn one_copy_is_linearizable(seed in any::<u64>(), sessions in 1..12_usize, keys in 1..4_usize) {
-        let history = Copy::history(seed, 150, sessions, keys, 0);
+    fn a_single_copy_store_is_linearizable(seed in any::<u64>(), sessions in 1..12_usize, keys in 1..4_usize) {
+        let history = SingleCopy::history(seed, 150, sessions, keys, 0);
         let verdict = linearizability(&history);
         prop_assert!(verdict.holds(), "{}", verdict);
         for promise in [causal::consistency, causal::convergence, causal::memory] {
@@ -100,15 +100,16 @@ proptest! {
 }
 
 #[test]
-fn stale_reads_of_one_copy_are_found() {
-    let found = (0..50).filter(|&seed| linearizability(&Copy::history(seed, 150, 4, 2, 10)).is_violated()).count();
+fn stale_reads_of_a_single_copy_store_are_detected() {
+    let found =
+        (0..50).filter(|&seed| linearizability(&SingleCopy::history(seed, 150, 4, 2, 10)).is_violated()).count();
     assert!(found >= 48, "in {found} of 50 histories");
 }
 
 #[test]
-fn a_large_history_of_one_copy_is_judged() {
+fn a_large_linearizable_history_is_accepted() {
     for (sessions, keys) in [(16, 4), (32, 1), (100, 10)] {
-        let verdict = linearizability(&Copy::history(1, 10_000, sessions, keys, 0));
+        let verdict = linearizability(&SingleCopy::history(1, 10_000, sessions, keys, 0));
         assert!(verdict.holds(), "{sessions} {keys}: {verdict}");
     }
 }
@@ -118,8 +119,8 @@ proptest! {
 
     /// The zone algorithm applies because no value is written twice.
     #[test]
-    fn zones_and_search_agree(seed in any::<u64>(), sessions in 1..6_usize, operations in 1..24_usize) {
-        let history = Copy::history(seed, operations, sessions, 1, 20);
+    fn the_zone_algorithm_agrees_with_the_search(seed in any::<u64>(), sessions in 1..6_usize, operations in 1..24_usize) {
+        let history = SingleCopy::history(seed, operations, sessions, 1, 20);
         let timed: Vec<Timed<Operation>> = history.operations.iter().map(|operation| {
             let Operation { id, invoked, returned, .. } = *operation;
             Timed { id, operation: operation.clone(), invoked, returned }
