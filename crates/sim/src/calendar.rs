@@ -226,11 +226,11 @@ impl<E: Entry> Calendar<E> {
             let slot = near as usize % FAR;
             self.far_used.clear(slot);
             let far = std::mem::replace(&mut self.far[slot], FarList::EMPTY);
-            self.deal(near, far.list);
+            self.distribute(near, far.list);
         }
     }
 
-    fn deal(&mut self, epoch: u64, list: List) {
+    fn distribute(&mut self, epoch: u64, list: List) {
         let first = (epoch << EPOCH_BUCKET_BITS) as usize % NEAR;
         for chunk in self.pool.chunks(list) {
             for place in self.pool.places(list, chunk) {
@@ -369,7 +369,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn entries_come_in_the_order_of_a_heap(
+        fn entries_pop_in_the_same_order_as_from_a_heap(
             first in proptest::collection::vec((span(), 0_u32..4), 0..300),
             later in proptest::collection::vec(proptest::option::of((span(), 0_u32..4)), 0..300),
         ) {
@@ -387,7 +387,7 @@ mod tests {
         }
 
         #[test]
-        fn a_stored_calendar_goes_on_alike(times in proptest::collection::vec((span(), 0_u32..4), 1..200)) {
+        fn a_calendar_rebuilt_from_its_entries_keeps_their_order(times in proptest::collection::vec((span(), 0_u32..4), 1..200)) {
             let mut pair = Pair::new();
             times.iter().for_each(|&(time, source)| pair.push(time, source));
             let mut copy = Calendar::new();
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn a_bucket_can_be_left_half_done() {
+    fn entries_can_be_pushed_into_a_partly_processed_bucket() {
         let mut pair = Pair::new();
         pair.push(10, 1);
         pair.push(20, 1);
@@ -420,7 +420,7 @@ mod tests {
     }
 
     #[test]
-    fn memory_is_used_again() {
+    fn freed_chunks_are_reused() {
         let mut pair = Pair::new();
         for round in 0..50 {
             for step in 0..1_000 {

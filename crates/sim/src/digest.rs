@@ -108,7 +108,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_order_of_events_does_not_matter_and_everything_else_does() {
+    fn a_digest_depends_on_every_field_but_not_on_event_order() {
         let event = |entry, time, place, content| {
             let mut digest = Digest::default();
             digest.add(entry, time, place, content);
@@ -125,7 +125,7 @@ mod tests {
     }
 
     #[test]
-    fn a_digest_survives_being_text() {
+    fn a_digest_round_trips_through_text() {
         let digest = Digest([1, u64::MAX - 5]);
         assert_eq!(digest.to_string(), "0000000000000001fffffffffffffffa");
         assert_eq!(digest.to_string().parse(), Ok(digest));

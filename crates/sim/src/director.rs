@@ -11,14 +11,14 @@ use rumormill_core::rng::mix;
 use rumormill_core::{Rng, time::nanos};
 
 mod clients;
-mod mix;
 mod nemesis;
+mod swarm;
 
 use clients::ActiveClients;
 use nemesis::ActiveNemesis;
 
 /// The director's read-only view of the run.
-pub(crate) trait Stage {
+pub(crate) trait RunView {
     fn is_up(&self, peer: u32) -> bool;
     /// See [`Launch::operation`](rumormill_core::Launch::operation).
     fn operation(&self, rng: &mut Rng, id: u64) -> Option<String>;
@@ -36,14 +36,14 @@ pub(crate) enum Signal<'a> {
 
 /// A message in flight.
 #[derive(Clone, Copy)]
-pub(crate) struct Flight<'a> {
+pub(crate) struct InFlight<'a> {
     pub(crate) from: u32,
     pub(crate) to: u32,
     pub(crate) kind: &'a str,
     pub(crate) arrives: u64,
 }
 
-impl Flight<'_> {
+impl InFlight<'_> {
     /// Returns a fault that affects only this message if it is applied at the arrival time.
     pub(crate) fn intercept(self, action: Intercept) -> Fault {
         let messages = Messages { from: one(self.from), to: one(self.to), kind: Some(self.kind.into()) };
@@ -160,12 +160,13 @@ impl Director {
     }
 
     /// Generates all faults and client calls that are due.
-    pub(crate) fn wake(&mut self, time: u64, stage: &dyn Stage) {
+    pub(crate) fn wake(&mut self, time: u64, run_view: &dyn RunView) {
         for (_, mut fault) in self.aimed.extract_if(.., |(at, _)| *at <= time) {
             let mut is_hit = true;
             for peers in fault.peers_mut() {
                 if let Peers::Role(role) = peers {
-                    let has_role = |(peer, states): &(&u32, &Vec<String>)| stage.is_up(**peer) && states.contains(role);
+                    let has_role =
+                        |(peer, states): &(&u32, &Vec<String>)| run_view.is_up(**peer) && states.contains(role);
                     let numbers: Vec<u32> = self.roles.iter().filter(has_role).map(|(&peer, _)| peer).collect();
                     is_hit &= !numbers.is_empty();
                     *peers = Peers::Numbers(numbers);
@@ -173,17 +174,17 @@ impl Director {
             }
             if is_hit { self.decided.push((time, fault)) } else { self.missed += 1 }
         }
-        self.nemeses.iter_mut().for_each(|nemesis| nemesis.wake(time, stage, &mut self.decided));
+        self.nemeses.iter_mut().for_each(|nemesis| nemesis.wake(time, run_view, &mut self.decided));
         let mut call = |peer, rng: &mut Rng| {
             let id = self.next_operation;
-            let text = stage.operation(rng, id)?;
+            let text = run_view.operation(rng, id)?;
             self.next_operation += 1;
             self.calls.push((id, text.clone()));
             self.decided.push((time, Fault::Request { peers: one(peer), text }));
             Some(id)
         };
         for clients in &mut self.clients {
-            if clients.wake(time, stage, &mut call).is_none() {
+            if clients.wake(time, run_view, &mut call).is_none() {
                 self.failure =
                     Some("the plan has clients, but the protocol does not implement Launch::operation".into());
             }
@@ -203,7 +204,7 @@ impl Director {
     }
 
     /// Reacts to a peer's action. `flight` is the message that the peer sent, unless it is already lost.
-    pub(crate) fn signal(&mut self, time: u64, peer: u32, signal: Signal<'_>, flight: Option<Flight<'_>>) {
+    pub(crate) fn signal(&mut self, time: u64, peer: u32, signal: Signal<'_>, flight: Option<InFlight<'_>>) {
         if let Signal::Entered(state) = signal {
             self.exited(peer, Some(state));
             self.roles.entry(peer).or_default().push(state.into());

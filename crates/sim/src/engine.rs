@@ -14,22 +14,22 @@ use rumormill_core::{Instant, Outcome, Protocol};
 
 use crate::calendar::BUCKET_BITS;
 use crate::director::Director;
-use crate::event::Form;
-use crate::faults::Moment;
+use crate::event::Layout;
+use crate::faults::ScheduledFault;
 use crate::inspection::Inspection;
 use crate::machine::{Control, FaultCounts, Machine, Simulable};
 use crate::network::Model;
 use crate::peers::keys::Keys;
 use crate::peers::{Cell, DONE, UP};
 use crate::recording::{Kinds, Recording};
+use crate::replay::Found;
 use crate::report::{Report, Status};
-use crate::retrace::Found;
 use crate::settings::protocol::Validators;
 use crate::settings::{Settings, SettingsError};
 use crate::shard::activate::Trigger;
 use crate::shard::probe::Probe;
 use crate::shard::{CauseOf, Shard, Shared, Tally};
-use crate::simulation::saved::{self, BodyOf, Head};
+use crate::simulation::save::{self, BodyOf, Head};
 
 mod checks;
 mod exchange;
@@ -42,23 +42,24 @@ pub(crate) use scheduler::Scheduler;
 use scheduler::Step;
 
 /// The state of a run. `F` selects the event layout and the recorder.
-pub(crate) struct Engine<P: Protocol, F: Form<P>> {
+pub(crate) struct Engine<P: Protocol, F: Layout<P>> {
     pub(crate) settings: Settings,
     pub(crate) shards: Vec<Shard<P, F>>,
     pub(crate) scheduler: Scheduler,
 }
 
-impl<P: Simulable, F: Form<P>> Engine<P, F> {
+impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     /// Creates a run at time zero. The settings must be valid.
     pub(crate) fn new(config: P::Config, settings: Settings) -> Self {
         let mut engine = Self::without_plan(config, settings);
         let (seed, peers) = (engine.settings.seed, engine.settings.peers);
-        let moment = |at: Duration, fault: &Fault| {
-            Arc::new(Moment::new(rumormill_core::time::nanos(at), fault.clone(), seed, peers))
+        let scheduled = |at: Duration, fault: &Fault| {
+            Arc::new(ScheduledFault::new(rumormill_core::time::nanos(at), fault.clone(), seed, peers))
         };
         let (adaptive, fixed): (Vec<&Timed>, _) =
             engine.settings.plan.schedule().into_iter().partition(|timed| timed.fault.is_adaptive());
-        let timeline: Vec<Arc<Moment>> = fixed.into_iter().map(|timed| moment(timed.at, &timed.fault)).collect();
+        let timeline: Vec<Arc<ScheduledFault>> =
+            fixed.into_iter().map(|timed| scheduled(timed.at, &timed.fault)).collect();
         engine.shards.iter_mut().for_each(|shard| shard.plan(&timeline));
         if !adaptive.is_empty() {
             engine.shards[0].director = Some(Box::new(Director::new(seed, peers, adaptive.into_iter())));
@@ -85,25 +86,25 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         let common = || (Arc::clone(&shared), Arc::clone(&config));
         let shard = |index| Shard::new(common(), &settings, count as usize, index);
         let shards = threads::in_parallel((0..count).collect(), shard);
-        let scheduler = Scheduler::new(&settings, Model::new(&settings.plan.network.latency).least());
+        let scheduler = Scheduler::new(&settings, Model::new(&settings.plan.network.latency).minimum());
         Self { settings, shards, scheduler }
     }
 
     /// Returns the shard of an existing peer and its index in that shard.
-    pub(crate) fn place_of(&self, peerid: u32) -> (usize, usize) {
+    pub(crate) fn locate(&self, peerid: u32) -> (usize, usize) {
         let per_shard = self.shards[0].shared.per_shard;
         (((peerid - 1) / per_shard) as usize, ((peerid - 1) % per_shard) as usize)
     }
 
     fn cell(&self, peerid: u32) -> Option<&Cell<P>> {
         let (shard, index) =
-            Some(peerid).filter(|id| (1..=self.settings.peers).contains(id)).map(|id| self.place_of(id))?;
+            Some(peerid).filter(|id| (1..=self.settings.peers).contains(id)).map(|id| self.locate(id))?;
         Some(&self.shards[shard].cells[index])
     }
 
     fn probe(&self, peerid: u32) -> Option<&Probe<P>> {
         self.cell(peerid)?;
-        self.shards[self.place_of(peerid).0].probe.as_deref()
+        self.shards[self.locate(peerid).0].probe.as_deref()
     }
 
     fn tally(&self) -> Tally {
@@ -121,9 +122,9 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         if self.scheduler.ended != Some(Outcome::TimeLimit) {
             return self.shards.iter().find_map(|shard| shard.failure.clone()).or_else(|| self.scheduler.failure());
         }
-        let books = (1..).zip(self.shards.iter().flat_map(|shard| &shard.cells).map(|cell| cell.book));
-        let running = books.filter(|(_, book)| book.is(UP));
-        Outcome::waiting_for_done(&mut running.map(|(peer, book)| (peer, book.is(DONE), book.unmet == 0)))
+        let metas = (1..).zip(self.shards.iter().flat_map(|shard| &shard.cells).map(|cell| cell.meta));
+        let running = metas.filter(|(_, meta)| meta.is(UP));
+        Outcome::waiting_for_done(&mut running.map(|(peer, meta)| (peer, meta.is(DONE), meta.unmet == 0)))
     }
 
     /// Rejects a join of a peer whose start the plan does not defer, because that peer boots at time zero.
@@ -131,7 +132,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         let Fault::Join { peers } = fault else { return Ok(()) };
         let mut numbers = peers.resolve(self.settings.seed, self.settings.peers).into_iter();
         let early = numbers.find(|&number| {
-            let (shard, index) = self.place_of(number);
+            let (shard, index) = self.locate(number);
             !self.shards[shard].joins_later(index)
         });
         early.map_or(Ok(()), |number| {
@@ -141,8 +142,8 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 
     /// Has the protocol validate a request or parameter change, in time order with the planned ones.
-    fn check_meaning(&self, at: u64, fault: &Fault) -> Result<(), SettingsError> {
-        let planned = self.shards[0].timeline.iter().map(|moment| (moment.at, "plan", &moment.fault));
+    fn check_with_protocol(&self, at: u64, fault: &Fault) -> Result<(), SettingsError> {
+        let planned = self.shards[0].timeline.iter().map(|scheduled| (scheduled.at, "plan", &scheduled.fault));
         let mut timeline: Vec<(u64, &str, &Fault)> = planned.chain([(at, "fault", fault)]).collect();
         timeline.sort_by_key(|(at, ..)| *at);
         let faults = timeline.into_iter().map(|(_, field, fault)| (field.to_string(), fault));
@@ -151,7 +152,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 
     /// Advances a single-shard run window by window on the calling thread.
-    fn advance_alone(&mut self, until: u64, sink: &mut dyn FnMut(&TraceEvent)) {
+    fn advance_single_shard(&mut self, until: u64, sink: &mut dyn FnMut(&TraceEvent)) {
         let shard = &mut self.shards[0];
         loop {
             let step = self.scheduler.step(&[shard.shard_status()], until);
@@ -160,11 +161,11 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
                 let is_piecewise = F::Recorder::ON && shard.monitor.is_none() && shard.cells.len() > PIECEWISE_PEERS;
                 for piece in shard.calendar.next_bucket().filter(|_| is_piecewise).unwrap_or(end) + 1..end {
                     shard.run(piece, time_max);
-                    hand_over(shard, sink);
+                    emit_recorded(shard, sink);
                 }
                 shard.run(end, time_max);
             }
-            hand_over(shard, sink);
+            emit_recorded(shard, sink);
             if !matches!(step, Step::Window { .. }) {
                 return;
             }
@@ -172,7 +173,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 
     /// Delivers the cross-shard events that were sent outside the threaded window loop.
-    fn settle(&mut self) {
+    fn deliver_outgoing(&mut self) {
         for from in 0..self.shards.len() {
             for to in 0..self.shards.len() {
                 let mut sent = std::mem::take(&mut self.shards[from].outgoing[to]);
@@ -192,7 +193,7 @@ pub(crate) fn needs_one_shard(fault: &Fault) -> bool {
 const PIECEWISE_PEERS: usize = 10_000;
 
 #[inline]
-fn hand_over<P: Simulable, F: Form<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
+fn emit_recorded<P: Simulable, F: Layout<P>>(shard: &mut Shard<P, F>, sink: &mut dyn FnMut(&TraceEvent)) {
     let mut record = shard.take_record();
     if !record.is_empty() {
         shard.read(&mut record);
@@ -210,14 +211,14 @@ fn emit(events: &mut Vec<TraceEvent>, sink: &mut dyn FnMut(&TraceEvent)) {
     events.clear();
 }
 
-impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
+impl<P: Simulable, F: Layout<P>> Control for Engine<P, F> {
     fn advance(&mut self, until: Instant, sink: &mut dyn FnMut(&TraceEvent)) -> Option<Outcome> {
         if F::Recorder::ON {
-            self.look_for(None);
+            self.set_sought_event(None);
         }
         if self.scheduler.ended.is_none() {
             match self.shards.len() {
-                1 => self.advance_alone(until.as_nanos(), sink),
+                1 => self.advance_single_shard(until.as_nanos(), sink),
                 _ => threads::advance(&mut self.shards, &mut self.scheduler, until.as_nanos(), sink),
             }
             if F::Recorder::ON && self.scheduler.ended.is_some() {
@@ -248,25 +249,25 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
         // A planned fault precedes all peer events of the same time. If a peer has already had an event at the
         // current time, the fault is therefore applied one nanosecond later.
         let at = self.next_fault_at().as_nanos();
-        self.check_meaning(at, &fault)?;
-        let moment = Arc::new(Moment::new(at, fault, self.settings.seed, self.settings.peers));
-        self.shards.iter_mut().for_each(|shard| shard.add_fault(Arc::clone(&moment)));
+        self.check_with_protocol(at, &fault)?;
+        let scheduled = Arc::new(ScheduledFault::new(at, fault, self.settings.seed, self.settings.peers));
+        self.shards.iter_mut().for_each(|shard| shard.add_fault(Arc::clone(&scheduled)));
         Ok(Duration::from_nanos(at))
     }
 
     fn inspect(&self, peerid: u32, limit: usize) -> Option<Inspection> {
-        self.look_at(peerid, limit)
+        self.inspect_peer(peerid, limit)
     }
 
     fn activations(&self, peerid: u32) -> u32 {
-        self.cell(peerid).map_or(0, |cell| cell.book.activations)
+        self.cell(peerid).map_or(0, |cell| cell.meta.activations)
     }
 
     fn recorded(&self, peerid: u32) -> u64 {
         match peerid {
             0 => self.shards[0].recorder.count(0),
             _ if self.cell(peerid).is_none() => 0,
-            _ => self.shards[self.place_of(peerid).0].recorder.count(peerid),
+            _ => self.shards[self.locate(peerid).0].recorder.count(peerid),
         }
     }
 
@@ -278,8 +279,8 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
         Instant::from_nanos(self.scheduler.now().max(self.tally().acted_at.saturating_add(1)))
     }
 
-    fn go_some(&mut self, until: Instant, activations: u64) -> Option<Outcome> {
-        self.go_some(until.as_nanos(), activations)
+    fn advance_activations(&mut self, until: Instant, activations: u64) -> Option<Outcome> {
+        self.advance_activations(until.as_nanos(), activations)
     }
 
     fn events(&self) -> u64 {
@@ -290,7 +291,7 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
         let peerid = event.peerid();
         let counted = self.recorded(peerid);
         let is_to_come = event > EventId::new(peerid, counted) && peerid <= self.settings.peers;
-        if !F::Recorder::ON || !is_to_come || !self.go_to(event, until.as_nanos()) {
+        if !F::Recorder::ON || !is_to_come || !self.advance_to_event(event, until.as_nanos()) {
             return None;
         }
         let found = |shard: &Shard<P, F>| {
@@ -301,7 +302,7 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
     }
 
     fn is_up(&self, peerid: u32) -> bool {
-        self.cell(peerid).is_some_and(|cell| cell.book.is(UP))
+        self.cell(peerid).is_some_and(|cell| cell.meta.is(UP))
     }
 
     fn report(&self) -> Report {
@@ -338,7 +339,10 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
 
     fn concrete_plan(&self) -> Plan {
         let shard = &self.shards[0];
-        let timed = |moment: &Arc<Moment>| Timed { at: Duration::from_nanos(moment.at), fault: moment.fault.clone() };
+        let timed = |scheduled: &Arc<ScheduledFault>| Timed {
+            at: Duration::from_nanos(scheduled.at),
+            fault: scheduled.fault.clone(),
+        };
         let outstanding = shard.director.iter().flat_map(|director| director.outstanding());
         let mut faults: Vec<Timed> = shard.timeline.iter().map(timed).chain(outstanding).collect();
         faults.sort_by_key(|timed| timed.at);
@@ -356,18 +360,18 @@ impl<P: Simulable, F: Form<P>> Control for Engine<P, F> {
         FaultCounts {
             planned: self.shards[0].timeline.len() as u64 + unapplied - others,
             applied: self.shards[0].faults - others,
-            crashes: cells.map(|cell| u64::from(cell.book.incarnation)).sum(),
+            crashes: cells.map(|cell| u64::from(cell.meta.incarnation)).sum(),
         }
     }
 }
 
-impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
+impl<P: Simulable, F: Layout<P>> Machine<P> for Engine<P, F> {
     fn request(&mut self, peerid: u32, request: P::Request) {
         if self.scheduler.ended.is_none() && self.is_up(peerid) {
-            let (shard, index) = self.place_of(peerid);
+            let (shard, index) = self.locate(peerid);
             let cause = CauseOf::<P, F>::default();
             self.shards[shard].request(Trigger { time: self.scheduler.now(), index, cause }, request);
-            self.settle();
+            self.deliver_outgoing();
         }
     }
 
@@ -379,12 +383,12 @@ impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
         self.probe(peerid)?.before.as_ref()
     }
 
-    fn sealed(&self, peerid: u32) -> Option<&P> {
+    fn state_after_event(&self, peerid: u32) -> Option<&P> {
         self.probe(peerid)?.after.as_ref()
     }
 
     fn watch(&mut self, peerid: u32, clone: fn(&P) -> P) {
-        self.put_probe(peerid, clone);
+        self.install_probe(peerid, clone);
     }
 
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>> {
@@ -393,7 +397,7 @@ impl<P: Simulable, F: Form<P>> Machine<P> for Engine<P, F> {
     }
 
     fn save(&self) -> Option<(Head, BodyOf<'_, P>)> {
-        self.shards[0].director.is_none().then(|| saved::parts(self))
+        self.shards[0].director.is_none().then(|| save::parts(self))
     }
 }
 
@@ -412,7 +416,7 @@ pub(crate) struct ShardStatus {
     violated: Option<u64>,
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     pub(crate) fn shard_status(&self) -> ShardStatus {
         let sent = self.outgoing.iter().flatten().map(|(time, _)| time >> BUCKET_BITS).min();
         ShardStatus {

@@ -13,7 +13,7 @@ use crate::recording::Recording;
 pub(crate) const EVENT_BYTES: usize = 32;
 
 /// The compile-time choice of event layout and recorder.
-pub(crate) trait Form<P: Protocol>: 'static {
+pub(crate) trait Layout<P: Protocol>: 'static {
     /// The representation of a queued message.
     type Message: Hold<P::Message>;
     /// The representation of a queued timer.
@@ -24,7 +24,7 @@ pub(crate) trait Form<P: Protocol>: 'static {
 /// Combines a message representation, a timer representation and a recorder.
 pub(crate) struct Shape<M, T, R>(PhantomData<(M, T, R)>);
 
-impl<P, M, T, R> Form<P> for Shape<M, T, R>
+impl<P, M, T, R> Layout<P> for Shape<M, T, R>
 where
     P: Protocol,
     M: Hold<P::Message> + 'static,
@@ -94,7 +94,7 @@ pub(crate) struct Event<M, T, C> {
 }
 
 pub(crate) type EventOf<P, F> =
-    Event<<F as Form<P>>::Message, <F as Form<P>>::Timer, <<F as Form<P>>::Recorder as Recording>::Cause>;
+    Event<<F as Layout<P>>::Message, <F as Layout<P>>::Timer, <<F as Layout<P>>::Recorder as Recording>::Cause>;
 
 /// The payload of an event.
 #[derive(Clone, Serialize, Deserialize)]

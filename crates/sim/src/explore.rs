@@ -90,14 +90,14 @@ pub(crate) fn available_threads() -> u32 {
 mod tests {
     use super::*;
 
-    fn judge(seed: u64) -> Verdict {
+    fn check_seed(seed: u64) -> Verdict {
         if seed % 100 == 37 { Verdict::Fails(format!("seed {seed}")) } else { Verdict::Holds }
     }
 
     #[test]
-    fn the_lowest_failing_seed_is_found_whatever_the_threads() {
+    fn the_lowest_failing_seed_is_found_with_any_number_of_threads() {
         for threads in 1..5 {
-            let found = explore(1..=10_000, threads, judge, |_| {}, &AtomicBool::new(false));
+            let found = explore(1..=10_000, threads, check_seed, |_| {}, &AtomicBool::new(false));
             assert_eq!(found, Exploration { failing: Some((37, "seed 37".into())), held: 36, cancelled: false });
         }
     }
@@ -108,7 +108,7 @@ mod tests {
         let found = explore(
             38..=130,
             2,
-            judge,
+            check_seed,
             |at| {
                 seen.fetch_max(at.tried, Ordering::Relaxed);
             },
@@ -119,7 +119,7 @@ mod tests {
     }
 
     #[test]
-    fn cancelling_stops_soon() {
+    fn cancellation_stops_before_the_next_seed() {
         let cancel = AtomicBool::new(false);
         let stop_at_five = |at: Explored| cancel.store(at.tried >= 5, Ordering::Relaxed);
         let found = explore(100..=u64::MAX, 1, |_| Verdict::Holds, stop_at_five, &cancel);

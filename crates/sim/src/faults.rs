@@ -7,7 +7,7 @@ use serde::{Deserialize, Serialize};
 
 /// A fault and its scheduled time.
 #[derive(Debug, Serialize, Deserialize)]
-pub(crate) struct Moment {
+pub(crate) struct ScheduledFault {
     /// Virtual time in nanoseconds.
     pub(crate) at: u64,
     pub(crate) fault: Fault,
@@ -29,7 +29,7 @@ pub(crate) struct Sets {
 #[derive(Clone, Debug)]
 pub(crate) struct PeerSet(Vec<u64>);
 
-impl Moment {
+impl ScheduledFault {
     pub(crate) fn new(at: u64, fault: Fault, seed: u64, peers: u32) -> Self {
         Self { at, fault, seed, peers, sets: OnceLock::new() }
     }

@@ -24,6 +24,7 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod calendar;
+mod delta_debugging;
 pub mod determinism;
 mod digest;
 mod director;
@@ -40,25 +41,24 @@ mod network;
 mod panics;
 mod peers;
 mod recording;
+mod replay;
 mod report;
-mod retrace;
 pub mod search;
 mod settings;
 mod shard;
-mod shrink;
 mod simulation;
 pub mod testing;
 pub mod tree;
 
+pub use delta_debugging::{Shrunk, lighter_plans, shrink};
 pub use digest::{Digest, DigestError};
 pub use explore::{Exploration, Explored, Verdict, explore};
 pub use inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
 pub use monitor::{Checks, EXACT_PEERS, LOOK_PEERS};
 pub use network::LATENCY_MIN;
 pub use panics::catch_panic;
+pub use replay::{Found, Retrace};
 pub use report::{Messages, Report, Status, TargetReport};
-pub use retrace::{Found, Retrace};
 pub use settings::{Settings, SettingsError, StopRule};
 pub use shard::probe::Body;
-pub use shrink::{Shrunk, lighter_plans, shrink};
 pub use simulation::{LoadError, SaveError, Simulate, Simulation, Snapshot, Unrecorded};

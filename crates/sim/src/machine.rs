@@ -11,10 +11,10 @@ use rumormill_core::trace::{Event as TraceEvent, EventId};
 use rumormill_core::{Instant, Outcome, Protocol};
 
 use crate::engine::Engine;
-use crate::event::{Boxed, Form, Inline, Shape, fits};
+use crate::event::{Boxed, Inline, Layout, Shape, fits};
 use crate::monitor::Checks;
 use crate::recording::{Recording, Silent, Tracing};
-use crate::simulation::saved::{BodyOf, Head};
+use crate::simulation::save::{BodyOf, Head};
 use crate::{Found, Inspection, Report, Settings, SettingsError, Simulate, Status};
 
 /// A protocol that the engine can run: a [`Simulate`], or [`Dynamic`].
@@ -39,7 +39,7 @@ pub(crate) trait Control: Send {
     /// The time at which a fault injected now would apply.
     fn next_fault_at(&self) -> Instant;
     /// Advances by about `activations`, but not beyond `until`.
-    fn go_some(&mut self, until: Instant, activations: u64) -> Option<Outcome>;
+    fn advance_activations(&mut self, until: Instant, activations: u64) -> Option<Outcome>;
     /// The number of activations so far.
     fn events(&self) -> u64;
     /// Advances to just after `event`, but not beyond `until`. Requires [`Control::count_only`].
@@ -71,14 +71,14 @@ pub(crate) trait Machine<P: Protocol>: Control {
     /// The watched peer's state before its last activation.
     fn before(&self, peerid: u32) -> Option<&P>;
     /// The watched peer's state just after the event that was sought, if it has been activated since.
-    fn sealed(&self, peerid: u32) -> Option<&P>;
+    fn state_after_event(&self, peerid: u32) -> Option<&P>;
     fn duplicate(&self, clone: fn(&P) -> P) -> Box<dyn Machine<P>>;
     /// The parts of a saved run, unless its plan is adaptive.
     fn save(&self) -> Option<(Head, BodyOf<'_, P>)>;
 }
 
 /// The event layout of the erased engine. Erased messages and timers are already boxed, so they are stored inline.
-pub(crate) type ErasedForm<R> = Shape<Inline<dynamic::Message>, Inline<dynamic::Timer>, R>;
+pub(crate) type ErasedLayout<R> = Shape<Inline<dynamic::Message>, Inline<dynamic::Timer>, R>;
 
 const _: () = assert!(fits::<Inline<dynamic::Message>, Inline<dynamic::Timer>>());
 
@@ -86,7 +86,7 @@ const _: () = assert!(fits::<Inline<dynamic::Message>, Inline<dynamic::Timer>>()
 #[inline(never)]
 pub(crate) fn unrecorded(config: dynamic::Config, settings: Settings) -> Box<dyn Machine<Dynamic>> {
     if !settings.plan.is_adaptive() {
-        return Box::new(Engine::<Dynamic, ErasedForm<Silent>>::new(config, settings));
+        return Box::new(Engine::<Dynamic, ErasedLayout<Silent>>::new(config, settings));
     }
     // A director needs the protocol's observations.
     let mut engine = CheckedEngine::new(config, settings);
@@ -97,11 +97,11 @@ pub(crate) fn unrecorded(config: dynamic::Config, settings: Settings) -> Box<dyn
 /// An erased engine that records. The settings must be valid.
 #[inline(never)]
 pub(crate) fn recorded(config: dynamic::Config, settings: Settings) -> Box<dyn Machine<Dynamic>> {
-    Box::new(Engine::<Dynamic, ErasedForm<Tracing>>::new(config, settings))
+    Box::new(Engine::<Dynamic, ErasedLayout<Tracing>>::new(config, settings))
 }
 
 /// The erased engine that can record and check.
-pub(crate) type CheckedEngine = Engine<Dynamic, ErasedForm<Tracing>>;
+pub(crate) type CheckedEngine = Engine<Dynamic, ErasedLayout<Tracing>>;
 
 /// An erased engine that checks properties. It builds all trace events if `record` is set, or else those that they read.
 /// The settings must be valid.
@@ -135,7 +135,7 @@ pub(crate) fn checked_machine(
 /// An engine that is compiled for `P`, with messages and timers inline where they fit. The
 /// settings must be valid.
 pub(crate) fn monomorphized<P: Simulate, R: Recording>(config: P::Config, settings: Settings) -> Box<dyn Machine<P>> {
-    fn build<P: Simulate, F: Form<P>>(config: P::Config, settings: Settings) -> Box<dyn Machine<P>> {
+    fn build<P: Simulate, F: Layout<P>>(config: P::Config, settings: Settings) -> Box<dyn Machine<P>> {
         Box::new(Engine::<P, F>::new(config, settings))
     }
     // Only one of these arms is compiled for each protocol.

@@ -12,7 +12,7 @@ use rumormill_core::trace::{Event as TraceEvent, EventId, Kind};
 use rumormill_core::{Instant, PeerId, Protocol, Seat};
 
 use crate::catch_panic;
-use crate::event::Form;
+use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::peers::{Cell, UP};
 use crate::recording::{Kinds, Recording};
@@ -89,9 +89,9 @@ pub(crate) struct InvariantMonitor<P: Protocol> {
 
 impl<P: Protocol> InvariantMonitor<P> {
     /// Creates the monitor of one shard. `peers` is the size of the whole run.
-    pub(crate) fn new(checks: &Checks<P>, peers: u32, leads: bool) -> Self {
+    pub(crate) fn new(checks: &Checks<P>, peers: u32, is_first: bool) -> Self {
         let trace_monitor = |property: &Property<P>| match &property.rule {
-            Rule::Trace(trace_monitor) if leads => Some((property.name, trace_monitor())),
+            Rule::Trace(trace_monitor) if is_first => Some((property.name, trace_monitor())),
             _ => None,
         };
         let invariant = |property: &Property<P>| match &property.rule {
@@ -236,13 +236,13 @@ impl<P: Protocol> InvariantMonitor<P> {
     }
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Checks the per-peer and global invariants after an activation.
-    pub(crate) fn look(&mut self, trigger: &Trigger<CauseOf<P, F>>) {
+    pub(crate) fn check_activation(&mut self, trigger: &Trigger<CauseOf<P, F>>) {
         let Some(mut monitor) = self.monitor.take() else { return };
         let &Trigger { time, index, cause } = trigger;
         if monitor.found_at.is_none_or(|found_at| time <= found_at)
-            && let Some((property, text)) = self.wrong(&mut monitor, time, index)
+            && let Some((property, text)) = self.find_violation(&mut monitor, time, index)
         {
             let number = self.first + index as u32;
             monitor.note(time, F::Recorder::id(cause), number, property, text);
@@ -251,7 +251,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     /// Returns the first property that is violated after an activation of this peer, and the reason.
-    fn wrong(&self, monitor: &mut InvariantMonitor<P>, time: u64, index: usize) -> Option<(&'static str, String)> {
+    fn find_violation(
+        &self,
+        monitor: &mut InvariantMonitor<P>,
+        time: u64,
+        index: usize,
+    ) -> Option<(&'static str, String)> {
         let time = Instant::from_nanos(time);
         let seat = Seat { peerid: self.first + index as u32, peers: self.shared.peers };
         let peer = Peer { seat, is_up: true, state: &self.cells[index].state, config: &*self.config, time };
@@ -330,6 +335,6 @@ impl<P: Protocol> Peers<P> for Cells<'_, P> {
 
     fn peer(&self, peerid: u32) -> (&P, bool) {
         let cell = &self.0[peerid as usize - 1];
-        (&cell.state, cell.book.is(UP))
+        (&cell.state, cell.meta.is(UP))
     }
 }

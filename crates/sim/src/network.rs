@@ -10,7 +10,7 @@ use rumormill_core::plan::{self, Conditions, Fault};
 use rumormill_core::rng::mix;
 use rumormill_core::{Rng, time::nanos};
 
-use crate::faults::{Moment, PeerSet};
+use crate::faults::{PeerSet, ScheduledFault};
 use crate::limits::QUEUED_BYTES_PER_LINK;
 use crate::peers::Sparse;
 
@@ -30,10 +30,10 @@ pub(crate) struct Network {
     conditions: Conditions,
     /// Whether only latency applies on all links, which enables the fast path.
     plain: bool,
-    partition: Option<Arc<Moment>>,
-    cuts: Vec<Arc<Moment>>,
-    links: Vec<Arc<Moment>>,
-    drop_in_flight: Option<Arc<Moment>>,
+    partition: Option<Arc<ScheduledFault>>,
+    cuts: Vec<Arc<ScheduledFault>>,
+    links: Vec<Arc<ScheduledFault>>,
+    drop_in_flight: Option<Arc<ScheduledFault>>,
     pub(crate) nats: nat::Nats,
     /// The time at which each bandwidth-limited link has drained its queue, keyed by sender and receiver. Receiver 0
     /// denotes the sender's uplink, which all its links share.
@@ -46,7 +46,7 @@ pub(crate) enum Fate {
     /// The message arrives at this time.
     Arrives(u64),
     /// The message is duplicated and arrives at both times.
-    Doubled(u64, u64),
+    Duplicated(u64, u64),
     Lost(Loss),
 }
 
@@ -60,7 +60,7 @@ pub(crate) enum Loss {
     /// The link's queue is full.
     Full,
     /// The receiver does not exist.
-    Nobody,
+    UnknownReceiver,
     /// The message exceeds the protocol's size limit.
     TooLong,
     /// The receiver is down.
@@ -80,7 +80,7 @@ impl Loss {
             Self::Link => "random loss",
             Self::Cut => "partitioned",
             Self::Full => "link queue full",
-            Self::Nobody => "unknown receiver",
+            Self::UnknownReceiver => "unknown receiver",
             Self::TooLong => "message too large",
             Self::Down => "receiver down",
             Self::Waiting => "receiver queue full",
@@ -115,23 +115,23 @@ impl Network {
             nats: nat::Nats::default(),
             busy_until: Sparse::default(),
         };
-        network.look_over();
+        network.update_fast_path();
         network
     }
 
     /// Applies a network fault, and ignores any other fault.
-    pub(crate) fn apply(&mut self, moment: &Arc<Moment>) {
-        match &moment.fault {
-            Fault::Partition { .. } => self.partition = Some(Arc::clone(moment)),
-            Fault::Cut { .. } => self.cuts.push(Arc::clone(moment)),
+    pub(crate) fn apply(&mut self, scheduled: &Arc<ScheduledFault>) {
+        match &scheduled.fault {
+            Fault::Partition { .. } => self.partition = Some(Arc::clone(scheduled)),
+            Fault::Cut { .. } => self.cuts.push(Arc::clone(scheduled)),
             Fault::Link { from, to, .. } => {
                 // The latest fault for a link wins, so an earlier one for the same links can be removed.
                 self.links
                     .retain(|link| !matches!(&link.fault, Fault::Link { from: f, to: t, .. } if f == from && t == to));
-                self.links.push(Arc::clone(moment));
+                self.links.push(Arc::clone(scheduled));
             }
-            Fault::DropInFlight => self.drop_in_flight = Some(Arc::clone(moment)),
-            Fault::Nat { .. } => self.nats.apply(moment),
+            Fault::DropInFlight => self.drop_in_flight = Some(Arc::clone(scheduled)),
+            Fault::Nat { .. } => self.nats.apply(scheduled),
             Fault::Heal => {
                 self.drop_in_flight = None;
                 self.partition = None;
@@ -141,11 +141,11 @@ impl Network {
             Fault::Conditions(conditions) => self.conditions = *conditions,
             _ => return,
         }
-        self.look_over();
+        self.update_fast_path();
     }
 
     /// Returns the active faults, in an order that rebuilds this network when they are applied.
-    pub(crate) fn applied(&self) -> impl Iterator<Item = &Arc<Moment>> {
+    pub(crate) fn applied(&self) -> impl Iterator<Item = &Arc<ScheduledFault>> {
         self.partition.iter().chain(&self.cuts).chain(&self.links).chain(&self.drop_in_flight).chain(&self.nats.faults)
     }
 
@@ -159,7 +159,7 @@ impl Network {
 
     pub(crate) fn set_conditions(&mut self, conditions: Conditions) {
         self.conditions = conditions;
-        self.look_over();
+        self.update_fast_path();
     }
 
     /// Returns the drain times of link queues and the expiry times of NAT mappings, unordered, for a snapshot.
@@ -168,13 +168,13 @@ impl Network {
     }
 
     /// Restores the link queues and NAT mappings from a snapshot.
-    pub(crate) fn put_back_queues<'a>(&mut self, queues: impl Iterator<Item = &'a (u64, u64)>) {
+    pub(crate) fn restore_queues<'a>(&mut self, queues: impl Iterator<Item = &'a (u64, u64)>) {
         for &(key, until) in queues {
             if nat::is_entry(key) { &mut self.nats.entries } else { &mut self.busy_until }.insert(key, until);
         }
     }
 
-    fn look_over(&mut self) {
+    fn update_fast_path(&mut self) {
         self.plain = self.conditions == Conditions::default()
             && self.partition.is_none()
             && self.cuts.is_empty()
@@ -189,7 +189,7 @@ impl Network {
         if self.plain || packet.from == packet.to {
             return Fate::Arrives(packet.time + latency);
         }
-        self.fate_under(packet, latency, draw)
+        self.fate_with_faults(packet, latency, draw)
     }
 
     /// When a message would arrive if only latency affected it.
@@ -205,7 +205,7 @@ impl Network {
     }
 
     /// The slow path of `fate`, which applies NATs, partitions and link conditions.
-    fn fate_under(&mut self, packet: Packet, latency: u64, mut draw: Rng) -> Fate {
+    fn fate_with_faults(&mut self, packet: Packet, latency: u64, mut draw: Rng) -> Fate {
         if !self.nats.is_empty() && !self.nats.send(packet.time, packet.from, packet.to) {
             return Fate::Lost(Loss::Nat);
         }
@@ -216,7 +216,7 @@ impl Network {
         let mut leaves = packet.time;
         for (limit, to) in [(conditions.upload, 0), (conditions.bandwidth, packet.to)] {
             let Some(bandwidth) = limit else { continue };
-            self.forget_free_links(packet.time);
+            self.evict_idle_links(packet.time);
             match self.queue(Packet { time: leaves, to, ..packet }, bandwidth) {
                 Some(sent) => leaves = sent,
                 None => return Fate::Lost(Loss::Full),
@@ -230,36 +230,36 @@ impl Network {
             return Fate::Arrives(first);
         }
         let again = self.model.latency(&mut draw, packet.from, packet.to);
-        Fate::Doubled(first, leaves.saturating_add(again + extra(&conditions, &mut draw)))
+        Fate::Duplicated(first, leaves.saturating_add(again + extra(&conditions, &mut draw)))
     }
 
     /// Returns whether a partition or cut blocks messages from `from` to `to`.
     pub(crate) fn is_cut(&self, from: u32, to: u32) -> bool {
-        if self.partition.as_ref().is_some_and(|moment| moment.sets().apart(from, to)) {
+        if self.partition.as_ref().is_some_and(|scheduled| scheduled.sets().apart(from, to)) {
             return true;
         }
-        self.cuts.iter().any(|moment| {
-            let both = matches!(moment.fault, Fault::Cut { both: true, .. });
+        self.cuts.iter().any(|scheduled| {
+            let both = matches!(scheduled.fault, Fault::Cut { both: true, .. });
             let joins = |sets: &[PeerSet], from, to| sets[0].contains(from) && sets[1].contains(to);
-            let sets = moment.sets().all();
+            let sets = scheduled.sets().all();
             joins(sets, from, to) || both && joins(sets, to, from)
         })
     }
 
     /// Returns the latest conditions set for a link, or else the network's.
     fn conditions_of(&self, from: u32, to: u32) -> Conditions {
-        let own = self.links.iter().rev().find(|moment| {
-            let sets = moment.sets().all();
+        let own = self.links.iter().rev().find(|scheduled| {
+            let sets = scheduled.sets().all();
             sets[0].contains(from) && sets[1].contains(to)
         });
-        match own.map(|moment| &moment.fault) {
+        match own.map(|scheduled| &scheduled.fault) {
             Some(Fault::Link { conditions: Some(conditions), .. }) => *conditions,
             _ => self.conditions,
         }
     }
 
     /// Evicts idle links when the table of link queues would otherwise have to grow.
-    fn forget_free_links(&mut self, now: u64) {
+    fn evict_idle_links(&mut self, now: u64) {
         const LINKS_WATCHED: usize = 1 << 12;
         if self.busy_until.len() >= LINKS_WATCHED && self.busy_until.len() == self.busy_until.capacity() {
             self.busy_until.retain(|_, until| *until > now);

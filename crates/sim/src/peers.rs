@@ -14,14 +14,14 @@ pub(crate) mod targets;
 /// A peer's bookkeeping and protocol state, adjacent and in this order for cache locality.
 #[repr(C)]
 pub(crate) struct Cell<P> {
-    pub(crate) book: Book,
+    pub(crate) meta: PeerMeta,
     pub(crate) state: P,
 }
 
 /// The simulator's per-peer counters and flags.
 #[derive(Clone, Copy, Debug, Default, serde::Serialize, serde::Deserialize)]
 #[repr(C)]
-pub(crate) struct Book {
+pub(crate) struct PeerMeta {
     /// The number of activations over all incarnations. It seeds the peer's random numbers.
     pub(crate) activations: u32,
     /// The number of messages sent over all incarnations. It seeds the network's random numbers.
@@ -39,7 +39,7 @@ pub(crate) struct Book {
     pub(crate) degree: u32,
 }
 
-const _: () = assert!(size_of::<Book>() <= 24);
+const _: () = assert!(size_of::<PeerMeta>() <= 24);
 
 /// The peer has booted and has not crashed since.
 pub(crate) const UP: u16 = 1;
@@ -62,7 +62,7 @@ pub(crate) const GONE: u16 = 1 << 8;
 /// A fault may intercept messages to the peer.
 pub(crate) const INTERCEPTED: u16 = 1 << 9;
 
-impl Book {
+impl PeerMeta {
     #[inline]
     pub(crate) fn is(&self, flag: u16) -> bool {
         self.flags & flag != 0

@@ -161,7 +161,7 @@ impl Counts {
     }
 
     /// Returns whether this shard emits the event. All shards count events of the whole run, and the first emits them.
-    fn tells(&self, peer: u32) -> bool {
+    fn emits(&self, peer: u32) -> bool {
         peer > 0 || self.first == 1
     }
 }
@@ -188,7 +188,7 @@ impl Recording for Tracing {
     #[inline]
     fn write(&mut self, time: u64, peer: u32, kind: Kind, cause: Caused, fill: impl FnOnce(&mut Event)) -> Caused {
         let id = self.counts.next(peer);
-        if self.kinds.has(kind) && self.counts.tells(peer) || self.sought == Some(id) {
+        if self.kinds.has(kind) && self.counts.emits(peer) || self.sought == Some(id) {
             let mut event = blank(id, time, peer, kind, cause, self.community);
             fill(&mut event);
             self.events.push(event);
@@ -259,7 +259,7 @@ impl Default for Caused {
 
 /// Formats `value` with `Debug`, truncated to the trace's text limit.
 pub(crate) fn text_of(value: &(impl Debug + ?Sized)) -> String {
-    let mut text = Cut { text: String::with_capacity(64), left: TRACE_TEXT };
+    let mut text = Truncating { text: String::with_capacity(64), left: TRACE_TEXT };
     // An error means that the limit was reached.
     let _ = write!(text, "{value:?}");
     text.text
@@ -267,7 +267,7 @@ pub(crate) fn text_of(value: &(impl Debug + ?Sized)) -> String {
 
 /// Formats `arguments`, truncated to the trace's text limit.
 pub(crate) fn text_of_arguments(arguments: fmt::Arguments<'_>) -> String {
-    let mut text = Cut { text: String::new(), left: TRACE_TEXT };
+    let mut text = Truncating { text: String::new(), left: TRACE_TEXT };
     let _ = text.write_fmt(arguments);
     text.text
 }
@@ -278,12 +278,12 @@ pub(crate) fn name_of(text: &str) -> String {
 }
 
 /// A writer that stops after a number of characters, which bounds the cost of formatting a long message.
-struct Cut {
+struct Truncating {
     text: String,
     left: usize,
 }
 
-impl Write for Cut {
+impl Write for Truncating {
     fn write_str(&mut self, more: &str) -> fmt::Result {
         if more.len() <= self.left && more.is_ascii() {
             self.left -= more.len();
@@ -307,7 +307,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn long_text_is_cut() {
+    fn long_text_is_truncated() {
         assert_eq!(text_of("né"), "\"né\"");
         let long = text_of(&"é".repeat(1_000));
         assert_eq!(long.chars().count(), TRACE_TEXT + 1);

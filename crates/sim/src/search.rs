@@ -34,17 +34,17 @@ mod case;
 mod corpus;
 mod evidence;
 mod explain;
-mod minimize;
 mod part;
 mod recoveries;
 mod rounds;
+mod shrinker;
 mod subject;
 
 pub use activity::{Activity, Handlers, Operations};
 pub(crate) use case::Case;
 pub use evidence::Inconclusive;
-pub use minimize::SHRINK_TRIES_MAX;
 pub use part::{Cause, Part};
+pub use shrinker::SHRINK_TRIES_MAX;
 pub use subject::Subject;
 pub(crate) use subject::test_line;
 
@@ -177,7 +177,7 @@ impl<'a> Search<'a> {
             subject,
             seeds,
             settings: Box::new(settings),
-            smaller: Box::new(minimize::smaller),
+            smaller: Box::new(shrinker::smaller),
             progress: Box::new(|_| {}),
             cancel: None,
             threads: available_threads(),

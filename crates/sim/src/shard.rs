@@ -8,8 +8,8 @@ use rumormill_core::{Init, Parameters, PeerId, Protocol, Seat};
 use crate::calendar::{BUCKET_BITS, Calendar};
 use crate::digest::Digest;
 use crate::director::Director;
-use crate::event::{Event, EventOf, Form, Input};
-use crate::faults::Moment;
+use crate::event::{Event, EventOf, Input, Layout};
+use crate::faults::ScheduledFault;
 use crate::machine::Simulable;
 use crate::monitor::InvariantMonitor;
 use crate::network::Network;
@@ -19,7 +19,7 @@ use crate::peers::disk::Disk;
 use crate::peers::keys::Keys;
 use crate::peers::neighbors::Neighbors;
 use crate::peers::targets::Targets;
-use crate::peers::{Book, Cell, Sparse};
+use crate::peers::{Cell, PeerMeta, Sparse};
 use crate::recording::Recording;
 use crate::report::Messages;
 use crate::{Settings, shard::buffer::Effect, shard::probe::Probe};
@@ -30,7 +30,7 @@ mod announce;
 pub(crate) mod buffer;
 mod churn;
 pub(crate) mod coverage;
-mod direct;
+mod director_hooks;
 mod effects;
 mod faults;
 mod guards;
@@ -61,13 +61,13 @@ impl Shared {
     }
 }
 
-pub(crate) type CauseOf<P, F> = <<F as Form<P>>::Recorder as Recording>::Cause;
+pub(crate) type CauseOf<P, F> = <<F as Layout<P>>::Recorder as Recording>::Cause;
 
 /// An effect that waits for a disk, and its cause.
 pub(crate) type HeldEffect<P, F> = (Effect<P>, CauseOf<P, F>);
 
 /// A contiguous range of peers and their pending events.
-pub(crate) struct Shard<P: Protocol, F: Form<P>> {
+pub(crate) struct Shard<P: Protocol, F: Layout<P>> {
     pub(crate) shared: Arc<Shared>,
     /// The configuration, and the parameters from which it was built. The plan may change them.
     pub(crate) config: Arc<P::Config>,
@@ -80,7 +80,7 @@ pub(crate) struct Shard<P: Protocol, F: Form<P>> {
     /// The events sent to other shards in this window, indexed by destination shard.
     pub(crate) outgoing: Vec<Vec<(u64, EventOf<P, F>)>>,
     pub(crate) network: Network,
-    pub(crate) timeline: Vec<Arc<Moment>>,
+    pub(crate) timeline: Vec<Arc<ScheduledFault>>,
     /// For each timeline entry, whether it has been applied.
     pub(crate) happened: Vec<bool>,
     /// The number of applied timeline entries.
@@ -156,7 +156,7 @@ impl Tally {
     }
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Creates the shard with this index. Its event queue is empty.
     pub(crate) fn new(
         (shared, config): (Arc<Shared>, Arc<P::Config>),
@@ -166,10 +166,10 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     ) -> Self {
         let first = index * shared.per_shard + 1;
         let count = shared.per_shard.min(shared.peers + 1 - first);
-        let cell = |number| Cell { state: P::new_peer(&config, shared.init(number, 0)), book: Book::default() };
+        let cell = |number| Cell { state: P::new_peer(&config, shared.init(number, 0)), meta: PeerMeta::default() };
         let mut cells: Vec<Cell<P>> = (first..first + count).map(cell).collect();
-        let books = cells.iter_mut().map(|cell| &mut cell.book);
-        let neighbors = Neighbors::new(settings.topology, shared.seed, shared.peers, first, books);
+        let metas = cells.iter_mut().map(|cell| &mut cell.meta);
+        let neighbors = Neighbors::new(settings.topology, shared.seed, shared.peers, first, metas);
         Self {
             first,
             cells,
@@ -210,20 +210,20 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     /// Schedules the plan. Faults at time zero precede the first boot.
-    pub(crate) fn plan(&mut self, timeline: &[Arc<Moment>]) {
-        for moment in timeline {
-            self.add_fault(Arc::clone(moment));
+    pub(crate) fn plan(&mut self, timeline: &[Arc<ScheduledFault>]) {
+        for scheduled in timeline {
+            self.add_fault(Arc::clone(scheduled));
         }
         self.plan_churn();
         self.calendar.push(0, Event::planned(0, CauseOf::<P, F>::default(), Input::Begin));
     }
 
     /// Appends a fault to the timeline and schedules it.
-    pub(crate) fn add_fault(&mut self, moment: Arc<Moment>) {
+    pub(crate) fn add_fault(&mut self, scheduled: Arc<ScheduledFault>) {
         let place = self.timeline.len() as u32;
-        self.calendar.push(moment.at, Event::planned(0, CauseOf::<P, F>::default(), Input::Fault(place)));
-        self.waits += u32::from(matches!(moment.fault, Fault::Wait));
-        self.timeline.push(moment);
+        self.calendar.push(scheduled.at, Event::planned(0, CauseOf::<P, F>::default(), Input::Fault(place)));
+        self.waits += u32::from(matches!(scheduled.fault, Fault::Wait));
+        self.timeline.push(scheduled);
         self.happened.push(false);
     }
 
@@ -234,7 +234,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             config: Arc::clone(&self.config),
             parameters: self.parameters.clone(),
             first: self.first,
-            cells: self.cells.iter().map(|cell| Cell { book: cell.book, state: clone(&cell.state) }).collect(),
+            cells: self.cells.iter().map(|cell| Cell { meta: cell.meta, state: clone(&cell.state) }).collect(),
             neighbors: self.neighbors.clone(),
             calendar: self.calendar.clone(),
             outgoing: self.outgoing.clone(),
@@ -269,7 +269,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     /// Returns whether this is the first shard, which records the events of the whole run.
-    pub(crate) fn leads(&self) -> bool {
+    pub(crate) fn is_first(&self) -> bool {
         self.first == 1
     }
 
@@ -285,7 +285,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     pub(crate) fn run(&mut self, end: u64, time_max: u64) {
         loop {
             if self.calendar.is_open() {
-                if !self.work_through(time_max) {
+                if !self.process_open_bucket(time_max) {
                     return;
                 }
                 self.calendar.close();
@@ -298,7 +298,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     /// Processes the open bucket up to `time_max`. Returns whether the bucket can be closed.
-    fn work_through(&mut self, time_max: u64) -> bool {
+    fn process_open_bucket(&mut self, time_max: u64) -> bool {
         let mut touched = 0;
         while let Some((time, next)) = self.calendar.peek() {
             if time > time_max {
@@ -332,14 +332,14 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             let index = event.to.wrapping_sub(self.first) as usize;
             // The start of the next cell is adjacent to the end of this one.
             for cell in self.cells.iter().skip(index).take(2) {
-                seen ^= cell.book.activations;
+                seen ^= cell.meta.activations;
             }
             seen ^= self.recorder.count(event.to) as u32;
         }
         // Timer handlers usually begin by picking a neighbor.
         for event in self.calendar.ahead(AHEAD).filter(|event| matches!(event.input, Input::Timer(_))) {
             let index = event.to.wrapping_sub(self.first) as usize;
-            seen ^= self.cells.get(index).map_or(0, |cell| self.neighbors.touch(cell.book));
+            seen ^= self.cells.get(index).map_or(0, |cell| self.neighbors.touch(cell.meta));
         }
         std::hint::black_box(seen);
         AHEAD

@@ -14,10 +14,10 @@ use crate::recording::{Silent, Tracing};
 use crate::{Report, Settings, SettingsError, Status};
 
 mod checked;
-mod loaded;
-pub(crate) mod saved;
+mod load;
+pub(crate) mod save;
 
-pub use saved::{LoadError, SaveError};
+pub use save::{LoadError, SaveError};
 
 /// A protocol that can be simulated on several threads. It is implemented automatically for every [`Launch`] whose
 /// types can move between threads.
@@ -88,7 +88,7 @@ impl<P: Simulate> Simulation<P> {
         P: DeserializeOwned,
         P::Timer: DeserializeOwned,
     {
-        Ok(Self { backend: Backend::Erased(loaded::load::<P>(config, bytes, threads)?), sink: Unrecorded })
+        Ok(Self { backend: Backend::Erased(load::load::<P>(config, bytes, threads)?), sink: Unrecorded })
     }
 }
 

@@ -3,7 +3,7 @@
 use rumormill_core::plan::Clients;
 use rumormill_core::{Rng, time::nanos};
 
-use super::{Stage, log_uniform};
+use super::{RunView, log_uniform};
 
 #[derive(Clone)]
 pub(super) struct ActiveClients {
@@ -49,12 +49,12 @@ impl ActiveClients {
     pub(super) fn wake(
         &mut self,
         time: u64,
-        stage: &dyn Stage,
+        run_view: &dyn RunView,
         call: &mut dyn FnMut(u32, &mut Rng) -> Option<u64>,
     ) -> Option<()> {
         for client in self.clients.iter_mut().filter(|(next, _)| *next <= time && *next < self.until) {
             // A connection to a peer that is down is refused at once.
-            let Some(&peer) = self.rng.choose(&self.peers).filter(|&&peer| stage.is_up(peer)) else {
+            let Some(&peer) = self.rng.choose(&self.peers).filter(|&&peer| run_view.is_up(peer)) else {
                 *client = (time + 1 + self.rng.below(self.pause), None);
                 continue;
             };

@@ -7,8 +7,8 @@ use rumormill_core::coverage::hash;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Messages, Nemesis, Peers};
 use rumormill_core::{Rng, time::nanos};
 
-use super::mix::{Action, Mix, Reaction, Strike};
-use super::{Decided, Flight, Signal, Stage, log_uniform, one};
+use super::swarm::{Action, Injection, Reaction, SwarmConfig};
+use super::{Decided, InFlight, RunView, Signal, log_uniform, one};
 
 const MILLISECOND: u64 = 1_000_000;
 
@@ -19,15 +19,15 @@ pub(super) struct ActiveNemesis {
     peers: u32,
     /// The peers that may crash, and those that may lose their disks. Both are sorted.
     victims: Vec<u32>,
-    forgetful: Vec<u32>,
+    may_lose_disk: Vec<u32>,
     rng: Rng,
-    mix: Mix,
+    swarm: SwarmConfig,
     /// For each signal seen so far: its hash, its reaction, and the earliest time of the next reaction.
     reactions: Vec<(u64, Option<Reaction>, u64)>,
     /// The time of the next spontaneous fault.
     next_random: u64,
     /// Scheduled faults, with their times and targets.
-    strikes: Vec<(u64, Strike, u32)>,
+    injections: Vec<(u64, Injection, u32)>,
     /// The scheduled recoveries from the active faults.
     recoveries: Decided,
     /// The peers that the nemesis has crashed and not restarted. `killed` counts those that never restart.
@@ -42,13 +42,13 @@ impl ActiveNemesis {
             window: from.max(1)..from + nanos(nemesis.duration),
             peers,
             victims: nemesis.peers.resolve(seed, peers),
-            forgetful: nemesis.lose_disks.resolve(seed, peers),
+            may_lose_disk: nemesis.lose_disks.resolve(seed, peers),
             nemesis: nemesis.into(),
             rng: Rng::new(seed),
-            mix: Mix::default(),
+            swarm: SwarmConfig::default(),
             reactions: Vec::new(),
             next_random: 0,
-            strikes: Vec::new(),
+            injections: Vec::new(),
             recoveries: Vec::new(),
             down: Vec::new(),
             killed: 0,
@@ -64,33 +64,33 @@ impl ActiveNemesis {
     pub(super) fn reseed(&mut self, seed: u64, time: u64, focus: Option<u32>) {
         let time = time.max(self.window.start);
         self.rng = Rng::new(seed);
-        let fresh = Mix::draw(&mut self.rng, &self.nemesis, nanos(self.nemesis.duration));
+        let fresh = SwarmConfig::draw(&mut self.rng, &self.nemesis, nanos(self.nemesis.duration));
         // Sometimes keep the configuration that reached the rare state, because it may reach further ones.
         if focus.is_none() || self.rng.chance(0.7) {
-            self.mix = fresh.clone();
+            self.swarm = fresh.clone();
         }
         self.reactions.clear();
-        self.strikes.clear();
-        self.next_random = time + self.rng.below(2 * self.mix.gap);
+        self.injections.clear();
+        self.next_random = time + self.rng.below(2 * self.swarm.gap);
         // Half of the branches get only their initial faults, so that the protocol can act on the rare state.
         if focus.is_some() && self.rng.chance(0.5) {
-            self.mix.reactivity = 0.0;
+            self.swarm.reactivity = 0.0;
             self.next_random = self.window.end;
         }
         for (at, _) in &mut self.recoveries {
             match self.rng.below(4) {
                 0 => *at = time,
-                1 => *at = time + self.rng.below(2 * self.mix.gap),
+                1 => *at = time + self.rng.below(2 * self.swarm.gap),
                 _ => {}
             }
         }
-        while let Some(focus) = focus.filter(|_| self.strikes.is_empty() || self.rng.chance(0.3)) {
+        while let Some(focus) = focus.filter(|_| self.injections.is_empty() || self.rng.chance(0.3)) {
             let target = if self.rng.chance(0.6) { focus } else { self.any_peer() };
             let duration = nanos(self.nemesis.duration);
             let delay =
                 if self.rng.chance(0.4) { 0 } else { log_uniform(&mut self.rng, duration / 5000, duration / 50) };
-            let Some(strike) = fresh.strike(&mut self.rng) else { break };
-            self.strikes.push((time + delay, strike, target));
+            let Some(injection) = fresh.draw_injection(&mut self.rng) else { break };
+            self.injections.push((time + delay, injection, target));
         }
     }
 
@@ -99,7 +99,7 @@ impl ActiveNemesis {
     }
 
     pub(super) fn due(&self) -> Option<u64> {
-        let pending = self.strikes.iter().map(|(at, ..)| *at).chain(self.recoveries.iter().map(|(at, _)| *at));
+        let pending = self.injections.iter().map(|(at, ..)| *at).chain(self.recoveries.iter().map(|(at, _)| *at));
         (!self.is_over).then(|| pending.fold(self.next_random.min(self.window.end), u64::min))
     }
 
@@ -110,7 +110,7 @@ impl ActiveNemesis {
         recoveries.chain(wait).collect()
     }
 
-    pub(super) fn wake(&mut self, time: u64, stage: &dyn Stage, out: &mut Decided) {
+    pub(super) fn wake(&mut self, time: u64, run_view: &dyn RunView, out: &mut Decided) {
         if time >= self.window.end {
             out.extend(self.outstanding());
             self.recoveries.clear();
@@ -124,28 +124,28 @@ impl ActiveNemesis {
             out.push((time, fault));
         }
         if self.next_random <= time {
-            self.next_random = time + 1 + self.rng.below(2 * self.mix.gap);
+            self.next_random = time + 1 + self.rng.below(2 * self.swarm.gap);
             let target = self.any_peer();
-            self.strikes.extend(self.mix.strike(&mut self.rng).map(|strike| (time, strike, target)));
+            self.injections.extend(self.swarm.draw_injection(&mut self.rng).map(|injection| (time, injection, target)));
         }
-        while let Some(place) = self.strikes.iter().position(|(at, ..)| *at <= time) {
-            let (_, strike, target) = self.strikes.remove(place);
-            self.strike(time, strike, target, stage, out);
+        while let Some(place) = self.injections.iter().position(|(at, ..)| *at <= time) {
+            let (_, injection, target) = self.injections.remove(place);
+            self.inject(time, injection, target, run_view, out);
             // Many bugs need the same fault twice in quick succession.
             if self.rng.chance(0.2) {
-                let again = time + log_uniform(&mut self.rng, strike.length / 100, strike.length);
-                self.strikes.push((again, strike, target));
+                let again = time + log_uniform(&mut self.rng, injection.length / 100, injection.length);
+                self.injections.push((again, injection, target));
             }
         }
     }
 
-    pub(super) fn signal(&mut self, time: u64, peer: u32, signal: Signal, flight: Option<Flight>, out: &mut Decided) {
+    pub(super) fn signal(&mut self, time: u64, peer: u32, signal: Signal, flight: Option<InFlight>, out: &mut Decided) {
         if !self.window.contains(&time) {
             return;
         }
         let signal = hash(&signal);
         let place = self.reactions.iter().position(|(known, ..)| *known == signal).unwrap_or_else(|| {
-            self.reactions.push((signal, self.mix.reaction(signal), 0));
+            self.reactions.push((signal, self.swarm.reaction(signal), 0));
             self.reactions.len() - 1
         });
         let (_, Some(reaction), earliest) = &mut self.reactions[place] else { return };
@@ -154,36 +154,36 @@ impl ActiveNemesis {
         }
         // Half of the time the next signal may follow at once, such as the next message of a broadcast.
         *earliest = time + if self.rng.chance(0.5) { 0 } else { reaction.pause };
-        let Reaction { strike, delay, at_receiver, .. } = *reaction;
-        let action = match strike.action {
+        let Reaction { injection, delay, at_receiver, .. } = *reaction;
+        let action = match injection.action {
             Action::Drop => Some(Intercept::DropNext),
-            Action::Hold => Some(Intercept::DelayNext(self.length(time, strike))),
-            Action::Duplicate => Some(Intercept::DuplicateNext(self.length(time, strike))),
+            Action::Hold => Some(Intercept::DelayNext(self.length(time, injection))),
+            Action::Duplicate => Some(Intercept::DuplicateNext(self.length(time, injection))),
             _ => None,
         };
         if let Some((flight, action)) = flight.zip(action) {
             return out.push((flight.arrives, flight.intercept(action)));
         }
         let target = flight.filter(|_| at_receiver).map_or(peer, |flight| flight.to);
-        self.strikes.push((time + 1 + self.rng.below(delay + 1), strike, target));
+        self.injections.push((time + 1 + self.rng.below(delay + 1), injection, target));
     }
 
     /// Draws a duration near the typical one, in whole milliseconds unless the end of the window cuts it short.
-    fn length(&mut self, time: u64, strike: Strike) -> Duration {
-        let length = (strike.length / 2 + self.rng.below(strike.length + 1)).next_multiple_of(MILLISECOND);
+    fn length(&mut self, time: u64, injection: Injection) -> Duration {
+        let length = (injection.length / 2 + self.rng.below(injection.length + 1)).next_multiple_of(MILLISECOND);
         Duration::from_nanos(length.min(self.window.end - time))
     }
 
-    fn strike(&mut self, time: u64, strike: Strike, target: u32, stage: &dyn Stage, out: &mut Decided) {
-        let length = self.length(time, strike);
-        let is_victim = self.victims.binary_search(&target).is_ok() && stage.is_up(target);
+    fn inject(&mut self, time: u64, injection: Injection, target: u32, run_view: &dyn RunView, out: &mut Decided) {
+        let length = self.length(time, injection);
+        let is_victim = self.victims.binary_search(&target).is_ok() && run_view.is_up(target);
         let peers = one(target);
-        let (fault, recovery) = match strike.action {
+        let (fault, recovery) = match injection.action {
             Action::Crash | Action::Reboot | Action::CrashSeveral | Action::Kill => {
-                let length = if strike.action == Action::Reboot { 1 } else { nanos(length) };
-                let targets = if strike.action == Action::CrashSeveral { self.group(target) } else { vec![target] };
-                let end = (strike.action != Action::Kill).then_some(time + length);
-                return targets.into_iter().for_each(|target| self.crash(time, end, target, stage, out));
+                let length = if injection.action == Action::Reboot { 1 } else { nanos(length) };
+                let targets = if injection.action == Action::CrashSeveral { self.group(target) } else { vec![target] };
+                let end = (injection.action != Action::Kill).then_some(time + length);
+                return targets.into_iter().for_each(|target| self.crash(time, end, target, run_view, out));
             }
             Action::Pause | Action::Clock if !is_victim => return,
             Action::Pause => (Fault::Pause { peers: peers.clone() }, Some(Fault::Resume { peers })),
@@ -197,16 +197,16 @@ impl ActiveNemesis {
                 if self.rng.chance(0.5) {
                     out.push((time, Fault::DropInFlight));
                 }
-                (self.partition(strike.action, target), Some(Fault::Heal))
+                (self.partition(injection.action, target), Some(Fault::Heal))
             }
             Action::Drop | Action::Hold => {
                 let (from, to) = self.links(target);
-                let action = if strike.action == Action::Drop { Intercept::DropFor } else { Intercept::HoldFor };
+                let action = if injection.action == Action::Drop { Intercept::DropFor } else { Intercept::HoldFor };
                 (Fault::Intercept { messages: Messages { from, to, kind: None }, action: action(length) }, None)
             }
             Action::Lossy | Action::Reorder | Action::Duplicate => {
                 let (from, to) = if self.rng.chance(0.5) { (Peers::All, Peers::All) } else { self.links(target) };
-                let conditions = Some(self.conditions(strike.action, length));
+                let conditions = Some(self.conditions(injection.action, length));
                 let reset = Fault::Link { from: from.clone(), to: to.clone(), conditions: None };
                 (Fault::Link { from, to, conditions }, Some(reset))
             }
@@ -224,16 +224,17 @@ impl ActiveNemesis {
     }
 
     /// Crashes a peer until `end`, or permanently for `None`, unless that would exceed the fault model.
-    fn crash(&mut self, time: u64, end: Option<u64>, peer: u32, stage: &dyn Stage, out: &mut Decided) {
+    fn crash(&mut self, time: u64, end: Option<u64>, peer: u32, run_view: &dyn RunView, out: &mut Decided) {
         let has_room = self.nemesis.down_max.is_none_or(|most| self.down.len() < most as usize)
             && (end.is_some() || 2 * (self.killed + 1) < self.victims.len());
-        if !has_room || self.victims.binary_search(&peer).is_err() || !stage.is_up(peer) || self.down.contains(&peer) {
+        if !has_room || self.victims.binary_search(&peer).is_err() || !run_view.is_up(peer) || self.down.contains(&peer)
+        {
             return;
         }
         self.down.push(peer);
         out.push((time, Fault::Crash { peers: one(peer) }));
         let Some(end) = end else { return self.killed += 1 };
-        let is_lost = self.forgetful.binary_search(&peer).is_ok() && self.rng.chance(0.5);
+        let is_lost = self.may_lose_disk.binary_search(&peer).is_ok() && self.rng.chance(0.5);
         let disk = if is_lost { DiskFate::Lost } else { DiskFate::Kept };
         self.recoveries.push((end, Fault::Restart { peers: one(peer), disk }));
     }

@@ -5,18 +5,18 @@ use rumormill_core::trace::Event as TraceEvent;
 use rumormill_core::{Instant, Outcome, Protocol};
 
 use super::Engine;
-use crate::event::Form;
+use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::monitor::{Checks, InvariantMonitor};
 use crate::peers::UP;
 use crate::recording::{Kinds, Recording};
 use crate::shard::Shard;
 
-impl<P: Simulable, F: Form<P>> Engine<P, F> {
+impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     pub(crate) fn install_monitors(&mut self, checks: &Checks<P>) {
         let peers = self.settings.peers;
         for shard in &mut self.shards {
-            shard.monitor = Some(Box::new(InvariantMonitor::new(checks, peers, shard.leads())));
+            shard.monitor = Some(Box::new(InvariantMonitor::new(checks, peers, shard.is_first())));
             shard.catches_panics = true;
         }
     }
@@ -37,8 +37,8 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
         let known = monitor.violations.len();
         if let Some(Outcome::Completed | Outcome::TimeLimit) = self.scheduler.ended {
             let time = Instant::from_nanos(self.scheduler.ended_at.unwrap_or_else(|| self.scheduler.now()));
-            let everyone = Everyone(&self.shards);
-            monitor.check_end(&World::new(time, self.settings.seed, &*self.shards[0].config, &everyone));
+            let all_peers = AllPeers(&self.shards);
+            monitor.check_end(&World::new(time, self.settings.seed, &*self.shards[0].config, &all_peers));
             if !monitor.violations.is_empty() {
                 self.scheduler.ended = Some(Outcome::Violated);
                 let at = monitor.end_of_trace(time);
@@ -52,9 +52,9 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
 }
 
 /// The peers of all shards.
-struct Everyone<'a, P: Protocol, F: Form<P>>(&'a [Shard<P, F>]);
+struct AllPeers<'a, P: Protocol, F: Layout<P>>(&'a [Shard<P, F>]);
 
-impl<P: Simulable, F: Form<P>> Peers<P> for Everyone<'_, P, F> {
+impl<P: Simulable, F: Layout<P>> Peers<P> for AllPeers<'_, P, F> {
     fn count(&self) -> u32 {
         self.0[0].shared.peers
     }
@@ -62,6 +62,6 @@ impl<P: Simulable, F: Form<P>> Peers<P> for Everyone<'_, P, F> {
     fn peer(&self, peerid: u32) -> (&P, bool) {
         let (shard, index) = ((peerid - 1) / self.0[0].shared.per_shard, (peerid - 1) % self.0[0].shared.per_shard);
         let cell = &self.0[shard as usize].cells[index as usize];
-        (&cell.state, cell.book.is(UP))
+        (&cell.state, cell.meta.is(UP))
     }
 }

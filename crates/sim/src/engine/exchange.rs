@@ -18,7 +18,7 @@ pub(super) struct Exchange<E> {
 struct Side<E> {
     statuses: Vec<Mutex<ShardStatus>>,
     /// One mailbox for each (sender, receiver) pair of shards.
-    letters: Vec<Mutex<Vec<(u64, E)>>>,
+    messages: Vec<Mutex<Vec<(u64, E)>>>,
     records: Vec<Mutex<Vec<TraceEvent>>>,
 }
 
@@ -30,7 +30,7 @@ impl<E> Exchange<E> {
     pub(super) fn new(shards: usize) -> Self {
         let side = || Side {
             statuses: (0..shards).map(|_| Mutex::default()).collect(),
-            letters: (0..shards * shards).map(|_| Mutex::default()).collect(),
+            messages: (0..shards * shards).map(|_| Mutex::default()).collect(),
             records: (0..shards).map(|_| Mutex::default()).collect(),
         };
         Self { shards, sides: [side(), side()], barrier: Barrier::new(shards) }
@@ -47,19 +47,19 @@ impl<E> Exchange<E> {
     ) {
         let side = &self.sides[window % 2];
         *lock(&side.statuses[shard]) = shard_status;
-        for (to, letters) in outgoing.iter_mut().enumerate().filter(|(_, letters)| !letters.is_empty()) {
-            std::mem::swap(&mut *lock(&side.letters[shard * self.shards + to]), letters);
+        for (to, messages) in outgoing.iter_mut().enumerate().filter(|(_, messages)| !messages.is_empty()) {
+            std::mem::swap(&mut *lock(&side.messages[shard * self.shards + to]), messages);
         }
         *lock(&side.records[shard]) = record;
     }
 
     /// Replaces the status that a shard has posted.
-    pub(super) fn correct(&self, window: usize, shard: usize, shard_status: ShardStatus) {
+    pub(super) fn update_status(&self, window: usize, shard: usize, shard_status: ShardStatus) {
         *lock(&self.sides[window % 2].statuses[shard]) = shard_status;
     }
 
     /// Waits until every shard has posted.
-    pub(super) fn meet(&self) -> Result<(), Broken> {
+    pub(super) fn wait_for_all(&self) -> Result<(), Broken> {
         self.barrier.wait()
     }
 
@@ -70,7 +70,7 @@ impl<E> Exchange<E> {
     /// Passes a shard's mailboxes to `accept` in sender order.
     pub(super) fn collect(&self, window: usize, shard: usize, mut accept: impl FnMut(&mut Vec<(u64, E)>)) {
         for from in 0..self.shards {
-            accept(&mut lock(&self.sides[window % 2].letters[from * self.shards + shard]));
+            accept(&mut lock(&self.sides[window % 2].messages[from * self.shards + shard]));
         }
     }
 
@@ -85,8 +85,8 @@ impl<E> Exchange<E> {
     }
 
     /// Returns a guard that breaks the barrier if this thread panics, so that the others do not wait forever.
-    pub(super) fn watch(&self) -> Watch<'_> {
-        Watch { barrier: &self.barrier, ended_well: false }
+    pub(super) fn panic_guard(&self) -> PanicGuard<'_> {
+        PanicGuard { barrier: &self.barrier, is_disarmed: false }
     }
 }
 
@@ -153,21 +153,21 @@ impl Barrier {
 }
 
 /// Breaks the barrier if it is dropped without being disarmed, which means that its thread panicked.
-pub(super) struct Watch<'a> {
+pub(super) struct PanicGuard<'a> {
     barrier: &'a Barrier,
-    ended_well: bool,
+    is_disarmed: bool,
 }
 
-impl Watch<'_> {
+impl PanicGuard<'_> {
     /// Disarms the guard.
     pub(super) fn end(mut self) {
-        self.ended_well = true;
+        self.is_disarmed = true;
     }
 }
 
-impl Drop for Watch<'_> {
+impl Drop for PanicGuard<'_> {
     fn drop(&mut self) {
-        if !self.ended_well {
+        if !self.is_disarmed {
             self.barrier.broken.store(true, Ordering::Release);
             self.barrier.wake_all();
         }

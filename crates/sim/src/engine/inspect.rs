@@ -3,7 +3,7 @@
 use rumormill_core::{Instant, PeerId, Wire};
 
 use super::Engine;
-use crate::event::{EventOf, Form, Hold, Input};
+use crate::event::{EventOf, Hold, Input, Layout};
 use crate::inspection::{Clock, DiskEntry, DiskView, Inspection, Listed, PeerStatus, Pending, What};
 use crate::machine::Simulable;
 use crate::peers::disk::Held;
@@ -11,24 +11,24 @@ use crate::peers::{AWAY, BACKLOGGED, CRASHED, UP};
 use crate::recording::{Recording, name_of, text_of};
 use crate::shard::Shard;
 
-impl<P: Simulable, F: Form<P>> Engine<P, F> {
+impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     /// Returns a peer's runtime state, with at most `limit` items of each kind.
-    pub(super) fn look_at(&self, peerid: u32, limit: usize) -> Option<Inspection> {
-        let book = self.cell(peerid)?.book;
-        let (shard, index) = self.place_of(peerid);
+    pub(super) fn inspect_peer(&self, peerid: u32, limit: usize) -> Option<Inspection> {
+        let meta = self.cell(peerid)?.meta;
+        let (shard, index) = self.locate(peerid);
         let shard = &self.shards[shard];
-        let incarnation = u32::from(book.incarnation);
+        let incarnation = u32::from(meta.incarnation);
         let mut coming: Vec<(u64, &EventOf<P, F>)> =
             shard.calendar.entries().into_iter().filter(|(_, event)| event.to == peerid).collect();
         coming.sort_by_key(|(time, event)| (*time, event.from));
         let is_timer = |event: &EventOf<P, F>| matches!(event.input, Input::Timer(_)) && event.from == incarnation;
-        let timers = coming.iter().filter(|(_, event)| is_timer(event) && book.is(UP));
+        let timers = coming.iter().filter(|(_, event)| is_timer(event) && meta.is(UP));
         let inbox = coming.iter().filter(|(_, event)| matches!(event.input, Input::Message(_)));
         let backlog = shard.backlogs.get(&(index as u64));
         let waiting = backlog.into_iter().flat_map(|backlog| backlog.waiting());
         Some(Inspection {
-            status: status(book, backlog.map(|backlog| backlog.paused)),
-            activations: book.activations,
+            status: status(meta, backlog.map(|backlog| backlog.paused)),
+            activations: meta.activations,
             recorded: shard.recorder.count(peerid),
             clock: self.clock(shard, index),
             timers: Listed::of(timers.map(|(time, event)| pending(shard, Some(*time), event)), limit),
@@ -41,30 +41,31 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     fn clock(&self, shard: &Shard<P, F>, index: usize) -> Clock {
         let now = self.scheduler.now();
         shard.clocks.get(&(index as u64)).map_or(Clock { offset_ns: 0, drift_ppm: 0 }, |clock| Clock {
-            offset_ns: (i128::from(clock.shows(now)) - i128::from(now)).clamp(i64::MIN.into(), i64::MAX.into()) as i64,
+            offset_ns: (i128::from(clock.local_time(now)) - i128::from(now)).clamp(i64::MIN.into(), i64::MAX.into())
+                as i64,
             drift_ppm: clock.drift_ppm,
         })
     }
 }
 
-fn status(book: crate::peers::Book, backlog: Option<bool>) -> PeerStatus {
+fn status(meta: crate::peers::PeerMeta, backlog: Option<bool>) -> PeerStatus {
     match backlog {
-        Some(paused) if book.is(UP) && book.is(BACKLOGGED) => {
+        Some(paused) if meta.is(UP) && meta.is(BACKLOGGED) => {
             if paused {
                 PeerStatus::Paused
             } else {
                 PeerStatus::Slow
             }
         }
-        _ if book.is(UP) => PeerStatus::Up,
-        _ if book.is(AWAY) => PeerStatus::Away,
-        _ if book.is(CRASHED) => PeerStatus::Down,
+        _ if meta.is(UP) => PeerStatus::Up,
+        _ if meta.is(AWAY) => PeerStatus::Away,
+        _ if meta.is(CRASHED) => PeerStatus::Down,
         _ => PeerStatus::Absent,
     }
 }
 
 /// Describes a scheduled or queued input.
-fn pending<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, time: Option<u64>, event: &EventOf<P, F>) -> Pending {
+fn pending<P: Simulable, F: Layout<P>>(shard: &Shard<P, F>, time: Option<u64>, event: &EventOf<P, F>) -> Pending {
     let at = time.map(Instant::from_nanos);
     match &event.input {
         Input::Message(message) => {
@@ -83,7 +84,7 @@ fn pending<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, time: Option<u64>, eve
             Pending { at, what: What::Timer, from: None, name: name_of(&text), text, bytes: 0 }
         }
         Input::Fault(place) => {
-            let text = shard.timeline.get(*place as usize).map(|moment| moment.fault.to_string());
+            let text = shard.timeline.get(*place as usize).map(|scheduled| scheduled.fault.to_string());
             let text = text.unwrap_or_default();
             Pending { at, what: What::Request, from: None, name: "request".into(), text, bytes: 0 }
         }
@@ -91,7 +92,7 @@ fn pending<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, time: Option<u64>, eve
     }
 }
 
-fn disk<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, index: usize, limit: usize) -> DiskView {
+fn disk<P: Simulable, F: Layout<P>>(shard: &Shard<P, F>, index: usize, limit: usize) -> DiskView {
     let Some(disk) = shard.disks.get(&(index as u64)) else { return DiskView::default() };
     let (durable, outbox) = disk.store();
     let awaited = outbox.filter_map(|held| match held {

@@ -54,8 +54,8 @@ impl Scheduler {
     }
 
     /// Returns whether this (loaded) scheduler is consistent with the settings.
-    pub(crate) fn is_of(&self, settings: &Settings) -> bool {
-        let fresh = Self::new(settings, Model::new(&settings.plan.network.latency).least());
+    pub(crate) fn is_consistent_with(&self, settings: &Settings) -> bool {
+        let fresh = Self::new(settings, Model::new(&settings.plan.network.latency).minimum());
         let time_fits = self.time <= u64::MAX >> 1;
         let bucket = self.time >> BUCKET_BITS;
         let holds_now = |end: u64| end.is_multiple_of(self.width) && end > bucket && end - self.width <= bucket;

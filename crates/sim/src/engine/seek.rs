@@ -5,17 +5,17 @@ use rumormill_core::trace::EventId;
 
 use super::Engine;
 use super::scheduler::Step;
-use crate::event::Form;
+use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::recording::Recording;
 use crate::shard::probe::Probe;
 
-impl<P: Simulable, F: Form<P>> Engine<P, F> {
+impl<P: Simulable, F: Layout<P>> Engine<P, F> {
     /// Advances to just after `event`, but not beyond `until`, and returns whether it occurred. Other shards also
     /// process all their events of the same time.
-    pub(super) fn go_to(&mut self, event: EventId, until: u64) -> bool {
-        let owner = if event.peerid() == 0 { 0 } else { self.place_of(event.peerid()).0 };
-        self.look_for(Some(event));
+    pub(super) fn advance_to_event(&mut self, event: EventId, until: u64) -> bool {
+        let owner = if event.peerid() == 0 { 0 } else { self.locate(event.peerid()).0 };
+        self.set_sought_event(Some(event));
         loop {
             let statuses: Vec<_> = self.shards.iter().map(|shard| shard.shard_status()).collect();
             let step = self.scheduler.step(&statuses, until);
@@ -28,7 +28,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
                 shard.recorder.seek(None);
                 shard.run(end, time_max);
             });
-            self.settle();
+            self.deliver_outgoing();
             if let Some(time) = found_at {
                 self.scheduler.stopped(end, time);
                 return true;
@@ -41,15 +41,15 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
 
     /// Advances by about `activations` and at least one window, but not beyond `until`. Returns the outcome if the run
     /// has ended.
-    pub(super) fn go_some(&mut self, until: u64, activations: u64) -> Option<Outcome> {
-        self.look_for(None);
+    pub(super) fn advance_activations(&mut self, until: u64, activations: u64) -> Option<Outcome> {
+        self.set_sought_event(None);
         let enough = self.tally().events.saturating_add(activations);
         loop {
             let statuses: Vec<_> = self.shards.iter().map(|shard| shard.shard_status()).collect();
             let step = self.scheduler.step(&statuses, until);
             let (Step::Window { end, time_max } | Step::Part { end, time_max }) = step else { break };
             self.shards.iter_mut().for_each(|shard| shard.run(end, time_max));
-            self.settle();
+            self.deliver_outgoing();
             if matches!(step, Step::Part { .. }) || self.tally().events >= enough {
                 break;
             }
@@ -58,7 +58,7 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 
     /// Sets the event to seek, replacing the previous one.
-    pub(super) fn look_for(&mut self, event: Option<EventId>) {
+    pub(super) fn set_sought_event(&mut self, event: Option<EventId>) {
         for shard in &mut self.shards {
             shard.recorder.seek(event);
             if let Some(probe) = &mut shard.probe {
@@ -71,8 +71,8 @@ impl<P: Simulable, F: Form<P>> Engine<P, F> {
     }
 
     /// Installs probes that capture this peer's state and the sought event's message.
-    pub(super) fn put_probe(&mut self, peerid: u32, clone: fn(&P) -> P) {
-        let watched = (1..=self.settings.peers).contains(&peerid).then(|| self.place_of(peerid));
+    pub(super) fn install_probe(&mut self, peerid: u32, clone: fn(&P) -> P) {
+        let watched = (1..=self.settings.peers).contains(&peerid).then(|| self.locate(peerid));
         for (number, shard) in self.shards.iter_mut().enumerate() {
             shard.recorder.seek(None);
             let index = watched.filter(|(shard, _)| *shard == number).map(|(_, index)| index);

@@ -7,7 +7,7 @@ use rumormill_core::trace::Event as TraceEvent;
 use super::emit;
 use super::exchange::Exchange;
 use super::scheduler::{Scheduler, Step};
-use crate::event::{EventOf, Form};
+use crate::event::{EventOf, Layout};
 use crate::machine::Simulable;
 use crate::recording::Recording;
 use crate::shard::Shard;
@@ -30,7 +30,7 @@ pub(super) fn in_parallel<I: Send, T: Send>(inputs: Vec<I>, make: impl Fn(I) -> 
 }
 
 /// Advances a run with one thread for each shard. The calling thread runs the first shard.
-pub(super) fn advance<P: Simulable, F: Form<P>>(
+pub(super) fn advance<P: Simulable, F: Layout<P>>(
     shards: &mut [Shard<P, F>],
     scheduler: &mut Scheduler,
     until: u64,
@@ -42,14 +42,14 @@ pub(super) fn advance<P: Simulable, F: Form<P>>(
     std::thread::scope(|scope| {
         for (index, shard) in others.iter_mut().enumerate() {
             let exchange = &exchange;
-            scope.spawn(move || follow(exchange, shard, index + 1, start, until, &mut |_| {}));
+            scope.spawn(move || run_shard(exchange, shard, index + 1, start, until, &mut |_| {}));
         }
-        *scheduler = follow(&exchange, leader, 0, start, until, &mut |events| emit(events, sink));
+        *scheduler = run_shard(&exchange, leader, 0, start, until, &mut |events| emit(events, sink));
     });
 }
 
 /// The loop of one thread. All threads compute the same next window from the same statuses.
-fn follow<P: Simulable, F: Form<P>>(
+fn run_shard<P: Simulable, F: Layout<P>>(
     exchange: &Exchange<EventOf<P, F>>,
     shard: &mut Shard<P, F>,
     index: usize,
@@ -57,14 +57,14 @@ fn follow<P: Simulable, F: Form<P>>(
     until: u64,
     recorded: &mut dyn FnMut(&mut Vec<TraceEvent>),
 ) -> Scheduler {
-    let watch = exchange.watch();
-    let mut is_enough = false;
+    let panic_guard = exchange.panic_guard();
+    let mut is_last_window = false;
     for window in 0.. {
         let record = shard.take_record();
         exchange.post(window, index, shard.shard_status(), &mut shard.outgoing, record);
         // Another thread has panicked, and the scope propagates its panic.
-        let Ok(()) = exchange.meet() else { break };
-        exchange.collect(window, index, |letters| shard.accept(letters));
+        let Ok(()) = exchange.wait_for_all() else { break };
+        exchange.collect(window, index, |messages| shard.accept(messages));
         if F::Recorder::ON && index == 0 {
             let mut record = exchange.record(window);
             shard.read(&mut record);
@@ -72,22 +72,22 @@ fn follow<P: Simulable, F: Form<P>>(
         }
         if F::Recorder::ON && shard.monitor.is_some() {
             // The first shard may have just found a violation, which all shards must see before they decide.
-            exchange.correct(window, index, shard.shard_status());
-            let Ok(()) = exchange.meet() else { break };
+            exchange.update_status(window, index, shard.shard_status());
+            let Ok(()) = exchange.wait_for_all() else { break };
         }
         // Stop only here, after the output of a partial window has been exchanged.
-        if is_enough {
+        if is_last_window {
             break;
         }
         match scheduler.step(&exchange.statuses(window), until) {
             Step::Window { end, time_max } => shard.run(end, time_max),
             Step::Part { end, time_max } => {
                 shard.run(end, time_max);
-                is_enough = true;
+                is_last_window = true;
             }
             Step::Pause | Step::End => break,
         }
     }
-    watch.end();
+    panic_guard.end();
     scheduler
 }

@@ -13,7 +13,7 @@ pub const LATENCY_MIN: Duration = Duration::from_micros(100);
 /// The cap on sampled latencies, one hour. The lognormal distribution is unbounded.
 const LATENCY_MAX: f64 = 3.6e12;
 
-const LEAST: u64 = 100_000;
+const MIN_NANOS: u64 = 100_000;
 
 /// A latency distribution in nanoseconds, prepared for sampling.
 #[derive(Clone)]
@@ -28,34 +28,34 @@ pub(crate) enum Model {
 impl Model {
     pub(crate) fn new(latency: &Latency) -> Self {
         match latency {
-            Latency::Constant(latency) => Self::Constant(nanos(*latency).max(LEAST)),
+            Latency::Constant(latency) => Self::Constant(nanos(*latency).max(MIN_NANOS)),
             Latency::Uniform { min, max } => {
-                let min = nanos(*min).max(LEAST);
+                let min = nanos(*min).max(MIN_NANOS);
                 Self::Uniform { min, width: nanos(*max).max(min) - min + 1 }
             }
             Latency::LogNormal { min, median, sigma } => {
                 // The logarithm of zero is undefined, so a zero median is raised to one nanosecond.
                 let mu = libm::log(nanos(*median).max(1) as f64);
-                Self::LogNormal { min: nanos(*min).max(LEAST), mu, sigma: *sigma }
+                Self::LogNormal { min: nanos(*min).max(MIN_NANOS), mu, sigma: *sigma }
             }
             Latency::Matrix(matrix) | Latency::Sites { matrix, .. } => Self::Matrix(Arc::clone(matrix)),
             Latency::Regions(regions) => Self::Regions {
                 count: regions.names.len() as u32,
-                latency: regions.latency.iter().map(|&latency| nanos(latency).max(LEAST)).collect(),
+                latency: regions.latency.iter().map(|&latency| nanos(latency).max(MIN_NANOS)).collect(),
                 jitter: regions.jitter,
             },
             // Validation rejects any other model.
-            _ => Self::Constant(LEAST),
+            _ => Self::Constant(MIN_NANOS),
         }
     }
 
     /// Returns the minimum latency.
-    pub(crate) fn least(&self) -> u64 {
+    pub(crate) fn minimum(&self) -> u64 {
         match self {
             Self::Constant(latency) => *latency,
             Self::Uniform { min, .. } | Self::LogNormal { min, .. } => *min,
-            Self::Matrix(matrix) => matrix.round_trip_us.iter().map(|&us| one_way(us)).min().unwrap_or(LEAST),
-            Self::Regions { latency, .. } => latency.iter().copied().min().unwrap_or(LEAST),
+            Self::Matrix(matrix) => matrix.round_trip_us.iter().map(|&us| one_way(us)).min().unwrap_or(MIN_NANOS),
+            Self::Regions { latency, .. } => latency.iter().copied().min().unwrap_or(MIN_NANOS),
         }
     }
 
@@ -79,7 +79,7 @@ impl Model {
 }
 
 fn one_way(round_trip_us: u32) -> u64 {
-    (u64::from(round_trip_us) * 500).max(LEAST)
+    (u64::from(round_trip_us) * 500).max(MIN_NANOS)
 }
 
 /// Uses the Box-Muller transform of two uniform samples (Annals of Mathematical Statistics, 1958).
@@ -101,7 +101,7 @@ mod tests {
         let model = Model::new(latency);
         let mut all: Vec<u64> = (0..10_001).map(|seed| model.latency(&mut Rng::new(seed), from, to)).collect();
         all.sort_unstable();
-        assert!(all[0] >= model.least());
+        assert!(all[0] >= model.minimum());
         all
     }
 
@@ -121,14 +121,14 @@ mod tests {
     }
 
     #[test]
-    fn a_matrix_gives_half_of_the_round_trip() {
+    fn a_matrix_latency_is_half_of_the_round_trip_time() {
         let matrix = Latency::Matrix(Arc::new(Matrix { sites: 2, round_trip_us: vec![0, 30_000, 50_000, 2_000] }));
         let one = |from, to| drawn(&matrix, from, to)[0];
-        assert_eq!((one(1, 2), one(2, 1), one(4, 2), one(3, 1)), (15_000_000, 25_000_000, 1_000_000, LEAST));
+        assert_eq!((one(1, 2), one(2, 1), one(4, 2), one(3, 1)), (15_000_000, 25_000_000, 1_000_000, MIN_NANOS));
     }
 
     #[test]
-    fn regions_jitter_upwards() {
+    fn jitter_only_increases_a_region_latency() {
         let names = vec!["a".into(), "b".into()];
         let regions = Regions { names, latency: vec![MS, 40 * MS, 60 * MS, MS], jitter: 0.1 };
         let all = drawn(&Latency::Regions(Arc::new(regions)), 1, 4);
@@ -136,9 +136,9 @@ mod tests {
     }
 
     #[test]
-    fn short_latencies_are_lifted() {
-        assert_eq!(drawn(&Latency::Constant(Duration::ZERO), 1, 1)[10_000], LEAST);
-        assert_eq!(Duration::from_nanos(LEAST), LATENCY_MIN);
+    fn latencies_below_the_minimum_are_raised() {
+        assert_eq!(drawn(&Latency::Constant(Duration::ZERO), 1, 1)[10_000], MIN_NANOS);
+        assert_eq!(Duration::from_nanos(MIN_NANOS), LATENCY_MIN);
     }
 
     #[test]

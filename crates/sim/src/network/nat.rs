@@ -9,7 +9,7 @@ use std::sync::Arc;
 use rumormill_core::plan::{Fault, NatKind};
 use rumormill_core::time::nanos;
 
-use crate::faults::Moment;
+use crate::faults::ScheduledFault;
 use crate::peers::Sparse;
 
 /// Flags in the keys of entries, above the 24 bits of a peer number. A snapshot stores these keys among those of links.
@@ -23,7 +23,7 @@ const ANY: u32 = 0;
 #[derive(Clone, Default)]
 pub(crate) struct Nats {
     /// The NAT faults in effect. The last one that names a peer applies to it.
-    pub(super) faults: Vec<Arc<Moment>>,
+    pub(super) faults: Vec<Arc<ScheduledFault>>,
     /// When each entry expires.
     pub(super) entries: Sparse<u64>,
 }
@@ -38,13 +38,13 @@ pub(super) const fn is_entry(key: u64) -> bool {
 }
 
 impl Nats {
-    pub(super) fn apply(&mut self, moment: &Arc<Moment>) {
+    pub(super) fn apply(&mut self, scheduled: &Arc<ScheduledFault>) {
         // Remove the mappings of these peers, and the ports of theirs that others have learned.
         self.entries.retain(|&key, _| {
-            !moment.names(if key & SENT == 0 { (key & !RECEIVED) as u32 } else { (key >> 32) as u32 })
+            !scheduled.names(if key & SENT == 0 { (key & !RECEIVED) as u32 } else { (key >> 32) as u32 })
         });
-        self.faults.retain(|earlier| earlier.fault.peers() != moment.fault.peers());
-        self.faults.push(Arc::clone(moment));
+        self.faults.retain(|earlier| earlier.fault.peers() != scheduled.fault.peers());
+        self.faults.push(Arc::clone(scheduled));
     }
 
     pub(crate) fn is_empty(&self) -> bool {
@@ -53,7 +53,7 @@ impl Nats {
 
     /// A peer's NAT and its timeout.
     fn of(&self, peer: u32) -> (NatKind, u64) {
-        match self.faults.iter().rev().find(|moment| moment.names(peer)).map(|moment| &moment.fault) {
+        match self.faults.iter().rev().find(|scheduled| scheduled.names(peer)).map(|scheduled| &scheduled.fault) {
             Some(&Fault::Nat { kind, timeout, .. }) => (kind, nanos(timeout)),
             _ => (NatKind::Public, 0),
         }

@@ -21,7 +21,7 @@ fn fates(network: &mut Network) -> Vec<Fate> {
 }
 
 fn apply(network: &mut Network, fault: Fault) {
-    network.apply(&Arc::new(Moment::new(0, fault, 1, 10)));
+    network.apply(&Arc::new(ScheduledFault::new(0, fault, 1, 10)));
 }
 
 fn numbers<const N: usize>(numbers: [u32; N]) -> Peers {
@@ -31,12 +31,12 @@ fn numbers<const N: usize>(numbers: [u32; N]) -> Peers {
 const ON_TIME: u64 = 10_001_000;
 
 #[test]
-fn loss_and_duplication_happen_as_often_as_asked() {
+fn loss_and_duplication_match_their_probabilities() {
     let all = fates(&mut network(Conditions { loss: 0.3, duplication: 0.1, ..Conditions::default() }));
     let lost = all.iter().filter(|fate| **fate == Fate::Lost(Loss::Link)).count();
-    let doubled = all.iter().filter(|fate| **fate == Fate::Doubled(ON_TIME, ON_TIME)).count();
+    let duplicated = all.iter().filter(|fate| **fate == Fate::Duplicated(ON_TIME, ON_TIME)).count();
     assert!((2_850..3_150).contains(&lost), "{lost} lost");
-    assert!((630..770).contains(&doubled), "{doubled} doubled of those that were not lost");
+    assert!((630..770).contains(&duplicated), "{duplicated} duplicated of those that were not lost");
     assert!(
         fates(&mut network(Conditions { loss: 1.0, ..Conditions::default() }))
             .iter()
@@ -45,7 +45,7 @@ fn loss_and_duplication_happen_as_often_as_asked() {
 }
 
 #[test]
-fn reordering_holds_some_messages_back() {
+fn reordering_delays_a_fraction_of_the_messages() {
     let by = Duration::from_millis(5);
     let all = fates(&mut network(Conditions { reordering: 0.2, reordering_by: by, ..Conditions::default() }));
     let late = all.iter().filter(|fate| matches!(fate, Fate::Arrives(at) if *at > ON_TIME)).count();
@@ -63,16 +63,20 @@ fn a_link_of_limited_bandwidth_queues_and_overflows() {
     let taken = all.iter().take_while(|fate| matches!(fate, Fate::Arrives(_))).count() as u64;
     assert_eq!(taken, QUEUED_BYTES_PER_LINK / 100 + 1);
     assert_eq!(all[19_999], Fate::Lost(Loss::Full));
-    assert_eq!(network.fate(packet(2, 1, 0)), Fate::Arrives(ON_TIME + 100_000), "the other way is another link");
+    assert_eq!(
+        network.fate(packet(2, 1, 0)),
+        Fate::Arrives(ON_TIME + 100_000),
+        "the reverse direction is a separate link"
+    );
 }
 
 #[test]
-fn all_links_of_a_peer_share_its_line() {
+fn all_links_of_a_peer_share_its_upload_bandwidth() {
     // 100 bytes at 8 Mbit/s take 100 µs on the uplink, and another 100 µs on a link of the same bandwidth.
     let mut shared = network(Conditions { upload: Some(8_000_000), ..Conditions::default() });
     let arrivals = [2, 3, 4].map(|to| shared.fate(packet(1, to, to)));
     assert_eq!(arrivals, [1, 2, 3].map(|before| Fate::Arrives(ON_TIME + before * 100_000)));
-    assert_eq!(shared.fate(packet(2, 3, 0)), Fate::Arrives(ON_TIME + 100_000), "another peer has its own");
+    assert_eq!(shared.fate(packet(2, 3, 0)), Fate::Arrives(ON_TIME + 100_000), "each peer has its own uplink");
     let narrow = Conditions { bandwidth: Some(8_000_000), upload: Some(8_000_000), ..Conditions::default() };
     assert_eq!(network(narrow).fate(packet(1, 2, 0)), Fate::Arrives(ON_TIME + 200_000));
 }
@@ -86,7 +90,7 @@ fn conditions_add_delay() {
 }
 
 #[test]
-fn a_partition_separates_groups_and_the_rest() {
+fn a_partition_separates_its_groups_and_the_unlisted_peers() {
     let mut network = network(Conditions::default());
     apply(&mut network, Fault::Partition { groups: vec![numbers([1, 2]), numbers([2, 3])] });
     let mut passes = |from, to| matches!(network.fate(packet(from, to, 0)), Fate::Arrives(_));
@@ -99,7 +103,7 @@ fn a_partition_separates_groups_and_the_rest() {
 }
 
 #[test]
-fn a_cut_is_one_way_unless_asked() {
+fn a_cut_is_one_way_unless_both_is_set() {
     let mut network = network(Conditions::default());
     apply(&mut network, Fault::Cut { from: numbers([1]), to: numbers([2, 3]), both: false });
     apply(&mut network, Fault::Cut { from: numbers([4]), to: numbers([5]), both: true });
@@ -109,7 +113,7 @@ fn a_cut_is_one_way_unless_asked() {
 }
 
 #[test]
-fn the_last_conditions_of_a_link_hold() {
+fn the_latest_conditions_of_a_link_apply() {
     let mut network = network(Conditions::default());
     let lossy = Conditions { loss: 1.0, ..Conditions::default() };
     let link = |conditions| Fault::Link { from: numbers([1]), to: Peers::All, conditions };
@@ -125,7 +129,7 @@ fn the_last_conditions_of_a_link_hold() {
 }
 
 #[test]
-fn a_draw_depends_on_seed_sender_and_count_alone() {
+fn message_loss_is_determined_by_the_seed() {
     let conditions = Conditions { loss: 0.5, ..Conditions::default() };
     let (one, other) = (fates(&mut network(conditions)), fates(&mut network(conditions)));
     assert_eq!(one, other);

@@ -64,7 +64,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn messages_beyond_the_bound_come_back_and_timers_wait() {
+    fn a_full_backlog_rejects_messages_but_accepts_timers() {
         let mut backlog = Backlog::default();
         for number in 0..WAITING_PER_PEER {
             assert_eq!(backlog.push(number, true), None);

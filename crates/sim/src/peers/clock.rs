@@ -18,19 +18,19 @@ pub(crate) const DRIFT_PPM_MAX: u32 = 500_000;
 
 impl Clock {
     /// Returns whether the drift is within bounds, which also keeps the clock moving forward.
-    pub(crate) fn is_sound(&self) -> bool {
+    pub(crate) fn is_valid(&self) -> bool {
         self.drift_ppm.unsigned_abs() <= DRIFT_PPM_MAX
     }
 
     /// Converts the run's time to local time, saturating at zero.
-    pub(crate) fn shows(&self, time: u64) -> u64 {
+    pub(crate) fn local_time(&self, time: u64) -> u64 {
         let passed = i128::from(time.saturating_sub(self.since)) * (MILLION + i128::from(self.drift_ppm)) / MILLION;
         let shown = i128::from(self.since) + i128::from(self.offset_ns) + passed;
         u64::try_from(shown.max(0)).unwrap_or(u64::MAX)
     }
 
     /// Converts a duration on this clock to a duration in the run's time.
-    pub(crate) fn takes(&self, span: u64) -> u64 {
+    pub(crate) fn run_duration(&self, span: u64) -> u64 {
         let taken = i128::from(span) * MILLION / (MILLION + i128::from(self.drift_ppm));
         u64::try_from(taken).unwrap_or(u64::MAX)
     }
@@ -41,13 +41,13 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_clock_jumps_and_drifts() {
+    fn a_skewed_clock_applies_its_offset_and_drift() {
         let fast = Clock { since: 1_000, offset_ns: 500, drift_ppm: 100_000 };
-        assert_eq!((fast.shows(1_000), fast.shows(2_000)), (1_500, 2_600));
-        assert_eq!(fast.takes(1_100), 1_000);
+        assert_eq!((fast.local_time(1_000), fast.local_time(2_000)), (1_500, 2_600));
+        assert_eq!(fast.run_duration(1_100), 1_000);
         let slow = Clock { since: 1_000, offset_ns: -5_000, drift_ppm: -500_000 };
-        assert_eq!((slow.shows(1_000), slow.shows(11_000)), (0, 1_000));
-        assert_eq!(slow.takes(1_000), 2_000);
-        assert_eq!(Clock { since: 0, offset_ns: i64::MAX, drift_ppm: 500_000 }.shows(u64::MAX), u64::MAX);
+        assert_eq!((slow.local_time(1_000), slow.local_time(11_000)), (0, 1_000));
+        assert_eq!(slow.run_duration(1_000), 2_000);
+        assert_eq!(Clock { since: 0, offset_ns: i64::MAX, drift_ppm: 500_000 }.local_time(u64::MAX), u64::MAX);
     }
 }

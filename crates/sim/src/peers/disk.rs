@@ -92,7 +92,7 @@ impl<W> Disk<W> {
         (key, before)
     }
 
-    pub(crate) fn suffer(&mut self, fault: DiskFault, mut draw: Rng) {
+    pub(crate) fn apply_fault(&mut self, fault: DiskFault, mut draw: Rng) {
         match fault {
             DiskFault::Copy => self.faults.copy.clone_from(&self.durable),
             DiskFault::RollBack { detected } => {
@@ -194,7 +194,7 @@ impl<W> Disk<W> {
     }
 
     /// Restores a disk from a snapshot.
-    pub(crate) fn put_back(durable: BTreeMap<Vec<u8>, Vec<u8>>, outbox: impl IntoIterator<Item = Held<W>>) -> Self {
+    pub(crate) fn restore(durable: BTreeMap<Vec<u8>, Vec<u8>>, outbox: impl IntoIterator<Item = Held<W>>) -> Self {
         Self { durable, outbox: outbox.into_iter().collect(), ..Self::default() }
     }
 }
@@ -219,7 +219,7 @@ mod tests {
     }
 
     #[test]
-    fn effects_leave_once_what_came_before_is_durable() {
+    fn effects_are_released_once_earlier_writes_are_durable() {
         let mut disk = writing(2);
         assert_eq!((disk.release(9), disk.get(&[0])), (None, None));
         assert_eq!((disk.release(10), disk.get(&[0])), (Some('a'), Some(vec![1])));
@@ -229,7 +229,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crash_keeps_at_most_a_prefix() {
+    fn a_crash_keeps_at_most_a_prefix_of_the_pending_writes() {
         let mut kept_some = 0;
         for seed in 0..500 {
             let mut disk = writing(8);
@@ -245,7 +245,7 @@ mod tests {
     }
 
     #[test]
-    fn a_scan_sees_the_keys_of_its_prefix_in_order() {
+    fn a_scan_visits_the_keys_with_its_prefix_in_order() {
         let mut disk: Disk<()> = Disk::default();
         disk.apply([write("b/2", "x"), write("a", "y"), write("b/1", "z"), write("c", "w"), ("a".into(), None)]);
         let mut seen = Vec::new();
@@ -255,7 +255,7 @@ mod tests {
     }
 
     #[test]
-    fn what_waits_is_bounded() {
+    fn the_outbox_is_bounded() {
         let mut disk = Disk::default();
         (0..HELD_PER_PEER).for_each(|_| disk.hold(Held::Effect(())).unwrap());
         disk.hold(Held::Effect(())).unwrap_err();

@@ -6,7 +6,7 @@ use ed25519_dalek::{Signer, SigningKey, VerifyingKey};
 use rumormill_core::{PeerId, Signature};
 
 /// The number of slots (512 KiB) in the cache of valid signatures. A new entry evicts the one in its slot.
-const REMEMBERED: usize = 1 << 14;
+const CACHE_SLOTS: usize = 1 << 14;
 
 /// The keys of all peers, derived lazily. A run without signatures derives none.
 pub(crate) struct Keys {
@@ -15,12 +15,12 @@ pub(crate) struct Keys {
     made: OnceLock<Box<[OnceLock<SigningKey>]>>,
     /// A direct-mapped cache of the BLAKE3 hashes of verified (public key, signature, bytes). Many peers verify the
     /// same message, and the cache lets them share one verification.
-    good: Mutex<Box<[[u8; 32]]>>,
+    verified: Mutex<Box<[[u8; 32]]>>,
 }
 
 impl Keys {
     pub(crate) fn new(seed: u64, peers: u32) -> Self {
-        Self { seed, peers, made: OnceLock::new(), good: Mutex::default() }
+        Self { seed, peers, made: OnceLock::new(), verified: Mutex::default() }
     }
 
     pub(crate) fn sign(&self, me: PeerId, bytes: &[u8]) -> Signature {
@@ -40,20 +40,20 @@ impl Keys {
         let mut hasher = blake3::Hasher::new();
         hasher.update(key).update(&signature.0).update(bytes);
         let hash = *hasher.finalize().as_bytes();
-        let place = usize::from(u16::from_le_bytes([hash[0], hash[1]])) % REMEMBERED;
-        if self.good.lock().unwrap_or_else(PoisonError::into_inner).get(place) == Some(&hash) {
+        let place = usize::from(u16::from_le_bytes([hash[0], hash[1]])) % CACHE_SLOTS;
+        if self.verified.lock().unwrap_or_else(PoisonError::into_inner).get(place) == Some(&hash) {
             return true;
         }
         let parsed = ed25519_dalek::Signature::from_bytes(&signature.0);
-        let good = VerifyingKey::from_bytes(key).is_ok_and(|key| key.verify_strict(bytes, &parsed).is_ok());
-        if good {
-            let mut remembered = self.good.lock().unwrap_or_else(PoisonError::into_inner);
-            if remembered.is_empty() {
-                *remembered = vec![[0; 32]; REMEMBERED].into();
+        let verified = VerifyingKey::from_bytes(key).is_ok_and(|key| key.verify_strict(bytes, &parsed).is_ok());
+        if verified {
+            let mut cache = self.verified.lock().unwrap_or_else(PoisonError::into_inner);
+            if cache.is_empty() {
+                *cache = vec![[0; 32]; CACHE_SLOTS].into();
             }
-            remembered[place] = hash;
+            cache[place] = hash;
         }
-        good
+        verified
     }
 
     fn key(&self, peer: PeerId) -> Option<&SigningKey> {
@@ -71,18 +71,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn only_the_author_signs() {
+    fn a_signature_verifies_only_for_its_author_and_message() {
         let keys = Keys::new(1, 3);
         let signature = keys.sign(PeerId(2), b"hello");
         assert!(keys.verify(PeerId(2), b"hello", &signature));
-        assert!(keys.verify(PeerId(2), b"hello", &signature), "also from memory");
+        assert!(keys.verify(PeerId(2), b"hello", &signature), "also from the cache");
         assert!(!keys.verify(PeerId(2), b"hullo", &signature));
         assert!(!keys.verify(PeerId(3), b"hello", &signature));
         assert!(!keys.verify(PeerId(4), b"hello", &signature));
         assert!(!keys.verify(PeerId(0), b"hello", &signature));
         assert!(!Keys::new(2, 3).verify(PeerId(2), b"hello", &signature));
         let public = keys.public(PeerId(2)).unwrap();
-        assert!(Keys::new(2, 3).verify_key(&public, b"hello", &signature), "whoever knows the key can check");
+        assert!(Keys::new(2, 3).verify_key(&public, b"hello", &signature), "the public key suffices to verify");
         assert_eq!(keys.public(PeerId(4)), None);
     }
 }

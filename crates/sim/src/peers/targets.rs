@@ -119,7 +119,7 @@ impl Targets {
     }
 
     /// Restores a peer's status from a snapshot.
-    pub(crate) fn put_back(&mut self, number: u16, index: usize, target_state: TargetState) {
+    pub(crate) fn restore(&mut self, number: u16, index: usize, target_state: TargetState) {
         let target = &mut self.all[usize::from(number)];
         target.target_states[index] = target_state;
         target.reported += u32::from(target_state != TargetState::Unknown);

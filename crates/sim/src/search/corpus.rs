@@ -16,7 +16,7 @@ use crate::shard::coverage::Hit;
 const CELLS_MAX: usize = 1 << 18;
 
 /// The maximum number of paths kept for one value.
-const WAYS_MAX: usize = 16;
+const PATHS_MAX: usize = 16;
 
 /// The maximum number of sampled values among which the rarest is chosen.
 const CANDIDATES_MAX: u64 = 12;
@@ -29,12 +29,12 @@ const CHOICE_WEIGHT: u64 = 16;
 pub(super) struct Path {
     pub(super) seed: u64,
     pub(super) peers: u32,
-    pub(super) turns: Vec<Turn>,
+    pub(super) reseedings: Vec<Reseeding>,
 }
 
 /// A reseeding of the director after all events up to `time`.
 #[derive(Clone, Copy)]
-pub(super) struct Turn {
+pub(super) struct Reseeding {
     pub(super) time: u64,
     pub(super) seed: u64,
     /// The peer that was activated last.
@@ -47,7 +47,7 @@ struct Cell {
     /// The number of times that it was chosen.
     chosen: u64,
     /// Paths that reach the value while faults are still possible, each from a different seed.
-    ways: Vec<(Arc<Path>, Hit)>,
+    paths: Vec<(Arc<Path>, Hit)>,
 }
 
 #[derive(Default)]
@@ -64,7 +64,7 @@ impl Item {
     fn cell(&mut self, key: u64) -> Option<&mut Cell> {
         if self.cells.len() < CELLS_MAX && !self.index.contains_key(&key) {
             self.index.insert(key, self.cells.len());
-            self.cells.push(Cell { runs: 0, chosen: 0, ways: Vec::new() });
+            self.cells.push(Cell { runs: 0, chosen: 0, paths: Vec::new() });
         }
         self.index.get(&key).map(|&place| &mut self.cells[place])
     }
@@ -93,13 +93,13 @@ impl Corpus {
             if !window.contains(&hit.time) {
                 continue;
             }
-            let mut place = cell.ways.iter().position(|(known, _)| known.seed == path.seed);
-            if place.is_none() && cell.ways.len() == WAYS_MAX {
-                place = Some(rng.below(WAYS_MAX as u64) as usize);
+            let mut place = cell.paths.iter().position(|(known, _)| known.seed == path.seed);
+            if place.is_none() && cell.paths.len() == PATHS_MAX {
+                place = Some(rng.below(PATHS_MAX as u64) as usize);
             }
-            match place.map(|place| &mut cell.ways[place]) {
-                None => cell.ways.push((Arc::clone(path), *hit)),
-                Some(way) if hit.cost < way.1.cost || rng.chance(0.1) => *way = (Arc::clone(path), *hit),
+            match place.map(|place| &mut cell.paths[place]) {
+                None => cell.paths.push((Arc::clone(path), *hit)),
+                Some(kept) if hit.cost < kept.1.cost || rng.chance(0.1) => *kept = (Arc::clone(path), *hit),
                 Some(_) => {}
             }
         }
@@ -115,10 +115,10 @@ impl Corpus {
         let (_, item) =
             items.find(|(place, item)| draw.checked_sub(weight(*place, item)).map(|rest| draw = rest).is_none())?;
         let candidates = (0..=rng.below(CANDIDATES_MAX)).map(|_| rng.below(item.cells.len() as u64) as usize);
-        let usable = candidates.filter(|&place| !item.cells[place].ways.is_empty());
+        let usable = candidates.filter(|&place| !item.cells[place].paths.is_empty());
         let place = usable.min_by_key(|&place| item.cells[place].runs + CHOICE_WEIGHT * item.cells[place].chosen)?;
         item.cells[place].chosen += 1;
-        (0..2).filter_map(|_| rng.choose(&item.cells[place].ways)).min_by_key(|(_, hit)| hit.cost).cloned()
+        (0..2).filter_map(|_| rng.choose(&item.cells[place].paths)).min_by_key(|(_, hit)| hit.cost).cloned()
     }
 
     pub(super) fn covered(&self) -> Covered {

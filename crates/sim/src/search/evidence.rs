@@ -65,7 +65,7 @@ impl Witnessed {
 }
 
 /// Returns the first gap in a search whose runs all passed, apart from those that it allows.
-pub(super) fn judge(search: &Search<'_>, summary: &Summary, witnessed: &Witnessed) -> Option<Inconclusive> {
+pub(super) fn find_gap(search: &Search<'_>, summary: &Summary, witnessed: &Witnessed) -> Option<Inconclusive> {
     let Operations { invoked, succeeded, failed } = summary.activity.all_operations();
     let Handlers { message, timer, request, .. } = summary.activity.handlers;
     let needs_operations = witnessed.0.iter().find_map(|(name, best)| match best {

@@ -9,7 +9,7 @@ use serde::{Deserialize, Serialize};
 
 use super::corpus::{Corpus, Covered};
 use super::evidence::{self, Witnessed};
-use super::{Activity, Finding, Findings, Search, minimize};
+use super::{Activity, Finding, Findings, Search, shrinker};
 use crate::lock_step::wire::REFUSED;
 use crate::machine::{CheckedEngine, Control};
 use crate::testing::Summary;
@@ -134,7 +134,8 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
     }
     (summary.properties, summary.vacuous) =
         search.subject.names().into_iter().partition(|name| witnessed.is_seen(name));
-    let inconclusive = (failure.is_none() && summary.seeds > 0).then(|| evidence::judge(search, &summary, &witnessed));
+    let inconclusive =
+        (failure.is_none() && summary.seeds > 0).then(|| evidence::find_gap(search, &summary, &witnessed));
     summary.message_orders = corpus.values(0);
     for (item, coverage) in (1..).zip(search.subject.coverage.iter()) {
         match coverage.probe {
@@ -170,7 +171,7 @@ pub(super) fn merge(search: &Search<'_>, parts: Vec<Part>) -> Findings {
                 community,
                 check_codec,
             };
-            minimize::confirm(search, settings, Digest(digest), summary.events, branched_at)
+            shrinker::confirm(search, settings, Digest(digest), summary.events, branched_at)
         }
         Failed::Nondeterminism { seed, text } => Some(Finding::Nondeterminism { seed, text }),
         Failed::Invalid { seed, text } => Some(Finding::Invalid { seed, text }),

@@ -9,7 +9,7 @@ use crate::Settings;
 
 /// A fault that is in effect.
 #[derive(Clone, Debug, PartialEq, Eq, PartialOrd, Ord)]
-pub(super) enum Lasting {
+pub(super) enum ActiveFault {
     /// The name of a fault, and its peer.
     Peer(&'static str, u32),
     /// A partition or a cut.
@@ -35,16 +35,16 @@ pub(super) fn is_recovery(fault: &Fault) -> bool {
 }
 
 /// Removes redundant recoveries from a time-ordered plan, and returns the faults still in effect at its end.
-pub(super) fn tidy(settings: &mut Settings) -> BTreeSet<Lasting> {
+pub(super) fn remove_redundant_recoveries(settings: &mut Settings) -> BTreeSet<ActiveFault> {
     let (seed, count, usual) = (settings.seed, settings.peers, settings.plan.network.conditions);
     let stops_peers = settings.plan.faults.iter().any(|timed| matches!(timed.fault, Fault::Disk { .. }));
-    let mut lasting = BTreeSet::new();
+    let mut active = BTreeSet::new();
     settings.plan.faults.retain(|timed| {
-        let (fault, before) = (&timed.fault, lasting.len());
+        let (fault, before) = (&timed.fault, active.len());
         let each = |name, peers: &Peers| {
-            peers.resolve(seed, count).into_iter().map(|peer| Lasting::Peer(name, peer)).collect()
+            peers.resolve(seed, count).into_iter().map(|peer| ActiveFault::Peer(name, peer)).collect()
         };
-        let affected: Vec<Lasting> = match fault {
+        let affected: Vec<ActiveFault> = match fault {
             Fault::Crash { peers } | Fault::Shutdown { peers } | Fault::Restart { peers, .. } => each("down", peers),
             Fault::Disk { peers, fault: DiskFault::Fill | DiskFault::Free } => each("full", peers),
             Fault::Disk { peers, fault } if *fault != DiskFault::Copy => each("down", peers),
@@ -52,35 +52,37 @@ pub(super) fn tidy(settings: &mut Settings) -> BTreeSet<Lasting> {
             Fault::Slow { peers, .. } => each("slow", peers),
             Fault::Nat { peers, .. } => each("behind a NAT", peers),
             Fault::Clock { peers, .. } => each("skewed", peers),
-            Fault::Partition { .. } | Fault::Cut { .. } => vec![Lasting::Partition],
-            Fault::Link { from, to, .. } => vec![Lasting::Link(format!("{from:?} {to:?}"))],
-            Fault::Heal => {
-                lasting.iter().filter(|it| matches!(it, Lasting::Partition | Lasting::Link(_))).cloned().collect()
-            }
+            Fault::Partition { .. } | Fault::Cut { .. } => vec![ActiveFault::Partition],
+            Fault::Link { from, to, .. } => vec![ActiveFault::Link(format!("{from:?} {to:?}"))],
+            Fault::Heal => active
+                .iter()
+                .filter(|it| matches!(it, ActiveFault::Partition | ActiveFault::Link(_)))
+                .cloned()
+                .collect(),
             Fault::Conditions(conditions) => {
                 let is_usual = *conditions == usual || is_recovery(fault);
                 if is_usual {
-                    lasting.remove(&Lasting::Conditions)
+                    active.remove(&ActiveFault::Conditions)
                 } else {
-                    lasting.insert(Lasting::Conditions)
+                    active.insert(ActiveFault::Conditions)
                 };
-                return !is_recovery(fault) || usual != Conditions::default() || lasting.len() < before;
+                return !is_recovery(fault) || usual != Conditions::default() || active.len() < before;
             }
             Fault::Intercept { messages, action: Intercept::Release } if *messages == Messages::ALL => {
-                lasting.iter().filter(|it| matches!(it, Lasting::Hold(_))).cloned().collect()
+                active.iter().filter(|it| matches!(it, ActiveFault::Hold(_))).cloned().collect()
             }
             Fault::Intercept { messages, action: Intercept::Hold | Intercept::Release } => {
-                vec![Lasting::Hold(format!("{messages:?}"))]
+                vec![ActiveFault::Hold(format!("{messages:?}"))]
             }
             _ => Vec::new(),
         };
         if !is_recovery(fault) {
-            lasting.extend(affected);
+            active.extend(affected);
             return true;
         }
-        affected.iter().for_each(|ended| _ = lasting.remove(ended));
+        affected.iter().for_each(|ended| _ = active.remove(ended));
         // A restart also revives peers that a damaged or full disk stopped.
-        lasting.len() < before || matches!(fault, Fault::Restart { .. }) && stops_peers
+        active.len() < before || matches!(fault, Fault::Restart { .. }) && stops_peers
     });
-    lasting
+    active
 }

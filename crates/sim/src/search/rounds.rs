@@ -9,7 +9,7 @@ use rumormill_core::dynamic::Dynamic;
 use rumormill_core::plan::Fault;
 use rumormill_core::{Duration, Instant, Outcome, Rng};
 
-use super::corpus::{Corpus, Path, Turn};
+use super::corpus::{Corpus, Path, Reseeding};
 use super::evidence::Witnessed;
 use super::part::{Failed, Part};
 use super::subject::{Purpose, advance, guarded};
@@ -23,7 +23,7 @@ use crate::{Settings, Verdict, explore};
 
 /// The numbers of seeds and of branch points in one round of a guided search.
 const SEEDS_PER_ROUND: u64 = 8;
-const MOMENTS_PER_ROUND: usize = 24;
+const POINTS_PER_ROUND: usize = 24;
 
 /// The seeds in one round of an unguided search, for each thread.
 const SEEDS_PER_THREAD: u64 = 64;
@@ -36,7 +36,7 @@ enum Job {
     /// Branches from one point of a run, with a budget of about `events` events.
     Branches {
         path: Arc<Path>,
-        moment: Hit,
+        point: Hit,
         rng: Rng,
         events: u64,
     },
@@ -44,7 +44,7 @@ enum Job {
 
 /// The result of a job.
 #[derive(Default)]
-struct Done {
+struct JobOutput {
     totals: Summary,
     witnessed: Witnessed,
     /// Each run's path, coverage, and the times at which faults were possible.
@@ -52,7 +52,7 @@ struct Done {
     failure: Option<Failed>,
 }
 
-impl Done {
+impl JobOutput {
     fn witness(&mut self, run: &CheckedEngine) {
         let shard = &run.shards[0];
         shard.monitor.iter().for_each(|monitor| self.witnessed.add(monitor.evidence(shard.tally.up)));
@@ -77,26 +77,26 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
         let jobs: Vec<Job> = if branches_are_next {
             let events = seed_events / summary.seeds.max(1);
             let job = |peers| {
-                let (path, moment) = corpus.choose(peers, &mut rng)?;
-                Some(Job::Branches { path, moment, rng: Rng::new(rng.next_u64()), events })
+                let (path, point) = corpus.choose(peers, &mut rng)?;
+                Some(Job::Branches { path, point, rng: Rng::new(rng.next_u64()), events })
             };
-            std::mem::take(&mut sizes).into_iter().cycle().take(MOMENTS_PER_ROUND).filter_map(job).collect()
+            std::mem::take(&mut sizes).into_iter().cycle().take(POINTS_PER_ROUND).filter_map(job).collect()
         } else if seeds.is_empty() {
             break;
         } else {
             let count = if is_guided { SEEDS_PER_ROUND } else { SEEDS_PER_THREAD * u64::from(search.threads) };
             seeds.by_ref().take(count as usize).map(Job::Seed).collect()
         };
-        for mut done in run_jobs(search, &jobs, &is_over) {
-            summary.add(&mut done.totals);
-            witnessed.merge(done.witnessed);
+        for mut output in run_jobs(search, &jobs, &is_over) {
+            summary.add(&mut output.totals);
+            witnessed.merge(output.witnessed);
             if is_guided && !branches_are_next {
-                seed_events += done.totals.events;
-                sizes.extend(done.runs.iter().map(|(path, ..)| path.peers));
+                seed_events += output.totals.events;
+                sizes.extend(output.runs.iter().map(|(path, ..)| path.peers));
             }
-            done.runs.into_iter().for_each(|(path, hits, window)| corpus.add(&path.into(), &hits, &window, &mut rng));
-            done.failure.iter().for_each(|failed| failed.cause().add_to(&mut causes));
-            failure = failure.or(done.failure);
+            output.runs.into_iter().for_each(|(path, hits, window)| corpus.add(&path.into(), &hits, &window, &mut rng));
+            output.failure.iter().for_each(|failed| failed.cause().add_to(&mut causes));
+            failure = failure.or(output.failure);
         }
         branches_are_next = is_guided && !branches_are_next;
     }
@@ -105,24 +105,24 @@ pub(super) fn run(search: &Search<'_>, mut seeds: RangeInclusive<u64>) -> Part {
 }
 
 /// Returns the results of the jobs in order, up to the first failure unless all seeds are wanted.
-fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Sync)) -> Vec<Done> {
+fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Sync)) -> Vec<JobOutput> {
     let Some(last) = (jobs.len() as u64).checked_sub(1) else { return Vec::new() };
     let results = Mutex::new(Vec::new());
     let run = |index: u64| {
-        let mut done = Done::default();
+        let mut output = JobOutput::default();
         let (seed, result) = match &jobs[index as usize] {
             _ if is_over() => return Verdict::Holds,
-            &Job::Seed(seed) => (seed, guarded(|| search.run_seed(seed, &mut done, is_over))),
-            Job::Branches { path, moment, rng, events } => {
-                (path.seed, guarded(|| search.branch(path, moment, rng.clone(), *events, &mut done, is_over)))
+            &Job::Seed(seed) => (seed, guarded(|| search.run_seed(seed, &mut output, is_over))),
+            Job::Branches { path, point, rng, events } => {
+                (path.seed, guarded(|| search.branch(path, point, rng.clone(), *events, &mut output, is_over)))
             }
         };
         if let Err(text) = result {
             (search.progress)(Progress::Tried { seed, outcome: Outcome::Failed });
-            done.failure = Some(Failed::Invalid { seed, text });
+            output.failure = Some(Failed::Invalid { seed, text });
         }
-        let stops = done.failure.is_some() && !search.tries_all_seeds;
-        results.lock().unwrap_or_else(PoisonError::into_inner).push((index, done));
+        let stops = output.failure.is_some() && !search.tries_all_seeds;
+        results.lock().unwrap_or_else(PoisonError::into_inner).push((index, output));
         if stops { Verdict::Fails(String::new()) } else { Verdict::Holds }
     };
     let threads = search.threads.min(jobs.len() as u32);
@@ -130,7 +130,7 @@ fn run_jobs(search: &Search<'_>, jobs: &[Job], is_over: &(dyn Fn() -> bool + Syn
         explore(0..=last, threads, run, |_| {}, &AtomicBool::new(false)).failing.map_or(last, |(index, _)| index);
     let mut results = results.into_inner().unwrap_or_else(PoisonError::into_inner);
     results.sort_by_key(|(index, _)| *index);
-    results.into_iter().take_while(|(index, _)| *index <= last).map(|(_, done)| done).collect()
+    results.into_iter().take_while(|(index, _)| *index <= last).map(|(_, output)| output).collect()
 }
 
 impl Search<'_> {
@@ -138,7 +138,7 @@ impl Search<'_> {
         Settings { seed, ..(self.settings)(seed) }
     }
 
-    fn run_seed(&self, seed: u64, done: &mut Done, is_over: &dyn Fn() -> bool) -> Result<(), String> {
+    fn run_seed(&self, seed: u64, output: &mut JobOutput, is_over: &dyn Fn() -> bool) -> Result<(), String> {
         let settings = self.settings_of(seed);
         let mut run = self.subject.start(&settings, Purpose::Search)?;
         run.shards[0].activity = Some(Box::default());
@@ -146,30 +146,34 @@ impl Search<'_> {
         let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, is_over) else { return Ok(()) };
         let report = run.report();
         let mut outcome = report.outcome;
-        done.witness(&run);
+        output.witness(&run);
         if outcome != Outcome::Completed {
-            done.failure = Some(Failed::of(&run, None));
+            output.failure = Some(Failed::of(&run, None));
         } else if (seed - self.seeds.start()).is_multiple_of(RERUN_EVERY) {
             let mut again = self.subject.start(&settings, Purpose::Audit)?;
             let Some(()) = advance(&mut again, Instant::MAX, &mut |_| {}, is_over) else { return Ok(()) };
             outcome = again.report().outcome;
-            done.witness(&again);
+            output.witness(&again);
             if outcome != Outcome::Completed {
-                done.failure = Some(Failed::of(&again, None));
+                output.failure = Some(Failed::of(&again, None));
             } else if again.report().digest != report.digest {
                 let text = self.subject.describe_nondeterminism(&settings);
-                (outcome, done.failure) = (Outcome::Failed, Some(Failed::Nondeterminism { seed, text }));
+                (outcome, output.failure) = (Outcome::Failed, Some(Failed::Nondeterminism { seed, text }));
             }
         }
         (self.progress)(Progress::Tried { seed, outcome });
-        done.totals.events = report.events;
-        if done.failure.is_none() {
-            let (faults, totals) = (run.fault_counts(), &mut done.totals);
+        output.totals.events = report.events;
+        if output.failure.is_none() {
+            let (faults, totals) = (run.fault_counts(), &mut output.totals);
             (totals.seeds, totals.sent, totals.dropped) = (1, report.messages.sent, report.messages.dropped);
             (totals.crashes, totals.faults_planned, totals.faults_applied) =
                 (faults.crashes, faults.planned, faults.applied);
             totals.activity = run.shards[0].take_activity(report.virtual_time);
-            done.runs.push((Path { seed, peers: settings.peers, turns: Vec::new() }, take_hits(&mut run), window));
+            output.runs.push((
+                Path { seed, peers: settings.peers, reseedings: Vec::new() },
+                take_hits(&mut run),
+                window,
+            ));
         }
         Ok(())
     }
@@ -178,60 +182,62 @@ impl Search<'_> {
     fn branch(
         &self,
         path: &Path,
-        moment: &Hit,
+        point: &Hit,
         mut rng: Rng,
         budget: u64,
-        done: &mut Done,
+        output: &mut JobOutput,
         is_over: &dyn Fn() -> bool,
     ) -> Result<(), String> {
         let settings = self.settings_of(path.seed);
         let replay = |totals: &mut Summary| -> Result<_, String> {
             let mut run = self.subject.start(&settings, Purpose::Search)?;
             let go_to = |run: &mut CheckedEngine, time| advance(run, Instant::from_nanos(time), &mut |_| {}, is_over);
-            for turn in &path.turns {
-                let Some(()) = go_to(&mut run, turn.time) else { return Ok(None) };
-                reseed(&mut run, turn);
+            for reseeding in &path.reseedings {
+                let Some(()) = go_to(&mut run, reseeding.time) else { return Ok(None) };
+                reseed(&mut run, reseeding);
             }
-            let reached = go_to(&mut run, moment.time);
+            let reached = go_to(&mut run, point.time);
             take_hits(&mut run);
             totals.events += run.events();
             Ok(reached.map(|()| run))
         };
-        let Some(trunk) = replay(&mut done.totals)? else { return Ok(()) };
+        let Some(trunk) = replay(&mut output.totals)? else { return Ok(()) };
         let (window, budget) = (fault_window(&trunk), (budget / 2).max(3 * trunk.events()));
         let (duration, mut healing_events) = (window.end - window.start, 0);
-        while done.totals.events < budget && done.totals.branches < BRANCHES_MAX {
+        while output.totals.events < budget && output.totals.branches < BRANCHES_MAX {
             let snapshot = self.subject.clone.and_then(|clone| fork(&trunk, clone));
-            let Some(mut run) = snapshot.map_or_else(|| replay(&mut done.totals), |run| Ok(Some(run)))? else { break };
-            let turn = Turn { time: moment.time, seed: rng.next_u64(), focus: Some(moment.peer) };
-            reseed(&mut run, &turn);
-            let horizon = moment.time + log_uniform(&mut rng, duration / 200, duration / 6);
+            let Some(mut run) = snapshot.map_or_else(|| replay(&mut output.totals), |run| Ok(Some(run)))? else {
+                break;
+            };
+            let reseeding = Reseeding { time: point.time, seed: rng.next_u64(), focus: Some(point.peer) };
+            reseed(&mut run, &reseeding);
+            let horizon = point.time + log_uniform(&mut rng, duration / 200, duration / 6);
             let Some(()) = advance(&mut run, Instant::from_nanos(horizon), &mut |_| {}, is_over) else { break };
             let (hits, faulty_events) = (take_hits(&mut run), run.events());
             // Liveness needs an expensive complete run. If there are invariants, it gets a quarter of the events.
-            if !self.subject.has_invariants() || 4 * healing_events <= done.totals.events && rng.chance(0.25) {
+            if !self.subject.has_invariants() || 4 * healing_events <= output.totals.events && rng.chance(0.25) {
                 run.shards[0].coverage = None;
                 run.shards[0].direct(|director, _| director.heal_by(horizon + 1));
                 let Some(()) = advance(&mut run, Instant::MAX, &mut |_| {}, is_over) else { break };
                 healing_events += run.events() - faulty_events;
             }
-            done.totals.events += run.events().saturating_sub(trunk.events());
-            done.witness(&run);
+            output.totals.events += run.events().saturating_sub(trunk.events());
+            output.witness(&run);
             if run.scheduler.ended.is_some_and(|outcome| outcome != Outcome::Completed) {
-                let first_turn = path.turns.first().unwrap_or(&turn);
-                done.failure = Some(Failed::of(&run, Some(Duration::from_nanos(first_turn.time))));
+                let first_reseeding = path.reseedings.first().unwrap_or(&reseeding);
+                output.failure = Some(Failed::of(&run, Some(Duration::from_nanos(first_reseeding.time))));
                 break;
             }
-            done.totals.branches += 1;
-            let turns = path.turns.iter().copied().chain([turn]).collect();
-            done.runs.push((Path { turns, ..*path }, hits, window.clone()));
+            output.totals.branches += 1;
+            let reseedings = path.reseedings.iter().copied().chain([reseeding]).collect();
+            output.runs.push((Path { reseedings, ..*path }, hits, window.clone()));
         }
         Ok(())
     }
 }
 
-pub(super) fn reseed(run: &mut CheckedEngine, turn: &Turn) {
-    run.shards[0].direct(|director, _| director.reseed(turn.seed, turn.time + 1, turn.focus));
+pub(super) fn reseed(run: &mut CheckedEngine, reseeding: &Reseeding) {
+    run.shards[0].direct(|director, _| director.reseed(reseeding.seed, reseeding.time + 1, reseeding.focus));
 }
 
 /// A snapshot of a run with its monitors, if they can be copied.

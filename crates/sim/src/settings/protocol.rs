@@ -87,7 +87,7 @@ impl Validators<'_> {
                     self.check(&now, faults.iter().map(|timed| (field.clone(), &timed.fault)).collect::<Vec<_>>())?;
                 }
                 Fault::Set { parameters } => {
-                    names_known(&field, &now, parameters)?;
+                    check_parameter_names(&field, &now, parameters)?;
                     now.0.extend(parameters.0.clone());
                     let wrong = |error: ParameterError| SettingsError::Value { field, why: error.to_string() };
                     (self.check_parameters)(&now).map_err(wrong)?;
@@ -100,7 +100,7 @@ impl Validators<'_> {
 }
 
 /// Rejects changes to unknown parameters and to the number of peers.
-fn names_known(field: &str, now: &Parameters, changes: &Parameters) -> Result<(), SettingsError> {
+fn check_parameter_names(field: &str, now: &Parameters, changes: &Parameters) -> Result<(), SettingsError> {
     changes.0.iter().try_for_each(|(name, value)| {
         let why = match now.0.get(name) {
             None => "the run has no such parameter",

@@ -47,8 +47,8 @@ impl Settings {
             Topology::Ring { reach } => reach.saturating_mul(2).max(2).min(peers - 1),
             _ => 4,
         };
-        let everybody = degree + 1 == peers;
-        let fits = if everybody {
+        let is_complete = degree + 1 == peers;
+        let fits = if is_complete {
             peers <= limits::PEERS_IN_FULL_TOPOLOGY
         } else {
             u64::from(degree) * u64::from(peers) <= limits::NEIGHBORS_TOTAL
@@ -307,13 +307,13 @@ mod tests {
     }
 
     #[test]
-    fn what_is_right_passes() {
+    fn valid_settings_are_accepted() {
         assert_eq!(Settings::new(1, 1).validate(), Ok(()));
         assert_eq!(Settings::new(1, MAX_PEERS).validate(), Ok(()));
     }
 
     #[test]
-    fn what_is_wrong_is_named() {
+    fn an_error_names_the_invalid_field() {
         assert_eq!(fault_of(|s| s.peers = 0), "peers: 0 is not between 1 and 16777215");
         assert_eq!(fault_of(|s| s.threads = 0), "threads: 0 is not between 1 and 256");
         assert_eq!(
@@ -340,7 +340,7 @@ mod tests {
     }
 
     #[test]
-    fn a_topology_that_does_not_fit_is_refused() {
+    fn a_topology_with_too_many_edges_is_rejected() {
         let mut settings = Settings { topology: Topology::Full, ..Settings::new(1, 20_001) };
         assert!(matches!(settings.validate(), Err(SettingsError::Topology { .. })));
         settings.peers = 20_000;

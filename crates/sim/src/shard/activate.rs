@@ -7,7 +7,7 @@ use super::buffer::{Effect, EffectBuffer, ShardHost};
 use super::{CauseOf, Shard};
 use crate::catch_panic;
 use crate::digest::Entry;
-use crate::event::{Event, Form, Hold, Input};
+use crate::event::{Event, Hold, Input, Layout};
 use crate::limits::WRITE_BEHIND_LAG;
 use crate::machine::Simulable;
 use crate::peers::disk::Held;
@@ -21,7 +21,7 @@ pub(crate) struct Trigger<C> {
     pub(crate) cause: C,
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Calls a handler of a peer that is up. `content` describes its input to the digest, and `input` to coverage.
     #[inline]
     pub(super) fn activate(
@@ -35,16 +35,16 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.probe_state(index, cause);
         let number = self.first + index as u32;
         let cell = &mut self.cells[index];
-        let activation = cell.book.activations;
-        cell.book.activations = activation.wrapping_add(1);
+        let activation = cell.meta.activations;
+        cell.meta.activations = activation.wrapping_add(1);
         self.tally.events += 1;
         self.tally.digest.add(entry, time, u64::from(number) << 32 | u64::from(activation), content);
-        let now = if cell.book.is(SKEWED) { self.clocks[&(index as u64)].shows(time) } else { time };
+        let now = if cell.meta.is(SKEWED) { self.clocks[&(index as u64)].local_time(time) } else { time };
         let me = PeerId(u64::from(number));
         let parts = Activation {
             me,
             now: Instant::from_nanos(now),
-            neighbors: self.neighbors.of(index, cell.book),
+            neighbors: self.neighbors.of(index, cell.meta),
             rng: Rng::for_activation(self.shared.seed, me, u64::from(activation)),
             config: &*self.config,
             host: &ShardHost {
@@ -69,7 +69,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             buffer.wrote
         };
         if F::Recorder::ON && self.monitor.is_some() {
-            self.look(&trigger);
+            self.check_activation(&trigger);
         }
         if let Some(activity) = self.activity.as_mut().filter(|_| F::Recorder::ON) {
             activity.activated(entry, content);
@@ -84,7 +84,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             return;
         }
         let mut effects = std::mem::take(&mut self.effects);
-        if wrote || self.cells[index].book.is(HELD) {
+        if wrote || self.cells[index].meta.is(HELD) {
             self.apply_after_writes(&trigger, &mut effects);
         } else {
             for effect in effects.drain(..) {
@@ -124,7 +124,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             let durable_at =
                 time + latency + if is_awaited { 0 } else { rumormill_core::time::nanos(WRITE_BEHIND_LAG) };
             full = disk.write(durable_at, writes, is_awaited).is_err();
-            let incarnation = u32::from(self.cells[index].book.incarnation);
+            let incarnation = u32::from(self.cells[index].meta.incarnation);
             let flush = Event { to: self.first + index as u32, from: incarnation, cause, input: Input::Flush };
             self.calendar.push(durable_at, flush);
         }
@@ -132,7 +132,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             effects.drain(..).for_each(|effect| self.apply_effect(trigger, effect));
         } else {
             full |= effects.drain(..).try_for_each(|effect| disk.hold(Held::Effect((effect, cause)))).is_err();
-            self.cells[index].book.set(HELD, true);
+            self.cells[index].meta.set(HELD, true);
         }
         if full {
             self.crash(time, index, "out of memory: its disk cannot keep up with its writes");
@@ -160,7 +160,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             self.apply_effect(&Trigger { time, index, cause }, effect);
         }
         let idle = self.disks.get(&(index as u64)).is_none_or(|disk| disk.is_idle());
-        self.cells[index].book.set(HELD, !idle);
+        self.cells[index].meta.set(HELD, !idle);
     }
 
     #[inline]
@@ -184,6 +184,6 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
 
     /// Packs the peer number and its activation count, for the digest.
     pub(super) fn place(&self, index: usize) -> u64 {
-        u64::from(self.first + index as u32) << 32 | u64::from(self.cells[index].book.activations)
+        u64::from(self.first + index as u32) << 32 | u64::from(self.cells[index].meta.activations)
     }
 }

@@ -11,7 +11,7 @@ use serde_json::Value;
 use super::Shard;
 use super::buffer::Observed;
 use crate::digest::Entry;
-use crate::event::{Form, Input};
+use crate::event::{Input, Layout};
 use crate::machine::Simulable;
 use crate::search::{Activity, Handlers};
 
@@ -85,16 +85,16 @@ impl ActivityRecorder {
     }
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Returns the activity of a run that has ended at `end`.
     pub(crate) fn take_activity(&mut self, end: Duration) -> Activity {
         let ActivityRecorder { handlers, calls, begun } = *self.activity.take().unwrap_or_default();
         // With clients, the operations that peers begin are steps of their calls.
         let table = if calls.activity.operations.is_empty() { begun } else { calls };
         let mut activity = Activity { virtual_time: end, handlers, ..table.activity };
-        for (moment, _) in self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened) {
-            if !matches!(moment.fault, Fault::Wait | Fault::Request { .. }) {
-                *activity.faults.entry(moment.fault.name().into()).or_default() += 1;
+        for (scheduled, _) in self.timeline.iter().zip(&self.happened).filter(|(_, happened)| **happened) {
+            if !matches!(scheduled.fault, Fault::Wait | Fault::Request { .. }) {
+                *activity.faults.entry(scheduled.fault.name().into()).or_default() += 1;
             }
         }
         if end.is_zero() {
@@ -158,7 +158,7 @@ mod tests {
     }
 
     #[test]
-    fn a_refusal_is_no_success() {
+    fn fail_and_err_results_are_not_successes() {
         let results = ["null", r#"{"type":"ok","value":"fail"}"#, r#"{"type": "fail"}"#, r#"{"Err":"busy"}"#];
         assert_eq!(results.map(success_of), [Some(true), Some(true), Some(false), Some(false)]);
         assert_eq!(success_of(r#"{"type":"info"}"#), None);

@@ -8,14 +8,14 @@ use std::collections::BTreeSet;
 use rumormill_core::{Announced, Announcement, Instant, PeerId, Rng};
 
 use super::Shard;
-use crate::event::{Form, Hold, Input};
+use crate::event::{Hold, Input, Layout};
 use crate::machine::Simulable;
 use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
 
 /// The maximum number of activations in one batch.
 pub(super) const BATCH: usize = 256;
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Announces the next messages and timers. Returns the number of events covered, at least 1.
     pub(super) fn announce(&mut self, time_max: u64) -> usize {
         // A director may cause a fault after any activation.
@@ -32,12 +32,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             };
             count += 1;
             let cell = &mut self.cells[(event.to - self.first) as usize];
-            let is_stale = matches!(input, Some(Announced::Timer(_))) && u32::from(cell.book.incarnation) != event.from;
-            let is_healthy = cell.book.flags & (UP | BACKLOGGED | INTERCEPTED | SKEWED) == UP;
+            let is_stale = matches!(input, Some(Announced::Timer(_))) && u32::from(cell.meta.incarnation) != event.from;
+            let is_healthy = cell.meta.flags & (UP | BACKLOGGED | INTERCEPTED | SKEWED) == UP;
             if seen.insert(event.to)
                 && let Some(input) = input.filter(|_| is_healthy && !is_stale)
             {
-                let rng = Rng::for_activation(self.shared.seed, PeerId(event.to.into()), cell.book.activations.into());
+                let rng = Rng::for_activation(self.shared.seed, PeerId(event.to.into()), cell.meta.activations.into());
                 cell.state.announce_next(&self.config, Announcement { now: Instant::from_nanos(time), rng, input });
             }
         }
@@ -47,12 +47,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Announces the first starts of a batch of peers, whose disks are empty.
     pub(super) fn announce_starts(&mut self, time: u64, first: usize) {
         for index in (first..self.cells.len()).take(BATCH) {
-            let book = self.cells[index].book;
-            let is_fresh = !book.is(UP | CRASHED | SKEWED) && !self.disks.contains_key(&(index as u64));
+            let meta = self.cells[index].meta;
+            let is_fresh = !meta.is(UP | CRASHED | SKEWED) && !self.disks.contains_key(&(index as u64));
             if self.director.is_none() && is_fresh && !self.joins_later(index) {
                 let me = PeerId(u64::from(self.first) + index as u64);
-                let rng = Rng::for_activation(self.shared.seed, me, book.activations.into());
-                let input = Announced::Start { neighbors: self.neighbors.of(index, book) };
+                let rng = Rng::for_activation(self.shared.seed, me, meta.activations.into());
+                let input = Announced::Start { neighbors: self.neighbors.of(index, meta) };
                 let next = Announcement { now: Instant::from_nanos(time), rng, input };
                 self.cells[index].state.announce_next(&self.config, next);
             }

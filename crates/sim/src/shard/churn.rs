@@ -7,11 +7,11 @@ use rumormill_core::rng::mix;
 use rumormill_core::{Rng, time::nanos};
 
 use super::{CauseOf, Shard};
-use crate::event::{Event, Form, Input};
+use crate::event::{Event, Input, Layout};
 use crate::machine::Simulable;
 use crate::peers::{AWAY, UP};
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Schedules the initial churn events.
     pub(super) fn plan_churn(&mut self) {
         let shared = std::sync::Arc::clone(&self.shared);
@@ -34,7 +34,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Crashes a peer that leaves, and schedules its next churn event.
     pub(super) fn leave(&mut self, time: u64, index: usize) {
         let number = self.first + index as u32;
-        let was_up = self.cells[index].book.is(UP);
+        let was_up = self.cells[index].meta.is(UP);
         let shared = std::sync::Arc::clone(&self.shared);
         if let Some(Churn::Exponential { mean_down, disk, .. }) = &shared.churn {
             if was_up {
@@ -45,14 +45,14 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             }
         }
         if was_up {
-            self.cells[index].book.set(AWAY, true);
+            self.cells[index].meta.set(AWAY, true);
             self.crash(time, index, "churn");
         }
     }
 
     /// Restarts a peer that left, unless a fault has already restarted it.
-    pub(super) fn come_back(&mut self, time: u64, index: usize, disk: DiskFate) {
-        if self.cells[index].book.is(AWAY) {
+    pub(super) fn rejoin(&mut self, time: u64, index: usize, disk: DiskFate) {
+        if self.cells[index].meta.is(AWAY) {
             self.reboot(time, index, disk);
         }
         self.plan_leave(time, self.first + index as u32);
@@ -71,8 +71,8 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
 
     /// Samples an exponential duration by inversion. `which` is 0 for a session and 1 for an absence.
     fn exponential(&self, mean: Duration, number: u32, which: u64) -> u64 {
-        let book = self.cells[(number - self.first) as usize].book;
-        let incarnation = u64::from(number) << 32 | u64::from(book.activations);
+        let meta = self.cells[(number - self.first) as usize].meta;
+        let incarnation = u64::from(number) << 32 | u64::from(meta.activations);
         let mut draw = Rng::new(mix(self.shared.seed ^ 0x0063_6875_726e ^ which << 60) ^ incarnation);
         (-libm::log(1.0 - draw.unit()) * nanos(mean) as f64) as u64
     }

@@ -10,7 +10,7 @@ use rumormill_core::{Instant, Protocol, Seat, Wire};
 use super::Shard;
 use super::buffer::Effect;
 use crate::catch_panic;
-use crate::event::Form;
+use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::monitor::Cells;
 use crate::peers::Sparse;
@@ -51,7 +51,7 @@ impl<P: Protocol> CoverageRecorder<P> {
     }
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Records the activation whose effects are in the buffer. `input` is the kind of its message, if it had one.
     pub(super) fn cover(&mut self, time: u64, index: usize, input: &str, wrote: bool) {
         let Some(CoverageRecorder { items, last, seen, hits }) = self.coverage.as_deref_mut() else { return };

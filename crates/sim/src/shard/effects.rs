@@ -10,14 +10,14 @@ use super::buffer::Effect;
 use super::guards::SHORT_TIMER;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
-use crate::event::{Event, Form, Hold, Input};
+use crate::event::{Event, Hold, Input, Layout};
 use crate::machine::Simulable;
 use crate::network::{Fate, Loss, Packet};
 use crate::peers::targets::TargetState;
 use crate::peers::{DONE, FINISHED, SKEWED, UP};
 use crate::recording::{Recording, name_of, text_of};
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     #[inline]
     pub(super) fn apply_effect(&mut self, trigger: &Trigger<CauseOf<P, F>>, effect: Effect<P>) {
         match effect {
@@ -56,9 +56,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     fn send(&mut self, trigger: &Trigger<CauseOf<P, F>>, to: PeerId, message: P::Message) {
         let &Trigger { time, index, .. } = trigger;
         let from = self.first + index as u32;
-        let book = &mut self.cells[index].book;
-        let sequence = book.sends;
-        book.sends = sequence.wrapping_add(1);
+        let meta = &mut self.cells[index].meta;
+        let sequence = meta.sends;
+        meta.sends = sequence.wrapping_add(1);
         let measure = message.measure();
         self.tally.messages.sent += 1;
         self.tally.messages.bytes += u64::from(measure.bytes);
@@ -66,7 +66,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.tally.digest.add(Entry::Send, time, place, measure.hash ^ to.0.rotate_left(32));
         let cause = self.record_send(trigger, to, measure, &message);
         let fate = if to.0.wrapping_sub(1) >= u64::from(self.shared.peers) {
-            Fate::Lost(Loss::Nobody)
+            Fate::Lost(Loss::UnknownReceiver)
         } else if measure.bytes as usize > P::max_message_bytes(&self.config) {
             Fate::Lost(Loss::TooLong)
         } else {
@@ -81,7 +81,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         let message = if is_checked { self.through_codec(message, measure) } else { message };
         match fate {
             Fate::Arrives(at) => self.dispatch(at, to.0 as u32, from, cause, message),
-            Fate::Doubled(at, again) => {
+            Fate::Duplicated(at, again) => {
                 self.tally.messages.duplicated += 1;
                 self.dispatch(at, to.0 as u32, from, cause, message.clone());
                 self.dispatch(again, to.0 as u32, from, cause, message);
@@ -120,10 +120,10 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     #[inline]
     fn set_timer(&mut self, trigger: &Trigger<CauseOf<P, F>>, after: u64, timer: P::Timer) {
         let &Trigger { time, index, cause } = trigger;
-        let book = self.cells[index].book;
-        let after = if book.is(SKEWED) { self.clocks[&(index as u64)].takes(after) } else { after };
+        let meta = self.cells[index].meta;
+        let after = if meta.is(SKEWED) { self.clocks[&(index as u64)].run_duration(after) } else { after };
         let input = Input::Timer(F::Timer::hold(timer));
-        let event = Event { to: self.first + index as u32, from: u32::from(book.incarnation), cause, input };
+        let event = Event { to: self.first + index as u32, from: u32::from(meta.incarnation), cause, input };
         self.calendar.push(time.saturating_add(after), event);
     }
 
@@ -133,9 +133,9 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         self.tally.digest.add(Entry::Progress, time, self.place(index), content);
         let met = current >= goal;
         let before = self.targets.report(target, index, met);
-        let book = &mut self.cells[index].book;
-        book.unmet += u16::from(!met && before != TargetState::Unmet);
-        book.unmet -= u16::from(met && before == TargetState::Unmet);
+        let meta = &mut self.cells[index].meta;
+        meta.unmet += u16::from(!met && before != TargetState::Unmet);
+        meta.unmet -= u16::from(met && before == TargetState::Unmet);
         self.recount(time, index);
         let targets = &self.targets;
         self.recorder.write(time, self.first + index as u32, Kind::Progress, cause, |event| {
@@ -146,10 +146,10 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
 
     fn done(&mut self, trigger: &Trigger<CauseOf<P, F>>) {
         let &Trigger { time, index, cause } = trigger;
-        if self.cells[index].book.is(DONE) {
+        if self.cells[index].meta.is(DONE) {
             return;
         }
-        self.cells[index].book.set(DONE, true);
+        self.cells[index].meta.set(DONE, true);
         self.tally.digest.add(Entry::Done, time, self.place(index), 0);
         self.recorder.write(time, self.first + index as u32, Kind::Done, cause, |_| {});
         self.recount(time, index);
@@ -158,12 +158,12 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Recomputes whether a peer counts as done.
     #[inline]
     pub(crate) fn recount(&mut self, time: u64, index: usize) {
-        let book = &mut self.cells[index].book;
-        let finished = book.flags & (UP | DONE) == UP | DONE && book.unmet == 0;
-        if finished == book.is(FINISHED) {
+        let meta = &mut self.cells[index].meta;
+        let finished = meta.flags & (UP | DONE) == UP | DONE && meta.unmet == 0;
+        if finished == meta.is(FINISHED) {
             return;
         }
-        book.set(FINISHED, finished);
+        meta.set(FINISHED, finished);
         if finished {
             self.tally.done += 1;
             self.tally.done_at = time;

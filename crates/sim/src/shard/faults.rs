@@ -10,48 +10,48 @@ use rumormill_core::trace::Kind;
 use super::activate::Trigger;
 use super::{CauseOf, Shard};
 use crate::digest::{Entry, hash_bytes};
-use crate::event::{Event, Form, Input};
+use crate::event::{Event, Input, Layout};
 use crate::machine::Simulable;
 use crate::peers::clock::Clock;
 use crate::peers::{BACKLOGGED, CRASHED, INTERCEPTED, SKEWED, UP};
 use crate::recording::Recording;
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Applies the fault at this timeline index.
     pub(super) fn fault(&mut self, time: u64, place: usize) {
-        let moment = Arc::clone(&self.timeline[place]);
+        let scheduled = Arc::clone(&self.timeline[place]);
         self.happened[place] = true;
-        if self.leads() {
+        if self.is_first() {
             // Hash the number of applied faults, not the index: injected faults are appended after future planned ones.
-            self.tally.digest.add(Entry::Fault, time, self.faults, content(&moment.fault));
+            self.tally.digest.add(Entry::Fault, time, self.faults, content(&scheduled.fault));
         }
         self.faults += 1;
         let cause = self.recorder.write(time, 0, Kind::Fault, CauseOf::<P, F>::default(), |event| {
-            event.name = moment.fault.name().into();
-            event.text = moment.fault.to_string();
+            event.name = scheduled.fault.name().into();
+            event.text = scheduled.fault.to_string();
         });
-        self.network.apply(&moment);
-        match &moment.fault {
+        self.network.apply(&scheduled);
+        match &scheduled.fault {
             Fault::Set { parameters } => self.set(parameters),
             Fault::Request { text, .. } => self.activity.iter_mut().for_each(|it| it.requested(None, text)),
             Fault::Wait => (self.waits, self.tally.done_at) = (self.waits.saturating_sub(1), time),
             Fault::DropInFlight | Fault::Nat { .. } => {
-                self.cells.iter_mut().for_each(|cell| cell.book.set(INTERCEPTED, true))
+                self.cells.iter_mut().for_each(|cell| cell.meta.set(INTERCEPTED, true))
             }
             Fault::Intercept { .. } => {
                 for index in 0..self.cells.len() {
-                    if moment.sets().all()[1].contains(self.first + index as u32) {
+                    if scheduled.sets().all()[1].contains(self.first + index as u32) {
                         self.add_intercept(time, index, place);
                     }
                 }
             }
             _ => {}
         }
-        if moment.happens_to_peers() {
+        if scheduled.happens_to_peers() {
             self.tally.acted_at = time;
             for index in 0..self.cells.len() {
-                if moment.names(self.first + index as u32) {
-                    self.fault_at(Trigger { time, index, cause }, place, &moment.fault);
+                if scheduled.names(self.first + index as u32) {
+                    self.fault_at(Trigger { time, index, cause }, place, &scheduled.fault);
                 }
             }
         }
@@ -70,45 +70,45 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Applies a fault to one of its peers.
     fn fault_at(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize, fault: &Fault) {
         let Trigger { time, index, cause } = trigger;
-        let book = self.cells[index].book;
+        let meta = self.cells[index].meta;
         match fault {
             Fault::Crash { .. } => self.crash(time, index, "crashed by the plan"),
             Fault::Shutdown { .. } => self.shut_down(trigger),
             Fault::Disk { fault, .. } => self.disk_fault(time, index, *fault),
-            Fault::Restart { disk, .. } if book.is(CRASHED) => self.reboot(time, index, *disk),
-            Fault::Join { .. } if !book.is(UP | CRASHED) => self.boot(time, index, Kind::Started),
-            Fault::Pause { .. } if book.is(UP) || !self.begun => {
+            Fault::Restart { disk, .. } if meta.is(CRASHED) => self.reboot(time, index, *disk),
+            Fault::Join { .. } if !meta.is(UP | CRASHED) => self.boot(time, index, Kind::Started),
+            Fault::Pause { .. } if meta.is(UP) || !self.begun => {
                 self.backlogs.entry(index as u64).or_default().paused = true;
-                self.cells[index].book.set(BACKLOGGED, true);
+                self.cells[index].meta.set(BACKLOGGED, true);
             }
-            Fault::Resume { .. } if book.is(BACKLOGGED) => {
+            Fault::Resume { .. } if meta.is(BACKLOGGED) => {
                 self.backlogs.entry(index as u64).or_default().paused = false;
-                self.work_off(time, index);
+                self.drain_backlog(time, index);
             }
             Fault::Slow { by, .. } => {
                 self.backlogs.entry(index as u64).or_default().by = nanos(*by);
-                self.cells[index].book.set(BACKLOGGED, true);
-                self.work_off(time, index);
+                self.cells[index].meta.set(BACKLOGGED, true);
+                self.drain_backlog(time, index);
             }
             Fault::Clock { offset_ns, drift_ppm, .. } => {
                 // A clock cannot show less than zero, so it is set back that far at most.
                 let clock = Clock { since: time, offset_ns: (*offset_ns).max(-(time as i64)), drift_ppm: *drift_ppm };
                 self.clocks.insert(index as u64, clock);
-                self.cells[index].book.set(SKEWED, true);
+                self.cells[index].meta.set(SKEWED, true);
             }
-            Fault::Request { .. } if book.is(UP) => {
-                let (to, from) = (self.first + index as u32, u32::from(book.incarnation));
+            Fault::Request { .. } if meta.is(UP) => {
+                let (to, from) = (self.first + index as u32, u32::from(meta.incarnation));
                 let event = Event { to, from, cause, input: Input::Fault(place as u32) };
-                if book.is(BACKLOGGED) { self.obstructed(time, event) } else { self.let_in(time, event) }
+                if meta.is(BACKLOGGED) { self.queue_or_drop(time, event) } else { self.call_handler(time, event) }
             }
             _ => {}
         }
     }
 
     /// Submits the request at this timeline index to a peer.
-    pub(super) fn ask(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize) {
-        let moment = Arc::clone(&self.timeline[place]);
-        if let Fault::Request { text, .. } = &moment.fault
+    pub(super) fn submit_request(&mut self, trigger: Trigger<CauseOf<P, F>>, place: usize) {
+        let scheduled = Arc::clone(&self.timeline[place]);
+        if let Fault::Request { text, .. } = &scheduled.fault
             && let Some(request) = P::parse_request(&self.config, text)
         {
             self.request(trigger, request);

@@ -4,7 +4,7 @@
 
 use super::activate::Trigger;
 use super::{CauseOf, Shard};
-use crate::event::Form;
+use crate::event::Layout;
 use crate::limits::{PENDING_EVENTS, PENDING_EVENTS_PER_PEER, SHORT_TIMERS_PER_MILLISECOND};
 use crate::machine::Simulable;
 use crate::recording::{Recording, text_of};
@@ -12,7 +12,7 @@ use crate::recording::{Recording, text_of};
 /// A timer of fewer nanoseconds is short.
 pub(super) const SHORT_TIMER: u64 = 1_000;
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Crashes a peer whose handler has panicked, without the handler's effects.
     #[cold]
     pub(super) fn panicked(&mut self, trigger: &Trigger<CauseOf<P, F>>, why: String) {

@@ -4,12 +4,12 @@ use rumormill_core::PeerId;
 
 use super::activate::Trigger;
 use super::{CauseOf, Shard};
-use crate::event::{Event, EventOf, Form, Hold, Input};
+use crate::event::{Event, EventOf, Hold, Input, Layout};
 use crate::machine::Simulable;
 use crate::network::Loss;
 use crate::peers::{BACKLOGGED, INTERCEPTED, UP};
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     #[inline]
     pub(super) fn handle(&mut self, time: u64, event: EventOf<P, F>) {
         let Event { to, from, cause, input } = event;
@@ -19,26 +19,26 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         }
         match input {
             Input::Message(message) => {
-                if self.cells[index].book.flags & (UP | BACKLOGGED | INTERCEPTED) == UP {
+                if self.cells[index].meta.flags & (UP | BACKLOGGED | INTERCEPTED) == UP {
                     self.deliver(Trigger { time, index, cause }, from, message.release());
                 } else {
                     self.arrive(time, Event { to, from, cause, input: Input::Message(message) });
                 }
             }
             Input::Timer(timer) => {
-                if self.cells[index].book.flags & (UP | BACKLOGGED) == UP {
+                if self.cells[index].meta.flags & (UP | BACKLOGGED) == UP {
                     if self.is_current_incarnation(index, from) {
                         self.fire(Trigger { time, index, cause }, timer);
                     }
                 } else {
-                    self.obstructed(time, Event { to, from, cause, input: Input::Timer(timer) });
+                    self.queue_or_drop(time, Event { to, from, cause, input: Input::Timer(timer) });
                 }
             }
             Input::Flush if self.is_current_incarnation(index, from) => self.flush(time, index),
             Input::Wake if self.is_current_incarnation(index, from) => self.wake(time, index),
             Input::Flush | Input::Wake => {}
             Input::Leave => self.leave(time, index),
-            Input::Return(disk) => self.come_back(time, index, disk),
+            Input::Return(disk) => self.rejoin(time, index, disk),
             Input::Begin => self.begin(time),
             Input::Fault(place) => self.fault(time, place as usize),
             Input::Direct => self.wake_director(time),
@@ -49,16 +49,16 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     #[cold]
     fn arrive(&mut self, time: u64, event: EventOf<P, F>) {
         let index = event.to.wrapping_sub(self.first) as usize;
-        let book = self.cells[index].book;
-        match if book.is(INTERCEPTED) { self.intercept(time, index, event) } else { Some(event) } {
-            Some(event) if book.flags & (UP | BACKLOGGED) == UP => self.let_in(time, event),
-            Some(event) => self.obstructed(time, event),
+        let meta = self.cells[index].meta;
+        match if meta.is(INTERCEPTED) { self.intercept(time, index, event) } else { Some(event) } {
+            Some(event) if meta.flags & (UP | BACKLOGGED) == UP => self.call_handler(time, event),
+            Some(event) => self.queue_or_drop(time, event),
             None => {}
         }
     }
 
     /// Calls the handler for a message, timer or request, bypassing the backlog.
-    pub(super) fn let_in(&mut self, time: u64, event: EventOf<P, F>) {
+    pub(super) fn call_handler(&mut self, time: u64, event: EventOf<P, F>) {
         let Event { to, from, cause, input } = event;
         let index = to.wrapping_sub(self.first) as usize;
         match input {
@@ -67,7 +67,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                 self.fire(Trigger { time, index, cause }, timer);
             }
             Input::Fault(place) if self.is_current_incarnation(index, from) => {
-                self.ask(Trigger { time, index, cause }, place as usize);
+                self.submit_request(Trigger { time, index, cause }, place as usize);
             }
             _ => {}
         }
@@ -76,15 +76,15 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Events that an earlier incarnation scheduled are ignored.
     #[inline]
     fn is_current_incarnation(&self, index: usize, incarnation: u32) -> bool {
-        u32::from(self.cells[index].book.incarnation) == incarnation
+        u32::from(self.cells[index].meta.incarnation) == incarnation
     }
 
     /// Drops the input of a peer that is down, or queues the input of one that is paused or slow.
     #[cold]
-    pub(super) fn obstructed(&mut self, time: u64, event: EventOf<P, F>) {
+    pub(super) fn queue_or_drop(&mut self, time: u64, event: EventOf<P, F>) {
         let index = event.to.wrapping_sub(self.first) as usize;
         let is_message = matches!(event.input, Input::Message(_));
-        if !self.cells[index].book.is(UP) {
+        if !self.cells[index].meta.is(UP) {
             self.lose(time, &event, Loss::Down);
             return;
         }
@@ -95,7 +95,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         if let Some(refused) = backlog.push(event, is_message) {
             self.lose(time, &refused, Loss::Waiting);
         }
-        self.work_off(time, index);
+        self.drain_backlog(time, index);
     }
 
     /// Counts and records a message that is dropped at its receiver.
@@ -108,7 +108,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     /// Drains a peer's backlog: all at once, or one input per wake-up if the peer is slow.
-    pub(super) fn work_off(&mut self, time: u64, index: usize) {
+    pub(super) fn drain_backlog(&mut self, time: u64, index: usize) {
         loop {
             let Some(backlog) = self.backlogs.get_mut(&(index as u64)) else { return };
             if backlog.paused || backlog.waking || backlog.is_empty() {
@@ -121,17 +121,17 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                 break;
             }
             if let Some(event) = backlog.pop(|event| matches!(event.input, Input::Message(_))) {
-                self.let_in(time, event);
+                self.call_handler(time, event);
             }
         }
         if self.backlogs.get(&(index as u64)).is_some_and(|backlog| backlog.is_open() && !backlog.waking) {
             self.backlogs.remove(&(index as u64));
-            self.cells[index].book.set(BACKLOGGED, false);
+            self.cells[index].meta.set(BACKLOGGED, false);
         }
     }
 
     fn push_wake(&mut self, at: u64, index: usize) {
-        let incarnation = u32::from(self.cells[index].book.incarnation);
+        let incarnation = u32::from(self.cells[index].meta.incarnation);
         let cause = CauseOf::<P, F>::default();
         self.calendar.push(at, Event { to: self.first + index as u32, from: incarnation, cause, input: Input::Wake });
     }
@@ -144,8 +144,8 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             return;
         }
         if let Some(event) = backlog.pop(|event| matches!(event.input, Input::Message(_))) {
-            self.let_in(time, event);
+            self.call_handler(time, event);
         }
-        self.work_off(time, index);
+        self.drain_backlog(time, index);
     }
 }

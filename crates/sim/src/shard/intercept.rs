@@ -4,7 +4,7 @@ use rumormill_core::plan::{Fault, Intercept, Messages};
 use rumormill_core::{Wire, time::nanos};
 
 use super::Shard;
-use crate::event::{EventOf, Form, Hold, Input};
+use crate::event::{EventOf, Hold, Input, Layout};
 use crate::limits::WAITING_PER_PEER;
 use crate::machine::Simulable;
 use crate::network::Loss;
@@ -25,11 +25,11 @@ impl<E> Default for Intercepts<E> {
     }
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Applies the [`Fault::Intercept`] at this index of the timeline to one of its receivers.
     pub(super) fn add_intercept(&mut self, time: u64, index: usize, place: usize) {
         let intercepts = self.intercepts.entry(index as u64).or_default();
-        self.cells[index].book.set(INTERCEPTED, true);
+        self.cells[index].meta.set(INTERCEPTED, true);
         let Fault::Intercept { messages: released, action: Intercept::Release } = &self.timeline[place].fault else {
             return intercepts.rules.push(place as u32);
         };
@@ -59,21 +59,23 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             return None;
         }
         let rule_at = |rule: u32| match (&self.timeline[rule as usize], &self.timeline[rule as usize].fault) {
-            (moment, Fault::Intercept { messages, action }) => Some((moment, messages, *action)),
+            (scheduled, Fault::Intercept { messages, action }) => Some((scheduled, messages, *action)),
             _ => None,
         };
         let intercepts = self.intercepts.entry(index as u64).or_default();
         intercepts.rules.retain(|&rule| match rule_at(rule) {
-            Some((moment, _, Intercept::DropFor(span) | Intercept::HoldFor(span))) => time < moment.at + nanos(span),
+            Some((scheduled, _, Intercept::DropFor(span) | Intercept::HoldFor(span))) => {
+                time < scheduled.at + nanos(span)
+            }
             _ => true,
         });
         if intercepts.rules.is_empty() && !self.network.drops_in_flight() && !has_nats {
-            self.cells[index].book.set(INTERCEPTED, false);
+            self.cells[index].meta.set(INTERCEPTED, false);
         }
         let selected = intercepts.rules.iter().enumerate().find_map(|(place, &rule)| {
-            let (moment, messages, action) = rule_at(rule)?;
+            let (scheduled, messages, action) = rule_at(rule)?;
             let is_kind = messages.kind.as_ref().is_none_or(|kind| kind == message.value().kind());
-            (is_kind && moment.names(event.from)).then_some((place, moment.at, action))
+            (is_kind && scheduled.names(event.from)).then_some((place, scheduled.at, action))
         });
         let Some((place, since, action)) = selected else { return Some(event) };
         if matches!(action, Intercept::DropNext | Intercept::DelayNext(_) | Intercept::DuplicateNext(_)) {

@@ -9,13 +9,13 @@ use super::activate::Trigger;
 use super::announce::BATCH;
 use super::{CauseOf, Shard};
 use crate::digest::Entry;
-use crate::event::Form;
+use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::network::Loss;
 use crate::peers::{AWAY, BACKLOGGED, CRASHED, DONE, FINISHED, GONE, HELD, UP};
 use crate::recording::Recording;
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Boots all peers that are present from the start.
     pub(super) fn begin(&mut self, time: u64) {
         // Each start records a few events. Unused capacity is never touched, so it costs nothing.
@@ -24,7 +24,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             if index % BATCH == 0 && P::takes_announcements(&self.config) {
                 self.announce_starts(time, index);
             }
-            if !self.cells[index].book.is(UP | CRASHED) && !self.joins_later(index) {
+            if !self.cells[index].meta.is(UP | CRASHED) && !self.joins_later(index) {
                 self.boot(time, index, Kind::Started);
             }
         }
@@ -34,21 +34,21 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Returns whether the plan defers this peer's start with a join.
     pub(crate) fn joins_later(&self, index: usize) -> bool {
         let number = self.first + index as u32;
-        self.timeline.iter().any(|moment| matches!(moment.fault, Fault::Join { .. }) && moment.names(number))
+        self.timeline.iter().any(|scheduled| matches!(scheduled.fault, Fault::Join { .. }) && scheduled.names(number))
     }
 
     /// Boots a peer that is down and has a fresh state.
     pub(super) fn boot(&mut self, time: u64, index: usize, kind: Kind) {
         let number = self.first + index as u32;
-        let book = &mut self.cells[index].book;
-        self.tally.expected += u32::from(book.is(GONE));
-        book.set(GONE | CRASHED | AWAY, false);
-        book.set(UP, true);
+        let meta = &mut self.cells[index].meta;
+        self.tally.expected += u32::from(meta.is(GONE));
+        meta.set(GONE | CRASHED | AWAY, false);
+        meta.set(UP, true);
         self.tally.up += 1;
         let cause = self.recorder.write(time, number, kind, CauseOf::<P, F>::default(), |_| {});
         self.recorder.write(time, number, Kind::Joined, cause, |event| event.name = event.community.clone());
         self.activate(Trigger { time, index, cause }, Entry::Boot, (0, "start"), P::on_start);
-        if self.cells[index].book.is(UP)
+        if self.cells[index].meta.is(UP)
             && let Some(disk) = self.disks.get_mut(&(index as u64))
         {
             disk.faults.is_rolled_back = false;
@@ -58,7 +58,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     /// Stops a peer gracefully: its last handler runs, and everything that waited for its disk is applied.
     pub(super) fn shut_down(&mut self, trigger: Trigger<CauseOf<P, F>>) {
         let Trigger { time, index, .. } = trigger;
-        if self.cells[index].book.is(UP) {
+        if self.cells[index].meta.is(UP) {
             self.activate(trigger, Entry::Request, (1, "stop"), P::on_stop);
             self.flush_until(time, index, u64::MAX);
         }
@@ -71,7 +71,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             self.crash(time, index, "crashed by a fault of its disk");
         }
         let draw = Rng::new(mix(self.shared.seed ^ time) ^ self.place(index));
-        self.disks.entry(index as u64).or_default().suffer(fault, draw);
+        self.disks.entry(index as u64).or_default().apply_fault(fault, draw);
     }
 
     /// Restarts a crashed peer with a fresh state.
@@ -81,42 +81,42 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         {
             disk.wipe();
         }
-        let init = self.shared.init(self.first + index as u32, self.cells[index].book.incarnation);
+        let init = self.shared.init(self.first + index as u32, self.cells[index].meta.incarnation);
         self.director.iter_mut().for_each(|director| director.exited(init.seat.peerid, None));
         self.cells[index].state = P::new_peer(&self.config, init);
         self.boot(time, index, Kind::Restarted);
     }
 
     pub(super) fn crash(&mut self, time: u64, index: usize, why: &str) {
-        if !self.cells[index].book.is(UP) {
+        if !self.cells[index].meta.is(UP) {
             // A crash at time zero, before the first boot, keeps the peer from booting. In any other case the peer is
             // already down or has not joined yet.
-            if !self.begun && !self.cells[index].book.is(CRASHED) && !self.joins_later(index) {
-                self.cells[index].book.set(CRASHED, true);
-                self.count_out(index);
+            if !self.begun && !self.cells[index].meta.is(CRASHED) && !self.joins_later(index) {
+                self.cells[index].meta.set(CRASHED, true);
+                self.exclude_if_gone(index);
             }
             return;
         }
         self.tally.digest.add(Entry::Crash, time, self.place(index), 0);
-        let book = &mut self.cells[index].book;
-        book.set(UP | DONE | HELD, false);
-        book.set(CRASHED, true);
-        (book.unmet, book.incarnation) = (0, book.incarnation.wrapping_add(1));
+        let meta = &mut self.cells[index].meta;
+        meta.set(UP | DONE | HELD, false);
+        meta.set(CRASHED, true);
+        (meta.unmet, meta.incarnation) = (0, meta.incarnation.wrapping_add(1));
         self.tally.up -= 1;
-        self.tally.done -= u32::from(book.is(FINISHED));
-        book.set(FINISHED, false);
+        self.tally.done -= u32::from(meta.is(FINISHED));
+        meta.set(FINISHED, false);
         self.recorder.write(time, self.first + index as u32, Kind::Crashed, CauseOf::<P, F>::default(), |event| {
             event.text = why.into();
         });
         self.crash_disk(index);
         self.crash_backlog(time, index);
         self.targets.forget(index);
-        self.count_out(index);
+        self.exclude_if_gone(index);
     }
 
     fn crash_disk(&mut self, index: usize) {
         let number = u64::from(self.first + index as u32);
-        let incarnation = u64::from(self.cells[index].book.incarnation);
+        let incarnation = u64::from(self.cells[index].meta.incarnation);
         let draw = Rng::new(mix(self.shared.seed ^ 0x6469_736b) ^ (number << 16 | incarnation));
         if let Some(disk) = self.disks.get_mut(&(index as u64)) {
             disk.crash(self.shared.disk, draw);
@@ -128,7 +128,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
         let waited = backlog.crash();
         if backlog.is_open() {
             self.backlogs.remove(&(index as u64));
-            self.cells[index].book.set(BACKLOGGED, false);
+            self.cells[index].meta.set(BACKLOGGED, false);
         }
         for event in waited {
             self.lose(time, &event, Loss::Down);
@@ -136,14 +136,14 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
     }
 
     /// Stops waiting for a crashed peer to be done, unless the plan or churn restarts it.
-    fn count_out(&mut self, index: usize) {
+    fn exclude_if_gone(&mut self, index: usize) {
         let number = self.first + index as u32;
         let restarts = |fault: &Fault| matches!(fault, Fault::Restart { .. });
         let mut later = self.timeline.iter().zip(&self.happened).filter(|(_, happened)| !**happened);
-        let returns =
-            self.cells[index].book.is(AWAY) || later.any(|(moment, _)| restarts(&moment.fault) && moment.names(number));
+        let returns = self.cells[index].meta.is(AWAY)
+            || later.any(|(scheduled, _)| restarts(&scheduled.fault) && scheduled.names(number));
         if !returns {
-            self.cells[index].book.set(GONE, true);
+            self.cells[index].meta.set(GONE, true);
             self.tally.expected -= 1;
         }
     }

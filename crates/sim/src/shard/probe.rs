@@ -5,7 +5,7 @@ use rumormill_core::Wire;
 use rumormill_core::trace::{Event, Kind};
 
 use super::{CauseOf, Shard};
-use crate::event::Form;
+use crate::event::Layout;
 use crate::machine::Simulable;
 use crate::recording::Recording;
 
@@ -31,7 +31,7 @@ pub struct Body {
     pub text: String,
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Captures the watched peer's state before an activation.
     #[inline]
     pub(super) fn probe_state(&mut self, index: usize, cause: CauseOf<P, F>) {

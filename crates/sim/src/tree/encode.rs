@@ -22,14 +22,14 @@ const BYTES_MAX: usize = 64;
 pub fn tree<T: Serialize + ?Sized>(value: &T) -> Tree {
     let mut seen = Seen::default();
     let encoder = Encoder { seen: &mut seen, depth: 0 };
-    value.serialize(encoder).unwrap_or_else(|Wrong(why)| Tree::leaf(format!("({why})")))
+    value.serialize(encoder).unwrap_or_else(|EncodeError(why)| Tree::leaf(format!("({why})")))
 }
 
 #[derive(Debug, thiserror::Error)]
 #[error("{0}")]
-struct Wrong(String);
+struct EncodeError(String);
 
-impl ser::Error for Wrong {
+impl ser::Error for EncodeError {
     fn custom<T: std::fmt::Display>(message: T) -> Self {
         Self(message.to_string())
     }
@@ -50,17 +50,17 @@ struct Seen {
 
 /// A type-erased value. It keeps the code that handles a value from being compiled for each of hundreds of types.
 trait Show {
-    fn show(&self, encoder: Encoder<'_>) -> Result<Tree, Wrong>;
+    fn show(&self, encoder: Encoder<'_>) -> Result<Tree, EncodeError>;
 }
 
 impl<T: Serialize + ?Sized> Show for &T {
-    fn show(&self, encoder: Encoder<'_>) -> Result<Tree, Wrong> {
+    fn show(&self, encoder: Encoder<'_>) -> Result<Tree, EncodeError> {
         self.serialize(encoder)
     }
 }
 
 /// Builds the tree of a compound value.
-struct Gather<'a> {
+struct Compound<'a> {
     seen: &'a mut Seen,
     /// The number of nodes before this value.
     nodes_before: usize,
@@ -87,18 +87,18 @@ impl<'a> Encoder<'a> {
         Tree::leaf(text)
     }
 
-    fn gather(self, shape: Shape, name: &str) -> Gather<'a> {
+    fn compound(self, shape: Shape, name: &str) -> Compound<'a> {
         let nodes_before = self.seen.nodes;
         *self.seen = Seen { nodes: nodes_before + 1, byte: None };
         let (seen, depth, name) = (self.seen, self.depth + 1, name.to_string());
         let bytes = (shape == Shape::List && depth < DEPTH_MAX).then(Vec::new);
-        Gather { seen, nodes_before, depth, shape, name, entries: Vec::new(), key: None, bytes, more: 0 }
+        Compound { seen, nodes_before, depth, shape, name, entries: Vec::new(), key: None, bytes, more: 0 }
     }
 }
 
-impl Gather<'_> {
+impl Compound<'_> {
     /// Adds a value under `name`, or under its index if it has no name. Beyond the limits, only counts it.
-    fn add(&mut self, name: Option<&str>, value: &dyn Show) -> Result<(), Wrong> {
+    fn add(&mut self, name: Option<&str>, value: &dyn Show) -> Result<(), EncodeError> {
         let is_room = self.entries.len() < ITEMS_MAX && self.seen.nodes < NODES_MAX && self.depth < DEPTH_MAX;
         let tree = if is_room || self.bytes.is_some() {
             value.show(Encoder { seen: self.seen, depth: self.depth })?
@@ -157,7 +157,7 @@ fn quoted(text: &str) -> String {
 
 macro_rules! leaves {
     ($($method:ident: $type:ty),*) => {
-        $(fn $method(self, value: $type) -> Result<Tree, Wrong> {
+        $(fn $method(self, value: $type) -> Result<Tree, EncodeError> {
             Ok(self.leaf(value.to_string()))
         })*
     };
@@ -165,14 +165,14 @@ macro_rules! leaves {
 
 impl<'a> ser::Serializer for Encoder<'a> {
     type Ok = Tree;
-    type Error = Wrong;
-    type SerializeSeq = Gather<'a>;
-    type SerializeTuple = Gather<'a>;
-    type SerializeTupleStruct = Gather<'a>;
-    type SerializeTupleVariant = Gather<'a>;
-    type SerializeMap = Gather<'a>;
-    type SerializeStruct = Gather<'a>;
-    type SerializeStructVariant = Gather<'a>;
+    type Error = EncodeError;
+    type SerializeSeq = Compound<'a>;
+    type SerializeTuple = Compound<'a>;
+    type SerializeTupleStruct = Compound<'a>;
+    type SerializeTupleVariant = Compound<'a>;
+    type SerializeMap = Compound<'a>;
+    type SerializeStruct = Compound<'a>;
+    type SerializeStructVariant = Compound<'a>;
 
     leaves!(
         serialize_bool: bool, serialize_i8: i8, serialize_i16: i16, serialize_i32: i32, serialize_i64: i64,
@@ -180,45 +180,45 @@ impl<'a> ser::Serializer for Encoder<'a> {
         serialize_u128: u128, serialize_f32: f32, serialize_f64: f64
     );
 
-    fn serialize_u8(self, value: u8) -> Result<Tree, Wrong> {
+    fn serialize_u8(self, value: u8) -> Result<Tree, EncodeError> {
         let tree = Encoder { seen: &mut *self.seen, depth: self.depth }.leaf(value.to_string());
         self.seen.byte = Some(value);
         Ok(tree)
     }
 
-    fn serialize_char(self, value: char) -> Result<Tree, Wrong> {
+    fn serialize_char(self, value: char) -> Result<Tree, EncodeError> {
         Ok(self.leaf(format!("{value:?}")))
     }
 
-    fn serialize_str(self, value: &str) -> Result<Tree, Wrong> {
+    fn serialize_str(self, value: &str) -> Result<Tree, EncodeError> {
         Ok(self.leaf(quoted(value)))
     }
 
-    fn serialize_bytes(self, value: &[u8]) -> Result<Tree, Wrong> {
+    fn serialize_bytes(self, value: &[u8]) -> Result<Tree, EncodeError> {
         Ok(self.leaf(bytes_text(value)))
     }
 
-    fn serialize_none(self) -> Result<Tree, Wrong> {
+    fn serialize_none(self) -> Result<Tree, EncodeError> {
         Ok(self.leaf("none"))
     }
 
-    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<Tree, Wrong> {
+    fn serialize_some<T: Serialize + ?Sized>(self, value: &T) -> Result<Tree, EncodeError> {
         value.serialize(self)
     }
 
-    fn serialize_unit(self) -> Result<Tree, Wrong> {
+    fn serialize_unit(self) -> Result<Tree, EncodeError> {
         Ok(self.leaf("()"))
     }
 
-    fn serialize_unit_struct(self, name: &'static str) -> Result<Tree, Wrong> {
+    fn serialize_unit_struct(self, name: &'static str) -> Result<Tree, EncodeError> {
         Ok(self.leaf(name))
     }
 
-    fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> Result<Tree, Wrong> {
+    fn serialize_unit_variant(self, _: &'static str, _: u32, variant: &'static str) -> Result<Tree, EncodeError> {
         Ok(self.leaf(variant))
     }
 
-    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<Tree, Wrong> {
+    fn serialize_newtype_struct<T: Serialize + ?Sized>(self, _: &'static str, value: &T) -> Result<Tree, EncodeError> {
         value.serialize(self)
     }
 
@@ -228,22 +228,22 @@ impl<'a> ser::Serializer for Encoder<'a> {
         _: u32,
         variant: &'static str,
         value: &T,
-    ) -> Result<Tree, Wrong> {
-        let mut gather = self.gather(Shape::Fields, variant);
-        gather.add(None, &value)?;
-        Ok(gather.tree())
+    ) -> Result<Tree, EncodeError> {
+        let mut compound = self.compound(Shape::Fields, variant);
+        compound.add(None, &value)?;
+        Ok(compound.tree())
     }
 
-    fn serialize_seq(self, _: Option<usize>) -> Result<Gather<'a>, Wrong> {
-        Ok(self.gather(Shape::List, ""))
+    fn serialize_seq(self, _: Option<usize>) -> Result<Compound<'a>, EncodeError> {
+        Ok(self.compound(Shape::List, ""))
     }
 
-    fn serialize_tuple(self, _: usize) -> Result<Gather<'a>, Wrong> {
-        Ok(self.gather(Shape::List, ""))
+    fn serialize_tuple(self, _: usize) -> Result<Compound<'a>, EncodeError> {
+        Ok(self.compound(Shape::List, ""))
     }
 
-    fn serialize_tuple_struct(self, name: &'static str, _: usize) -> Result<Gather<'a>, Wrong> {
-        Ok(self.gather(Shape::Fields, name))
+    fn serialize_tuple_struct(self, name: &'static str, _: usize) -> Result<Compound<'a>, EncodeError> {
+        Ok(self.compound(Shape::Fields, name))
     }
 
     fn serialize_tuple_variant(
@@ -252,16 +252,16 @@ impl<'a> ser::Serializer for Encoder<'a> {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Result<Gather<'a>, Wrong> {
-        Ok(self.gather(Shape::Fields, variant))
+    ) -> Result<Compound<'a>, EncodeError> {
+        Ok(self.compound(Shape::Fields, variant))
     }
 
-    fn serialize_map(self, _: Option<usize>) -> Result<Gather<'a>, Wrong> {
-        Ok(self.gather(Shape::Map, ""))
+    fn serialize_map(self, _: Option<usize>) -> Result<Compound<'a>, EncodeError> {
+        Ok(self.compound(Shape::Map, ""))
     }
 
-    fn serialize_struct(self, name: &'static str, _: usize) -> Result<Gather<'a>, Wrong> {
-        Ok(self.gather(Shape::Fields, name))
+    fn serialize_struct(self, name: &'static str, _: usize) -> Result<Compound<'a>, EncodeError> {
+        Ok(self.compound(Shape::Fields, name))
     }
 
     fn serialize_struct_variant(
@@ -270,22 +270,22 @@ impl<'a> ser::Serializer for Encoder<'a> {
         _: u32,
         variant: &'static str,
         _: usize,
-    ) -> Result<Gather<'a>, Wrong> {
-        Ok(self.gather(Shape::Fields, variant))
+    ) -> Result<Compound<'a>, EncodeError> {
+        Ok(self.compound(Shape::Fields, variant))
     }
 }
 
 macro_rules! by_place {
     ($($compound:ident: $method:ident),*) => {
-        $(impl ser::$compound for Gather<'_> {
+        $(impl ser::$compound for Compound<'_> {
             type Ok = Tree;
-            type Error = Wrong;
+            type Error = EncodeError;
 
-            fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Wrong> {
+            fn $method<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), EncodeError> {
                 self.add(None, &value)
             }
 
-            fn end(self) -> Result<Tree, Wrong> {
+            fn end(self) -> Result<Tree, EncodeError> {
                 Ok(self.tree())
             }
         })*
@@ -301,15 +301,15 @@ by_place!(
 
 macro_rules! by_name {
     ($($compound:ident),*) => {
-        $(impl ser::$compound for Gather<'_> {
+        $(impl ser::$compound for Compound<'_> {
             type Ok = Tree;
-            type Error = Wrong;
+            type Error = EncodeError;
 
-            fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result<(), Wrong> {
+            fn serialize_field<T: Serialize + ?Sized>(&mut self, name: &'static str, value: &T) -> Result<(), EncodeError> {
                 self.add(Some(name), &value)
             }
 
-            fn end(self) -> Result<Tree, Wrong> {
+            fn end(self) -> Result<Tree, EncodeError> {
                 Ok(self.tree())
             }
         })*
@@ -318,11 +318,11 @@ macro_rules! by_name {
 
 by_name!(SerializeStruct, SerializeStructVariant);
 
-impl ser::SerializeMap for Gather<'_> {
+impl ser::SerializeMap for Compound<'_> {
     type Ok = Tree;
-    type Error = Wrong;
+    type Error = EncodeError;
 
-    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), Wrong> {
+    fn serialize_key<T: Serialize + ?Sized>(&mut self, key: &T) -> Result<(), EncodeError> {
         if self.entries.len() < ITEMS_MAX {
             let tree = key.serialize(Encoder { seen: self.seen, depth: self.depth })?;
             self.key = Some(tree.line());
@@ -330,12 +330,12 @@ impl ser::SerializeMap for Gather<'_> {
         Ok(())
     }
 
-    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), Wrong> {
+    fn serialize_value<T: Serialize + ?Sized>(&mut self, value: &T) -> Result<(), EncodeError> {
         let key = self.key.take().unwrap_or_default();
         self.add(Some(&key), &value)
     }
 
-    fn end(self) -> Result<Tree, Wrong> {
+    fn end(self) -> Result<Tree, EncodeError> {
         Ok(self.tree())
     }
 }

@@ -11,7 +11,7 @@ use crate::beacon::{self, Beacon};
 use crate::determinism;
 
 #[test]
-fn a_schedule_is_kept_exactly() {
+fn peers_leave_and_rejoin_at_their_scheduled_times() {
     let millis = Duration::from_millis;
     let absences = vec![(1, millis(205), millis(455)), (1, millis(300), millis(600)), (2, millis(900), millis(950))];
     let mut settings = beacon::settings();
@@ -37,12 +37,12 @@ fn spans(mean_up: u64, mean_down: u64) -> (Vec<f64>, Vec<f64>) {
     });
     let mut simulation = Simulation::<Beacon, _>::recorded((), settings, Vec::new()).unwrap();
     simulation.run();
-    let is_life = |event: &Event| matches!(event.kind, Kind::Started | Kind::Crashed | Kind::Restarted);
-    let mut events: Vec<Event> = simulation.into_sink().into_iter().filter(is_life).collect();
+    let is_lifecycle = |event: &Event| matches!(event.kind, Kind::Started | Kind::Crashed | Kind::Restarted);
+    let mut events: Vec<Event> = simulation.into_sink().into_iter().filter(is_lifecycle).collect();
     events.sort_by_key(|event| (event.peer, event.time));
     let (mut up, mut down) = (Vec::new(), Vec::new());
     for pair in events.windows(2).filter(|pair| pair[0].peer == pair[1].peer) {
-        assert!(pair[0].peer.0 <= 100, "only the first half comes and goes");
+        assert!(pair[0].peer.0 <= 100, "only the first half churns");
         assert!(pair[1].kind != Kind::Crashed || pair[1].time <= Instant::from_nanos(190_000_000_000));
         let span = pair[1].time.since(pair[0].time).as_secs_f64();
         if pair[1].kind == Kind::Crashed { up.push(span) } else { down.push(span) }
@@ -51,7 +51,7 @@ fn spans(mean_up: u64, mean_down: u64) -> (Vec<f64>, Vec<f64>) {
 }
 
 #[test]
-fn sessions_and_absences_have_their_means() {
+fn uptimes_and_downtimes_match_their_configured_means() {
     let (up, down) = spans(6, 2);
     let mean = |spans: &[f64]| spans.iter().sum::<f64>() / spans.len() as f64;
     assert!(up.len() > 1_500, "{}", up.len());
@@ -63,8 +63,8 @@ fn sessions_and_absences_have_their_means() {
 }
 
 #[test]
-fn gossip_completes_under_churn_when_it_ends() {
-    let report = determinism::run(determinism::rough(11, 60));
+fn gossip_completes_despite_temporary_churn() {
+    let report = determinism::run(determinism::chaotic(11, 60));
     assert_eq!((report.outcome, report.up), (Outcome::Completed, 60));
     assert!(report.virtual_time > Duration::from_secs(1));
 }

@@ -10,7 +10,7 @@ use rumormill_sim::{Report, Settings, Simulation};
 use crate::gossip::{Gossip, config};
 
 /// Settings with bad link conditions, churn, and many kinds of faults.
-pub fn rough(seed: u64, peers: u32) -> Settings {
+pub fn chaotic(seed: u64, peers: u32) -> Settings {
     let mut settings = Settings::new(seed, peers);
     let millis = Duration::from_millis;
     settings.plan.network.conditions = Conditions {
@@ -60,25 +60,25 @@ fn run_recorded(settings: Settings) -> (Report, Vec<Event>) {
 
 #[test]
 fn the_digest_is_pinned() {
-    let report = run(rough(7, 40));
+    let report = run(chaotic(7, 40));
     assert_eq!(report.outcome, Outcome::Completed, "{report:?}");
     assert_eq!((report.targets["heard"].met, report.up, report.done), (40, 40, 40));
     assert_eq!(report.digest.to_string(), "7f9033d63b6c252ea879bc4811274924");
 }
 
 #[test]
-fn another_seed_is_another_run() {
-    assert_ne!(run(rough(7, 40)).digest, run(rough(8, 40)).digest);
+fn different_seeds_give_different_digests() {
+    assert_ne!(run(chaotic(7, 40)).digest, run(chaotic(8, 40)).digest);
 }
 
 #[test]
-fn threads_and_recording_change_nothing() {
+fn threads_and_recording_do_not_affect_a_run() {
     for seed in rumormill_test_kit::seeds(0..6) {
-        let alone = run(rough(seed, 40));
-        let (recorded, events) = run_recorded(rough(seed, 40));
+        let alone = run(chaotic(seed, 40));
+        let (recorded, events) = run_recorded(chaotic(seed, 40));
         assert_eq!(alone, recorded, "seed {seed}");
         for threads in [2, 3, 4] {
-            let settings = Settings { threads, ..rough(seed, 40) };
+            let settings = Settings { threads, ..chaotic(seed, 40) };
             assert_eq!(alone, run(settings.clone()), "seed {seed}, {threads} threads");
             let (recorded, others) = run_recorded(settings);
             assert_eq!(alone, recorded, "seed {seed}, {threads} threads, recorded");
@@ -88,9 +88,9 @@ fn threads_and_recording_change_nothing() {
 }
 
 #[test]
-fn pacing_changes_nothing() {
+fn advancing_in_small_steps_does_not_affect_a_run() {
     for threads in [1, 3] {
-        let settings = Settings { threads, ..rough(3, 30) };
+        let settings = Settings { threads, ..chaotic(3, 30) };
         let mut paced = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap();
         let mut until = Instant::ZERO;
         while paced.run_until(until).is_none() {
@@ -102,15 +102,15 @@ fn pacing_changes_nothing() {
 }
 
 #[test]
-fn messages_add_up() {
-    let report = run(rough(5, 40));
+fn message_counts_are_consistent() {
+    let report = run(chaotic(5, 40));
     let messages = report.messages;
     assert!(messages.dropped > 0 && messages.duplicated > 0, "{messages:?}");
     assert!(messages.delivered + messages.dropped <= messages.sent + messages.duplicated, "{messages:?}");
 }
 
 #[test]
-fn every_message_survives_its_codec() {
-    let settings = Settings { check_codec: true, ..rough(7, 40) };
-    assert_eq!(run(settings).digest, run(rough(7, 40)).digest);
+fn the_codec_check_does_not_change_the_digest() {
+    let settings = Settings { check_codec: true, ..chaotic(7, 40) };
+    assert_eq!(run(settings).digest, run(chaotic(7, 40)).digest);
 }

@@ -42,7 +42,7 @@ fn disk(latency_ms: u64, keeps_unsynced: f64) -> Disk {
 }
 
 #[test]
-fn what_was_acknowledged_is_never_lost() {
+fn acknowledged_writes_are_never_lost() {
     for order in [Order::WriteFirst, Order::AcknowledgeFirst] {
         let mut kept_more = 0;
         for seed in 0..150 {
@@ -57,7 +57,7 @@ fn what_was_acknowledged_is_never_lost() {
 }
 
 #[test]
-fn the_test_finds_a_server_that_does_not_write() {
+fn a_server_that_does_not_persist_loses_acknowledged_writes() {
     let (lost, _) = lost_and_kept(Order::Never, settings(1, disk(1, 0.5), DiskFate::Kept));
     assert!(lost > 30);
 }
@@ -108,7 +108,7 @@ fn with_faults(faults: &[(u64, DiskFault)]) -> Settings {
 }
 
 #[test]
-fn a_rollback_loses_what_was_written_after_the_copy() {
+fn a_rollback_loses_the_writes_after_the_copy() {
     let faults = [(30, DiskFault::Copy), (50, DiskFault::RollBack { detected: true })];
     let (lost, kept) = lost_and_kept(Order::WriteFirst, with_faults(&faults));
     assert!((18..=22).contains(&lost) && kept == 0, "one write each millisecond: {lost}, {kept}");
@@ -128,7 +128,7 @@ fn a_lost_tail_is_exactly_the_last_commits() {
 }
 
 #[test]
-fn a_corrupted_record_is_one_that_the_protocol_cannot_decode() {
+fn corruption_makes_exactly_one_record_unreadable() {
     assert_eq!(lost_and_kept(Order::WriteFirst, with_faults(&[(50, DiskFault::Corrupt)])), (1, 0));
 }
 

@@ -30,7 +30,7 @@ fn without_faults_everything_arrives_on_time() {
 }
 
 #[test]
-fn a_partition_separates_until_it_is_healed() {
+fn a_partition_drops_messages_until_it_heals() {
     let partition = Fault::Partition { groups: vec![Peers::Share { from: 0.0, to: 0.5 }] };
     let simulation = run(with([(250, partition), (550, Fault::Heal)]));
     assert_eq!(heard(&simulation, 1, 2), ALL);
@@ -41,19 +41,19 @@ fn a_partition_separates_until_it_is_healed() {
 }
 
 #[test]
-fn a_partition_at_the_start_holds_from_the_start() {
+fn a_partition_at_time_zero_affects_the_first_messages() {
     let simulation = run(with([(0, Fault::Partition { groups: vec![peers([1])] }), (150, Fault::Heal)]));
     assert_eq!(heard(&simulation, 2, 1), ALL[1..]);
 }
 
 #[test]
-fn what_is_under_way_when_a_partition_begins_arrives() {
+fn messages_in_flight_at_the_start_of_a_partition_arrive() {
     let simulation = run(with([(205, Fault::Partition { groups: vec![peers([1])] })]));
     assert_eq!(heard(&simulation, 2, 1), [1, 2]);
 }
 
 #[test]
-fn a_cut_is_one_way_unless_asked() {
+fn a_cut_is_one_way_unless_both_is_set() {
     let cut = |both| Fault::Cut { from: peers([1]), to: peers([2]), both };
     let simulation = run(with([(250, cut(false))]));
     assert_eq!(heard(&simulation, 2, 1), [1, 2]);
@@ -63,7 +63,7 @@ fn a_cut_is_one_way_unless_asked() {
 }
 
 #[test]
-fn conditions_hold_on_their_links_only() {
+fn link_conditions_apply_only_to_their_links() {
     let slow = Conditions { delay: Duration::from_millis(500), ..Conditions::default() };
     let lossy = Conditions { loss: 1.0, ..Conditions::default() };
     let link = |conditions| Fault::Link { from: peers([1]), to: peers([2]), conditions };
@@ -75,7 +75,7 @@ fn conditions_hold_on_their_links_only() {
 }
 
 #[test]
-fn a_crash_is_the_end_until_a_restart() {
+fn a_crashed_peer_stays_down_until_it_restarts_with_a_fresh_state() {
     let crash = Fault::Crash { peers: peers([1]) };
     let restart = Fault::Restart { peers: Peers::All, disk: DiskFate::Kept };
     let simulation = run(with([(205, crash.clone()), (555, restart)]));
@@ -89,7 +89,7 @@ fn a_crash_is_the_end_until_a_restart() {
     assert_eq!(simulation.report().messages.dropped, 4 * 3, "beats 2 to 5 of the others");
     let simulation = run(with([(205, crash)]));
     assert!(!simulation.is_up(1) && simulation.is_up(2) && simulation.report().up == 3);
-    assert_eq!(simulation.state(1).unwrap().ticks.len(), 2, "the last state can be looked at");
+    assert_eq!(simulation.state(1).unwrap().ticks.len(), 2, "the last state remains readable");
 }
 
 #[test]
@@ -99,7 +99,7 @@ fn a_peer_that_crashes_at_the_start_never_boots() {
 }
 
 #[test]
-fn a_paused_peer_works_through_what_waited() {
+fn a_resumed_peer_handles_its_queued_input() {
     let simulation = run(with([(205, Fault::Pause { peers: peers([1]) }), (565, Fault::Resume { peers: peers([1]) })]));
     let first = simulation.state(1).unwrap();
     assert_eq!(heard(&simulation, 1, 2), ALL);
@@ -110,7 +110,7 @@ fn a_paused_peer_works_through_what_waited() {
 }
 
 #[test]
-fn a_paused_peer_that_crashes_loses_what_waited_and_boots_unpaused() {
+fn a_paused_peer_that_crashes_loses_its_backlog_and_restarts_unpaused() {
     let pause = Fault::Pause { peers: peers([1]) };
     let restart = Fault::Restart { peers: peers([1]), disk: DiskFate::Kept };
     let crash = Fault::Crash { peers: peers([1]) };
@@ -120,7 +120,7 @@ fn a_paused_peer_that_crashes_loses_what_waited_and_boots_unpaused() {
 }
 
 #[test]
-fn a_slow_peer_works_off_one_input_after_the_other() {
+fn a_slow_peer_handles_its_inputs_one_at_a_time() {
     let slow = |millis| Fault::Slow { peers: peers([1]), by: Duration::from_millis(millis) };
     let simulation = run(with([(150, slow(20)), (450, slow(0))]));
     let first = simulation.state(1).unwrap();
@@ -133,7 +133,7 @@ fn a_slow_peer_works_off_one_input_after_the_other() {
 }
 
 #[test]
-fn a_clock_jumps_and_drifts_and_can_be_put_right() {
+fn clock_skew_affects_timers_until_it_is_reset() {
     let clock = |offset_ns, drift_ppm| Fault::Clock { peers: peers([1]), offset_ns, drift_ppm };
     let simulation = run(with([(150, clock(1_000_000_000, 250_000)), (750, clock(0, 0))]));
     let ticks = &simulation.state(1).unwrap().ticks;
@@ -146,7 +146,7 @@ fn a_clock_jumps_and_drifts_and_can_be_put_right() {
 }
 
 #[test]
-fn a_peer_that_joins_late_boots_then() {
+fn a_late_peer_boots_at_its_join_time() {
     let simulation = run(with([(345, Fault::Join { peers: peers([3, 4]) })]));
     assert_eq!(simulation.state(3).unwrap().booted, Some(millis(345)));
     assert_eq!(heard(&simulation, 3, 1), [4, 5, 6, 7, 8, 9]);
@@ -154,7 +154,7 @@ fn a_peer_that_joins_late_boots_then() {
 }
 
 #[test]
-fn duplication_and_loss_show_in_the_counts() {
+fn duplicated_and_lost_messages_are_counted() {
     let mut settings = settings();
     settings.plan.network.conditions = Conditions { duplication: 1.0, ..Conditions::default() };
     let report = run(settings.clone()).report();
@@ -165,7 +165,7 @@ fn duplication_and_loss_show_in_the_counts() {
 }
 
 #[test]
-fn a_fault_can_be_injected_while_a_run_goes_on() {
+fn a_fault_can_be_injected_during_a_run() {
     let mut simulation = rumormill_sim::Simulation::<Beacon>::new((), settings()).unwrap();
     assert_eq!(simulation.run_until(millis(250)), None);
     simulation.inject(Fault::Crash { peers: peers([1]) }).unwrap();
@@ -178,7 +178,7 @@ fn a_fault_can_be_injected_while_a_run_goes_on() {
 }
 
 #[test]
-fn a_request_reaches_its_peer_at_once() {
+fn a_request_is_handled_immediately() {
     for threads in [1, 4] {
         let settings = rumormill_sim::Settings { threads, ..settings() };
         let mut simulation = rumormill_sim::Simulation::<Beacon>::new((), settings).unwrap();

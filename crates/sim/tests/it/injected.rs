@@ -8,7 +8,7 @@ use rumormill_core::trace::{Event, Kind};
 use rumormill_core::{Instant, Parameters, Value};
 use rumormill_sim::{Report, Settings, SettingsError, Simulation};
 
-use crate::determinism::rough;
+use crate::determinism::chaotic;
 use crate::gossip::{Gossip, config};
 
 const PEERS: u32 = 24;
@@ -18,7 +18,7 @@ type Recorded = Simulation<Gossip, Vec<Event>>;
 fn base(seed: u64, threads: u32) -> Settings {
     let known = [("peers".to_string(), Value::Count(PEERS.into())), ("fanout".to_string(), Value::Count(2))];
     let time_limit = Duration::from_secs(2);
-    Settings { threads, time_limit, parameters: Parameters(known.into()), ..rough(seed, PEERS) }
+    Settings { threads, time_limit, parameters: Parameters(known.into()), ..chaotic(seed, PEERS) }
 }
 
 fn new(settings: &Settings) -> Recorded {
@@ -77,7 +77,7 @@ fn fault() -> impl Strategy<Value = Fault> {
 }
 
 /// Runs with injected faults. Returns the report, the trace, and settings whose plan includes those faults.
-fn by_hand(settings: &Settings, faults: &[(u64, Fault)]) -> (Report, Vec<Event>, Settings) {
+fn run_with_injections(settings: &Settings, faults: &[(u64, Fault)]) -> (Report, Vec<Event>, Settings) {
     let (mut run, mut planned) = (new(settings), settings.clone());
     for (at, fault) in faults {
         run.run_until(Instant::from_nanos(*at));
@@ -93,7 +93,7 @@ fn by_hand(settings: &Settings, faults: &[(u64, Fault)]) -> (Report, Vec<Event>,
 proptest! {
     #![proptest_config(ProptestConfig { cases: 48, ..ProptestConfig::default() })]
     #[test]
-    fn injected_is_planned(
+    fn injected_faults_give_the_same_run_as_planned_faults(
         seed in 0_u64..1_000,
         threads in 1_u32..3,
         mut faults in proptest::collection::vec((0_u64..1_500_000_000, fault()), 1..8),
@@ -103,7 +103,7 @@ proptest! {
         if together {
             faults.iter_mut().for_each(|(at, _)| *at = *at / 500_000_000 * 500_000_000);
         }
-        let (report, events, planned) = by_hand(&base(seed, threads), &faults);
+        let (report, events, planned) = run_with_injections(&base(seed, threads), &faults);
         let mut again = new(&Settings { threads: 1, ..planned });
         prop_assert_eq!(again.run(), report);
         let again = again.into_sink();
@@ -113,7 +113,7 @@ proptest! {
 }
 
 #[test]
-fn an_injection_right_at_an_event_comes_after_it() {
+fn a_fault_injected_at_the_time_of_an_event_follows_that_event() {
     let settings = base(3, 1);
     let mut whole = new(&settings);
     whole.run();
@@ -121,7 +121,7 @@ fn an_injection_right_at_an_event_comes_after_it() {
     for event in events.iter().filter(|event| event.kind == Kind::Delivered).step_by(events.len() / 20) {
         let at = event.time.as_nanos();
         let crash = Fault::Crash { peers: Peers::All };
-        let (_, with_fault, planned) = by_hand(&settings, &[(at, crash)]);
+        let (_, with_fault, planned) = run_with_injections(&settings, &[(at, crash)]);
         assert_eq!(planned.plan.faults.last().unwrap().at, Duration::from_nanos(at + 1));
         let before = events.iter().take_while(|other| other.time <= event.time).count();
         assert_eq!(with_fault[..before], events[..before]);
@@ -130,7 +130,7 @@ fn an_injection_right_at_an_event_comes_after_it() {
 }
 
 #[test]
-fn a_request_reaches_peers_that_are_up_and_names_its_cause() {
+fn a_request_reaches_live_peers_and_is_the_cause_of_their_sends() {
     let request = || Fault::Request { peers: Peers::Numbers(vec![3, 4, 5]), text: "ask all".into() };
     for threads in [1, 2] {
         let mut settings = Settings { threads, ..Settings::new(1, 8) };
@@ -159,9 +159,9 @@ fn a_request_reaches_peers_that_are_up_and_names_its_cause() {
 }
 
 #[test]
-fn changed_parameters_hold_from_then_on() {
+fn a_parameter_change_applies_from_its_time_on() {
     for many in [1, 4] {
-        let (_, events, _) = by_hand(&base(3, 2), &[(500_000_000, fanout(many))]);
+        let (_, events, _) = run_with_injections(&base(3, 2), &[(500_000_000, fanout(many))]);
         let asks = |timer: &Event| {
             let of_timer = events.iter().filter(|event| event.kind == Kind::Sent && event.cause == Some(timer.id));
             of_timer.filter(|event| event.name == "ask").count() as u64
@@ -175,7 +175,7 @@ fn changed_parameters_hold_from_then_on() {
 }
 
 #[test]
-fn what_means_nothing_is_refused_with_its_field() {
+fn an_invalid_fault_is_rejected_with_its_field_name() {
     let mut run = new(&base(1, 1));
     run.run_until(Instant::from_nanos(100_000_000));
     let mut refused = |fault| run.inject(fault).unwrap_err().to_string();
@@ -196,7 +196,7 @@ fn what_means_nothing_is_refused_with_its_field() {
 }
 
 #[test]
-fn a_stored_run_keeps_its_requests_and_changed_parameters() {
+fn a_saved_run_keeps_its_requests_and_changed_parameters() {
     let mut settings = base(4, 1);
     let timed = |at, fault| Timed { at: Duration::from_millis(at), fault };
     let asked = Fault::Request { peers: Peers::All, text: "ask all".into() };

@@ -1,22 +1,22 @@
 //! Integration tests of the simulator's guarantees, using small protocols.
 #![allow(clippy::unwrap_used)]
 
-mod aimed;
 mod beacon;
 mod churn;
 mod determinism;
 mod disk;
-mod endings;
 mod engines;
 mod faults;
 mod gossip;
 mod injected;
 mod ledger;
 mod nat;
+mod outcomes;
+mod pausing;
 mod properties;
-mod retrace;
+mod replay;
 mod search;
 mod seeds;
 mod snapshots;
-mod stops;
+mod targeted_faults;
 mod trace;

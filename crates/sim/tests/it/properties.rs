@@ -8,7 +8,7 @@ use rumormill_core::{Instant, Outcome};
 use rumormill_sim::{Checks, Report, Settings, Simulation};
 
 use crate::beacon::{Beacon, settings};
-use crate::determinism::{rough, run};
+use crate::determinism::{chaotic, run};
 use crate::gossip::{Gossip, config};
 
 fn checked(settings: Settings, property: Property<Beacon>) -> (Report, Vec<Event>) {
@@ -31,14 +31,14 @@ fn violation(property: &Property<Beacon>) -> (Violation, Event) {
         let mut stopped =
             Simulation::checked((), Settings { threads, ..settings() }, &checks, Vec::<Event>::new()).unwrap();
         while stopped.run_for(Duration::from_micros(700)).is_none() {}
-        assert_eq!(stopped.report(), report, "stopped often");
+        assert_eq!(stopped.report(), report, "paused often");
         let mut alone = Simulation::checked_only((), Settings { threads, ..settings() }, &checks).unwrap();
         assert_eq!(alone.run(), report, "not recorded");
     }
     let place = trace.iter().position(|event| event.kind == Kind::Violated).unwrap();
-    let told = &trace[place];
-    assert_eq!((&*told.name, told.cause, &told.text), (&*found.property, found.event, &found.text));
-    assert_eq!(told.time, found.time + Duration::from_nanos(1), "right behind what showed it");
+    let reported = &trace[place];
+    assert_eq!((&*reported.name, reported.cause, &reported.text), (&*found.property, found.event, &found.text));
+    assert_eq!(reported.time, found.time + Duration::from_nanos(1), "just after the event that exposed it");
     assert_eq!(trace.iter().filter(|event| event.kind == Kind::Violated).count(), 1);
     let last = trace.last().unwrap().time;
     assert!(last <= found.time + Duration::from_millis(20), "the run ended soon: {last:?}");
@@ -47,20 +47,19 @@ fn violation(property: &Property<Beacon>) -> (Violation, Event) {
 }
 
 #[test]
-fn a_peer_is_looked_at_after_each_of_its_activations() {
-    let property =
-        Property::never_each("fifth", "somebody hears the fifth beat of peer 3", |peer: &Peer<'_, Beacon>| {
-            peer.state.beats_from(3).contains(&5)
-        });
+fn a_per_peer_invariant_is_checked_after_each_activation() {
+    let property = Property::never_each("fifth", "a peer hears the fifth beat of peer 3", |peer: &Peer<'_, Beacon>| {
+        peer.state.beats_from(3).contains(&5)
+    });
     let (found, event) = violation(&property);
     assert_eq!((found.time, found.peer), (Instant::ZERO + Duration::from_millis(510), 1));
-    assert_eq!(found.text, "forbidden state reached: somebody hears the fifth beat of peer 3");
+    assert_eq!(found.text, "forbidden state reached: a peer hears the fifth beat of peer 3");
     assert_eq!((event.kind, event.peer.0, event.other.unwrap().0), (Kind::Delivered, 1, 3));
     assert_eq!(event.time, found.time);
 }
 
 #[test]
-fn all_peers_are_looked_at_after_every_activation() {
+fn a_global_invariant_is_checked_after_every_activation() {
     let property = Property::always("few", "they tick less than 18 times", |world: &World<'_, Beacon>| {
         let ticks: usize = world.peers().map(|peer| peer.state.ticks.len()).sum();
         if ticks < 18 { Ok(()) } else { Err(format!("{ticks} ticks")) }
@@ -88,7 +87,7 @@ impl Monitor for Heard {
 }
 
 #[test]
-fn a_trace_is_read_in_order() {
+fn a_trace_monitor_receives_events_in_order() {
     let (found, event) = violation(&Property::on_trace("heard", "peer 2 hears nine", || Heard { left: 10 }));
     // Three messages arrive at 110 ms, 210 ms and so on, so the tenth is the first of the fourth round.
     assert_eq!((found.time, found.peer), (Instant::ZERO + Duration::from_millis(410), 2));
@@ -96,7 +95,7 @@ fn a_trace_is_read_in_order() {
 }
 
 #[test]
-fn the_end_of_a_run_is_judged() {
+fn final_checks_run_at_the_end_of_a_run() {
     let never = Property::eventually("never", "it never comes to that", |_: &World<'_, Beacon>| false);
     let trace = Property::on_trace("heard", "peer 2 hears a hundred", || Heard { left: 101 });
     let always =
@@ -112,13 +111,13 @@ fn the_end_of_a_run_is_judged() {
         assert_eq!((report.outcome, &found[..]), (Outcome::Violated, &texts[..]));
         assert!(report.violations.iter().all(|found| found.event.is_none() && found.peer == 0));
         let trace = simulation.into_sink();
-        let told = trace.iter().rev().take_while(|event| event.kind == Kind::Violated).count();
-        assert_eq!(told, 2, "they close the trace");
+        let reported = trace.iter().rev().take_while(|event| event.kind == Kind::Violated).count();
+        assert_eq!(reported, 2, "the violations end the trace");
     }
 }
 
 #[test]
-fn a_run_that_is_stopped_by_a_person_is_not_judged() {
+fn final_checks_do_not_run_on_a_paused_run() {
     let never = Property::eventually("never", "it never comes to that", |_: &World<'_, Beacon>| false);
     let mut simulation = Simulation::checked((), settings(), &Checks::new(vec![never]), Vec::new()).unwrap();
     assert_eq!(simulation.run_for(Duration::from_millis(300)), None);
@@ -126,9 +125,9 @@ fn a_run_that_is_stopped_by_a_person_is_not_judged() {
 }
 
 #[test]
-fn a_run_that_is_checked_is_the_same_run() {
+fn checking_properties_does_not_affect_a_run() {
     for seed in 1..4 {
-        let plain = run(rough(seed, 40));
+        let plain = run(chaotic(seed, 40));
         let properties = || {
             vec![
                 Property::always_each("each", "", |_: &Peer<'_, Gossip>| true),
@@ -140,21 +139,21 @@ fn a_run_that_is_checked_is_the_same_run() {
         for threads in [1, 2] {
             // Only the trace monitor reports a violation, at the end of the run.
             for properties in [properties(), properties().drain(..3).collect(), properties().drain(..1).collect()] {
-                let finds_fault = properties.len() == 4;
-                let settings = Settings { threads, ..rough(seed, 40) };
+                let is_violated = properties.len() == 4;
+                let settings = Settings { threads, ..chaotic(seed, 40) };
                 let checks = Checks::new(properties);
                 let checked = Simulation::checked_only(config(&settings), settings, &checks).unwrap().run();
                 assert_eq!(checked.digest, plain.digest);
                 assert_eq!((checked.events, checked.messages), (plain.events, plain.messages));
-                assert_eq!(checked.outcome == Outcome::Violated, finds_fault);
-                assert!(finds_fault || checked == plain);
+                assert_eq!(checked.outcome == Outcome::Violated, is_violated);
+                assert!(is_violated || checked == plain);
             }
         }
     }
 }
 
 #[test]
-fn in_a_large_run_the_very_event_is_found_by_running_again() {
+fn rerunning_a_large_run_finds_the_exact_violating_event() {
     let settings = Settings { peers: 400, ..settings() };
     let few = |world: &World<'_, Beacon>| {
         let ticks: usize = world.peers().map(|peer| peer.state.ticks.len()).sum();
@@ -164,7 +163,7 @@ fn in_a_large_run_the_very_event_is_found_by_running_again() {
     let run = |checks| Simulation::checked((), settings.clone(), &checks, Vec::<Event>::new()).unwrap().run();
     let coarse = run(checks(None));
     let well_at = coarse.well_at.unwrap();
-    assert!(coarse.violations[0].text != "777 ticks", "it was looked at only now and then");
+    assert!(coarse.violations[0].text != "777 ticks", "the invariant is checked only periodically");
     let exact = run(checks(Some(well_at + 1)));
     assert_eq!(exact.violations[0].text, "777 ticks");
     assert_eq!(exact.violations, run(checks(Some(0))).violations);

@@ -83,7 +83,7 @@ fn a_nemesis_varies_its_faults_and_recovers_from_all() {
         let mut simulation = Simulation::<Ladder<9>>::new((), Settings { plan, ..settings(seed) }).unwrap();
         let (report, plan) = (simulation.run(), simulation.concrete_plan());
         assert!(report.outcome == Outcome::Completed && (1..=5).all(|peer| simulation.is_up(peer)), "seed {seed}");
-        assert!(report.virtual_time.as_secs_f64() >= 6.0, "it settles");
+        assert!(report.virtual_time.as_secs_f64() >= 6.0, "the run includes the settling period");
         mixes.insert(plan.faults.iter().map(|timed| timed.fault.name()).collect::<std::collections::BTreeSet<_>>());
         let mut again = Simulation::<Ladder<9>>::new((), Settings { plan, ..settings(seed) }).unwrap();
         assert_eq!(again.run().digest, report.digest, "seed {seed}");
@@ -92,7 +92,7 @@ fn a_nemesis_varies_its_faults_and_recovers_from_all() {
 }
 
 #[test]
-fn branches_reach_what_more_seeds_do_not() {
+fn guided_search_finds_a_bug_that_random_search_misses() {
     let guided = Search::new::<Ladder<7>>(1..=1000, settings).run();
     assert!(guided.summary.branches > 0, "{guided:?}");
     let Some(Finding::Counterexample(found)) = &guided.finding else { panic!("{guided:?}") };
@@ -150,7 +150,7 @@ fn a_saved_file_replays_until_the_protocol_is_fixed() {
 }
 
 #[test]
-fn the_summary_reports_coverage_and_what_was_never_reached() {
+fn the_summary_reports_coverage_and_unreached_assertions() {
     let summary = Search::new::<Ladder<99>>(1..=8, settings).check().unwrap();
     assert_eq!(summary.never_reached(), ["all are down"]);
     assert!(summary.states[0].1 >= 2 && summary.assertions[0].1 >= 8, "{summary}");

@@ -6,17 +6,17 @@ use rumormill_core::plan::{Disk, Fault, Peers};
 use rumormill_core::{Instant, Outcome};
 use rumormill_sim::{LoadError, Settings, Simulation};
 
-use crate::determinism::{rough, run};
+use crate::determinism::{chaotic, run};
 use crate::gossip::{Gossip, config};
 
 pub fn slow_disk(seed: u64, threads: u32) -> Settings {
-    let mut settings = Settings { threads, ..rough(seed, 40) };
+    let mut settings = Settings { threads, ..chaotic(seed, 40) };
     settings.plan.disk = Disk { latency: Duration::from_millis(60), keeps_unsynced: 0.5 };
     settings
 }
 
 #[test]
-fn a_branch_goes_on_like_the_run_it_was_taken_from() {
+fn a_branch_continues_like_the_original_run() {
     for (millis, threads) in [(0, 1), (233, 1), (410, 2), (777, 1), (1_200, 3)] {
         let settings = slow_disk(4, threads);
         let mut simulation = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap();
@@ -31,7 +31,7 @@ fn a_branch_goes_on_like_the_run_it_was_taken_from() {
 }
 
 #[test]
-fn branches_can_differ() {
+fn a_fault_injected_into_a_branch_changes_its_digest() {
     let settings = slow_disk(4, 1);
     let mut simulation = Simulation::<Gossip>::new(config(&settings), settings).unwrap();
     simulation.run_until(Instant::from_nanos(500_000_000));
@@ -43,7 +43,7 @@ fn branches_can_differ() {
 }
 
 #[test]
-fn a_stored_run_goes_on_with_any_number_of_threads() {
+fn a_saved_run_continues_with_any_number_of_threads() {
     for (step, threads) in [(0, 1), (1, 2), (2, 3), (3, 1)] {
         let settings = slow_disk(9, threads);
         let mut simulation = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap();
@@ -60,8 +60,8 @@ fn a_stored_run_goes_on_with_any_number_of_threads() {
 }
 
 #[test]
-fn an_ended_run_stays_ended() {
-    let settings = rough(3, 30);
+fn a_finished_run_keeps_its_report_when_saved_and_loaded() {
+    let settings = chaotic(3, 30);
     let mut simulation = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap();
     let report = simulation.run();
     let mut loaded = Simulation::<Gossip>::load(config(&settings), &simulation.save().unwrap(), 1).unwrap();
@@ -69,7 +69,7 @@ fn an_ended_run_stays_ended() {
 }
 
 #[test]
-fn bytes_that_are_no_run_are_refused() {
+fn loading_corrupt_input_never_panics() {
     let settings = slow_disk(9, 1);
     let mut simulation = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap();
     simulation.run_until(Instant::from_nanos(450_000_000));

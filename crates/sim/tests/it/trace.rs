@@ -6,18 +6,18 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_sim::{Settings, Simulation};
 
-use crate::determinism::rough;
+use crate::determinism::chaotic;
 use crate::gossip::{Gossip, config};
 
 fn recorded() -> (Vec<Event>, rumormill_sim::Report) {
-    let settings = Settings { community: "gossip", ..rough(7, 40) };
+    let settings = Settings { community: "gossip", ..chaotic(7, 40) };
     let mut simulation = Simulation::<Gossip, _>::recorded(config(&settings), settings, Vec::new()).unwrap();
     let report = simulation.run();
     (simulation.into_sink(), report)
 }
 
 #[test]
-fn events_come_in_order_with_ids_of_their_own() {
+fn events_are_ordered_and_numbered_consecutively_per_peer() {
     let (events, _) = recorded();
     assert!(events.windows(2).all(|pair| (pair[0].time, pair[0].id) < (pair[1].time, pair[1].id)));
     let mut counts: BTreeMap<PeerId, u64> = BTreeMap::new();
@@ -29,7 +29,7 @@ fn events_come_in_order_with_ids_of_their_own() {
 }
 
 #[test]
-fn causes_come_first_and_fit() {
+fn each_cause_precedes_and_matches_its_event() {
     let (events, _) = recorded();
     let by_id: BTreeMap<EventId, &Event> = events.iter().map(|event| (event.id, event)).collect();
     for event in &events {
@@ -59,7 +59,7 @@ fn causes_come_first_and_fit() {
 }
 
 #[test]
-fn everything_is_recorded_once() {
+fn event_counts_match_the_report() {
     let (events, report) = recorded();
     let count = |kind| events.iter().filter(|event| event.kind == kind).count() as u64;
     assert_eq!(count(Kind::Sent), report.messages.sent);
@@ -79,7 +79,7 @@ fn everything_is_recorded_once() {
 }
 
 #[test]
-fn events_say_what_a_person_wants_to_know() {
+fn events_have_readable_names_and_texts() {
     let (events, _) = recorded();
     let first = |kind| events.iter().find(|event| event.kind == kind).unwrap();
     let sent = first(Kind::Sent);

@@ -9,16 +9,16 @@ use rumormill_core::{Rng, Wire};
 
 use super::buffer::Effect;
 use super::{CauseOf, Shard};
-use crate::director::{Director, Flight, Signal, Stage};
-use crate::event::{Event, Form, Input};
-use crate::faults::Moment;
+use crate::director::{Director, InFlight, RunView, Signal};
+use crate::event::{Event, Input, Layout};
+use crate::faults::ScheduledFault;
 use crate::machine::Simulable;
 use crate::network::{Fate, Loss, Packet};
 use crate::peers::UP;
 
-impl<P: Simulable, F: Form<P>> Stage for Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> RunView for Shard<P, F> {
     fn is_up(&self, peer: u32) -> bool {
-        self.cells[(peer - self.first) as usize].book.is(UP)
+        self.cells[(peer - self.first) as usize].meta.is(UP)
     }
 
     fn operation(&self, rng: &mut Rng, id: u64) -> Option<String> {
@@ -26,7 +26,7 @@ impl<P: Simulable, F: Form<P>> Stage for Shard<P, F> {
     }
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     /// Calls the director, if there is one, and schedules what it has decided and its next turn.
     pub(crate) fn direct(&mut self, call: impl FnOnce(&mut Director, &Self)) {
         let Some(mut director) = self.director.take() else { return };
@@ -35,7 +35,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             self.activity.iter_mut().for_each(|activity| activity.requested(Some(id), &text));
         }
         for (at, fault) in director.decided.drain(..) {
-            self.add_fault(Arc::new(Moment::new(at, fault, self.shared.seed, self.shared.peers)));
+            self.add_fault(Arc::new(ScheduledFault::new(at, fault, self.shared.seed, self.shared.peers)));
         }
         if let Some(due) = director.due().filter(|due| self.director_due.is_none_or(|known| *due < known)) {
             self.director_due = Some(due);
@@ -75,7 +75,7 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
 
     /// Reports a sent message to the director, and records its random loss, delay or duplication as a fault.
     pub(super) fn signal_send(&mut self, packet: Packet, message: &P::Message, fate: Fate) {
-        let flight = |arrives| Flight { from: packet.from, to: packet.to, kind: message.kind(), arrives };
+        let flight = |arrives| InFlight { from: packet.from, to: packet.to, kind: message.kind(), arrives };
         if let Some((itemized, latency)) = &mut self.itemized {
             let plain = latency
                 .map_or_else(|| self.network.plain_arrival(packet), |it| packet.time + rumormill_core::time::nanos(it));
@@ -85,18 +85,18 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
             match fate {
                 Fate::Lost(Loss::Link | Loss::Full) => list(plain, Intercept::DropNext),
                 Fate::Lost(_) => {}
-                Fate::Arrives(at) | Fate::Doubled(at, _) => {
+                Fate::Arrives(at) | Fate::Duplicated(at, _) => {
                     if at > plain {
                         list(plain, Intercept::DelayNext(Duration::from_nanos(at - plain)));
                     }
-                    if let Fate::Doubled(_, again) = fate {
+                    if let Fate::Duplicated(_, again) = fate {
                         list(at, Intercept::DuplicateNext(Duration::from_nanos(again.abs_diff(at))));
                     }
                 }
             }
         }
         let flight = match fate {
-            Fate::Arrives(at) | Fate::Doubled(at, _) => Some(flight(at)),
+            Fate::Arrives(at) | Fate::Duplicated(at, _) => Some(flight(at)),
             Fate::Lost(_) => None,
         };
         self.direct(|director, _| director.signal(packet.time, packet.from, Signal::Sent(message.kind()), flight));

@@ -4,7 +4,7 @@ use rumormill_core::trace::Event;
 use rumormill_core::{Instant, Rng};
 use rumormill_sim::{Report, Settings, Simulation};
 
-use crate::determinism::rough;
+use crate::determinism::chaotic;
 use crate::gossip::{Gossip, config};
 use crate::snapshots::slow_disk;
 
@@ -19,7 +19,7 @@ fn at(nanos: u64) -> Instant {
 }
 
 #[test]
-fn a_run_stops_after_exactly_what_happens_by_then() {
+fn a_paused_run_has_processed_exactly_the_events_up_to_that_time() {
     let new = |settings: &Settings| {
         Simulation::<Gossip, _>::recorded(config(settings), settings.clone(), Vec::new()).unwrap()
     };
@@ -53,7 +53,7 @@ fn a_run_stops_after_exactly_what_happens_by_then() {
 }
 
 #[test]
-fn a_run_that_is_stored_in_the_middle_of_a_window_goes_on_alike() {
+fn a_run_saved_within_a_window_continues_identically() {
     let settings = slow_disk(9, 1);
     let report = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap().run();
     let mut rng = Rng::new(2);
@@ -71,9 +71,9 @@ fn a_run_that_is_stored_in_the_middle_of_a_window_goes_on_alike() {
 }
 
 #[test]
-fn the_time_limit_is_the_end_however_a_run_is_stopped() {
+fn pausing_does_not_affect_the_time_limit() {
     for limit_ns in [1, 400_000_000, 400_000_001, 5_000_000] {
-        let mut settings = rough(3, 20);
+        let mut settings = chaotic(3, 20);
         settings.time_limit = std::time::Duration::from_nanos(limit_ns);
         let report = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap().run();
         let mut paced = Simulation::<Gossip>::new(config(&settings), settings).unwrap();

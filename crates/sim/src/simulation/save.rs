@@ -9,10 +9,10 @@ use rumormill_core::{Parameters, PeerId, Protocol, Topology};
 use serde::{Deserialize, Serialize};
 
 use crate::engine::{Engine, Scheduler};
-use crate::event::{EventOf, Form, Hold, Input};
-use crate::faults::Moment;
+use crate::event::{EventOf, Hold, Input, Layout};
+use crate::faults::ScheduledFault;
 use crate::machine::Simulable;
-use crate::peers::Book;
+use crate::peers::PeerMeta;
 use crate::peers::backlog::Backlog;
 use crate::peers::clock::Clock;
 use crate::peers::disk::{Behind, Disk, FaultState, Held};
@@ -96,7 +96,7 @@ pub(crate) struct Head {
     pub(super) conditions: Conditions,
     /// Includes the NAT mappings.
     pub(super) link_queues: Vec<(u64, u64)>,
-    pub(super) books: Vec<Book>,
+    pub(super) books: Vec<PeerMeta>,
     pub(super) clocks: BTreeMap<u32, Clock>,
     pub(super) targets: BTreeMap<String, Vec<(u32, TargetState)>>,
     pub(super) failure: Option<String>,
@@ -199,12 +199,12 @@ impl<S, M, T, D> Body<S, M, T, D> {
 }
 
 /// The parts of a saved run.
-pub(crate) fn parts<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> (Head, BodyOf<'_, P>) {
+pub(crate) fn parts<P: Simulable, F: Layout<P>>(engine: &Engine<P, F>) -> (Head, BodyOf<'_, P>) {
     let mut body = BodyOf::<P> { states: Vec::new(), events: Vec::new(), disks: Vec::new(), backlogs: Vec::new() };
     for shard in &engine.shards {
         body.states.extend(shard.cells.iter().map(|cell| &cell.state));
         // Events for the whole run are in every shard's queue, but are saved only once.
-        let own = shard.calendar.entries().into_iter().filter(|(_, event)| event.to > 0 || shard.leads());
+        let own = shard.calendar.entries().into_iter().filter(|(_, event)| event.to > 0 || shard.is_first());
         body.events.extend(own.map(|(time, event)| (time, stored::<P, F>(event))));
         let held = shard.intercepts.values().flat_map(|intercepts| &intercepts.held);
         let mut held: Vec<_> = held.map(|event| (HELD_UNTIL_RELEASE, stored::<P, F>(event))).collect();
@@ -216,14 +216,15 @@ pub(crate) fn parts<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> (Head, B
     (head(engine), body)
 }
 
-fn stored<P: Simulable, F: Form<P>>(event: &EventOf<P, F>) -> StoredEvent<&P::Message, &P::Timer> {
+fn stored<P: Simulable, F: Layout<P>>(event: &EventOf<P, F>) -> StoredEvent<&P::Message, &P::Timer> {
     (event.to, event.from, event.input.as_ref().map(Hold::value, Hold::value))
 }
 
-fn head<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> Head {
+fn head<P: Simulable, F: Layout<P>>(engine: &Engine<P, F>) -> Head {
     let (settings, leader) = (&engine.settings, &engine.shards[0]);
     let happened = leader.timeline.iter().zip(&leader.happened);
-    let place = |moment: &Arc<Moment>| leader.timeline.iter().position(|other| Arc::ptr_eq(moment, other));
+    let place =
+        |scheduled: &Arc<ScheduledFault>| leader.timeline.iter().position(|other| Arc::ptr_eq(scheduled, other));
     let mut targets: BTreeMap<String, Vec<(u32, TargetState)>> = BTreeMap::new();
     for shard in &engine.shards {
         for (name, target_states) in shard.targets.store() {
@@ -252,11 +253,11 @@ fn head<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> Head {
         scheduler: engine.scheduler,
         tally: engine.shards.iter().fold(Tally::default(), |sum, shard| sum.join(shard.tally)),
         begun: leader.begun,
-        timeline: happened.map(|(moment, happened)| (moment.at, moment.fault.clone(), *happened)).collect(),
+        timeline: happened.map(|(scheduled, happened)| (scheduled.at, scheduled.fault.clone(), *happened)).collect(),
         network: leader.network.applied().filter_map(place).map(|place| place as u32).collect(),
         conditions: leader.network.conditions(),
         link_queues,
-        books: engine.shards.iter().flat_map(|shard| shard.cells.iter().map(|cell| cell.book)).collect(),
+        books: engine.shards.iter().flat_map(|shard| shard.cells.iter().map(|cell| cell.meta)).collect(),
         clocks: engine.shards.iter().flat_map(Shard::stored_clocks).collect(),
         targets,
         failure: engine.shards.iter().find_map(|shard| shard.failure.clone()),
@@ -265,7 +266,7 @@ fn head<P: Simulable, F: Form<P>>(engine: &Engine<P, F>) -> Head {
     }
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
     fn number(&self, index: u64) -> u32 {
         self.first + index as u32
     }

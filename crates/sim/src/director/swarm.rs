@@ -51,7 +51,7 @@ fn actions(kind: FaultKind) -> &'static [Action] {
 
 /// An action, and the typical duration of its fault.
 #[derive(Clone, Copy, Debug)]
-pub(super) struct Strike {
+pub(super) struct Injection {
     pub(super) action: Action,
     pub(super) length: u64,
 }
@@ -59,7 +59,7 @@ pub(super) struct Strike {
 /// How a run reacts to one signal.
 #[derive(Clone, Copy)]
 pub(super) struct Reaction {
-    pub(super) strike: Strike,
+    pub(super) injection: Injection,
     pub(super) probability: f64,
     /// The longest time between the signal and the fault.
     pub(super) delay: u64,
@@ -70,9 +70,9 @@ pub(super) struct Reaction {
 }
 
 #[derive(Clone, Default)]
-pub(super) struct Mix {
+pub(super) struct SwarmConfig {
     /// The enabled actions.
-    strikes: Vec<Strike>,
+    injections: Vec<Injection>,
     /// The mean time between spontaneous faults, which no signal triggers.
     pub(super) gap: u64,
     /// The fraction of signals that have a reaction.
@@ -81,29 +81,29 @@ pub(super) struct Mix {
     salt: u64,
 }
 
-impl Mix {
+impl SwarmConfig {
     pub(super) fn draw(rng: &mut Rng, nemesis: &Nemesis, duration: u64) -> Self {
         let requests = (0..nemesis.requests.len()).map(Action::Request);
         let mut all: Vec<Action> =
             nemesis.kinds.iter().flat_map(|&kind| actions(kind)).copied().chain(requests).collect();
         rng.shuffle(&mut all);
         all.truncate(1 + rng.below(all.len().clamp(1, 7) as u64) as usize);
-        let strikes = all.into_iter().map(|action| Strike { action, length: length(rng, duration) }).collect();
+        let injections = all.into_iter().map(|action| Injection { action, length: length(rng, duration) }).collect();
         let gap = log_uniform(rng, duration / 50, duration / 2);
         let reactivity = [0.0, 0.2, 0.4, 0.7][rng.below(4) as usize];
-        Self { strikes, gap, reactivity, duration, salt: rng.next_u64() }
+        Self { injections, gap, reactivity, duration, salt: rng.next_u64() }
     }
 
-    pub(super) fn strike(&self, rng: &mut Rng) -> Option<Strike> {
-        rng.choose(&self.strikes).copied()
+    pub(super) fn draw_injection(&self, rng: &mut Rng) -> Option<Injection> {
+        rng.choose(&self.injections).copied()
     }
 
     /// The reaction to the signal with this hash, if there is one.
     pub(super) fn reaction(&self, signal: u64) -> Option<Reaction> {
         let rng = &mut Rng::new(self.salt ^ signal);
-        let strike = self.strike(rng).filter(|_| rng.chance(self.reactivity))?;
+        let injection = self.draw_injection(rng).filter(|_| rng.chance(self.reactivity))?;
         Some(Reaction {
-            strike: Strike { length: length(rng, self.duration), ..strike },
+            injection: Injection { length: length(rng, self.duration), ..injection },
             probability: [1.0, 0.5, 0.2][rng.below(3) as usize],
             delay: if rng.chance(0.6) { 0 } else { log_uniform(rng, self.duration / 1000, self.duration / 10) },
             pause: log_uniform(rng, self.duration / 50, self.duration / 2),

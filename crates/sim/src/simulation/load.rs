@@ -8,14 +8,14 @@ use rumormill_core::{MAX_PEERS, Parameters};
 use serde::de::DeserializeOwned;
 
 use super::Simulate;
-use super::saved::{
+use super::save::{
     BodyRead, HELD_UNTIL_RELEASE, Head, LoadError, StoredBacklog, StoredDisk, StoredEffect, StoredEvent, VERSION,
     WITHOUT_DISK_FAULTS, WITHOUT_PENDING,
 };
 use crate::engine::{Engine, needs_one_shard};
-use crate::event::{Event, Form, Hold, Input};
-use crate::faults::Moment;
-use crate::machine::{ErasedForm, Machine, Simulable};
+use crate::event::{Event, Hold, Input, Layout};
+use crate::faults::ScheduledFault;
+use crate::machine::{ErasedLayout, Machine, Simulable};
 use crate::peers::backlog::Backlog;
 use crate::peers::disk::{Disk, Held};
 use crate::peers::targets::TargetState;
@@ -69,23 +69,23 @@ fn restore(
     let parameters = Validators::with::<Dynamic, _>(&config, |protocol| parameters(&head, protocol))?;
     let changed = (parameters != head.parameters).then(|| Dynamic::reconfigure(&config, &parameters).ok()).flatten();
     check::<Dynamic>(&head, &body, &settings)?;
-    let mut engine = Engine::<Dynamic, ErasedForm<Silent>>::without_plan(changed.unwrap_or(config), settings);
+    let mut engine = Engine::<Dynamic, ErasedLayout<Silent>>::without_plan(changed.unwrap_or(config), settings);
     engine.scheduler = head.scheduler;
     let disk_faults = std::mem::take(&mut head.disk_faults);
     let pending = std::mem::take(&mut head.pending);
-    put_back_head(&mut engine, head, &parameters);
-    put_back_body(&mut engine, body);
+    restore_head(&mut engine, head, &parameters);
+    restore_body(&mut engine, body);
     for (peer, writes) in pending.writes {
-        let (shard, index) = engine.place_of(peer);
+        let (shard, index) = engine.locate(peer);
         engine.shards[shard].disks.entry(index as u64).or_default().behind = writes;
     }
     for (peer, rules) in pending.intercepts {
-        let (shard, index) = engine.place_of(peer);
+        let (shard, index) = engine.locate(peer);
         engine.shards[shard].intercepts.entry(index as u64).or_default().rules = rules;
-        engine.shards[shard].cells[index].book.set(INTERCEPTED, true);
+        engine.shards[shard].cells[index].meta.set(INTERCEPTED, true);
     }
     for (peer, faults) in disk_faults {
-        let (shard, index) = engine.place_of(peer);
+        let (shard, index) = engine.locate(peer);
         engine.shards[shard].disks.entry(index as u64).or_default().faults = faults;
     }
     Ok(Box::new(engine))
@@ -123,12 +123,12 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     let peers = head.peers;
     let exists = |peer: u32| (1..=peers).contains(&peer);
     ensure(body.states.len() == peers as usize && head.books.len() == peers as usize, "peers are missing")?;
-    ensure(head.scheduler.is_of(settings), "its windows do not match its settings")?;
+    ensure(head.scheduler.is_consistent_with(settings), "its windows do not match its settings")?;
     ensure(head.network.iter().all(|&place| (place as usize) < head.timeline.len()), "a fault is missing")?;
     ensure(head.clocks.keys().all(|&peer| exists(peer)), "a clock belongs to no peer")?;
-    let skewed = (1..).zip(&head.books).filter(|(_, book)| book.is(SKEWED));
+    let skewed = (1..).zip(&head.books).filter(|(_, meta)| meta.is(SKEWED));
     ensure(skewed.clone().all(|(peer, _)| head.clocks.contains_key(&peer)), "a clock is missing")?;
-    ensure(head.clocks.values().all(|clock| clock.is_sound()), "a clock drifts too fast")?;
+    ensure(head.clocks.values().all(|clock| clock.is_valid()), "a clock drifts too fast")?;
     ensure(head.targets.len() <= TARGETS_MAX, "there are too many targets")?;
     ensure(head.targets.values().flatten().all(|&(peer, _)| exists(peer)), "a target belongs to no peer")?;
     ensure(body.disks.iter().all(|disk| exists(disk.peer)), "a disk belongs to no peer")?;
@@ -162,10 +162,11 @@ fn check<P: Simulable>(head: &Head, body: &BodyRead<P>, settings: &Settings) -> 
     )
 }
 
-fn put_back_head<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, head: Head, parameters: &Parameters) {
+fn restore_head<P: Simulable, F: Layout<P>>(engine: &mut Engine<P, F>, head: Head, parameters: &Parameters) {
     let (seed, peers) = (head.seed, head.peers);
-    let moment = |(at, fault, _): &(u64, _, bool)| Arc::new(Moment::new(*at, Clone::clone(fault), seed, peers));
-    let timeline: Vec<Arc<Moment>> = head.timeline.iter().map(moment).collect();
+    let scheduled =
+        |(at, fault, _): &(u64, _, bool)| Arc::new(ScheduledFault::new(*at, Clone::clone(fault), seed, peers));
+    let timeline: Vec<Arc<ScheduledFault>> = head.timeline.iter().map(scheduled).collect();
     for shard in &mut engine.shards {
         shard.begun = head.begun;
         shard.parameters.clone_from(parameters);
@@ -177,29 +178,29 @@ fn put_back_head<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, head: Head
         head.network.iter().for_each(|&place| shard.network.apply(&timeline[place as usize]));
         shard.network.set_conditions(head.conditions);
         let own = shard.first..shard.first + shard.cells.len() as u32;
-        shard.network.put_back_queues(head.link_queues.iter().filter(|(link, _)| own.contains(&((link >> 32) as u32))));
+        shard.network.restore_queues(head.link_queues.iter().filter(|(link, _)| own.contains(&((link >> 32) as u32))));
         for peer in own {
             let index = (peer - shard.first) as usize;
-            let book = &mut shard.cells[index].book;
-            let crate::peers::Book { row, degree, .. } = *book;
-            *book = crate::peers::Book { row, degree, ..head.books[peer as usize - 1] };
+            let meta = &mut shard.cells[index].meta;
+            let crate::peers::PeerMeta { row, degree, .. } = *meta;
+            *meta = crate::peers::PeerMeta { row, degree, ..head.books[peer as usize - 1] };
             // These fields are recomputed below, because the stored values are untrusted.
-            book.unmet = 0;
-            book.set(HELD | BACKLOGGED | FINISHED, false);
-            book.set(GONE, book.is(GONE) && !book.is(UP));
+            meta.unmet = 0;
+            meta.set(HELD | BACKLOGGED | FINISHED, false);
+            meta.set(GONE, meta.is(GONE) && !meta.is(UP));
         }
         shard.tally = Tally::default();
-        shard.tally.up = count(shard, |book| book.is(UP));
-        shard.tally.expected = count(shard, |book| !book.is(GONE));
+        shard.tally.up = count(shard, |meta| meta.is(UP));
+        shard.tally.expected = count(shard, |meta| !meta.is(GONE));
     }
     for (peer, clock) in head.clocks {
-        let (shard, index) = engine.place_of(peer);
+        let (shard, index) = engine.locate(peer);
         engine.shards[shard].clocks.insert(index as u64, clock);
     }
     for (name, target_states) in head.targets {
         for (peer, target_state) in target_states {
-            let (shard, index) = engine.place_of(peer);
-            engine.shards[shard].put_back_target(&name, index, target_state);
+            let (shard, index) = engine.locate(peer);
+            engine.shards[shard].restore_target(&name, index, target_state);
         }
     }
     for shard in &mut engine.shards {
@@ -213,11 +214,11 @@ fn put_back_head<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, head: Head
         (head.tally.digest, head.tally.messages, head.tally.events);
 }
 
-fn count<P: Simulable, F: Form<P>>(shard: &Shard<P, F>, holds: impl Fn(&crate::peers::Book) -> bool) -> u32 {
-    shard.cells.iter().filter(|cell| holds(&cell.book)).count() as u32
+fn count<P: Simulable, F: Layout<P>>(shard: &Shard<P, F>, holds: impl Fn(&crate::peers::PeerMeta) -> bool) -> u32 {
+    shard.cells.iter().filter(|cell| holds(&cell.meta)).count() as u32
 }
 
-fn put_back_body<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, body: BodyRead<P>) {
+fn restore_body<P: Simulable, F: Layout<P>>(engine: &mut Engine<P, F>, body: BodyRead<P>) {
     let mut states = body.states.into_iter();
     for cell in engine.shards.iter_mut().flat_map(|shard| &mut shard.cells) {
         if let Some(state) = states.next() {
@@ -229,34 +230,34 @@ fn put_back_body<P: Simulable, F: Form<P>>(engine: &mut Engine<P, F>, body: Body
             Input::Begin => each_shard(engine, time, || Input::Begin),
             Input::Fault(place) => each_shard(engine, time, || Input::Fault(place)),
             Input::Message(_) if time == HELD_UNTIL_RELEASE => {
-                let (shard, index) = engine.place_of(event.0);
-                engine.shards[shard].intercepts.entry(index as u64).or_default().held.push(laid_out::<P, F>(event));
+                let (shard, index) = engine.locate(event.0);
+                engine.shards[shard].intercepts.entry(index as u64).or_default().held.push(queued_event::<P, F>(event));
             }
             _ => {
-                let (shard, _) = engine.place_of(event.0);
-                engine.shards[shard].calendar.push(time, laid_out::<P, F>(event));
+                let (shard, _) = engine.locate(event.0);
+                engine.shards[shard].calendar.push(time, queued_event::<P, F>(event));
             }
         }
     }
     for StoredDisk { peer, durable, outbox } in body.disks {
-        let (shard, index) = engine.place_of(peer);
-        engine.shards[shard].put_back_disk(index, durable, outbox);
+        let (shard, index) = engine.locate(peer);
+        engine.shards[shard].restore_disk(index, durable, outbox);
     }
     for StoredBacklog { peer, paused, by, waking, waiting } in body.backlogs {
-        let (shard, index) = engine.place_of(peer);
+        let (shard, index) = engine.locate(peer);
         let shard = &mut engine.shards[shard];
         let mut backlog = Backlog::default();
         (backlog.paused, backlog.by, backlog.waking) = (paused, by, waking);
         for event in waiting {
             let is_message = matches!(event.2, Input::Message(_));
-            backlog.push(laid_out::<P, F>(event), is_message);
+            backlog.push(queued_event::<P, F>(event), is_message);
         }
-        shard.cells[index].book.set(BACKLOGGED, true);
+        shard.cells[index].meta.set(BACKLOGGED, true);
         shard.backlogs.insert(index as u64, backlog);
     }
 }
 
-fn each_shard<P: Simulable, F: Form<P>>(
+fn each_shard<P: Simulable, F: Layout<P>>(
     engine: &mut Engine<P, F>,
     time: u64,
     input: impl Fn() -> Input<F::Message, F::Timer>,
@@ -267,23 +268,23 @@ fn each_shard<P: Simulable, F: Form<P>>(
         .for_each(|shard| shard.calendar.push(time, Event::planned(0, Default::default(), input())));
 }
 
-fn laid_out<P: Simulable, F: Form<P>>(
+fn queued_event<P: Simulable, F: Layout<P>>(
     (to, from, input): StoredEvent<P::Message, P::Timer>,
 ) -> crate::event::EventOf<P, F> {
     Event { to, from, cause: Default::default(), input: input.map(Hold::hold, Hold::hold) }
 }
 
-impl<P: Simulable, F: Form<P>> Shard<P, F> {
-    fn put_back_target(&mut self, name: &str, index: usize, target_state: TargetState) {
+impl<P: Simulable, F: Layout<P>> Shard<P, F> {
+    fn restore_target(&mut self, name: &str, index: usize, target_state: TargetState) {
         let number = self.targets.number_of_stored(name);
-        self.targets.put_back(number, index, target_state);
-        self.cells[index].book.unmet += u16::from(target_state == TargetState::Unmet);
+        self.targets.restore(number, index, target_state);
+        self.cells[index].meta.unmet += u16::from(target_state == TargetState::Unmet);
     }
 
-    fn put_back_disk(
+    fn restore_disk(
         &mut self,
         index: usize,
-        durable: super::saved::Durable,
+        durable: super::save::Durable,
         outbox: Vec<Held<StoredEffect<P::Message>>>,
     ) {
         let held = outbox.into_iter().map(|held| match held {
@@ -299,8 +300,8 @@ impl<P: Simulable, F: Form<P>> Shard<P, F> {
                 Held::Effect((effect, Default::default()))
             }
         });
-        let disk = Disk::put_back(durable, held);
-        self.cells[index].book.set(HELD, !disk.is_idle());
+        let disk = Disk::restore(durable, held);
+        self.cells[index].meta.set(HELD, !disk.is_idle());
         self.disks.insert(index as u64, disk);
     }
 }

@@ -9,8 +9,8 @@ use std::time::Duration;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Intercept, Latency, Nemesis, Peers, Plan};
 use rumormill_core::{Instant, Outcome, Value};
 
-use super::corpus::Turn;
-use super::recoveries::{Lasting, is_recovery, tidy};
+use super::corpus::Reseeding;
+use super::recoveries::{ActiveFault, is_recovery, remove_redundant_recoveries};
 use super::rounds::reseed;
 use super::subject::{Purpose, advance, guarded};
 use super::{Case, Counterexample, Finding, Progress, Search, explain};
@@ -49,7 +49,7 @@ pub(super) fn confirm(
             return Ok(Some(Finding::Nondeterminism { seed, text: subject.describe_nondeterminism(&settings) }));
         }
         (search.progress)(Progress::Shrinking { tries: 0, settings: &settings, report: &report });
-        let lasting = tidy(&mut settings.clone());
+        let active = remove_redundant_recoveries(&mut settings.clone());
         let mut shrinker = Shrinker {
             search,
             is_cancelled,
@@ -58,7 +58,7 @@ pub(super) fn confirm(
             adaptive: Settings { parameters: settings.parameters.clone(), ..search.settings_of(seed) },
             best: settings,
             report,
-            lasting,
+            active,
             needs_liveness: false,
             tries: 0,
             events: 0,
@@ -90,14 +90,14 @@ pub(super) fn smaller(settings: &Settings) -> Vec<Settings> {
         }
         smaller
     };
-    let forgetful = settings.plan.faults.iter().flat_map(|timed| match &timed.fault {
+    let may_lose_disk = settings.plan.faults.iter().flat_map(|timed| match &timed.fault {
         Fault::Restart { peers, disk: DiskFate::Lost } | Fault::Nemesis(Nemesis { lose_disks: peers, .. }) => {
             peers.resolve(settings.seed, settings.peers)
         }
         _ => Vec::new(),
     });
     // The peers that lose their disks stay a minority.
-    let least = (2 * forgetful.collect::<BTreeSet<u32>>().len() as u32 + 1).max(2);
+    let least = (2 * may_lose_disk.collect::<BTreeSet<u32>>().len() as u32 + 1).max(2);
     let fewer = BTreeSet::from([least, 3, settings.peers / 2, settings.peers - 1]);
     let fewer = fewer.into_iter().filter(|peers| (least..settings.peers).contains(peers)).map(|peers| with(peers, 1));
     fewer.chain(Some(with(settings.peers, 2)).filter(|halved| halved != settings)).collect()
@@ -114,7 +114,7 @@ struct Shrinker<'a> {
     best: Settings,
     report: Report,
     /// The faults from which the original run does not recover.
-    lasting: BTreeSet<Lasting>,
+    active: BTreeSet<ActiveFault>,
     /// Whether the original run is live without its faults.
     needs_liveness: bool,
     tries: u32,
@@ -140,7 +140,7 @@ impl Shrinker<'_> {
 
     fn repeat_steps(&mut self) {
         while self.remove_faults() | self.reduce_size() | self.simplify_network() | self.weaken_faults()
-            || self.hasten()
+            || self.shorten_gaps()
         {}
     }
 
@@ -179,7 +179,7 @@ impl Shrinker<'_> {
     /// Makes a candidate the best run if it fails in the same way.
     fn attempt(&mut self, mut candidate: Settings) -> bool {
         candidate.plan.faults.sort_by_key(|timed| timed.at);
-        if !tidy(&mut candidate).is_subset(&self.lasting) || candidate == self.best {
+        if !remove_redundant_recoveries(&mut candidate).is_subset(&self.active) || candidate == self.best {
             return false;
         }
         let Some(report) = self.run(&candidate, |_| {}).map(|run| run.report()) else { return false };
@@ -209,8 +209,8 @@ impl Shrinker<'_> {
                 restrict(&mut smaller);
                 let (events, tries) = (self.events + events, self.tries + SHRINK_TRIES_MAX / 20);
                 while self.events < events && self.tries < tries {
-                    let turn = Turn { time: 0, seed: self.tries.into(), focus: None };
-                    let Some(run) = self.run(&smaller, |run| reseed(run, &turn)) else { break };
+                    let reseeding = Reseeding { time: 0, seed: self.tries.into(), focus: None };
+                    let Some(run) = self.run(&smaller, |run| reseed(run, &reseeding)) else { break };
                     if self.fails(&run.report()) {
                         if !self.attempt(Settings { plan: run.concrete_plan(), ..smaller.clone() }) {
                             break;
@@ -301,7 +301,7 @@ impl Shrinker<'_> {
 
     /// Shortens the gaps between faults, except for the settling time before a wait. No fault moves before the first one
     /// of the original plan, so a run keeps the time that it was given to set itself up.
-    fn hasten(&mut self) -> bool {
+    fn shorten_gaps(&mut self) -> bool {
         let planned = self.adaptive.plan.faults.iter().filter(|timed| !is_input(&timed.fault));
         let earliest = planned.map(|timed| timed.at).min().unwrap_or_default();
         let (mut has_shrunk, mut index) = (false, 0);

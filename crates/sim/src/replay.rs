@@ -84,7 +84,7 @@ impl<P: ?Sized> Retrace<P> {
 
     /// Advances by about this many activations, to a boundary between time windows, but not beyond `until`.
     pub fn run_some(&mut self, until: Instant, activations: u64) -> Option<Outcome> {
-        self.machine.go_some(until, activations)
+        self.machine.advance_activations(until, activations)
     }
 
     /// Returns the number of activations so far.
@@ -114,8 +114,8 @@ impl<P: ?Sized> Retrace<P> {
     /// Like [`Retrace::state`], without the state's type.
     #[must_use]
     pub fn erased_state(&self, peerid: u32) -> Option<&dyn Any> {
-        let sealed = self.machine.sealed(peerid).filter(|_| peerid == self.watched);
-        sealed.or_else(|| self.machine.state(peerid)).map(Dynamic::as_any)
+        let state_after_event = self.machine.state_after_event(peerid).filter(|_| peerid == self.watched);
+        state_after_event.or_else(|| self.machine.state(peerid)).map(Dynamic::as_any)
     }
 
     /// Returns a peer's runtime state, with at most `limit` items of each kind.

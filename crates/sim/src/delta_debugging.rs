@@ -104,13 +104,13 @@ mod tests {
     }
 
     #[test]
-    fn tries_are_bounded() {
+    fn shrinking_stops_at_the_maximum_number_of_tries() {
         let shrunk = shrink(1_000_u32, |&case| vec![case - 1], |_| true, 10);
         assert_eq!(shrunk, Shrunk { case: 990, steps: 10, tries: 10, minimal: false });
     }
 
     #[test]
-    fn a_plan_loses_all_that_does_not_matter() {
+    fn shrinking_a_plan_removes_irrelevant_faults_and_conditions() {
         let at = |millis| Timed { at: Duration::from_millis(millis), fault: Fault::Heal };
         let mut plan = Plan { faults: (0..9).map(at).collect(), ..Plan::default() };
         plan.network.conditions = Conditions { loss: 0.5, duplication: 0.5, ..Conditions::default() };

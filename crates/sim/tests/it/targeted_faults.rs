@@ -49,7 +49,7 @@ fn a_partition_can_drop_messages_in_flight() {
 }
 
 #[test]
-fn a_clock_that_is_set_back_runs_on_and_does_not_move_timers() {
+fn setting_a_clock_back_does_not_move_timers() {
     let simulation = run(with([(150, Fault::Clock { peers: peers([1]), offset_ns: -5_000_000_000, drift_ppm: 0 })]));
     let ticks = &simulation.state(1).unwrap().ticks;
     assert_eq!(ticks[..3], [100, 50, 150].map(|millis| Instant::ZERO + ms(millis)));
@@ -138,7 +138,7 @@ fn kept_and_acknowledged(simulation: &Simulation<Scripted>) -> (bool, bool) {
 }
 
 #[test]
-fn a_role_names_the_peers_that_have_it_at_that_time() {
+fn a_role_selects_the_peers_that_have_it_at_the_time_of_the_fault() {
     let crash = Fault::Crash { peers: Peers::Role("leader".into()) };
     assert_eq!(down(&script([(100, crash.clone())])), [2]);
     assert_eq!(down(&script([(50, ask(4, "leader")), (100, crash)])), [2, 4]);

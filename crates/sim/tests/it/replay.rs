@@ -4,7 +4,7 @@ use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, Rng, Wire};
 use rumormill_sim::{PeerStatus, Retrace, Settings, Simulation, What};
 
-use crate::determinism::rough;
+use crate::determinism::chaotic;
 use crate::gossip::{Gossip, Message, config};
 use crate::snapshots::slow_disk;
 
@@ -19,7 +19,7 @@ fn retrace(settings: &Settings) -> Retrace<Gossip> {
 }
 
 #[test]
-fn every_event_is_found_again_as_it_was_recorded() {
+fn a_replay_reproduces_each_recorded_event() {
     for threads in [1, 2] {
         let settings = Settings { threads, community: "gossip", ..slow_disk(4, 20) };
         let events = recorded(&settings);
@@ -29,7 +29,7 @@ fn every_event_is_found_again_as_it_was_recorded() {
             let found = here.go_to(event.id, Instant::MAX).unwrap_or_else(|| panic!("{event:?}"));
             assert_eq!((&found.event, here.now()), (event, event.time));
             assert!(EventId::new(event.peer.0 as u32, here.recorded(event.peer.0 as u32)) >= event.id);
-            assert!(here.go_to(event.id, Instant::MAX).is_none(), "it has happened");
+            assert!(here.go_to(event.id, Instant::MAX).is_none(), "the event has already occurred");
             let is_message = matches!(event.kind, Kind::Sent | Kind::Delivered | Kind::Dropped);
             assert_eq!(found.message.is_some(), is_message);
             if let Some(body) = found.message {
@@ -45,7 +45,7 @@ fn every_event_is_found_again_as_it_was_recorded() {
 }
 
 #[test]
-fn a_retraced_run_is_the_recorded_one_however_it_is_looked_at() {
+fn seeking_and_watching_do_not_affect_a_replay() {
     let settings = slow_disk(4, 1);
     let report = Simulation::<Gossip>::new(config(&settings), settings.clone()).unwrap().run();
     let events = recorded(&settings);
@@ -59,8 +59,8 @@ fn a_retraced_run_is_the_recorded_one_however_it_is_looked_at() {
 }
 
 #[test]
-fn the_state_before_is_that_of_the_activation_before() {
-    let settings = rough(4, 20);
+fn before_returns_the_state_preceding_the_last_activation() {
+    let settings = chaotic(4, 20);
     let events = recorded(&settings);
     let deliveries = |event: &&Event| event.kind == Kind::Delivered && event.name == "heard" && event.peer.0 == 5;
     let mut seen = 0;
@@ -87,8 +87,8 @@ fn heard(settings: &Settings, event: &Event) -> Option<Message> {
 }
 
 #[test]
-fn a_peer_that_goes_on_in_one_go_is_stopped_between_its_activations() {
-    let settings = rough(7, 40);
+fn a_replay_can_stop_between_the_activations_of_a_resumed_peer() {
+    let settings = chaotic(7, 40);
     let events = recorded(&settings);
     // A paused peer handles its whole backlog at once when it resumes.
     let resumed = events.iter().find(|event| event.name == "resume").unwrap();
@@ -111,7 +111,7 @@ fn a_peer_that_goes_on_in_one_go_is_stopped_between_its_activations() {
 }
 
 #[test]
-fn what_waits_for_a_peer_can_be_seen() {
+fn inspection_lists_pending_timers_messages_and_writes() {
     let settings = slow_disk(4, 1);
     let mut rng = Rng::new(3);
     let (mut waited, mut undurable, mut down) = (0, 0, 0);

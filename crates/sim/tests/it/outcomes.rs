@@ -21,15 +21,15 @@ fn peers(numbers: &[u32]) -> Peers {
 }
 
 #[test]
-fn a_run_is_complete_when_its_last_peer_is_done() {
+fn a_run_completes_when_its_last_peer_is_done() {
     let report = run(Settings::new(1, 20));
     assert_eq!((report.outcome, report.done, report.failure), (Outcome::Completed, 20, None));
     assert_eq!((report.targets["heard"].met, report.targets["heard"].peers), (20, 20));
-    assert!(!report.virtual_time.subsec_nanos().is_multiple_of(65_536), "the moment itself, not the end of a window");
+    assert!(!report.virtual_time.subsec_nanos().is_multiple_of(65_536), "the exact time, not the end of a window");
 }
 
 #[test]
-fn peers_that_are_down_for_good_do_not_count() {
+fn a_run_does_not_wait_for_permanently_crashed_peers() {
     let mut settings = Settings::new(1, 20);
     // Peer 3 has spread its number before it crashes.
     settings.plan.faults = vec![at(900, Fault::Crash { peers: peers(&[3]) })];
@@ -41,7 +41,7 @@ fn peers_that_are_down_for_good_do_not_count() {
 }
 
 #[test]
-fn a_run_waits_for_peers_that_the_plan_brings_back() {
+fn a_run_waits_for_peers_that_restart_or_join_later() {
     let mut settings = Settings::new(1, 20);
     let restart = Fault::Restart { peers: peers(&[3]), disk: DiskFate::Lost };
     settings.plan.faults = vec![at(100, Fault::Crash { peers: peers(&[3]) }), at(9_000, restart)];
@@ -55,7 +55,7 @@ fn a_run_waits_for_peers_that_the_plan_brings_back() {
 }
 
 #[test]
-fn a_run_without_peers_has_failed() {
+fn a_run_fails_when_all_peers_are_permanently_down() {
     let mut settings = Settings::new(1, 20);
     settings.plan.faults = vec![at(100, Fault::Crash { peers: Peers::All })];
     let report = run(settings);
@@ -64,7 +64,7 @@ fn a_run_without_peers_has_failed() {
 }
 
 #[test]
-fn time_runs_out() {
+fn the_outcome_at_the_time_limit_depends_on_the_stop_rule() {
     let mut settings = Settings { time_limit: Duration::from_millis(123), ..Settings::new(1, 20) };
     let report = run(settings.clone());
     assert_eq!((report.outcome, report.virtual_time), (Outcome::TimeLimit, Duration::from_millis(123)));
@@ -74,7 +74,7 @@ fn time_runs_out() {
 }
 
 #[test]
-fn events_at_the_limit_happen_and_later_ones_do_not() {
+fn the_time_limit_is_inclusive() {
     let ticks = |limit: u64| {
         let settings = Settings { time_limit: Duration::from_nanos(limit), ..settings() };
         crate::beacon::run(settings).state(1).unwrap().ticks.len()
@@ -83,7 +83,7 @@ fn events_at_the_limit_happen_and_later_ones_do_not() {
 }
 
 #[test]
-fn a_run_that_is_asked_early_was_stopped() {
+fn an_unfinished_run_reports_the_outcome_stopped() {
     let mut simulation = Simulation::<Beacon>::new((), settings()).unwrap();
     assert_eq!(simulation.run_for(Duration::from_millis(300)), None);
     let (report, status) = (simulation.report(), simulation.status());
@@ -94,7 +94,7 @@ fn a_run_that_is_asked_early_was_stopped() {
 }
 
 #[test]
-fn wrong_settings_are_refused() {
+fn invalid_settings_are_rejected() {
     let refused = |settings| Simulation::<Beacon>::new((), settings).err().unwrap();
     assert_eq!(refused(Settings::new(1, 0)), SettingsError::Peers { peers: 0 });
     assert_eq!(refused(Settings::new(1, u32::MAX)).field(), "peers");
@@ -123,7 +123,7 @@ impl Protocol for Faulty {
     type Indication = Never;
 
     fn on_message(&mut self, _: &mut Context<'_, Self>, _: PeerId, Lopsided(number): Lopsided) {
-        assert!(number != 200, "a fault of the protocol");
+        assert!(number != 200, "a bug in the protocol");
     }
 
     fn on_request(&mut self, cx: &mut Context<'_, Self>, number: u8) {
@@ -152,26 +152,26 @@ fn faulty(check_codec: bool, threads: u32, number: u8) -> rumormill_sim::Report 
 }
 
 #[test]
-fn messages_to_nobody_are_dropped() {
+fn messages_to_unknown_peers_are_dropped() {
     let report = faulty(false, 2, 10);
     assert_eq!((report.outcome, report.messages.dropped, report.messages.delivered), (Outcome::Completed, 2, 1));
 }
 
 #[test]
-fn a_codec_that_changes_messages_is_found() {
+fn a_codec_that_changes_messages_fails_the_run() {
     let report = faulty(true, 1, 10);
     assert_eq!(report.outcome, Outcome::Failed);
     assert_eq!(report.failure.unwrap(), "Lopsided(10) does not survive its codec: decodes to Lopsided(5)");
 }
 
 #[test]
-#[should_panic(expected = "a fault of the protocol")]
-fn a_panic_of_a_protocol_is_passed_on() {
+#[should_panic(expected = "a bug in the protocol")]
+fn a_panic_in_a_handler_propagates() {
     faulty(false, 1, 200);
 }
 
 #[test]
 #[should_panic(expected = "a scoped thread panicked")]
-fn a_panic_on_another_thread_is_passed_on_and_nobody_waits_for_ever() {
+fn a_panic_on_another_thread_propagates_without_a_deadlock() {
     faulty(false, 4, 200);
 }
