@@ -189,7 +189,7 @@ impl<'a> Search<'a> {
         }
     }
 
-    /// Sets whether the search also branches from moments of rare coverage, with other faults from there on. That is the
+    /// Sets whether the search also branches from points of rare coverage, with other faults from there on. That is the
     /// default, takes about four times as long for each seed, and needs a nemesis and abstract
     /// [states](rumormill_core::coverage::Coverage::states).
     #[must_use]
