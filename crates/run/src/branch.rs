@@ -15,35 +15,35 @@ use super::order::parameter_problem;
 use super::{Mode, Order, Resolved, Speed, Workbench, limits};
 use rumormill_experiment::{Experiment, Kind, Parameter, Problem, Problems, Setup, Stop, Values};
 
-/// Where an order's run branches off another.
+/// The point at which a run branches from its parent.
 #[derive(Clone, Debug, PartialEq)]
 pub struct Branched {
-    /// The other run, as the new one's file will name it.
+    /// The parent, as recorded in the new run's file.
     pub parent: Parent,
-    /// When: up to there the new run goes at full speed.
+    /// The branch time. The new run goes at full speed until then.
     pub at: Duration,
-    /// How much of its plan was done by hand.
+    /// The number of manual faults in its plan.
     pub by_hand: u32,
 }
 
-/// What to do differently from a moment on.
+/// The changes to apply at the branch point.
 #[derive(Clone, Debug, Default)]
 pub struct Change {
-    /// What happens then, in this order.
+    /// Faults to inject, in this order.
     pub faults: Vec<Fault>,
-    /// Parameters that have other values from then on.
+    /// New parameter values.
     pub values: Values,
-    /// In place of the parent's time limit.
+    /// Overrides the parent's time limit.
     pub time_limit: Option<Duration>,
 }
 
 impl Workbench {
-    /// The run that is `parent` up to `at`, and then differs: nothing but the parent's file is asked, so it
-    /// does not matter what became of its experiment. Up to there it goes at full speed. With no change it
-    /// is the parent once more, with its digest.
+    /// Returns a run that equals `parent` until `at` and then applies `change`. It runs at full speed until `at`.
+    /// Only the parent's run file is needed, so its experiment may have been edited or deleted. An empty change
+    /// reproduces the parent and its digest.
     ///
     /// # Errors
-    /// When the parent was no simulation, or the change makes no run: each with its field.
+    /// When the parent is not a simulation, or the change is invalid. Each problem names its field.
     pub fn branch(&self, parent: &RunFile, at: Duration, change: &Change) -> Result<Resolved, Problems> {
         if parent.mode != rumormill_trace::Mode::Sim {
             let message = format!("{} ran as {}, and only a simulation can be branched", parent.name, parent.mode);
@@ -82,11 +82,11 @@ impl Workbench {
         Ok(resolved)
     }
 
-    /// When something happens that is done to a run right after this moment, so that all that a person saw
-    /// happen there has happened: the moment itself, or a nanosecond later.
+    /// Returns the time at which to inject a fault so that it follows all events up to `after`: that time itself, or
+    /// one nanosecond later.
     ///
     /// # Errors
-    /// When the run was no simulation, or has ended before.
+    /// When the run is not a simulation, or ended before `after`.
     pub fn branch_time(&self, parent: &RunFile, after: Duration) -> Result<Duration, Problem> {
         let protocol = self.protocol_of_run(parent).ok();
         let protocol = protocol.filter(|_| parent.mode == rumormill_trace::Mode::Sim).ok_or_else(|| {
@@ -106,7 +106,7 @@ impl Workbench {
     }
 }
 
-/// The fault, with the former names of the parameters that it sets replaced by those of the run.
+/// Replaces deprecated parameter names in a fault with the names that the run uses.
 pub(crate) fn renamed(mut fault: Fault, of_run: &Parameters) -> Fault {
     if let Fault::Set { parameters } = &mut fault {
         parameters.0 = with_current_names(&parameters.0, |name| of_run.0.contains_key(name));
@@ -114,9 +114,9 @@ pub(crate) fn renamed(mut fault: Fault, of_run: &Parameters) -> Fault {
     fault
 }
 
-/// The experiment as it was when the parent ran; its file may have changed since.
+/// Rebuilds the experiment from the parent's run file, because the experiment file may have changed.
 fn experiment_of(parent: &RunFile) -> Experiment {
-    // Files beside an experiment are not kept: what came of them is in the plan.
+    // Files that the experiment loads are not recorded, but their effect is in the plan.
     let read = Experiment::read(&parent.experiment, parent.source.as_str(), None).ok();
     let experiment = read.filter(|read| read.protocol == parent.protocol);
     experiment.unwrap_or_else(|| Experiment {
@@ -159,7 +159,7 @@ fn values_of(parent: &RunFile) -> Values {
     values.map(|(name, value)| (name.clone(), value.clone())).collect()
 }
 
-/// The parameters that get other values than the parent gave them.
+/// Returns the parameters whose values differ from the parent's.
 fn changed(experiment: &Experiment, parent: &RunFile, values: &Values) -> Result<Parameters, Problems> {
     let (mut changes, mut problems) = (BTreeMap::new(), Vec::new());
     for (name, value) in values {
@@ -172,7 +172,7 @@ fn changed(experiment: &Experiment, parent: &RunFile, values: &Values) -> Result
     if problems.is_empty() { Ok(Parameters(changes)) } else { Err(Problems(problems)) }
 }
 
-/// A value that a person gave, of the type that the parameter has.
+/// Parses a user's value as the parameter's type.
 fn read(experiment: &Experiment, parent: &RunFile, name: &str, value: &Json) -> Result<Value, Problem> {
     let Some(known) = parent.parameters.0.get(name) else {
         let known: Vec<&str> = parent.parameters.0.keys().map(String::as_str).collect();
@@ -188,7 +188,7 @@ fn read(experiment: &Experiment, parent: &RunFile, name: &str, value: &Json) -> 
     }
 }
 
-/// A parameter of which nothing is known but a value.
+/// Infers a parameter's declaration from its value.
 fn of_type(name: &str, value: &Value) -> Parameter {
     let kind = match value {
         Value::Count(_) => Kind::Count,
@@ -210,7 +210,7 @@ fn of_type(name: &str, value: &Value) -> Parameter {
     }
 }
 
-/// What is wrong with what was added to the plan, by the field in which it was given.
+/// Attributes an error in the added faults to the input field that caused it.
 fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
     let said = error.to_string();
     let why = said.strip_prefix(&format!("{}: ", error.field())).unwrap_or(&said).to_string();
@@ -218,7 +218,7 @@ fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
     let place = place.and_then(|(place, rest)| Some((place.parse::<usize>().ok()?.checked_sub(planned)?, rest)));
     match place {
         Some((_, rest)) if rest.starts_with(".parameters.") => Problem::field(&rest[".parameters.".len()..], why),
-        // The protocol names the parameter itself.
+        // The protocol's message starts with the parameter's name.
         Some((_, "")) if why.contains(": ") => {
             let (name, why) = why.split_once(": ").unwrap_or(("values", &why));
             Problem::field(name, why)

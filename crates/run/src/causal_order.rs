@@ -9,13 +9,13 @@ use std::time::Duration;
 use rumormill_core::Instant;
 use rumormill_core::trace::{Event, EventId, Kind};
 
-/// How long an event waits for a cause that may never come, because its process is paused or has dropped it.
+/// How long an event waits for its cause, which may never arrive if the process is paused or has dropped it.
 const WAIT: Duration = Duration::from_secs(3);
 
-/// The most events that wait.
+/// The maximum number of buffered events.
 const WAITING_MAX: usize = 500_000;
 
-/// The times of between this many and twice as many recent sends are kept.
+/// The size of one generation of send times. Two generations are kept.
 const SENDS_KEPT: usize = 1 << 19;
 
 #[derive(Default)]
@@ -24,7 +24,7 @@ pub(crate) struct CausalOrder {
     /// The cause that each blocked peer waits for, and that peer.
     blocked: BTreeSet<(EventId, u32)>,
     waiting: usize,
-    /// The newer and the older sends.
+    /// Send times: the current generation, then the previous one.
     sends: [HashMap<EventId, Instant>; 2],
     now: Instant,
 }
@@ -32,14 +32,14 @@ pub(crate) struct CausalOrder {
 /// One peer's events, whose ids increase.
 #[derive(Default)]
 struct Lane {
-    /// Each with the time of its arrival.
+    /// Buffered events with their arrival times.
     waiting: VecDeque<(Instant, Event)>,
     last: Option<EventId>,
     time: Instant,
 }
 
 impl CausalOrder {
-    /// Takes an event, and passes on all that no longer wait.
+    /// Adds an event, and emits every event that is no longer blocked.
     pub fn push(&mut self, event: Event, out: &mut impl FnMut(Event)) {
         let peer = event.id.peerid();
         let lane = self.peers.entry(peer).or_default();
@@ -50,7 +50,7 @@ impl CausalOrder {
         }
     }
 
-    /// Sets the run's time, and passes on the events that have waited too long.
+    /// Advances the clock, and emits the events whose wait has timed out.
     pub fn advance(&mut self, now: Instant, out: &mut impl FnMut(Event)) {
         self.now = now;
         let peers = std::mem::take(&mut self.blocked).into_iter().map(|(_, peer)| peer).collect();

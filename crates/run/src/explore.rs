@@ -18,20 +18,20 @@ use super::{Mode, Order, Resolved, Runnable, Workbench};
 
 pub use super::shrink::{Size, TRIES_MAX};
 
-/// Which seeds to try, and how.
+/// The options of a search over seeds.
 #[derive(Clone, Debug)]
 pub struct Search<'a> {
-    /// The seeds.
+    /// The seeds to try.
     pub seeds: RangeInclusive<u64>,
-    /// Threads, a run on each.
+    /// The number of threads. Each executes one run at a time.
     pub threads: u32,
-    /// Where the small failing run is kept as an experiment.
+    /// The folder in which the shrunk counterexample is saved as an experiment.
     pub folder: &'a Path,
-    /// Try every seed, also above one that failed.
+    /// Whether to continue with higher seeds after a failure.
     pub all: bool,
 }
 
-/// How hard a search tries.
+/// The time budget and strategy of a search.
 #[derive(Clone, Copy, Debug)]
 #[non_exhaustive]
 pub struct Effort {
@@ -47,19 +47,19 @@ impl Default for Effort {
     }
 }
 
-/// What exploring found.
+/// The result of a search.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Found {
-    /// Seeds that completed, below the failing one or of all.
+    /// The number of seeds that passed: those below the failing seed, or all.
     pub held: u64,
-    /// Was it cancelled before all seeds were tried?
+    /// Whether the search was cancelled before all seeds were tried.
     pub cancelled: bool,
     /// The lowest seed that failed.
     pub failure: Option<Failure>,
-    /// In its place: the lowest seed whose runs differ from each other. It is not shrunk.
+    /// The lowest seed whose runs differ from each other, reported instead of a failure. It is not shrunk.
     pub nondeterminism: Option<Nondeterminism>,
-    /// Why the search is no pass, although seeds ran and none failed.
+    /// Why the search is inconclusive, although seeds ran and none failed.
     pub inconclusive: Option<Inconclusive>,
     /// The failures by cause. There is more than one only if all seeds are tried.
     pub causes: Vec<Cause>,
@@ -83,31 +83,31 @@ pub struct Nondeterminism {
     pub text: String,
 }
 
-/// A seed that failed, and the smallest run found that fails likewise.
+/// A failing seed and its shrunk counterexample.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Failure {
     /// The seed.
     pub seed: u64,
-    /// How its run ended.
+    /// The outcome of the run.
     pub outcome: Outcome,
-    /// The property that did not hold in the small run, when that is why it failed.
+    /// The violation in the shrunk run, if that is why it failed.
     pub violation: Option<Violation>,
-    /// Why the small run could not continue, when its outcome is `failed`, or what it waited for at its time limit.
+    /// The error of the shrunk run if its outcome is `failed`, or what it was waiting for at its time limit.
     pub error: Option<String>,
-    /// If it was found in a branch: the seconds from which its faults differed from those of the seed, which passed.
+    /// If it was found in a branch of a passing seed, the branch time in seconds.
     pub branched_at_s: Option<f64>,
-    /// The small run, as an experiment file.
+    /// The experiment file of the shrunk run.
     pub file: PathBuf,
-    /// Its number of peers.
+    /// The number of peers in the shrunk run.
     pub peers: u32,
-    /// Its faults.
+    /// The number of faults in the shrunk run.
     pub faults: usize,
-    /// The run that failed first.
+    /// The size before shrinking.
     pub was: Size,
-    /// The small run.
+    /// The size after shrinking.
     pub now: Size,
-    /// Runs tried to make it smaller.
+    /// The number of runs tried while shrinking.
     pub tries: u32,
     /// Whether it is a local minimum: no single shrinking step keeps the failure.
     pub minimal: bool,
@@ -117,31 +117,31 @@ pub struct Failure {
     pub test: String,
 }
 
-/// How exploring goes on.
+/// A progress report of a search.
 #[derive(Clone, Copy, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Step {
-    /// A seed was tried. They come in no particular order.
+    /// A seed was tried. Seeds are reported in no particular order.
     Tried {
         /// The seed.
         seed: u64,
-        /// How its run ended.
+        /// The outcome of its run.
         outcome: Outcome,
     },
-    /// This seed failed and is made smaller; so many runs were tried for that, of at most [`TRIES_MAX`].
+    /// A failing seed is being shrunk, in at most [`TRIES_MAX`] runs.
     Shrinking {
         /// The seed.
         seed: u64,
-        /// Runs tried.
+        /// The number of runs tried.
         tries: u32,
-        /// The run that failed first.
+        /// The size before shrinking.
         was: Size,
-        /// The smallest run so far that fails likewise.
+        /// The size of the smallest run found that fails in the same way.
         now: Size,
     },
 }
 
-/// An order that can be explored.
+/// A run request that has been validated for a search.
 pub(crate) struct Prepared {
     variants: Variants,
     protocol: Arc<dyn Runnable>,
@@ -172,7 +172,7 @@ impl Workbench {
     /// shrunk and saved. `progress` is called after each run, from any thread.
     ///
     /// # Errors
-    /// When the order cannot run, or the file cannot be written.
+    /// When the request is invalid, or the file cannot be written.
     pub fn explore(
         &self,
         order: &Order,
@@ -186,7 +186,7 @@ impl Workbench {
     /// Like [`Workbench::explore`], with a time budget or without guidance.
     ///
     /// # Errors
-    /// When the order cannot run, or the file cannot be written.
+    /// When the request is invalid, or the file cannot be written.
     pub fn explore_with(
         &self,
         order: &Order,
@@ -206,7 +206,7 @@ impl Workbench {
         Ok(Prepared { variants, protocol, checked })
     }
 
-    /// Gets the findings from `run`, and saves their failure.
+    /// Executes the search with `run`, and saves the counterexample that it finds.
     pub(crate) fn explore_by(
         &self,
         order: &Order,
@@ -272,7 +272,7 @@ impl Workbench {
         })
     }
 
-    /// The order with each combination of the experiment's `explore` values that can run.
+    /// Resolves the request for each valid combination of the experiment's `explore` values.
     fn variants(&self, order: &Order) -> Result<Variants, Problems> {
         if order.mode != Mode::Sim {
             return Err(Problem::field("as", "only simulations can be explored").into());

@@ -6,12 +6,12 @@ use std::sync::{Arc, Mutex, PoisonError};
 use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, Kind, Sink};
 
-/// What peers measured last. Clones share it.
+/// The latest gauge values, by name and peer. Clones share them.
 #[derive(Clone, Debug, Default)]
 pub(super) struct Gauges(Arc<Mutex<BTreeMap<String, BTreeMap<PeerId, u64>>>>);
 
 impl Gauges {
-    /// The mean over all peers that measured it, by name.
+    /// Returns each gauge's mean over the peers that reported it.
     pub(super) fn means(&self) -> BTreeMap<String, f64> {
         let all = self.0.lock().unwrap_or_else(PoisonError::into_inner);
         let mean = |of: &BTreeMap<PeerId, u64>| of.values().map(|value| *value as f64).sum::<f64>() / of.len() as f64;

@@ -19,7 +19,7 @@ const INJECT_TIMEOUT: Duration = Duration::from_secs(10);
 /// `run.json`.
 pub const MANUAL_FAULTS_MAX: u32 = 10_000;
 
-/// A run that goes on. Dropping it leaves the run alone; [`RunHandle::wait`] waits for its end.
+/// A handle to a run in progress. Dropping it detaches the run; [`RunHandle::wait`] waits for it to end.
 #[derive(Debug)]
 pub struct RunHandle {
     pub(super) control: Arc<Control>,
@@ -30,12 +30,12 @@ pub struct RunHandle {
 }
 
 impl RunHandle {
-    /// Asks the run to end soon, with the outcome `stopped`. It may end otherwise before it hears.
+    /// Asks the run to stop with the outcome `stopped`. It may still end with another outcome first.
     pub fn stop(&self) {
         self.control.stop();
     }
 
-    /// What can be handed to others who may stop it, such as a handler of Ctrl-C.
+    /// Returns a function that stops the run, for example from a Ctrl-C handler.
     pub fn stopper(&self) -> impl Fn() + Send + Sync + 'static {
         let control = Arc::clone(&self.control);
         move || control.stop()
@@ -47,31 +47,31 @@ impl RunHandle {
         self.controller.clone()
     }
 
-    /// How far it is.
+    /// Returns the latest progress.
     #[must_use]
     pub fn progress(&self) -> Progress {
         self.control.lock().progress.clone()
     }
 
-    /// What stands in its file as it started: the name, what was asked, what it resolved to.
+    /// Returns the run file as of the start: the name, the request and its resolved values.
     #[must_use]
     pub fn file(&self) -> &RunFile {
         &self.file
     }
 
-    /// Where it is recorded, if it is.
+    /// Returns the folder of the recording, if the run is recorded.
     #[must_use]
     pub fn folder(&self) -> Option<&Path> {
         self.folder.as_deref()
     }
 
-    /// Has it ended? Then [`RunHandle::wait`] does not wait.
+    /// Whether the run has ended, so that [`RunHandle::wait`] returns at once.
     #[must_use]
     pub fn is_ended(&self) -> bool {
         self.thread.is_finished()
     }
 
-    /// Waits for its end: all its processes are gone and its recording is complete.
+    /// Waits until the run has ended, its processes have exited and its recording is complete.
     #[must_use]
     pub fn wait(self) -> RunFile {
         let file = self.file;
@@ -91,33 +91,32 @@ pub struct RunController {
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum InjectError {
-    /// It has not begun.
+    /// The run has not started.
     #[error("the run has not started yet")]
     Early,
-    /// It is over, or was before it heard.
+    /// The run ended before it could apply the fault.
     #[error("the run has ended")]
     Over,
-    /// It takes too long.
+    /// The run did not respond in time.
     #[error("the run did not respond within {} s", INJECT_TIMEOUT.as_secs())]
     Late,
-    /// There was too much of it.
+    /// The run has reached its limit of manual faults.
     #[error("the run has reached the limit of {MANUAL_FAULTS_MAX} manual faults")]
     Full,
-    /// What is asked for is wrong.
+    /// The fault is invalid.
     #[error("{field}: {why}")]
     Wrong {
-        /// Which part of the fault, for example `fault.peers`.
+        /// The invalid field, for example `fault.peers`.
         field: String,
-        /// What is wrong with it.
+        /// The reason.
         why: String,
     },
-    /// Real peers cannot do it.
+    /// Real peers cannot change parameters.
     #[error("real peers cannot change parameters while they run")]
     Fixed,
 }
 
 impl InjectError {
-    /// What the simulator says of a fault.
     pub(super) fn of(error: &SettingsError) -> Self {
         if *error == SettingsError::Ended {
             return Self::Over;
@@ -136,7 +135,7 @@ impl RunController {
         Self { control: Arc::clone(control), settings: Arc::new(settings), mode: resolved.order.mode }
     }
 
-    /// Asks the run to end soon.
+    /// Asks the run to stop.
     pub fn stop(&self) {
         self.control.stop();
     }
@@ -152,11 +151,11 @@ impl RunController {
         self.control.lock().speed.iter_mut().for_each(|known| *known = speed);
     }
 
-    /// Does this to the run, as soon as it can. Returns when that was: the fault is part of the run's plan
-    /// then, and a simulation with this plan is the same run. Waits for the run: some hundredths of a second.
+    /// Injects a fault, and blocks until the run has applied it, typically for tens of milliseconds. Returns the fault
+    /// with its time. It becomes part of the run's plan, so a simulation with that plan reproduces the run.
     ///
     /// # Errors
-    /// When the run cannot have it, or is over.
+    /// When the fault is invalid for this run, or the run has ended.
     pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
         let fault = crate::branch::renamed(fault, &self.settings.parameters);
         self.check(&fault)?;
@@ -182,7 +181,7 @@ impl RunController {
     }
 }
 
-/// What a run and its handle share.
+/// State shared between a run and its handles.
 #[derive(Debug, Default)]
 pub(super) struct Control {
     pending: Mutex<PendingFaults>,
@@ -194,7 +193,7 @@ pub(super) struct PendingFaults {
     pub(super) stop: bool,
     pub(super) speed: Option<Speed>,
     pub(super) faults: Vec<FaultRequest>,
-    /// How many there were, these included.
+    /// The total number of manual faults, including pending ones.
     by_hand: u32,
     is_over: bool,
     pub(super) progress: Progress,
@@ -204,7 +203,6 @@ pub(super) struct PendingFaults {
 #[derive(Debug)]
 pub(super) struct FaultRequest {
     pub(super) fault: Fault,
-    /// Who wished it waits here.
     pub(super) answer: Sender<Result<Timed, InjectError>>,
 }
 
@@ -242,17 +240,17 @@ impl Control {
         std::mem::take(&mut self.lock().faults)
     }
 
-    /// The run is over: nobody hears wishes any more.
+    /// Marks the run as ended and drops pending fault requests.
     pub(super) fn close(&self) {
         let mut pending = self.lock();
         pending.is_over = true;
         pending.faults.clear();
     }
 
-    /// Sleeps, unless it is asked for something first.
+    /// Sleeps for `span`, or until a stop or a fault is requested.
     pub(super) fn sleep(&self, span: Duration) {
         let pending = self.lock();
-        // Woken early or late, the caller looks at its clock again.
+        // The caller rereads its clock, so waking early or late is harmless.
         let sleeps = |pending: &mut PendingFaults| !pending.stop && pending.faults.is_empty();
         drop(self.heard.wait_timeout_while(pending, span, sleeps));
     }

@@ -14,12 +14,12 @@ use super::handle::{FaultRequest, InjectError};
 use super::start::{End, Running};
 use super::{PROCESSES_MAX, Progress, Resolved};
 
-/// How often requests are looked at and the progress is published.
+/// The interval at which requests are polled and progress is published.
 const TICK: Duration = Duration::from_millis(40);
 
 const SUPPORTED: &str = "a program with its own sockets can only crash, restart, pause, resume, join and shut down";
 
-/// Refuses what cannot be done to a program's own sockets.
+/// Rejects settings and faults that are unsupported for programs with their own sockets.
 pub(super) fn check(resolved: &Resolved, is_on_cluster: bool) -> Result<(), Problem> {
     if is_on_cluster {
         let message = "programs with their own sockets find each other on one machine, so they cannot span hosts";
@@ -39,7 +39,7 @@ pub(super) fn check(resolved: &Resolved, is_on_cluster: bool) -> Result<(), Prob
 }
 
 impl Running {
-    /// Runs the programs to their common end. No process is left then.
+    /// Runs the programs until the run ends. All processes have exited on return.
     pub(super) fn run_launched(&mut self, program: Program) -> End {
         let (outcome, error) =
             self.launch(program).map_or_else(|error| (Outcome::Failed, Some(error)), |it| (it, None));

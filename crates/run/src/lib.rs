@@ -60,18 +60,18 @@ pub use sweep::{Measure, Point, RUNS_MAX, RunOfSweep, Sweep, Swept};
 
 use rumormill_experiment::{Gallery, Problems};
 
-/// What it takes to run experiments: the experiments, the protocols, and the program that peers are.
+/// The entry point for running experiments. Holds the experiments, the protocols and the peer command.
 #[derive(Clone)]
 pub struct Workbench {
-    /// Where experiments come from.
+    /// The available experiments.
     pub gallery: Gallery,
     /// The protocols by name.
     pub registry: Registry,
-    /// What starts a peer process.
+    /// The command that starts a peer process.
     pub peer: PeerCommand,
 }
 
-/// The command that becomes a peer process: it reads its assignment from standard input.
+/// The command that starts a peer process, which reads its assignment from standard input.
 #[derive(Clone, Debug)]
 pub struct PeerCommand {
     /// The program.
@@ -81,30 +81,30 @@ pub struct PeerCommand {
 }
 
 impl PeerCommand {
-    /// This very program with the argument `peer`.
+    /// Returns the current executable with the argument `peer`.
     ///
     /// # Errors
-    /// When the system does not say where this program is.
+    /// When the path of the current executable is unavailable.
     pub fn this_program() -> std::io::Result<Self> {
         Ok(Self { binary: std::env::current_exe()?, args: vec!["peer".into()] })
     }
 }
 
 impl Workbench {
-    /// Fills in an order and finds out whether it can run.
+    /// Validates a run request and fills in its defaults.
     ///
     /// # Errors
-    /// Everything that is wrong with it, each with its field.
+    /// All problems with the request, each with its field.
     pub fn resolve(&self, order: Order) -> Result<Resolved, Problems> {
         Resolved::new(order, &self.gallery, &self.registry)
     }
 
-    /// Starts a run on a thread of its own. What goes wrong later stands in the run's file.
+    /// Starts a run on its own thread. Later errors are reported in the run file.
     ///
     /// An adaptive plan is first simulated once, so that the run and its recording have the concrete faults.
     ///
     /// # Errors
-    /// When it cannot be recorded where asked, or the system gives no thread; then nothing stays of it.
+    /// When the recording cannot be created or the thread cannot be spawned. Nothing is left behind.
     pub fn start(&self, resolved: Resolved, observer: Box<dyn Observer>) -> Result<RunHandle, StartError> {
         let protocol = self.protocol_of(&resolved.experiment)?;
         start::start(
@@ -116,7 +116,7 @@ impl Workbench {
         )
     }
 
-    /// Replaces an adaptive plan by the faults that it causes in this run, which is simulated for that.
+    /// Replaces an adaptive plan with the faults that it causes, by simulating the run once.
     #[must_use]
     pub fn with_concrete_plan(&self, mut resolved: Resolved) -> Resolved {
         if resolved.setup.plan.is_adaptive()
@@ -129,7 +129,7 @@ impl Workbench {
     }
 }
 
-/// A run that ended because something broke.
+/// Marks a run file as failed with `error`.
 fn failed(file: RunFile, error: String) -> RunFile {
     RunFile { state: State::Ended, outcome: Some(Outcome::Failed), error: Some(error), ..file }
 }

@@ -4,24 +4,23 @@ use super::memory::{self, Memory};
 use super::{Mode, Resolved};
 use rumormill_experiment::{Problem, Problems};
 
-/// The most peers of a run with real processes on one host: each has sockets, keys and a disk of its own.
+/// The maximum number of real peers on one host. Each has its own sockets, keys and disk.
 pub const REAL_PEERS_MAX: u32 = 1_000;
 
-/// The most processes of one run on one host.
+/// The maximum number of processes of one run on one host.
 pub const PROCESSES_MAX: u32 = 200;
 
-/// Up to this many peers each gets a process of its own, unless asked otherwise.
+/// By default, each peer gets its own process in runs with at most this many peers.
 const OWN_PROCESS_UP_TO: u32 = 50;
 
-/// Processes when peers share them, unless asked otherwise.
+/// The default number of processes in larger runs.
 const SHARED_PROCESSES: u32 = 20;
 
-/// Bytes of bookkeeping that the simulator keeps for a peer, and bytes of one neighbor with a message on its
-/// way there.
+/// The simulator's overhead in bytes per peer, and per neighbor including one message in flight.
 const PEER_BYTES: u64 = 128;
 const NEIGHBOR_BYTES: u64 = 40;
 
-/// Finds what the machine cannot bear.
+/// Rejects a run that exceeds the limits of its hosts.
 pub(super) fn check(resolved: &Resolved, state_bytes: usize, hosts: u32) -> Result<(), Problems> {
     let peers = resolved.setup.peers.div_ceil(hosts.max(1));
     let each = if hosts > 1 { " on each host" } else { "" };
@@ -49,7 +48,6 @@ pub(super) fn check(resolved: &Resolved, state_bytes: usize, hosts: u32) -> Resu
     problem.map_or(Ok(()), |problem| Err(problem.into()))
 }
 
-/// Peers in one process.
 pub(super) fn peers_per_process(resolved: &Resolved, hosts: u32) -> u32 {
     let peers = resolved.setup.peers.div_ceil(hosts.max(1));
     match resolved.order.peers_per_process {
@@ -75,7 +73,7 @@ fn check_memory(resolved: &Resolved, state_bytes: usize) -> Option<Problem> {
     })
 }
 
-/// The reason to stop a simulation before the kernel kills the process without a message.
+/// Returns an error if memory is nearly exhausted, so that a simulation stops before the kernel kills it silently.
 pub(super) fn out_of_memory() -> Option<String> {
     let Memory { available, total } = memory::pools().into_iter().find(Memory::is_nearly_full)?;
     let (available, total) = (available / 1_000_000, total / 1_000_000);

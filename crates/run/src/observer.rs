@@ -8,48 +8,48 @@ use rumormill_core::trace::Event;
 use rumormill_trace::{Messages, RunFile, Target};
 use serde::Serialize;
 
-/// Watches a run from the thread that runs it: what it does takes the run's time.
+/// Observes a run. It is called on the run's thread, so a slow observer slows the run.
 pub trait Observer: Send {
-    /// Does this observer want to see events? Without, and without a recording, a simulation makes none
-    /// and runs at full speed. Asked once, before the run starts.
+    /// Whether this observer needs events. Called once, before the run starts. If it does not and the run is not
+    /// recorded, a simulation emits no events, which is faster.
     fn wants_events(&self) -> bool {
         false
     }
 
-    /// Something happened.
+    /// Called for each event.
     fn event(&mut self, event: &Event) {
         let _ = event;
     }
 
-    /// Somebody did this to the run by hand; called before the events that come of it.
+    /// Called when a manual fault is injected, before the events that it causes.
     fn planned(&mut self, timed: &Timed) {
         let _ = timed;
     }
 
-    /// The run's clock went on, and this is how far it is. Called 10 to 50 times a second.
+    /// Called 10 to 50 times a second with the run's time and progress.
     fn clock(&mut self, now: Instant, progress: &Progress) {
         let _ = (now, progress);
     }
 
-    /// The run ended; called once, last.
+    /// Called once when the run has ended, after all other calls.
     fn ended(&mut self, run: &RunFile) {
         let _ = run;
     }
 }
 
-/// Nobody watches.
+/// The no-op observer.
 impl Observer for () {}
 
-/// How far a run is.
+/// The progress of a run.
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 pub struct Progress {
-    /// Seconds on the run's clock.
+    /// Elapsed virtual time in seconds.
     pub virtual_seconds: f64,
-    /// Seconds on the person's clock.
+    /// Elapsed wall-clock time in seconds.
     pub wall_seconds: f64,
-    /// Activations: boots, messages, timers.
+    /// The number of activations: boots, messages and timers.
     pub events: u64,
-    /// Messages of all peers together.
+    /// Message counts, summed over all peers.
     pub messages: Messages,
     /// Targets by name.
     pub targets: BTreeMap<String, Target>,
@@ -61,6 +61,6 @@ pub struct Progress {
     pub done: u32,
     /// Process ids of the peers, when there are processes.
     pub pids: Vec<u32>,
-    /// Events that the peers' processes dropped before they reached this one.
+    /// The number of trace events that peer processes dropped.
     pub trace_dropped: u64,
 }

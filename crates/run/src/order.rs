@@ -19,32 +19,31 @@ use rumormill_experiment::{Experiment, Gallery, Problem, Problems, ProgramKind, 
 pub struct Order {
     /// Name of an experiment, or a path to a `.star` file.
     pub experiment: String,
-    /// Values of its parameters; the others keep their defaults.
+    /// Parameter values. Other parameters keep their defaults.
     pub values: Values,
-    /// How to run it.
+    /// The execution mode.
     pub mode: Mode,
-    /// What all randomness derives from.
+    /// The seed of all randomness.
     pub seed: u64,
     /// Threads of a simulation; the result is the same for any number.
     pub threads: u32,
-    /// How fast a simulation goes.
+    /// The speed of a simulation.
     pub speed: Speed,
-    /// The folder of runs in which to record it; none to not record.
+    /// The runs folder in which to record it, or `None` for no recording.
     pub record: Option<PathBuf>,
-    /// The properties to check in place of those that the experiment names; `*` stands for all.
+    /// Overrides the experiment's list of properties to check. `*` selects all.
     pub check: Option<Vec<String>>,
-    /// In place of the experiment's time limit.
+    /// Overrides the experiment's time limit.
     pub time_limit: Option<Duration>,
-    /// Peers in one process of a run with processes; 0 chooses: one process a peer for up to 50 peers, then
-    /// as many peers in each as keeps it at 20 processes.
+    /// The number of real peers per process. With 0, up to 50 peers get one process each, and more peers share at
+    /// most 20 processes.
     pub peers_per_process: u32,
-    /// The run that it branches off, if it does.
+    /// The branch point, if this run branches from another.
     pub branch: Option<Branched>,
 }
 
 impl Order {
-    /// A run of this experiment with its default values in the simulator, with seed 1, one thread, at full
-    /// speed, not recorded.
+    /// Returns a request to simulate this experiment with its defaults: seed 1, one thread, full speed, no recording.
     #[must_use]
     pub fn new(experiment: impl Into<String>) -> Self {
         Self {
@@ -63,18 +62,17 @@ impl Order {
     }
 }
 
-/// How fast a simulation goes.
+/// The speed of a simulation.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub enum Speed {
-    /// As fast as it can.
+    /// As fast as possible.
     #[default]
     Max,
-    /// So many seconds of the run in one second of a person's: 1 is real time. When the machine cannot keep
-    /// up, it goes as fast as it can.
+    /// Virtual seconds per wall-clock second; 1 is real time. A machine that cannot keep up runs at full speed.
     Times(f64),
 }
 
-/// As it is parsed.
+/// Writes the form that `from_str` parses.
 impl std::fmt::Display for Speed {
     fn fmt(&self, f: &mut std::fmt::Formatter<'_>) -> std::fmt::Result {
         match self {
@@ -97,31 +95,31 @@ impl std::str::FromStr for Speed {
     }
 }
 
-/// An order with everything filled in and found possible.
+/// A validated run request with all defaults filled in.
 #[derive(Clone, Debug)]
 pub struct Resolved {
-    /// What was asked.
+    /// The request.
     pub order: Order,
-    /// The experiment as it was read.
+    /// The parsed experiment.
     pub experiment: Experiment,
     /// Its parameters, topology and plan.
     pub setup: Setup,
 }
 
 impl Resolved {
-    /// Fills in an order and finds out whether it can run.
+    /// Validates a run request and fills in its defaults.
     ///
     /// # Errors
-    /// Everything that is wrong with it, each with its field.
+    /// All problems with the request, each with its field.
     pub fn new(order: Order, gallery: &Gallery, registry: &Registry) -> Result<Self, Problems> {
         let experiment = gallery.find(&order.experiment)?;
         Self::of(experiment, order, registry)
     }
 
-    /// The same for an experiment at hand.
+    /// Like `new`, for an experiment that is already loaded.
     ///
     /// # Errors
-    /// Everything that is wrong with it, each with its field.
+    /// All problems with the request, each with its field.
     pub fn of(experiment: Experiment, mut order: Order, registry: &Registry) -> Result<Self, Problems> {
         if !experiment.modes.contains(&order.mode) {
             let modes: Vec<_> = experiment.modes.iter().map(|mode| mode.name()).collect();
@@ -154,7 +152,7 @@ impl Resolved {
         Ok(resolved)
     }
 
-    /// What the simulator needs besides the protocol's configuration.
+    /// Returns the simulator settings for this run.
     #[must_use]
     pub fn settings(&self) -> rumormill_sim::Settings {
         let Self { order, setup, .. } = self;
@@ -168,15 +166,15 @@ impl Resolved {
         settings
     }
 
-    /// The names of the properties to check, of those that the protocol has.
+    /// Returns the names of the `known` properties that this run checks.
     ///
     /// # Errors
-    /// When it has none of a name.
+    /// When a requested property is unknown.
     pub(super) fn checks(&self, known: &[PropertyLine]) -> Result<Vec<String>, Problem> {
         checks::resolve(self.order.check.as_ref().unwrap_or(&self.experiment.check), known)
     }
 
-    /// What stands in the run's file as it starts.
+    /// Returns the initial contents of the run file.
     #[must_use]
     pub fn run_file(&self) -> RunFile {
         let Self { order, experiment, setup } = self;
@@ -203,7 +201,7 @@ impl Resolved {
     }
 }
 
-/// What a protocol says of its parameters, beside the field that it names.
+/// Converts a protocol's parameter error to a problem with that parameter's field.
 pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Problem {
     use rumormill_core::ParameterError::{Missing, Range, Type};
     match error {
@@ -212,13 +210,13 @@ pub(super) fn parameter_problem(error: &rumormill_core::ParameterError) -> Probl
     }
 }
 
-/// `plan.network.conditions.loss` is of no use to a person who filled in a form: what is wrong with the plan
-/// is wrong with the experiment.
+/// Attributes errors in the plan to the experiment, because a form has no field such as
+/// `plan.network.conditions.loss`.
 fn settings_field(path: &str) -> &str {
     if path.starts_with("plan") { "experiment" } else { path }
 }
 
-/// A sentence without the `field: ` before it.
+/// Strips the `field: ` prefix from a message.
 fn tail(sentence: &str) -> String {
     sentence.split_once(": ").map_or(sentence, |(_, tail)| tail).into()
 }

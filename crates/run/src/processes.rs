@@ -18,11 +18,11 @@ use super::reorder::{REORDER_WINDOW, ReorderBuffer};
 use super::start::{End, Running};
 use super::{Progress, limits};
 
-/// How often requests are looked at and the progress is published.
+/// The interval at which requests are polled and progress is published.
 const TICK: Duration = Duration::from_millis(40);
 
 impl Running {
-    /// Starts the processes, passes their trace on, and waits for their end. No process is left then.
+    /// Starts the processes and forwards their trace until the run ends. All processes have exited on return.
     pub(super) fn run_processes(&mut self) -> End {
         let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build();
         match runtime {

@@ -9,31 +9,30 @@ use super::Workbench;
 use crate::checks::{self, recorded};
 use rumormill_experiment::{Problem, Problems};
 
-/// What checking a recorded run showed.
+/// The result of checking a recorded run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Rechecked {
     /// The run's name.
     pub run: String,
-    /// How it had ended.
+    /// The recorded outcome.
     pub outcome: Option<Outcome>,
-    /// The properties that were checked: those that are about the trace.
+    /// The trace properties that were checked.
     pub checked: Vec<PropertyLine>,
-    /// Properties that were asked for by name and are about peers' states, which a trace does not tell.
+    /// The requested properties that need peer states, which a trace does not contain.
     pub not_checked: Vec<PropertyLine>,
-    /// Events read.
+    /// The number of events read.
     pub events: u64,
-    /// What does not hold.
+    /// The violations found.
     pub violations: Vec<Violation>,
 }
 
 impl Workbench {
-    /// Reads the trace of a recorded run for the properties that are about one: all of them, or those named.
-    /// The end is judged when the run came to its end by itself.
+    /// Checks a recorded run against the named trace properties, or against all of them if `names` is empty.
+    /// End-of-run conditions are checked only if the run was not cut short.
     ///
     /// # Errors
-    /// When the protocol is not known here or has no property of a name, or when the trace has gaps: then
-    /// nothing can be said.
+    /// When the protocol or a property is unknown, or the trace is incomplete.
     pub fn check_recorded(&self, run: &Run, names: &[String]) -> Result<Rechecked, Problems> {
         let file = run.file();
         let protocol = self.protocol_of_run(file)?;
@@ -58,7 +57,7 @@ impl Workbench {
             judge.read(&event);
         }
         let has_ended = matches!(file.outcome, Some(Outcome::Completed | Outcome::TimeLimit | Outcome::Violated));
-        // A run that was ended by a violation did not come to its end.
+        // A violation at an event cut the run short, so end-of-run conditions do not apply.
         if has_ended && file.violations.iter().all(|violation| violation.event.is_none()) {
             judge.end();
         }
@@ -67,7 +66,7 @@ impl Workbench {
     }
 }
 
-/// Of a trace with gaps nothing can be said.
+/// Rejects an incomplete trace, for which no verdict would be sound.
 fn whole(run: &Run) -> Result<(), Problem> {
     let (file, damage) = (run.file(), run.damage());
     if file.trace_dropped > 0 {

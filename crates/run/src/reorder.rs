@@ -10,7 +10,7 @@ use rumormill_core::trace::Event;
 /// How long an event is held back for earlier ones. A process sends its trace in batches, about every 20 ms.
 pub const REORDER_WINDOW: Duration = Duration::from_millis(200);
 
-/// The most events that wait; beyond, the earliest goes on at once.
+/// The buffer's capacity. Beyond it, the earliest event is released at once.
 const EVENTS_MAX: usize = 100_000;
 
 /// Buffers events and releases them in timestamp order. An event that arrives more than [`REORDER_WINDOW`] after its
@@ -21,7 +21,7 @@ pub struct ReorderBuffer {
     count: u64,
 }
 
-/// An event and how many came before it: those of one moment stay in the order in which they came.
+/// An event with its arrival number, which breaks ties between equal timestamps.
 struct Waiting {
     event: Event,
     number: u64,

@@ -11,30 +11,30 @@ use serde::Serialize;
 use super::Workbench;
 use rumormill_experiment::Problem;
 
-/// What running a simulation again showed.
+/// The result of replaying a simulation.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Replayed {
-    /// Did everything happen again as it did?
+    /// Whether the digests are equal.
     pub same: bool,
-    /// The digest then.
+    /// The recorded digest.
     pub recorded: String,
-    /// The digest now.
+    /// The digest of the replay.
     pub replayed: String,
-    /// How it ended then.
+    /// The recorded outcome.
     pub recorded_outcome: Option<Outcome>,
-    /// How it ended now.
+    /// The outcome of the replay.
     pub replayed_outcome: Outcome,
-    /// Was it recorded by the version that runs now? Another version may well differ.
+    /// Whether this version recorded the run. Digests may differ between versions.
     pub same_version: bool,
 }
 
 impl Workbench {
-    /// Runs a recorded simulation again, from what its file says, on `threads` threads. `cancel` ends it
-    /// early, `progress` hears the virtual time.
+    /// Replays a recorded simulation from its run file on `threads` threads, reporting the virtual time to `progress`.
+    /// Returns `None` if it is cancelled.
     ///
     /// # Errors
-    /// When the run is no complete simulation of a protocol that is known here.
+    /// When the run is not a finished simulation of a known protocol.
     pub fn replay(
         &self,
         run: &RunFile,

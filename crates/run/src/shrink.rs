@@ -1,4 +1,4 @@
-//! The parameter values of a search and of its smaller runs, and the files of a counterexample.
+//! The parameter variants that a search and its shrinker try, and the files of a counterexample.
 
 use std::path::{Path, PathBuf};
 use std::sync::{Mutex, PoisonError};
@@ -12,7 +12,7 @@ use serde::Serialize;
 
 use super::Resolved;
 
-/// The most runs that shrinking tries.
+/// The maximum number of runs that shrinking tries.
 pub const TRIES_MAX: u32 = rumormill_sim::search::SHRINK_TRIES_MAX;
 
 /// The counts that shrinking reduces. It leaves others alone, because a smaller quorum, say, would be a bug of its own.
@@ -21,16 +21,16 @@ const SIZES: [&str; 4] = ["peers", "clients", "calls", "operations"];
 /// The maximum number of saved files whose names differ only in a numeric suffix.
 const NAME_SUFFIX_MAX: u32 = 1_000;
 
-/// How large a run is, for a person who watches it shrink.
+/// The size of a run, as reported during shrinking.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 pub struct Size {
-    /// Peers.
+    /// The number of peers.
     pub peers: u32,
-    /// Faults of its plan.
+    /// The number of faults in its plan.
     pub faults: usize,
-    /// What all its expressions come to over all peers, for example messages to create.
+    /// The sum of all per-peer parameters over all peers, such as the number of messages to create.
     pub total: u64,
-    /// Seconds on the run's clock until it failed.
+    /// The virtual time of the failure, in seconds.
     pub seconds: f64,
 }
 
@@ -49,7 +49,7 @@ impl Size {
 pub(super) struct Variants {
     /// The seeds alternate among these.
     searched: Vec<Resolved>,
-    /// Those that shrinking has derived.
+    /// Variants derived by shrinking.
     derived: Mutex<Vec<Resolved>>,
 }
 
@@ -132,7 +132,7 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
         None => format!("outcome: {}", found.report.outcome),
     };
     let setup = Setup { plan: found.settings.plan.clone(), ..resolved.setup.clone() };
-    // In a gallery it stands beside the experiment that it comes from.
+    // The seed in the title distinguishes it from the original experiment in a gallery.
     let small = Experiment {
         title: format!("{}: seed {seed}", resolved.experiment.title),
         about: format!("The smallest run found that {ends}."),
@@ -148,7 +148,7 @@ pub(super) fn save(resolved: &Resolved, found: &Counterexample, folder: &Path) -
         let written = small.write_seeded(&head, stem, &resolved.order.values, &setup, Some(seed));
         resolved.experiment.program().iter().fold(written, |written, program| written.naming(program, folder))
     };
-    // What somebody has made of an earlier find is not overwritten; the same find is the same file.
+    // Never overwrite a file with other contents, which the user may have edited. An identical file is reused.
     for number in 1..=NAME_SUFFIX_MAX {
         let end = if number == 1 { String::new() } else { format!("-{number}") };
         let stem = format!("{name}-seed-{seed}{end}");

@@ -12,14 +12,13 @@ use super::handle::{FaultRequest, InjectError};
 use super::start::{End, Running};
 use super::{Progress, Speed, limits};
 
-/// How long a slice of a run at full speed should take on the person's clock: so late does it hear of a stop.
+/// The target wall-clock duration of one step at full speed, which bounds the delay of a stop request.
 const SLICE: Duration = Duration::from_millis(40);
 
-/// How often a paced run goes on.
+/// The interval between the steps of a paced run.
 const TICK: Duration = Duration::from_millis(20);
 
 impl Running {
-    /// Simulates to the end.
     pub(super) fn simulate(&mut self) -> End {
         let sink =
             self.wants_events.then(|| Box::new(self.sinks.clone()) as Box<dyn rumormill_core::trace::Sink + Send>);
@@ -49,7 +48,7 @@ impl Running {
                 let injected = simulation.inject(fault.clone()).map_err(|error| InjectError::of(&error));
                 let timed = injected.map(|at| Timed { at, fault });
                 timed.iter().for_each(|timed| self.note_fault(timed));
-                // Whoever wished it may have gone.
+                // The requester may have gone.
                 let _ = answer.send(timed);
             }
             if self.control.is_stopped() {
@@ -100,12 +99,12 @@ fn messages(messages: rumormill_sim::Messages) -> Messages {
     Messages { sent, delivered, dropped, bytes }
 }
 
-/// How far the next step goes.
+/// Chooses the virtual time up to which each step runs.
 struct Pace {
     speed: Speed,
-    /// Up to here it goes as fast as it can.
+    /// The run goes at full speed until this time.
     from: Instant,
-    /// When it got there.
+    /// The wall-clock time at which it reached `from`.
     began: Option<Wall>,
     until: Instant,
     slice: Duration,
@@ -116,7 +115,7 @@ impl Pace {
         Self { speed, from, began: None, until: Instant::ZERO, slice: Duration::from_millis(1) }
     }
 
-    /// Goes on from the time reached so far at this speed.
+    /// Changes the speed from the current virtual time on.
     fn set(&mut self, speed: Speed) {
         if speed != self.speed {
             (self.speed, self.from, self.began) = (speed, self.from.max(self.until), None);
@@ -139,7 +138,7 @@ impl Pace {
         self.until
     }
 
-    /// Learns how long the step took; how long to rest before the next.
+    /// Adapts the step size to the duration of the last step. Returns how long to sleep before the next.
     fn after(&mut self, took: Duration) -> Option<Duration> {
         if !self.is_fast() {
             return TICK.checked_sub(took);

@@ -16,22 +16,21 @@ use super::verdict::OnlineChecker;
 use super::{Mode, Observer, Progress, Resolved, RunHandle};
 use rumormill_experiment::{Problem, ProgramKind};
 
-/// Why a run does not start.
+/// Why a run cannot start.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// It cannot be recorded.
+    /// The recording cannot be created.
     #[error(transparent)]
     Record(#[from] RecordError),
     /// The protocol is not in this workbench's registry, though it was in the one that resolved the order.
     #[error(transparent)]
     Protocol(#[from] Problem),
-    /// The system gives no thread.
+    /// The thread cannot be spawned.
     #[error("cannot start the run's thread: {0}")]
     Thread(#[source] std::io::Error),
 }
 
-/// Starts a run on a thread of its own.
 pub(super) fn start(
     resolved: Resolved,
     protocol: Arc<dyn Runnable>,
@@ -64,7 +63,7 @@ pub(super) fn start(
     Ok(RunHandle { control, controller, thread, file, folder })
 }
 
-/// A run on its thread.
+/// The state of a run in progress, owned by its thread.
 pub(super) struct Running {
     pub(super) file: RunFile,
     pub(super) resolved: Resolved,
@@ -77,7 +76,7 @@ pub(super) struct Running {
     pub(super) began: Wall,
 }
 
-/// How a run ended: what goes into its file besides the progress.
+/// The result of a run, which goes into its run file with the final progress.
 #[derive(Debug)]
 pub(super) struct End {
     pub(super) outcome: Outcome,
@@ -86,7 +85,7 @@ pub(super) struct End {
 }
 
 impl Running {
-    /// Runs, and tells recorder and observer of the end, whatever happens in between.
+    /// Executes the run, and notifies the recorder and the observer of its end, even after a panic.
     fn go(mut self) -> RunFile {
         let ran = catch_unwind(AssertUnwindSafe(|| match self.resolved.order.mode {
             Mode::Sim => self.simulate(),
@@ -137,8 +136,7 @@ impl Running {
         }
     }
 
-    /// Something was done by hand: it is part of the run's plan from now on, also of what is recorded, and
-    /// the observer knows before it sees the event.
+    /// Adds a manual fault to the run's plan and recording, and notifies the observer before it sees the fault's event.
     pub(super) fn note_fault(&mut self, timed: &Timed) {
         self.file.plan.faults.push(timed.clone());
         self.file.by_hand += 1;
@@ -149,7 +147,7 @@ impl Running {
         out.observer.planned(timed);
     }
 
-    /// Tells handle and observer how far the run is.
+    /// Publishes the progress to the observer and the handle.
     pub(super) fn publish(&self, now: Instant, progress: Progress) {
         self.sinks.lock().observer.clock(now, &progress);
         self.control.lock().progress = progress;
@@ -167,7 +165,7 @@ pub(super) struct EventSinks(Arc<Mutex<Out>>);
 pub(super) struct Out {
     pub(super) recorder: Option<Recorder>,
     pub(super) observer: Box<dyn Observer>,
-    /// Where properties are checked, of real peers.
+    /// Set only when properties of real peers are checked.
     pub(super) trace_checker: Option<OnlineChecker>,
 }
 

@@ -13,85 +13,84 @@ use super::trial::Trial;
 use super::{Mode, Order, Resolved, Workbench};
 use rumormill_experiment::{Problem, Problems};
 
-/// The most runs of one sweep: points times seeds.
+/// The maximum number of runs in a sweep: points times seeds.
 pub const RUNS_MAX: u64 = 20_000;
 
-/// When any point has more peers, a sweep does not hear what they measure: it would take several times as long.
+/// Gauges are not collected if any point has more peers, because the sweep would take several times as long.
 const MEASURED_PEERS_MAX: u32 = 2_000;
 
 /// The units of measures.
 pub(crate) const UNITS: [&str; 6] = ["", "s", "events", "messages", "bytes", "share"];
 
-/// What to sweep.
+/// A request for a parameter sweep.
 #[derive(Clone, Debug)]
 pub struct Sweep {
-    /// The experiment, its other values, and how to run it.
+    /// The base request: the experiment, the other parameter values and the mode.
     pub order: Order,
-    /// The parameter that changes.
+    /// The parameter to vary.
     pub parameter: String,
     /// Its values.
     pub points: Vec<serde_json::Value>,
-    /// The seeds with which each is run.
+    /// The seeds to run for each value.
     pub seeds: RangeInclusive<u64>,
 }
 
-/// A sweep as far as it went.
+/// The results of a sweep, which may be partial.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Swept {
     /// The experiment's name.
     pub experiment: String,
-    /// How it ran.
+    /// The execution mode.
     #[serde(rename = "as")]
     pub mode: Mode,
-    /// The parameter that changes.
+    /// The varied parameter.
     pub parameter: String,
     /// First and last seed.
     pub seeds: [u64; 2],
-    /// Every value of the parameter, in the order asked for.
+    /// The results for each value, in the requested order.
     pub points: Vec<Point>,
     /// Names of all measures.
     pub measures: Vec<String>,
-    /// Was it cancelled before all was run?
+    /// Whether the sweep was cancelled before all runs finished.
     pub cancelled: bool,
 }
 
-/// One value of the parameter.
+/// The results for one value of the parameter.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Point {
     /// The value.
     pub value: serde_json::Value,
-    /// Runs asked for.
+    /// The number of runs requested.
     pub runs: u64,
-    /// Runs done.
+    /// The number of runs finished.
     pub done: u64,
-    /// How many ended how.
+    /// The number of runs with each outcome.
     pub outcomes: BTreeMap<&'static str, u64>,
     /// Seeds whose run did not complete, ascending.
     pub failing: Vec<u64>,
-    /// What was measured, by name.
+    /// The metrics by name.
     pub measures: BTreeMap<String, Measure>,
 }
 
-/// A measure over the seeds of a point.
+/// The statistics of one metric over the seeds of a point.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Measure {
-    /// What it counts: `s`, `messages`, `bytes`, `events`, `share` for 0 to 1, or nothing for what peers measure
-    /// themselves.
+    /// The unit: `s`, `messages`, `bytes`, `events`, `share` (0 to 1), or empty for a protocol's own gauges.
     pub unit: &'static str,
     /// The arithmetic mean.
     pub mean: f64,
     /// The sample standard deviation; 0 for a single value.
     pub sd: f64,
-    /// The least.
+    /// The minimum.
     pub min: f64,
     /// The median.
     pub p50: f64,
-    /// The greatest.
+    /// The maximum.
     pub max: f64,
-    /// Every run's, by seed; those that have none are left out.
+    /// The values in seed order, omitting runs that lack the metric.
     pub values: Vec<f64>,
 }
 
@@ -99,21 +98,21 @@ pub struct Measure {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct RunOfSweep {
-    /// Which point it belongs to.
+    /// The index of its point.
     pub point: usize,
     /// Its seed.
     pub seed: u64,
-    /// How it ended.
+    /// Its outcome.
     pub outcome: Outcome,
-    /// What was measured: name, unit and value.
+    /// Its metrics: name, unit and value.
     pub measures: Vec<(String, &'static str, f64)>,
 }
 
 impl Workbench {
-    /// Finds out whether a sweep can run, every point of it.
+    /// Validates a sweep and resolves each of its points.
     ///
     /// # Errors
-    /// Everything that is wrong, with the point it is wrong at.
+    /// The problems of the first invalid point, with its value.
     pub fn check_sweep(&self, sweep: &Sweep) -> Result<Vec<Resolved>, Problems> {
         if sweep.points.is_empty() || sweep.seeds.is_empty() {
             let field = if sweep.points.is_empty() { "points" } else { "seeds" };
@@ -134,7 +133,7 @@ impl Workbench {
                     message: format!("at {} = {}: {}", sweep.parameter, shown(value), problem.message),
                     ..problem
                 };
-                // A parameter that does not exist is not there at any point.
+                // An unknown parameter is not specific to one point.
                 let unknown = problems.iter().any(|problem| problem.message.ends_with("has no such parameter"));
                 if unknown { Problems(problems) } else { Problems(problems.into_iter().map(at).collect()) }
             })
@@ -142,11 +141,11 @@ impl Workbench {
         sweep.points.iter().map(resolve).collect()
     }
 
-    /// Runs a sweep: simulations on this many threads, processes one run after the other. `progress` is
-    /// called after each run, from any thread. The runs come in the order of (point, seed).
+    /// Runs a sweep: simulations on `threads` threads, real processes one run at a time. `progress` is called after
+    /// each run, from any thread. The result is sorted by point and seed.
     ///
     /// # Errors
-    /// Everything that is wrong with it, with the point it is wrong at.
+    /// The problems of the first invalid point, with its value.
     pub fn sweep(
         &self,
         sweep: &Sweep,
@@ -170,7 +169,7 @@ impl Workbench {
         let seeds: Vec<u64> = sweep.seeds.clone().collect();
         let next = AtomicUsize::new(first);
         let runs = Mutex::new(Vec::new());
-        // All points or none, so that what they took can be compared.
+        // Collect gauges for all points or for none, so that their wall-clock times are comparable.
         let is_measured = points.iter().all(|resolved| resolved.setup.peers <= MEASURED_PEERS_MAX);
         let work = || {
             while !cancel.load(Ordering::Relaxed) {
@@ -197,7 +196,7 @@ impl Workbench {
 }
 
 impl Sweep {
-    /// What these runs of it, in any order, come to.
+    /// Aggregates the runs, which may be in any order.
     #[must_use]
     pub fn summary(&self, runs: &[RunOfSweep], cancelled: bool) -> Swept {
         let seeds = [*self.seeds.start(), *self.seeds.end()];
@@ -214,8 +213,8 @@ impl Sweep {
         Swept { experiment, mode, parameter: self.parameter.clone(), seeds, points, measures, cancelled }
     }
 
-    /// The runs as a table, a line each: the parameter's value, seed, outcome, and every measure (empty
-    /// where a run has none).
+    /// Formats the runs as CSV, one row each: the parameter's value, the seed, the outcome and every metric. A missing
+    /// metric is an empty cell.
     #[must_use]
     pub fn csv(&self, runs: &[RunOfSweep]) -> String {
         let mut names: Vec<&str> =
@@ -262,7 +261,7 @@ impl Point {
 }
 
 impl Measure {
-    /// The measure over these values, of which there is at least one.
+    /// `values` must not be empty.
     fn of(unit: &'static str, values: Vec<f64>) -> Self {
         let count = values.len() as f64;
         let mean = values.iter().sum::<f64>() / count;
@@ -277,7 +276,7 @@ impl Measure {
     }
 }
 
-/// What is measured of a run. A run that did not complete has no time to completion.
+/// Returns the metrics of a run. Only a completed run has a completion time.
 fn measures(resolved: &Resolved, trial: &Trial) -> Vec<(String, &'static str, f64)> {
     let Trial { messages, .. } = trial;
     let peers = f64::from(resolved.setup.peers);
@@ -295,14 +294,14 @@ fn measures(resolved: &Resolved, trial: &Trial) -> Vec<(String, &'static str, f6
         measures.push(("virtual_seconds".to_string(), "s", trial.virtual_seconds));
     }
     for (name, target) in &trial.targets {
-        // Of all peers: one that never reported a target does not meet it.
+        // Divide by all peers: a peer that never reported the target has not met it.
         measures.push((format!("met_{name}"), "share", target.met as f64 / peers));
     }
     measures.extend(trial.gauges.iter().map(|(name, mean)| (name.clone(), "", *mean)));
     measures
 }
 
-/// A parameter's value as a person types it.
+/// Formats a parameter value as a user would type it.
 fn shown(value: &serde_json::Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_string)
 }

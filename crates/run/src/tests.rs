@@ -17,7 +17,7 @@ inventory::submit!(rumormill_experiment::Experiments(rumormill_test_kit::FLOOD_E
 inventory::submit!(crate::Protocols(|registry| registry.protocol::<rumormill_flood_protocol::Flood>("flood")));
 
 fn trace_checker() -> Workbench {
-    // No test here starts a process: those that do need a program to start, and are elsewhere.
+    // Tests that start peer processes need the binary, so they are not in this crate.
     let peer = PeerCommand { binary: "/nonexistent/rumormill".into(), args: vec!["peer".into()] };
     Workbench { gallery: Gallery::new(), registry: Registry::new(), peer }
 }
@@ -32,7 +32,7 @@ fn run(order: Order) -> RunFile {
     trace_checker.start(trace_checker.resolve(order).unwrap(), Box::new(())).unwrap().wait()
 }
 
-/// Counts what it sees.
+/// Counts the calls of `event`, `clock` and `ended`.
 #[derive(Clone, Default)]
 struct Counter(Arc<Mutex<(u64, u64, u64)>>);
 

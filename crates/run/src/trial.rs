@@ -15,24 +15,22 @@ use super::gauges::Gauges;
 use super::{Mode, Order, Resolved, Workbench};
 use rumormill_experiment::Setup;
 
-/// How far a simulation goes before it looks whether it is cancelled: virtual time.
+/// The virtual time between checks for cancellation.
 const SLICE: Duration = Duration::from_millis(100);
 
-/// How often a run as processes is looked at.
+/// The polling interval for a run of real processes.
 const TICK: Duration = Duration::from_millis(20);
 
-/// How a run went.
+/// The results of one run.
 #[derive(Clone, Debug)]
 pub(crate) struct Trial {
     pub(crate) outcome: Outcome,
-    /// Seconds on the run's clock.
     pub(crate) virtual_seconds: f64,
-    /// Seconds on the person's clock.
     pub(crate) wall_seconds: f64,
     pub(crate) events: u64,
     pub(crate) messages: Messages,
     pub(crate) targets: BTreeMap<String, Target>,
-    /// The mean over peers of what they measured last, by name; empty when nobody asked for it.
+    /// Each gauge's final value, averaged over peers. Empty unless gauges were collected.
     pub(crate) gauges: BTreeMap<String, f64>,
 }
 
@@ -57,8 +55,8 @@ pub(super) fn concrete_plan(protocol: &dyn Runnable, resolved: &Resolved) -> Opt
 }
 
 impl Workbench {
-    /// Runs with this seed on this thread (a simulation) or waits for the processes. None when it was
-    /// cancelled, and when it cannot run: that shows nothing. Collecting `gauges` takes longer.
+    /// Runs one seed: a simulation on this thread, or real processes. Returns `None` if the run is cancelled or cannot
+    /// start. Collecting `gauges` slows it down.
     pub(super) fn measured_trial(
         &self,
         resolved: &Resolved,
@@ -95,7 +93,7 @@ impl Workbench {
         }
     }
 
-    /// Starts a run and waits for its end; it is stopped when this is cancelled.
+    /// Starts a run and waits for it to end. Returns `None` if it cannot start, or if `cancel` stops it.
     pub fn wait_for(&self, resolved: Resolved, cancel: &AtomicBool) -> Option<RunFile> {
         let handle = self.start(resolved, Box::new(())).ok()?;
         while !handle.is_ended() {

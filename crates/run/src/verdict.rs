@@ -13,12 +13,12 @@ use rumormill_trace::Violation;
 use super::start::{End, EventSinks, Running};
 use crate::checks::recorded;
 
-/// How far a run goes the second time before it looks whether somebody stops it: virtual time.
+/// The virtual time between checks for a stop request during the second run.
 const SLICE: Duration = Duration::from_millis(100);
 
 impl Running {
-    /// What did not hold in a simulation. Where all peers were looked at only now and then, it is run again
-    /// from its beginning, to find the very event after which they were no longer all right.
+    /// Returns the violations of a simulation. If global properties were only sampled, it replays the run to find the
+    /// exact event that first violated them.
     pub(super) fn violations(&self, report: &Report) -> Vec<Violation> {
         let coarse = || report.violations.iter().map(recorded).collect();
         let Some(well_at) = report.well_at else { return coarse() };
@@ -67,7 +67,6 @@ impl Running {
 }
 
 impl EventSinks {
-    /// Did a property not hold?
     pub(super) fn is_violated(&self) -> bool {
         self.lock().trace_checker.as_ref().is_some_and(|trace_checker| !trace_checker.checker.violations().is_empty())
     }
@@ -76,16 +75,16 @@ impl EventSinks {
 /// Checks the trace of real peers as it arrives.
 pub(super) struct OnlineChecker {
     checker: TraceChecker,
-    /// Violations told.
+    /// The number of violation events emitted.
     count: u64,
 }
 
-/// Violations are numbered from here on among the events of the run as a whole: its faults and measures
-/// never come so far.
+/// The first sequence number of violation events. They share peer 0 with the run's faults and measurements, whose
+/// numbers never get this high.
 const FIRST_VIOLATION: u64 = 1 << (EventId::COUNT_BITS - 1);
 
 impl OnlineChecker {
-    /// Reads an event; those to tell after it, when it violates something.
+    /// Checks an event, and returns the violation events to emit after it.
     pub(super) fn read(&mut self, event: &Event) -> Vec<Event> {
         let new = self.checker.read(event).to_vec();
         new.iter().map(|violation| self.tell(violation, event.time)).collect()
@@ -117,7 +116,7 @@ mod tests {
 
     use super::*;
 
-    /// Nobody times out, and somebody is done.
+    /// Requires that no timer fires and that some peer finishes.
     #[derive(Default)]
     struct Rules {
         is_done: bool,

@@ -6,10 +6,10 @@ use rumormill_core::Instant;
 
 use super::{Mode, Resolved, Speed, Workbench};
 
-/// The longest time that watching should take, in seconds. The shortest is 10, because speeds go in steps of 1, 2, 5.
+/// The maximum playback time in seconds. The minimum is 10, because speeds go in steps of 1, 2, 5.
 const WATCH_SECONDS: f64 = 25.0;
 
-/// A larger or slower simulation is not tried ahead, and runs in real time.
+/// A simulation beyond these limits is not measured in advance, and runs in real time.
 const PEERS_MAX: u32 = 2_000;
 const TRIAL_MAX: Duration = Duration::from_millis(1_500);
 

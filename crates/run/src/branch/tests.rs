@@ -23,7 +23,7 @@ fn run(trace_checker: &Workbench, resolved: Resolved, folder: &TempDir) -> (RunF
     (file, events)
 }
 
-/// The flood under faults, recorded.
+/// Records a run of `flood-faults`.
 fn parent(trace_checker: &Workbench, folder: &TempDir) -> (RunFile, Vec<Event>) {
     let values = [("peers".to_string(), json!(10)), ("messages".to_string(), json!("2"))].into();
     let order = Order { values, seed: 3, ..Order::new("flood-faults") };

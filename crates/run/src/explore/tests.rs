@@ -1,4 +1,4 @@
-//! Every way in which a protocol can misbehave is a failure with its seed.
+//! Tests that a search reports each kind of protocol bug with its seed.
 
 use std::collections::HashSet;
 use std::time::Duration;
@@ -82,7 +82,7 @@ impl Launch for Greeter {
     }
 }
 
-/// Explores seeds 5 to 7, and checks that a saved failure happens again when it is run.
+/// Explores seeds 5 to 7, and checks that the saved counterexample reproduces the failure.
 fn explore(bug: &str, check: &str) -> Found {
     let folder = tempfile::tempdir().unwrap();
     let file = folder.path().join("greeter.star");

@@ -5,19 +5,19 @@ use rumormill_core::property::Property;
 use rumormill_sim::Simulate;
 use serde::Serialize;
 
-/// A property, for a person.
+/// The description of a property, for display.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 pub struct PropertyLine {
-    /// How experiments call it.
+    /// The name that experiments use.
     pub name: &'static str,
-    /// What it says.
+    /// The statement of the property.
     pub about: &'static str,
-    /// Of what: `each peer`, `all peers`, `the end` or `the trace`. Those of the trace can be checked in every
-    /// mode, and of recorded runs.
+    /// Its scope: `each peer`, `all peers`, `the end` or `the trace`. Trace properties can be checked in every mode,
+    /// and on recorded runs.
     pub of: &'static str,
 }
 
-/// Which properties to check in a simulation.
+/// The properties to check in a simulation.
 #[derive(Clone, Copy, Debug)]
 pub struct Checked<'a> {
     /// Their names.
@@ -26,7 +26,7 @@ pub struct Checked<'a> {
     pub exactly_from: Option<u64>,
 }
 
-/// All properties of a protocol: its own, and those that every protocol has.
+/// Appends the generic properties to a protocol's own, which take precedence by name.
 pub(crate) fn all<P: Simulate>(mut all: Vec<Property<P>>) -> Vec<Property<P>> {
     let general = general().into_iter().filter(|one| all.iter().all(|own: &Property<P>| own.name != one.name));
     let general: Vec<Property<P>> = general.collect();
@@ -34,7 +34,6 @@ pub(crate) fn all<P: Simulate>(mut all: Vec<Property<P>>) -> Vec<Property<P>> {
     all
 }
 
-/// The properties of a protocol, for a person.
 pub(crate) fn lines<P: Simulate>(all: Vec<Property<P>>) -> Vec<PropertyLine> {
     all.into_iter().map(|one| PropertyLine { name: one.name, about: one.about, of: one.rule.name() }).collect()
 }

@@ -1,7 +1,7 @@
 //! Finds the protocol of an experiment or of a recorded run.
 //!
-//! A recorded run may come from anywhere, so the program that its text names is never started. Its name is looked up
-//! among the experiment files on this disk instead.
+//! A recorded run is untrusted, so the command in its source is never executed. The program is looked up by name among
+//! the local experiment files instead.
 
 use std::sync::{Arc, PoisonError};
 
@@ -14,7 +14,7 @@ use crate::Workbench;
 type Found = Result<Arc<dyn Runnable>, Problem>;
 
 impl Registry {
-    /// Returns an experiment's protocol. A lock-step program is started anew, so that edits take effect.
+    /// Returns an experiment's protocol. A lock-step program is restarted, so that edits take effect.
     pub(crate) fn protocol_of(&self, experiment: &Experiment) -> Found {
         let found = match experiment.program() {
             Some(program) => self.load(program),
@@ -55,10 +55,10 @@ impl Workbench {
         self.find(&run.experiment, &run.protocol, &run.source)
     }
 
-    /// Returns the program of a recorded run, as an experiment file on this disk names it.
+    /// Returns the program of a recorded run, as a local experiment file defines it.
     ///
     /// # Errors
-    /// When the run is of a program that no known file names.
+    /// When no known experiment file names the run's program.
     pub fn program_of_run(&self, run: &RunFile) -> Result<Option<Program>, Problem> {
         self.find_program(&run.experiment, &run.protocol, &run.source)
     }

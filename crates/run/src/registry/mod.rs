@@ -24,16 +24,16 @@ use crate::rewind::{Rewind, Rewinder};
 pub use checks::{Checked, PropertyLine};
 pub(crate) use program::{INTERPRETER_PARAMETER, PROGRAM_PARAMETER};
 
-/// The protocols that a lab knows.
+/// The available protocols, by name.
 #[derive(Clone, Default)]
 pub struct Registry {
     protocols: BTreeMap<&'static str, Arc<dyn Runnable>>,
     /// The programs that experiment files have named in this process.
     programs: Arc<Mutex<BTreeMap<String, Program>>>,
-    /// Shows a program's warning, and those that it has shown.
+    /// The callback for program warnings, and the warnings already reported.
     warn: Option<fn(&str)>,
     warned: Arc<Mutex<BTreeSet<String>>>,
-    /// Where their real processes run, if not on this machine.
+    /// The cluster on which real processes run, if not on this machine.
     pub(crate) cluster: Option<Arc<crate::cluster::Cluster>>,
 }
 
@@ -43,7 +43,7 @@ pub struct Protocols(pub fn(Registry) -> Registry);
 inventory::collect!(Protocols);
 
 impl Registry {
-    /// A registry of nothing.
+    /// Returns an empty registry.
     #[must_use]
     pub fn empty() -> Self {
         Self::default()
@@ -91,15 +91,15 @@ impl Registry {
         Self { warn: Some(warn), ..self }
     }
 
-    /// All names.
+    /// Returns the names of all protocols.
     pub fn names(&self) -> impl Iterator<Item = &'static str> + Clone {
         self.protocols.keys().copied()
     }
 
-    /// Runs as a peer process: reads what to be from standard input, and is that to its end.
+    /// Runs as a peer process: reads an assignment from standard input and runs its peers until they stop.
     ///
     /// # Errors
-    /// When nothing sensible stands there, or the peers cannot run.
+    /// When the assignment is invalid, or the peers cannot run.
     pub fn peer(&self) -> Result<(), PeerProcessError> {
         let assignment = Assignment::read(std::io::stdin().lock())?;
         if let Some(program) = program::of_assignment(&assignment) {
@@ -110,25 +110,25 @@ impl Registry {
         Ok(protocol.peer(assignment)?)
     }
 
-    /// The properties of the protocol of this name; none when there is no such protocol.
+    /// Returns the properties of the named protocol, or none if it is unknown.
     #[must_use]
     pub fn properties(&self, name: &str) -> Vec<PropertyLine> {
         self.get(name).map(|protocol| protocol.properties()).unwrap_or_default()
     }
 
-    /// The protocol of this name.
+    /// Returns the named protocol.
     #[must_use]
     pub fn get(&self, name: &str) -> Option<&Arc<dyn Runnable>> {
         self.protocols.get(name)
     }
 }
 
-/// A protocol whose type has been forgotten.
+/// A type-erased protocol.
 pub trait Runnable: Send + Sync {
-    /// Makes a configuration, to see whether these parameters do.
+    /// Validates the parameters by building a configuration from them.
     ///
     /// # Errors
-    /// When they do not.
+    /// When they are invalid.
     fn check(&self, parameters: &Parameters) -> Result<(), ParameterError>;
 
     /// A program's warnings about its own source.
@@ -142,25 +142,25 @@ pub trait Runnable: Send + Sync {
     /// The bytes that an unrecorded simulation needs for one peer's state, without the state's own allocations.
     fn state_bytes(&self) -> usize;
 
-    /// Checks what only the protocol understands of the settings: requests and changed parameters.
+    /// Validates the protocol-specific settings: requests and parameter changes.
     ///
     /// # Errors
-    /// Which of the settings is wrong.
+    /// The first invalid setting.
     fn check_settings(&self, settings: &Settings) -> Result<(), SettingsError>;
 
-    /// A simulation to go back in.
+    /// Creates a simulation that can be rewound.
     ///
     /// # Errors
-    /// When the parameters or settings are wrong.
+    /// When the parameters or settings are invalid.
     fn rewind(&self, parameters: &Parameters, settings: Settings) -> Result<Box<dyn Rewind>, SimulateError>;
 
-    /// The message in these bytes, in words.
+    /// Decodes a message and formats it for display.
     fn decode(&self, bytes: &[u8]) -> Option<String>;
 
-    /// A simulation that has not begun; it tells the sink everything, when there is one.
+    /// Creates a simulation, which sends its events to `sink` if there is one.
     ///
     /// # Errors
-    /// When the parameters or settings are wrong.
+    /// When the parameters or settings are invalid.
     fn simulate(
         &self,
         parameters: &Parameters,
@@ -168,10 +168,10 @@ pub trait Runnable: Send + Sync {
         sink: Option<Box<dyn Sink + Send>>,
     ) -> Result<Box<dyn Simulated>, SimulateError>;
 
-    /// The same, with these of the protocol's properties checked.
+    /// Like `simulate`, and checks the given properties.
     ///
     /// # Errors
-    /// When the parameters or settings are wrong.
+    /// When the parameters or settings are invalid.
     fn simulate_checked(
         &self,
         parameters: &Parameters,
@@ -180,7 +180,7 @@ pub trait Runnable: Send + Sync {
         checked: Checked<'_>,
     ) -> Result<Box<dyn Simulated>, SimulateError>;
 
-    /// The properties that it can be checked for.
+    /// Returns the properties that can be checked.
     fn properties(&self) -> Vec<PropertyLine>;
 
     /// The protocol for a search that checks the properties with these names.
@@ -211,28 +211,28 @@ pub trait Runnable: Send + Sync {
     #[deprecated(note = "renamed to `trace_checker`")]
     fn judge(&self, names: &[String]) -> TraceChecker;
 
-    /// Runs as a peer process to its end.
+    /// Runs the assigned peers in this process until they stop.
     ///
     /// # Errors
     /// When the peers cannot run.
     fn peer(&self, assignment: Assignment) -> Result<(), PeerError>;
 }
 
-/// A simulation whose protocol has been forgotten.
+/// A simulation of a type-erased protocol.
 pub trait Simulated {
-    /// Goes on until this moment of the run; how it ended, if it did.
+    /// Advances to `until`. Returns the outcome if the run has ended.
     fn run_until(&mut self, until: Instant) -> Option<Outcome>;
 
-    /// How far it is.
+    /// Returns the current progress.
     fn status(&self) -> Status;
 
-    /// What it has done.
+    /// Returns the report of the run up to now.
     fn report(&self) -> Report;
 
-    /// Lets something go wrong now; when that is.
+    /// Injects a fault and returns the time at which it applies.
     ///
     /// # Errors
-    /// When the fault is wrong, or the run has ended.
+    /// When the fault is invalid, or the run has ended.
     fn inject(&mut self, fault: Fault) -> Result<Duration, SettingsError>;
 
     /// See [`Simulation::concrete_plan`].
@@ -241,14 +241,14 @@ pub trait Simulated {
     }
 }
 
-/// Why there is no simulation.
+/// Why a simulation cannot be created.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum SimulateError {
-    /// The protocol does not take the parameters.
+    /// The protocol rejects the parameters.
     #[error(transparent)]
     Parameters(#[from] ParameterError),
-    /// The simulator does not take the settings.
+    /// The simulator rejects the settings.
     #[error(transparent)]
     Settings(#[from] SettingsError),
     /// The protocol was registered as opaque.
@@ -303,14 +303,14 @@ pub(crate) const fn boxed_bytes(bytes: usize) -> usize {
     size_of::<Dynamic>() + bytes.next_multiple_of(16)
 }
 
-/// Why a peer process does not run.
+/// Why a peer process failed.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PeerProcessError {
-    /// It was not told what to be.
+    /// The assignment cannot be read.
     #[error(transparent)]
     Assignment(#[from] rumormill_net::AssignmentError),
-    /// The program that started it knows a protocol that this one does not.
+    /// The assignment names an unknown protocol.
     #[error("this program has no protocol \"{name}\"")]
     Protocol {
         /// Its name.
@@ -319,7 +319,7 @@ pub enum PeerProcessError {
     /// The experiment's program did not start.
     #[error("{0}")]
     Program(String),
-    /// It could not go on.
+    /// The peer runtime failed.
     #[error(transparent)]
     Peer(#[from] PeerError),
 }
@@ -405,7 +405,7 @@ impl<P: Simulate> Runnable for Entry<P> {
     }
 }
 
-/// A sink whose type has been forgotten.
+/// A type-erased sink.
 struct Tap(Box<dyn Sink + Send>);
 
 impl Sink for Tap {

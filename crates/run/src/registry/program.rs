@@ -18,13 +18,13 @@ use rumormill_sim::{Checks, Settings, SettingsError, Simulation};
 use super::{Checked, PropertyLine, Runnable, SimulateError, Simulated, Tap, checks};
 use crate::rewind::{Rewind, Rewinder};
 
-/// The parameter by which a peer process learns its program. No experiment can declare it.
+/// The parameter that passes the program to a peer process. No experiment can declare it.
 pub(crate) const PROGRAM_PARAMETER: &str = "the program";
 
-/// The parameter by which a peer process on another host learns its Python interpreter.
+/// The parameter that passes the Python interpreter to a peer process on another host.
 pub(crate) const INTERPRETER_PARAMETER: &str = "the interpreter";
 
-/// About the memory of a small Python peer.
+/// The approximate memory of a small Python peer.
 const STATE_BYTES: usize = 1_000;
 
 struct External {
@@ -79,7 +79,7 @@ impl External {
         error
     }
 
-    /// All peers are in one child, so more threads would only wait for each other.
+    /// Forces one thread: all peers are in one child process, so more threads would only wait for each other.
     fn settings(&self, parameters: &Parameters, settings: Settings) -> Settings {
         let community = rumormill_programs::lock_step::intern(&self.program.name).unwrap_or("program");
         Settings { community, parameters: parameters.clone(), threads: 1, ..settings }
@@ -188,7 +188,7 @@ impl Runnable for External {
     }
 }
 
-/// Whether no property looks at other peers while the run advances.
+/// Whether activations may be batched, which requires that no property inspects all peers during the run.
 fn allow_batches(properties: &[Property<Remote>]) -> bool {
     !properties.iter().any(|property| matches!(property.rule, Rule::Always(_) | Rule::Incremental(_)))
 }

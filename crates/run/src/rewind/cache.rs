@@ -11,18 +11,18 @@ use serde::Serialize;
 
 use super::{At, Rewind, RewindError, Seen, Tree};
 
-/// The most clones of one run.
+/// The maximum number of checkpoints of one run.
 const CLONES_MAX: usize = 64;
 
-/// About the most bytes of all clones of one run together. They share what their states share (an `Arc`), so
-/// that they mostly take less.
+/// The limit on the estimated size of all checkpoints of one run. States may share data through an `Arc`, so actual
+/// use is usually lower.
 const BYTES_MAX: u64 = 256 << 20;
 
-/// Activations from one clone to the next, at first. When there is no room for more clones, every second one
-/// goes and the way between them doubles.
+/// The initial number of activations between checkpoints. At either limit, every second checkpoint is dropped and the
+/// interval doubles.
 const EVERY: u64 = 2_048;
 
-/// Peers whose encoded states are measured to guess what all take.
+/// The number of peers whose encoded states are sampled to estimate a checkpoint's size.
 const SAMPLE: u32 = 32;
 
 /// A simulation that can be inspected at any past moment, by replaying it from the nearest checkpoint.
@@ -42,14 +42,14 @@ struct Cache {
     encoded_bytes: fn(&dyn Any) -> Option<usize>,
     /// A state as a tree.
     tree: fn(&dyn Any) -> Option<Tree>,
-    /// In the order of time, the first at the beginning.
+    /// Checkpoints in time order. The first is the initial state.
     clones: Vec<Kept>,
     every: u64,
-    /// The run as far as anybody went.
+    /// The run at the furthest point reached.
     front: Run,
     ended: Option<Outcome>,
     peers: u32,
-    /// Where somebody looked last, and at which peer: the next look is mostly a little later.
+    /// The peer and run of the last query, kept because the next query is usually slightly later.
     here: Option<(u32, Run)>,
 }
 
@@ -59,10 +59,10 @@ struct Kept {
 }
 
 impl<P: Simulate + Clone + Serialize> Rewinder<P> {
-    /// A run that has not begun.
+    /// Creates a run in its initial state.
     ///
     /// # Errors
-    /// When the settings are wrong.
+    /// When the settings are invalid.
     pub fn new(config: P::Config, settings: Settings) -> Result<Self, SettingsError> {
         let peers = settings.peers;
         let front = Retrace::<P>::new(config, Settings { threads: 1, ..settings })?.erase();
@@ -80,7 +80,7 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
         Ok(Self { cache, protocol: PhantomData })
     }
 
-    /// Replaces the way in which a state becomes a tree.
+    /// Replaces the function that converts a state to a tree.
     pub(crate) fn showing(mut self, tree: fn(&dyn Any) -> Option<Tree>) -> Self {
         self.cache.tree = tree;
         self
@@ -92,7 +92,7 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
         self.cache.clones.len()
     }
 
-    /// The most activations between two consecutive checkpoints, and the activations of the whole run so far.
+    /// Returns the largest number of activations between consecutive checkpoints, and the total number of activations.
     #[cfg(test)]
     pub fn longest_replay(&self) -> (u64, u64) {
         let runs = self.cache.clones.iter().map(|clone| &clone.run).chain([&self.cache.front]);
@@ -122,7 +122,7 @@ impl<P: Simulate + Clone + Serialize> Rewind for Rewinder<P> {
 }
 
 impl Cache {
-    /// Goes on, leaving clones behind, until this moment lies in the past or the run is over.
+    /// Advances the front and takes checkpoints until it has passed `at` or the run ends.
     fn reach(&mut self, at: At, latest: Instant) {
         while self.ended.is_none() && self.front.now() < latest && !has_passed(&self.front, at) {
             let until = match at {
@@ -138,8 +138,8 @@ impl Cache {
         }
     }
 
-    /// About the bytes of a clone of the front: states as they are encoded, twice for what a heap adds, and
-    /// what is under way.
+    /// Estimates the size of a checkpoint of the front: the encoded states, doubled for heap overhead, and the messages
+    /// in flight.
     fn bytes(&self) -> u64 {
         let step = (self.peers / SAMPLE).max(1);
         let sample = (1..=self.peers).step_by(step as usize).filter_map(|peer| self.front.erased_state(peer));
@@ -165,7 +165,7 @@ impl Cache {
         }
     }
 
-    /// The run at a moment, with its watched peer; and the event, if it is one.
+    /// Returns the run at `at` with `peer` watched, and the event if `at` names one.
     fn go(&mut self, peer: u32, at: At, latest: Instant) -> Result<(Run, Option<Found>), RewindError> {
         self.reach(at, latest);
         let lies_before = |run: &Run| match at {
@@ -192,7 +192,7 @@ impl Cache {
         Ok((run, found))
     }
 
-    /// The peer before its last activation up to where this run is.
+    /// Returns the peer's state before its last activation in `run`.
     fn before(&self, peer: u32, run: &Run) -> Option<Tree> {
         if let Some(before) = run.erased_before() {
             return (self.tree)(before);
@@ -207,7 +207,6 @@ impl Cache {
     }
 }
 
-/// Has the run gone past this moment?
 fn has_passed(run: &Run, at: At) -> bool {
     match at {
         At::Time(time) => run.now() >= time,
@@ -246,7 +245,7 @@ impl Cache {
     fn fault_time(&mut self, at: At, latest: Instant) -> Result<Instant, RewindError> {
         let (mut run, found) = self.go(0, at, latest)?;
         if let Some(found) = found {
-            // Whatever else happens at that very time has happened, too.
+            // The fault must follow all other events with the same timestamp.
             run.run_until(found.event.time);
         }
         Ok(run.next_fault_at())

@@ -14,34 +14,34 @@ pub use cache::Rewinder;
 pub use rumormill_sim::tree::Tree;
 pub use seen::Seen;
 
-/// A moment of a run.
+/// A point in a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum At {
-    /// After everything that happens up to this time.
+    /// After all events up to and including this time.
     Time(Instant),
     /// Right after the activation that recorded this event.
     Event(EventId),
 }
 
-/// Why a moment cannot be shown.
+/// Why a point in a run cannot be inspected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RewindError {
-    /// Nobody has this number.
+    /// The peer does not exist.
     #[error("there is no peer {peer}; they are numbered 1 to {peers}")]
     Peer {
-        /// The number.
+        /// The requested peer.
         peer: u32,
-        /// How many there are.
+        /// The number of peers.
         peers: u32,
     },
-    /// The run has no such event, or not yet.
+    /// The event does not exist, or has not happened yet.
     #[error("the run has no event {}", .event.0)]
     Event {
         /// Its id.
         event: EventId,
     },
-    /// The event is about no message.
+    /// The event has no message.
     #[error("event {} has no message", .event.0)]
     NoMessage {
         /// Its id.
@@ -49,28 +49,27 @@ pub enum RewindError {
     },
 }
 
-/// A run that can be gone back in, whatever its protocol. `latest` is how far the run itself is: beyond
-/// that there is nothing to see.
+/// A rewindable run of any protocol. `latest` is the time that the original run has reached, and bounds every query.
 pub trait Rewind: Send {
-    /// A peer at a moment.
+    /// Returns a view of `peer` at `at`.
     ///
     /// # Errors
     /// When there is no such peer or event.
     fn state(&mut self, peer: u32, at: At, latest: Instant) -> Result<Seen, RewindError>;
 
-    /// The event as it is recorded, and its message.
+    /// Returns the event as recorded, and its message.
     ///
     /// # Errors
-    /// When there is no such event, or it is about no message.
+    /// When the event does not exist or has no message.
     fn message(&mut self, event: EventId, latest: Instant) -> Result<(Event, Body), RewindError>;
 
-    /// When a fault happens that comes right after this moment.
+    /// Returns the time of a fault that is injected right after `at`.
     ///
     /// # Errors
     /// When there is no such event.
     fn fault_time(&mut self, at: At, latest: Instant) -> Result<Instant, RewindError>;
 
-    /// How the whole run ended, and how far it went: see [`rumormill_sim::Report`].
+    /// Runs to the end and returns the [`rumormill_sim::Report`].
     #[cfg(test)]
     fn report(&mut self) -> rumormill_sim::Report;
 }

@@ -6,13 +6,13 @@ use rumormill_sim::tree::{Tree, bytes_text};
 use rumormill_sim::{DiskView, Inspection, Listed, PeerStatus, Pending, What};
 use serde::Serialize;
 
-/// A peer at a moment.
+/// A view of a peer at one point in a run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 pub struct Seen {
     peer: u32,
-    /// Seconds of the run.
+    /// Virtual time in seconds.
     t: f64,
-    /// The event right after which it is, in decimal.
+    /// The id of the event that this view follows, in decimal.
     event: Option<String>,
     up: bool,
     status: &'static str,
@@ -22,7 +22,7 @@ pub struct Seen {
     pub state: Tree,
     /// Its state before its last activation.
     pub before: Option<Tree>,
-    /// Where the two differ: steps joined by dots.
+    /// The dotted paths at which the two states differ.
     pub changed: Vec<String>,
     timers: Vec<Waiting>,
     timers_more: u64,
@@ -39,10 +39,10 @@ struct Clock {
     drift_ppm: i32,
 }
 
-/// A message, a timer or a request that will reach the peer.
+/// A pending message, timer or request.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 struct Waiting {
-    /// Seconds of the run; none for what waits at the peer.
+    /// The due time in seconds, or `None` if it is already queued at the peer.
     at: Option<f64>,
     what: &'static str,
     from: Option<u64>,
@@ -54,7 +54,7 @@ struct Waiting {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 struct Disk {
     entries: Vec<DiskEntry>,
-    /// Bytes of all durable keys and values.
+    /// The total size of all durable keys and values.
     bytes: u64,
     more: u64,
 }
@@ -62,16 +62,16 @@ struct Disk {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 struct DiskEntry {
     key: String,
-    /// `removed` where the key is being removed.
+    /// `removed` for a pending deletion.
     value: String,
     bytes: usize,
     durable: bool,
-    /// Seconds of the run, when it is not durable yet.
+    /// The time in seconds at which a pending write becomes durable.
     durable_at: Option<f64>,
 }
 
 impl Seen {
-    /// The most timers, messages, inputs that wait and disk keys, of each.
+    /// The maximum length of each list: timers, messages, queued inputs and disk keys.
     pub const LISTED_MAX: usize = 100;
 
     /// The time of the run at which this is the peer's state, in seconds.

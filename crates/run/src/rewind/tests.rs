@@ -14,7 +14,7 @@ use serde_json::json;
 use super::*;
 use rumormill_sim::tree::tree;
 
-/// A flood in which messages are lost, halves are apart, and some crash and come back.
+/// A flood with message loss, a partition, and crashes followed by restarts.
 fn flood(peers: u32, messages: u64, seed: u64) -> (Parameters, Settings) {
     let values = [
         ("peers", Value::Count(peers.into())),
@@ -58,7 +58,7 @@ fn the_state_at_any_time_is_that_of_a_fresh_run_stopped_there() {
         let mut rewinder = rewinder(&run);
         let mut rng = Rng::new(u64::from(threads));
         for round in rumormill_test_kit::seeds(0..100) {
-            // Half of the times are those of events.
+            // Every second time coincides with an event.
             let time = match round % 2 {
                 0 => Instant::from_nanos(rng.below(report.virtual_time.as_nanos() as u64)),
                 _ => events[rng.below(events.len() as u64) as usize].time,
@@ -140,7 +140,7 @@ fn a_long_run_is_near_at_every_moment_and_its_clones_are_few() {
     assert_eq!(rewinder.state(7, At::Time(time), Instant::MAX).unwrap().state, tree(fresh.state(7).unwrap()));
 }
 
-/// Everything that a state can be made of.
+/// A state with every kind of serde value.
 #[derive(Clone, Serialize)]
 struct Everything {
     count: u64,
