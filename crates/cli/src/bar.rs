@@ -54,7 +54,7 @@ impl Bar {
     }
 }
 
-/// The bar of a run.
+/// An observer that shows a run's progress.
 pub(crate) struct RunBar {
     bar: Bar,
 }
@@ -67,7 +67,7 @@ impl RunBar {
 
 impl Observer for RunBar {
     fn clock(&mut self, _: Instant, progress: &Progress) {
-        // Targets move earlier than peers are done; without targets, those that are done count.
+        // Targets advance before peers finish, so prefer them. Without targets, count finished peers.
         let (met, all) = progress.targets.values().fold((0, 0), |(met, all), one| (met + one.met, all + one.peers));
         let (done, total) = if all > 0 { (met, all) } else { (u64::from(progress.done), u64::from(progress.peers)) };
         self.bar.set(done, total, || {

@@ -10,7 +10,6 @@ use rumormill_trace::Run;
 use super::args::{BranchArgs, Folders};
 use super::{CommandResult, Failure, run};
 
-/// Goes on from a moment of a recorded simulation as a new run.
 pub(crate) fn branch(args: &BranchArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
     let recorded = Run::open(&args.run, &folders.runs).map_err(Failure::input)?;
     let change = change(args)?;
@@ -38,7 +37,7 @@ fn change(args: &BranchArgs) -> Result<Change, Problem> {
     Ok(Change { faults, values, time_limit })
 }
 
-/// `3: sync`, or `*: sync` for all.
+/// Parses a request such as `3: sync`, or `*: sync` for all peers.
 fn request(asked: &str) -> Result<Fault, Problem> {
     let wrong = || {
         Problem::field("request", format!("\"{asked}\" is not of the form PEER: TEXT"))
@@ -54,7 +53,7 @@ fn request(asked: &str) -> Result<Fault, Problem> {
 
 fn span(field: &str, text: &str) -> Result<Duration, Problem> {
     let wrong = || Problem::field(field, format!("\"{text}\" is not a duration")).next("for example: 1.5s");
-    // Fractions are how a person reads them from the page.
+    // Accept fractional seconds, which is how the page displays times.
     let seconds = text.trim().strip_suffix('s').and_then(|seconds| seconds.parse::<f64>().ok());
     match seconds {
         Some(seconds) => Duration::try_from_secs_f64(seconds).map_err(|_| wrong()),

@@ -6,7 +6,6 @@ use rumormill_trace::{Run, Violation};
 use super::args::{CheckArgs, Folders};
 use super::{CommandResult, Exit, Failure, output};
 
-/// Checks a recorded run.
 pub(crate) fn check(args: &CheckArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
     let [name] = &args.paths[..] else {
         return Err(Failure::input(anyhow::anyhow!("name one run, or the model of these histories with --model")));
@@ -47,7 +46,7 @@ fn show(checked: &Rechecked) {
     }
 }
 
-/// Says what did not hold, when, and which event shows it.
+/// Prints a violation with its time and event.
 pub(crate) fn violation(violation: &Violation) {
     let Violation { property, at_s, event, peer, text } = violation;
     let place = match (event, peer) {

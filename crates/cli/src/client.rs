@@ -12,16 +12,15 @@ use ureq::{Agent, Body};
 
 use super::Failure;
 
-/// How long a connection may take.
 const CONNECT_WITHIN: Duration = Duration::from_secs(3);
 
 /// The timeout for probing one port during server discovery.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// How long nothing may come or go while a value is on its way.
+/// The timeout of each read or write while a body is transferred.
 const SILENCE_MAX: Duration = Duration::from_secs(40);
 
-/// The most bytes of an answer in JSON.
+/// The maximum size of a JSON response.
 const JSON_BYTES_MAX: u64 = 16 << 20;
 
 /// The error of a request to a server.
@@ -97,7 +96,7 @@ impl Server {
             return Self::at(named, within);
         }
         let (first, last) = (ports.start, ports.end - 1);
-        // Where nobody listens, that is known at once.
+        // A closed loopback port refuses the connection at once, so the scan is fast.
         let found = ports
             .map(|port| format!("127.0.0.1:{port}"))
             .find(|address| Self::at(address, PROBE_TIMEOUT).is_ok_and(&is_it));

@@ -44,7 +44,7 @@ impl Command {
     }
 }
 
-/// What the workbench offers a command.
+/// The environment in which a command runs.
 pub struct Context {
     pub(crate) lab: Lab,
     /// The values of `--experiments` and `--runs`.

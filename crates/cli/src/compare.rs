@@ -10,7 +10,6 @@ use serde_json::Value;
 use super::args::{CompareArgs, Folders};
 use super::{CommandResult, Exit, Failure, output};
 
-/// Compares recorded runs.
 pub(crate) fn compare(args: &CompareArgs, folders: &Folders) -> CommandResult {
     let runs = args.names.iter().map(|name| open(name, folders)).collect::<Result<Vec<_>, _>>()?;
     let mut meters: Vec<Meter> = runs.iter().map(|(_, run)| Meter::of(run)).collect();

@@ -13,7 +13,6 @@ use super::interrupt::Interrupt;
 use super::run::{chosen, meant};
 use super::{CommandResult, Exit, check, output};
 
-/// Runs an experiment with many seeds.
 pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command) -> CommandResult {
     let order = chosen(&args.choice)?;
     let (first, last) =
@@ -44,10 +43,10 @@ pub(crate) fn explore(args: &ExploreArgs, workbench: &Workbench, table: &Command
     report(&found.map_err(|problems| meant(problems, table))?, args.json, &interrupt)
 }
 
-/// The exit code of a search that found no failure and showed nothing.
+/// The exit code of a search that found no failure but exercised too little to count as a pass.
 const INCONCLUSIVE: Exit = Exit::Code(3);
 
-/// The first and last of these seeds. A single number is easily taken for a count, so it gets a note.
+/// Returns the first and last seed. A single number is easily mistaken for a count, so it prints a note.
 pub(crate) fn seed_range(seeds: Seeds) -> (u64, u64) {
     match seeds {
         Seeds::Range(first, last) => (first, last),
@@ -62,7 +61,7 @@ pub(crate) fn seed_range(seeds: Seeds) -> (u64, u64) {
     }
 }
 
-/// The threads for many runs: those that were asked for, or one for each core.
+/// Returns the requested number of threads, or one per core.
 pub(crate) fn threads(asked: Option<u32>) -> u32 {
     let cores = || std::thread::available_parallelism().map_or(1, |cores| u32::try_from(cores.get()).unwrap_or(1));
     asked.unwrap_or_else(cores).clamp(1, 256)
@@ -139,7 +138,7 @@ fn counterexample(failure: &Failure, found: &Found, has_several: bool) {
     }
 }
 
-/// This program as it was started: a user's crate is not installed as `rumormill`.
+/// Returns the name under which this program was started. A user's lab is not called `rumormill`.
 pub(crate) fn program() -> String {
     shell_word(&std::env::args_os().next().unwrap_or_else(|| "rumormill".into()).to_string_lossy())
 }
@@ -149,14 +148,14 @@ pub(crate) fn shell_word(text: &str) -> String {
     if is_plain { text.into() } else { format!("'{}'", text.replace('\'', r"'\''")) }
 }
 
-/// The seeds and branches that completed.
+/// Formats the number of completed seeds and branches.
 fn runs(found: &Found) -> String {
     let branches = Some(found.summary.branches).filter(|branches| *branches > 0);
     let branches = branches.map(|count| format!(" and {} branches", output::count(count))).unwrap_or_default();
     output::plural(found.held, "seed") + &branches
 }
 
-/// Says what a search without a failure has shown, and what not.
+/// Prints the coverage of a search that found no failure.
 fn summary(found: &Found) {
     output::line(&format!("{} completed", runs(found)));
     if !found.checked.is_empty() {

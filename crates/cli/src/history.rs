@@ -109,7 +109,7 @@ pub(crate) fn check(args: &CheckArgs) -> CommandResult {
                 .with_context(|| file.clone())
                 .map_err(Failure::Input)?;
             document.iter().for_each(output::json);
-            // Freeing millions of values would take a good part of the time.
+            // Skip the destructor: freeing millions of values would take a large share of the running time.
             std::mem::forget(history);
             code
         }
@@ -122,7 +122,7 @@ pub(crate) fn check(args: &CheckArgs) -> CommandResult {
     })
 }
 
-/// Checks several histories, also after one that cannot be read. Returns the exit code.
+/// Checks several histories, continuing past unreadable ones. Returns the exit code.
 fn check_all(args: &CheckArgs, checker: &Checker) -> anyhow::Result<u8> {
     let files = args.paths.iter().map(|path| files::find(path.as_ref())).collect::<Result<Vec<_>, _>>()?.concat();
     let count = files.len();
@@ -193,7 +193,7 @@ fn check_file(
     Ok((history, code, document))
 }
 
-/// Says what became of a file's events, if the history has a file.
+/// Summarizes how many events were read, used and ignored, if the history came from a file.
 fn account(history: &History) -> Option<String> {
     let events = Some(history.event_counts()).filter(|events| events.read > 0)?;
     let [ok, fail, info] = [Outcome::Ok, Outcome::Fail, Outcome::Info]
@@ -217,7 +217,7 @@ pub(crate) fn write_timeline(path: PathBuf, title: &str, history: &History, anal
     Some(path)
 }
 
-/// Adds its operations to each of a document's anomalies.
+/// Adds the witness operations to each anomaly in `document`.
 pub(crate) fn add_witnesses(document: &mut Value, history: &History, analysis: &Analysis) {
     for (index, anomaly) in analysis.anomalies.iter().enumerate() {
         let operations = anomaly.operations.iter().map(|&operation| json!(history.operations[operation]));

@@ -42,7 +42,7 @@ impl Lab {
         Self { registry: self.registry.protocol_monomorphized::<P>(name), ..self }
     }
 
-    /// Adds a folder of experiments, besides `experiments` in the current folder.
+    /// Adds a folder of experiments, in addition to `./experiments`.
     #[must_use]
     pub fn experiments(self, folder: impl Into<PathBuf>) -> Self {
         Self { gallery: self.gallery.with_folder(folder), ..self }

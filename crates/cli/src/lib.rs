@@ -83,7 +83,7 @@ macro_rules! register {
     };
 }
 
-/// How a command ended.
+/// The exit status of a command.
 pub enum Exit {
     /// Exit code 0.
     Success,
@@ -91,13 +91,13 @@ pub enum Exit {
     Failed,
     /// Exit code 130: the user interrupted it.
     Interrupted,
-    /// A code of the command's own.
+    /// A command-specific exit code.
     Code(u8),
 }
 
 /// The error of a command, classified by exit code.
 pub enum Failure {
-    /// The usage or the input is wrong: exit code 2.
+    /// Invalid usage or input: exit code 2.
     Input(anyhow::Error),
     /// The command failed while it ran: exit code 1.
     Run(anyhow::Error),
@@ -107,7 +107,7 @@ pub enum Failure {
 pub type CommandResult = Result<Exit, Failure>;
 
 impl Failure {
-    /// Wrong usage or input.
+    /// An error in the usage or input.
     pub fn input(error: impl Into<anyhow::Error>) -> Self {
         Self::Input(error.into())
     }
@@ -130,10 +130,10 @@ impl From<Problems> for Failure {
     }
 }
 
-/// Reads the arguments and does what they say.
+/// Parses the arguments and runs the command.
 pub(crate) fn main(lab: Lab, arguments: impl IntoIterator<Item = OsString>) -> ExitCode {
     let arguments: Vec<OsString> = arguments.into_iter().collect();
-    // A peer process has no time to lose and nothing to say.
+    // A peer process must start quickly, so it skips argument parsing and logging setup.
     if arguments.get(1).is_some_and(|argument| argument == "peer") && arguments.len() == 2 {
         return exit(lab.registry.peer().map(|()| Exit::Success).map_err(Failure::run));
     }
@@ -203,7 +203,7 @@ fn dispatch(lab: Lab, matches: &clap::ArgMatches, mut table: clap::Command) -> C
     }
 }
 
-/// The table of arguments under the name by which this program was called: a user's own lab has its own.
+/// Builds the command-line definition under the name of the executable, which differs for a user's own lab.
 fn table(called: Option<&OsString>) -> clap::Command {
     let table = Cli::command().subcommands(Command::all());
     let path = called.map(std::path::PathBuf::from).unwrap_or_default();
@@ -221,7 +221,7 @@ fn table(called: Option<&OsString>) -> clap::Command {
     rename(table.name(name.clone())).mut_subcommands(rename)
 }
 
-/// The arguments as a value; a usage error ends the program.
+/// Converts the matches to `T`, and exits on a usage error.
 fn parsed<T: FromArgMatches>(matches: &clap::ArgMatches) -> T {
     T::from_arg_matches(matches).unwrap_or_else(|error| error.exit())
 }

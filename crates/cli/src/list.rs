@@ -8,7 +8,7 @@ use serde_json::{Value as Json, json};
 use super::args::JsonArgs;
 use super::{CommandResult, Exit, output};
 
-/// Lists the experiments, broken ones too.
+/// Lists the experiments, including those that fail to load.
 pub(crate) fn list(args: JsonArgs, workbench: &Workbench) -> CommandResult {
     let entries = workbench.gallery.entries();
     if args.json {

@@ -16,7 +16,7 @@ use crate::{CommandResult, Context, Exit, history, output, serve};
 pub(crate) use args::Maelstrom;
 use args::TestArgs;
 
-/// The most steps of the nemesis that the summary lists.
+/// The maximum number of nemesis steps in the summary.
 const STEPS_MAX: usize = 12;
 
 const UNKNOWN: u8 = 2;

@@ -5,7 +5,7 @@ use std::ffi::OsString;
 use clap::Command;
 use rumormill_experiment::Gallery;
 
-/// The subcommands that take an experiment's parameters.
+/// The subcommands that accept experiment parameters.
 const WITH_PARAMETERS: [&str; 2] = ["run", "explore"];
 
 /// Options that are newer than the first release. A parameter of the same name takes precedence, unless `--on` is given.
@@ -24,7 +24,7 @@ const NEWER: [&str; 12] = [
     "slurm-option",
 ];
 
-/// The newer options among these words that name a parameter of their experiment.
+/// Returns the newer options in `words` that are shadowed by a parameter of the experiment.
 fn shadowed(words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
     let is_given = |name: &&str| {
         words.iter().any(|word| word.strip_prefix("--").and_then(|it| it.split('=').next()) == Some(name))
@@ -46,7 +46,7 @@ fn shadowed(words: &[&str], gallery: &Gallery) -> Vec<&'static str> {
     given
 }
 
-/// Rewrites options that no command knows, when the command takes parameters.
+/// Rewrites unknown options to `--set`, if the subcommand accepts experiment parameters.
 pub(crate) fn rewrite(
     arguments: impl IntoIterator<Item = OsString>,
     table: &Command,
@@ -73,7 +73,7 @@ pub(crate) fn rewrite(
             match option.map(|option| option.split_once('=').map_or((option, None), |(n, v)| (n, Some(v)))) {
                 Some((name, value)) if !known.contains(&name) => (name, value),
                 Some((name, None)) => {
-                    // The value of a known option is passed over, or it would be taken for an option itself.
+                    // Skip the value of a known option, which could otherwise be mistaken for an option.
                     rewritten.push(arguments[at].clone());
                     let takes = command.get_arguments().find(|one| one.get_long() == Some(name));
                     let takes_value = takes.is_some_and(|one| one.get_action().takes_values());
@@ -107,7 +107,7 @@ pub(crate) fn rewrite(
     rewritten
 }
 
-/// The option that was probably meant by a parameter that does not exist.
+/// Suggests the option of which an unknown parameter is probably a misspelling.
 pub(crate) fn option_meant(parameter: &str, table: &Command) -> Option<String> {
     let options: Vec<&str> = WITH_PARAMETERS
         .iter()

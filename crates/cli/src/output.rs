@@ -7,7 +7,7 @@ use console::style;
 use rumormill_core::Outcome;
 use serde::Serialize;
 
-/// The width of tables that do not go to a terminal: nothing is wrapped.
+/// The table width when output is not a terminal, large enough to avoid wrapping.
 const NO_TERMINAL: u16 = 4_000;
 
 /// Prints a line on standard output. A closed pipe is not an error.
@@ -36,7 +36,7 @@ fn terminated(text: &str, is_terminal: bool) -> String {
 /// Prints bytes on standard output.
 pub fn raw(bytes: &[u8]) {
     let mut out = std::io::stdout().lock();
-    // Whoever reads only the beginning closes the pipe.
+    // A reader such as `head` may close the pipe early.
     let _ = out.write_all(bytes).and_then(|()| out.flush());
 }
 
@@ -72,7 +72,7 @@ pub fn error(error: &anyhow::Error) {
     let label = console::Style::new().red().bold().for_stderr().apply_to("error:");
     let mut text = String::new();
     for cause in error.chain().map(ToString::to_string) {
-        // Some errors already say what caused them.
+        // Some errors already include their cause in their message.
         if !text.contains(&cause) {
             text = if text.is_empty() { cause } else { format!("{text}: {cause}") };
         }
@@ -138,7 +138,7 @@ pub fn seconds(seconds: f64) -> String {
     }
 }
 
-/// Three significant digits.
+/// Formats a number with three significant digits.
 fn three(number: f64) -> String {
     let decimals = if number >= 100.0 {
         0

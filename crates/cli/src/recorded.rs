@@ -13,7 +13,7 @@ use super::bar::Bar;
 use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, Failure, output, run};
 
-/// Shows what happened in a run, or which runs there are.
+/// Summarizes a recorded run, or lists all runs if none is named.
 pub(crate) fn show(args: &ShowArgs, folders: &Folders) -> CommandResult {
     let Some(name) = &args.run else { return list(args, folders) };
     let recorded = open(name, folders)?;
@@ -35,7 +35,7 @@ pub(crate) fn show(args: &ShowArgs, folders: &Folders) -> CommandResult {
     Ok(Exit::Success)
 }
 
-/// The runs that there are, newest first.
+/// Lists the recorded runs, newest first.
 fn list(args: &ShowArgs, folders: &Folders) -> CommandResult {
     let runs = rumormill_trace::list(&folders.runs);
     if args.json.json {
@@ -102,7 +102,7 @@ fn targets(summary: &Summary) {
     output::print(&table);
 }
 
-/// What went wrong, and for whom the others waited.
+/// Prints the faults and the slowest peers.
 fn moments(summary: &Summary) {
     const SHOWN: usize = 20;
     if !summary.faults.is_empty() {
@@ -129,7 +129,6 @@ fn moments(summary: &Summary) {
     }
 }
 
-/// Runs a simulation again and compares.
 pub(crate) fn replay(args: &ReplayArgs, workbench: &Workbench, folders: &Folders) -> CommandResult {
     let recorded = open(&args.run, folders)?;
     let file = recorded.file();
@@ -164,7 +163,6 @@ pub(crate) fn replay(args: &ReplayArgs, workbench: &Workbench, folders: &Folders
     Ok(if replayed.same { Exit::Success } else { Exit::Failed })
 }
 
-/// Turns a run into what other tools read.
 pub(crate) fn export(args: &ExportArgs, folders: &Folders) -> CommandResult {
     let recorded = open(&args.run, folders)?;
     let exported = match &args.output {
@@ -185,7 +183,7 @@ pub(crate) fn export(args: &ExportArgs, folders: &Folders) -> CommandResult {
     }
 }
 
-/// Writes a file, all of it or nothing.
+/// Replaces a file atomically.
 pub(crate) fn write_file<T>(
     path: &std::path::Path,
     write: impl FnOnce(&mut dyn Write) -> std::io::Result<T>,

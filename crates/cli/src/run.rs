@@ -17,13 +17,13 @@ use super::cluster::args::ClusterArgs;
 use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, Failure, check, options, output, serve, sweep};
 
-/// Up to this many peers, a run is recorded unless asked otherwise.
+/// Runs with at most this many peers are recorded by default.
 const RECORDED_PEERS_MAX: u32 = 10_000;
 
-/// From this many peers on, all processors work unless asked otherwise.
+/// Runs with at least this many peers are multi-threaded by default.
 const THREADED_PEERS_MIN: u32 = 5_000;
 
-/// What `--json` prints.
+/// The output of `--json`.
 #[derive(Serialize)]
 struct Report<'a> {
     experiment: &'a str,
@@ -47,7 +47,6 @@ struct Report<'a> {
     error: Option<&'a str>,
 }
 
-/// Runs an experiment.
 pub(crate) fn run(args: &RunArgs, workbench: Workbench, folders: &Folders, table: &Command) -> CommandResult {
     let mut order = order(args)?;
     let experiment = workbench.gallery.find(&order.experiment).ok();
@@ -80,7 +79,7 @@ pub(crate) fn print_notes(experiment: &Experiment, values: &Values) {
     notes.printed.into_iter().chain(warnings).for_each(|line| output::note(&line));
 }
 
-/// Starts what was asked, waits for its end, and says how it was.
+/// Starts the run, waits for it to end, and prints the result.
 pub(crate) fn go(resolved: Resolved, workbench: &Workbench, json: JsonArgs) -> CommandResult {
     let interrupt = Interrupt::listen();
     let handle = workbench.start(resolved, Box::new(RunBar::new())).map_err(|error| match error {
@@ -130,7 +129,7 @@ fn order(args: &RunArgs) -> Result<Order, Failure> {
     Ok(order)
 }
 
-/// The experiment and its values.
+/// Builds a run request from the options that `run` and `explore` share.
 pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
     let mut values = Values::new();
     let typed = [("peers", &choice.peers), ("messages", &choice.messages)];
@@ -153,13 +152,13 @@ pub(crate) fn chosen(choice: &Choice) -> Result<Order, Failure> {
     Ok(Order { values, time_limit, threads, check: check(&choice.check), ..Order::new(&choice.experiment) })
 }
 
-/// The properties to check, when they are not those of the experiment.
+/// Converts the values of `--check`. `None` keeps the experiment's properties.
 fn check(asked: &[String]) -> Option<Vec<String>> {
     let name = |name: &String| if name == "all" { "*".to_string() } else { name.clone() };
     (!asked.is_empty()).then(|| asked.iter().filter(|asked| *asked != "none").map(name).collect())
 }
 
-/// A parameter that does not exist may have been meant as an option.
+/// Adds a suggestion to each unknown parameter that resembles an option.
 pub(crate) fn meant(problems: Problems, table: &Command) -> Failure {
     let with_option = |problem: Problem| {
         let unknown = problem.message.ends_with("has no such parameter");
@@ -172,7 +171,7 @@ pub(crate) fn meant(problems: Problems, table: &Command) -> Failure {
     Problems(problems.0.into_iter().map(with_option).collect()).into()
 }
 
-/// The threads that help with so many peers.
+/// Returns the default number of simulator threads.
 fn threads_for(peers: u32) -> u32 {
     if peers < THREADED_PEERS_MIN {
         return 1;
@@ -219,7 +218,7 @@ fn report(file: &RunFile, outcome: Outcome, run: Option<PathBuf>) -> Report<'_> 
     }
 }
 
-/// How many properties were checked, and how many of them hold.
+/// Formats the number of checked and violated properties.
 fn properties(file: &RunFile) -> String {
     let checked = file.checks.len() as u64;
     let violated = file.violations.iter().map(|violation| &violation.property);
@@ -232,7 +231,7 @@ fn properties(file: &RunFile) -> String {
     format!("{} checked, {hold}", output::count(checked))
 }
 
-/// What a person reads.
+/// Prints the human-readable summary of a run.
 pub(crate) fn summary(file: &RunFile, outcome: Outcome, folder: Option<&std::path::Path>) {
     let (virtual_time, wall) = (output::seconds(file.virtual_seconds), output::seconds(file.wall_seconds));
     let peers = output::plural(file.peers.into(), "peer");

@@ -1,4 +1,4 @@
-//! `rumormill lab`, and `rumormill run --watch`.
+//! `rumormill lab` and `rumormill run --watch`.
 
 use std::fs::OpenOptions;
 use std::io::{self, Write};
@@ -19,7 +19,7 @@ use super::args::{Folders, LabArgs};
 use super::interrupt::Interrupt;
 use super::{CommandResult, Exit, Failure, output};
 
-/// Serves the lab until a person stops it.
+/// Serves the lab until the user interrupts it.
 pub(crate) fn lab(args: &LabArgs, workbench: Workbench, folders: &Folders) -> CommandResult {
     let reporter = args.reporter.map(|port| SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), port));
     let stores = args.store.iter().map(|&address| NamedService { kind: ServiceKind::Store, address });
@@ -54,7 +54,7 @@ pub(crate) fn lab(args: &LabArgs, workbench: Workbench, folders: &Folders) -> Co
     })
 }
 
-/// Serves a lab with this network joined, on any free port.
+/// Serves a lab on a free port, and joins `network` in it.
 pub(crate) fn join(network: Box<dyn Network>, workbench: Workbench, folders: &Folders) -> CommandResult {
     until_stopped(for_one_run(folders.runs.clone(), workbench), async |serving| {
         let run = serving.join(network).await.map_err(Failure::run)?;
@@ -66,7 +66,7 @@ pub(crate) fn join(network: Box<dyn Network>, workbench: Workbench, folders: &Fo
     })
 }
 
-/// A lab for one run, on any free port.
+/// Returns the options of a single-run lab on a free port.
 fn for_one_run(runs_dir: PathBuf, workbench: Workbench) -> LabOptions {
     let listen = SocketAddr::new(IpAddr::V4(Ipv4Addr::LOCALHOST), 0);
     let services = ServiceOptions::default();
@@ -78,7 +78,6 @@ pub struct NetworkSource(pub fn() -> Arc<dyn Networks>);
 
 inventory::collect!(NetworkSource);
 
-/// The networks that a lab can join.
 fn networks() -> Arc<dyn Networks> {
     inventory::iter::<NetworkSource>().next().map_or_else(|| Arc::new(NoNetworks) as _, |source| (source.0)())
 }
@@ -93,7 +92,7 @@ impl Networks for NoNetworks {
     }
 }
 
-/// Serves a lab with this run opened, on any free port.
+/// Serves a lab on a free port, and starts and opens this run in it.
 pub(crate) fn watch(order: Order, workbench: Workbench, folders: &Folders) -> CommandResult {
     let runs_dir = order.record.clone().unwrap_or_else(|| folders.runs.clone());
     until_stopped(for_one_run(runs_dir, workbench), async |serving| {
@@ -128,20 +127,20 @@ fn until_stopped(options: LabOptions, begin: impl AsyncFnOnce(&Serving) -> Resul
     })
 }
 
-/// Writes the token where only this user can read it.
+/// Writes the token to a file that only the current user can read.
 fn write_token(path: &Path, token: &str) -> io::Result<()> {
     let mut options = OpenOptions::new();
     options.write(true).create(true).truncate(true);
     #[cfg(unix)]
     std::os::unix::fs::OpenOptionsExt::mode(&mut options, 0o600);
     let mut file = options.open(path)?;
-    // A file that was there before may be open to others.
+    // An existing file keeps its mode, which may be too permissive.
     #[cfg(unix)]
     file.set_permissions(std::os::unix::fs::PermissionsExt::from_mode(0o600))?;
     file.write_all(token.as_bytes())
 }
 
-/// Opens a page with whatever the system has for that; without, the printed address is enough.
+/// Opens a URL in the default browser. Failure is ignored, because the URL has been printed.
 fn open(address: &str) {
     let (program, arguments): (&str, &[&str]) = match std::env::consts::OS {
         "macos" => ("open", &[]),
@@ -153,7 +152,7 @@ fn open(address: &str) {
     let opened =
         Command::new(program).args(arguments).arg(address).stdin(quiet()).stdout(quiet()).stderr(quiet()).spawn();
     if let Ok(mut browser) = opened {
-        // Reaped when it ends, so that no zombie stays.
+        // Reap the child so that it does not become a zombie.
         std::thread::spawn(move || browser.wait());
     }
 }

@@ -17,10 +17,9 @@ use super::recorded::write_text;
 use super::run::meant;
 use super::{CommandResult, Exit, output};
 
-/// The most values of a range.
+/// The maximum number of values in a range.
 const VALUES_MAX: usize = 1_000;
 
-/// Sweeps a parameter.
 pub(crate) fn sweep(
     args: &RunArgs,
     asked: &str,
@@ -79,7 +78,7 @@ pub(crate) fn report(
     }
 }
 
-/// What a person reads: means with their spread, and which seeds failed.
+/// Prints the means and standard deviations, and the failing seeds.
 fn show(swept: &Swept) {
     let Swept { experiment, mode, parameter, seeds, .. } = swept;
     let how = format!("as {mode}, seeds {} to {}; mean ± standard deviation", seeds[0], seeds[1]);
@@ -116,7 +115,7 @@ fn show(swept: &Swept) {
     }
 }
 
-/// What peers measured themselves, in a table of its own: each protocol measures something else.
+/// Prints the peers' gauges in a separate table, because they differ between protocols.
 fn show_gauges(swept: &Swept) {
     let is_gauge = |name: &&String| {
         swept.points.iter().any(|point| point.measures.get(*name).is_some_and(|measure| measure.unit.is_empty()))
@@ -142,7 +141,7 @@ fn spread(measure: &Measure, word: fn(f64) -> String) -> String {
     format!("{} ± {}", word(measure.mean), word(measure.sd))
 }
 
-/// A number with as many digits as tell something.
+/// Formats a number as an integer, or with one decimal if it is fractional and below 100.
 fn few(number: f64) -> String {
     if number < 100.0 && number.fract() != 0.0 { format!("{number:.1}") } else { output::count(number.round() as u64) }
 }
@@ -151,7 +150,7 @@ fn shown(value: &serde_json::Value) -> String {
     value.as_str().map_or_else(|| value.to_string(), str::to_string)
 }
 
-/// The parameter's name and its values, from `peers=10,100,1000` or `loss=0..0.5:0.1`.
+/// Parses a parameter's name and values, as in `peers=10,100,1000` or `loss=0..0.5:0.1`.
 fn points(asked: &str) -> Result<(String, Vec<serde_json::Value>), Problem> {
     let wrong =
         |message: String| Problem::field("sweep", message).next("for example: peers=10,100,1000 or loss=0..0.5:0.1");
@@ -169,7 +168,7 @@ fn points(asked: &str) -> Result<(String, Vec<serde_json::Value>), Problem> {
     Ok((name.trim().replace('-', "_"), points))
 }
 
-/// The parts between commas that are in no parentheses: an expression may have its own.
+/// Splits at commas outside parentheses and brackets, because expressions may contain commas.
 fn parts(list: &str) -> Vec<&str> {
     let (mut depth, mut start, mut parts) = (0_u32, 0, Vec::new());
     for (place, letter) in list.char_indices() {
@@ -187,7 +186,7 @@ fn parts(list: &str) -> Vec<&str> {
     parts
 }
 
-/// The values of `first..last:step`, both ends included; none when it is no range.
+/// Expands the inclusive range `first..last:step`. Returns `None` if `part` is not a range.
 fn range(part: &str) -> Result<Option<Vec<serde_json::Value>>, String> {
     let Some((first, rest)) = part.split_once("..") else { return Ok(None) };
     let (last, step) = rest.split_once(':').unwrap_or((rest, "1"));
@@ -201,7 +200,7 @@ fn range(part: &str) -> Result<Option<Vec<serde_json::Value>>, String> {
     if step <= 0.0 || last < first {
         return Err(format!("the range \"{part}\" is empty: it must ascend, with a step above 0"));
     }
-    // A step of 0.1 is not exactly that: the last value may be missed by a hair.
+    // The epsilon keeps the last value when a step such as 0.1 has no exact binary representation.
     let count = ((last - first) / step + 1e-9).floor() + 1.0;
     if count > VALUES_MAX as f64 {
         return Err(format!("the range \"{part}\" has more than {VALUES_MAX} values"));

@@ -41,7 +41,7 @@ fn in_place(place: &Path, of: &str) -> io::Result<TempDir> {
         let name = entry.file_name();
         let owner = name.to_str().and_then(|name| name.strip_prefix(&prefix)?.split_once('-')?.0.parse().ok());
         if owner.is_some_and(|pid| !is_alive(pid)) {
-            // Of another user, it is not this one's to remove.
+            // Removal fails if the directory belongs to another user.
             let _ = fs::remove_dir_all(entry.path());
         }
     }

@@ -57,7 +57,7 @@ pub fn generate() -> anyhow::Result<String> {
     Ok(format!("{:032x}", u128::from_le_bytes(bytes)))
 }
 
-/// Without a token of its own, this process takes that of the service with this folder.
+/// Uses the token saved in a service's folder, unless this process already has one.
 pub fn adopt(folder: &Path) -> Result<(), Failure> {
     if current().is_none()
         && let Some(saved) = token::load(folder).map_err(Failure::input)?

@@ -10,16 +10,16 @@ use rustix::process::{Resource, getrlimit};
 
 use crate::output;
 
-/// The files that hold a test's history, the best first.
+/// The names of a test's history file, in order of preference.
 const NAMES: [&str; 5] = ["history.edn", "history.json", "history.jsonl", "history.txt", "jepsen.log"];
 
-/// The files that show that a folder is a test's, but that cannot be read.
+/// Jepsen's binary files, which identify a test's folder but cannot be read here.
 const BINARY: [&str; 2] = ["test.jepsen", "test.fressian"];
 
 /// The memory that is set aside for the program itself and the search.
 const RESERVE: u64 = 400 << 20;
 
-/// Returns a file itself, or the history of each test in a folder.
+/// Returns `path` if it is a file, or else the history of each test below it.
 pub(super) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
     if !path.is_dir() {
         return Ok(vec![path.into()]);
@@ -29,7 +29,7 @@ pub(super) fn find(path: &Path) -> anyhow::Result<Vec<PathBuf>> {
         if let Some(file) = NAMES.iter().map(|name| folder.join(name)).find(|file| file.is_file()) {
             found.push(file);
         } else if BINARY.iter().any(|name| folder.join(name).is_file()) {
-            // It is reported as missing.
+            // Reading this path reports that the history is missing.
             found.push(folder.join(NAMES[0]));
         } else {
             for entry in fs::read_dir(&folder).with_context(|| format!("cannot read {}", folder.display()))? {

@@ -15,7 +15,7 @@ use rumormill_programs::maelstrom::{Distribution, FaultKind, NODES_MAX, Options,
 use crate::args::{JsonArgs, LabArgs};
 use crate::history::named;
 
-/// The longest file of node names.
+/// The maximum size of `--nodes-file`.
 const NODES_FILE_BYTES_MAX: u64 = 1 << 20;
 
 #[derive(clap::Subcommand, Debug)]
@@ -244,8 +244,8 @@ fn program(bin: &Path) -> anyhow::Result<String> {
         "--bin: {0} is not executable; run chmod +x {0}",
         file.display()
     );
-    // A script finds the files beside it through its path, so links are resolved, as in Maelstrom. A binary keeps its
-    // path, by which the `python` of a virtual environment finds that.
+    // Resolve links to a script, as Maelstrom does, so that it finds its sibling files. Keep a binary's path, because
+    // `python` locates its virtual environment through it.
     let mut start = [0; 2];
     let is_script = File::open(&file).and_then(|mut file| file.read_exact(&mut start)).is_ok() && start == *b"#!";
     Ok(if is_script { file.canonicalize() } else { std::path::absolute(file) }?.to_string_lossy().into())

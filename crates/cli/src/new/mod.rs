@@ -1,4 +1,4 @@
-//! `rumormill new NAME`: a crate with a protocol, an experiment and a test, ready to be changed.
+//! `rumormill new NAME`: generates a project with a protocol, an experiment and a test.
 
 mod name;
 mod source;
@@ -11,50 +11,50 @@ use crate::args::NewArgs;
 use crate::{CommandResult, Exit, Failure, output};
 pub use source::Source;
 
-/// What the new crate is to be.
+/// The settings of a new crate.
 #[derive(Clone, Debug)]
 pub struct Options {
     /// Its name, which is also the protocol's and the experiment's.
     pub name: String,
-    /// The folder in which its own folder is made.
+    /// The folder in which the crate's folder is created.
     pub parent: PathBuf,
     /// A checkout of Rumormill to depend on; `None` is [`Source::of_this_program`].
     pub checkout: Option<PathBuf>,
 }
 
-/// Why there is no new crate. Nothing was written.
+/// Why a crate could not be created. Nothing was written.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NewError {
-    /// A crate cannot have this name.
+    /// The name is invalid.
     #[error("{name:?} is not a valid project name: {why}; choose another, for example my-protocol")]
     Name {
-        /// The name asked for.
+        /// The requested name.
         name: String,
-        /// What is wrong with it.
+        /// The reason.
         why: String,
     },
-    /// Something is already there.
+    /// The crate's path already exists.
     #[error("{} already exists; choose another name, or remove it first", path.display())]
     Exists {
-        /// What is there.
+        /// The existing path.
         path: PathBuf,
     },
-    /// The folder given as a checkout of Rumormill is none.
+    /// The given folder is not a checkout of Rumormill.
     #[error("{} is not a checkout of Rumormill: it has no crates/rumormill/Cargo.toml", path.display())]
     Checkout {
-        /// The folder given.
+        /// The given folder.
         path: PathBuf,
     },
-    /// Neither cargo nor the file system knows where this program came from.
+    /// The source from which this program was installed is unknown.
     #[error("cannot determine where this program was installed from; pass --git URL or --path CHECKOUT")]
     UnknownSource,
     /// A file or folder could not be written.
     #[error("cannot write {}", path.display())]
     Write {
-        /// Which.
+        /// Its path.
         path: PathBuf,
-        /// Why.
+        /// The I/O error.
         source: io::Error,
     },
 }
@@ -78,10 +78,10 @@ const PYTHON_TEMPLATE: [(&str, &str); 5] = [
     ("experiments/gossip.star", include_str!("python/experiments/gossip.star")),
 ];
 
-/// Writes a new crate, all of it or nothing, and returns its folder.
+/// Creates a crate atomically, and returns its folder.
 ///
 /// # Errors
-/// When the name will not do, when the folder exists, or when it cannot be written.
+/// When the name is invalid, or the folder exists or cannot be written.
 pub fn create(options: &Options) -> Result<PathBuf, NewError> {
     let source = options.checkout.as_deref().map_or_else(Source::of_this_program, Source::checkout)?;
     create_from(&source, &options.name, &options.parent)
@@ -104,7 +104,7 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
         return Err(NewError::Exists { path: folder });
     }
     let library = name.replace('-', "_");
-    // Beside the folder, so that a rename makes it all there at once.
+    // Write to a sibling folder, so that the final rename is atomic.
     let draft = Draft(parent.join(format!(".{name}-{}", std::process::id())));
     for (path, text) in template {
         let fill = |text: &str| {
@@ -117,7 +117,6 @@ fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: 
     Ok(folder)
 }
 
-/// `rumormill new`.
 pub(crate) fn command(args: NewArgs) -> CommandResult {
     if args.python {
         let package = Source::of_this_program().ok().and_then(|source| source.python_package());
@@ -148,12 +147,12 @@ fn write(path: &Path, text: &str) -> Result<(), NewError> {
     folder.and_then(|()| fs::write(path, text)).map_err(|source| NewError::Write { path: path.into(), source })
 }
 
-/// A folder being filled. What is still there when this value goes is removed.
+/// A staging folder, removed on drop.
 struct Draft(PathBuf);
 
 impl Drop for Draft {
     fn drop(&mut self) {
-        let _ = fs::remove_dir_all(&self.0); // it is gone when it was renamed
+        let _ = fs::remove_dir_all(&self.0); // already gone after a successful rename
     }
 }
 
@@ -188,7 +187,7 @@ mod tests {
         let wrong = Options { checkout, ..options(parent.path(), "mine") };
         assert!(matches!(create(&wrong), Err(NewError::Checkout { .. })));
         assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 0);
-        // A file where the parent folder should be: not writable for anybody, root included.
+        // A file in place of the parent folder makes the write fail even for root.
         let file = parent.path().join("file");
         fs::write(&file, "").unwrap();
         assert!(matches!(create(&options(&file, "mine")), Err(NewError::Write { .. })));

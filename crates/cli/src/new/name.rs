@@ -1,9 +1,9 @@
-//! Which names a new crate may have.
+//! Validates the name of a new crate.
 
 /// Longer names make paths and pages hard to read.
 const LENGTH_MAX: usize = 40;
 
-/// Names that cargo refuses or that would hide a crate which the new one needs.
+/// Names that Cargo rejects, or that would shadow a dependency of the new crate.
 const TAKEN: [&str; 12] = [
     "alloc",
     "build",
@@ -19,7 +19,7 @@ const TAKEN: [&str; 12] = [
     "test",
 ];
 
-/// Rust's keywords in lower case, of all editions: a crate of such a name cannot be named in code.
+/// Rust's lower-case keywords in all editions. Code could not refer to a crate with such a name.
 const KEYWORDS: [&str; 51] = [
     "abstract", "as", "async", "await", "become", "box", "break", "const", "continue", "do", "dyn", "else", "enum",
     "extern", "false", "final", "fn", "for", "gen", "if", "impl", "in", "let", "loop", "macro", "match", "mod", "move",
@@ -27,7 +27,7 @@ const KEYWORDS: [&str; 51] = [
     "type", "typeof", "unsafe", "unsized", "use", "virtual", "where", "while", "yield", "raw",
 ];
 
-/// Why a crate cannot have this name; `None` when it can.
+/// Returns why the name is invalid, or `None` if it is valid.
 pub fn objection(name: &str) -> Option<String> {
     let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
     if name.is_empty() {

@@ -1,4 +1,4 @@
-//! Where a new crate gets Rumormill from.
+//! Determines the source of a new crate's dependency on Rumormill.
 
 use std::fmt;
 use std::path::{Path, PathBuf};
@@ -32,7 +32,7 @@ impl Source {
     /// The checkout in this folder.
     ///
     /// # Errors
-    /// When the folder is no checkout of Rumormill.
+    /// When the folder is not a checkout of Rumormill.
     pub fn checkout(folder: &Path) -> Result<Self, NewError> {
         let package = folder.join("crates/rumormill").canonicalize().ok();
         let package = package.filter(|package| package.join("Cargo.toml").is_file());
@@ -103,12 +103,12 @@ fn from_install_list(list: &str) -> Option<Source> {
     Some(Source::Git { url: format!("{scheme}://{rest}"), rev: Some(rev.into()) })
 }
 
-/// Is this one of cargo's own copies of a git repository? Cargo deletes those at will.
+/// Whether the folder is in Cargo's cache of git checkouts, which Cargo may delete at any time.
 fn is_in_cargo_cache(checkout: &Path) -> bool {
     checkout.ancestors().nth(2).is_some_and(|folder| folder.ends_with("git/checkouts"))
 }
 
-/// The text as a basic string of TOML.
+/// Quotes the text as a TOML basic string.
 fn toml_string(text: &str) -> String {
     let escaped = text.chars().map(|c| match c {
         '"' | '\\' => format!("\\{c}"),

@@ -90,7 +90,7 @@ pub enum Cell {
     Text(String),
     /// An integer count.
     Count(u64),
-    /// How much, in the unit of its column.
+    /// A quantity in the column's unit.
     Number(f64),
     /// No value: the column does not apply to this row.
     Nothing,

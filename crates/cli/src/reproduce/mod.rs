@@ -74,20 +74,20 @@ pub(crate) struct ReproduceArgs {
     json: JsonArgs,
 }
 
-/// What `--json` prints.
+/// The output of `--json`.
 #[derive(Serialize)]
 struct Report<'a> {
     #[serde(flatten)]
     what: &'a Reproduction,
     seed: u64,
     quick: bool,
-    /// Does everything hold that the tables are to show?
+    /// Whether every claim holds.
     holds: bool,
     #[serde(flatten)]
     findings: &'a Findings,
 }
 
-/// Reproduces something published, or lists what can be.
+/// Runs the named reproduction, or lists all if none is named.
 pub(crate) fn reproduce(args: &ReproduceArgs, workbench: &Workbench) -> CommandResult {
     let Some(name) = &args.name else {
         if args.json.json {

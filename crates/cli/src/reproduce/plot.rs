@@ -6,10 +6,10 @@ use plotters::prelude::*;
 
 use super::findings::{Cell, Findings, Table, Unit};
 
-/// Pixels of one picture.
+/// The size of one chart in pixels.
 const SIZE: (u32, u32) = (860, 400);
 
-/// Colours that most people tell apart, also those who do not see red or green (Okabe, Ito 2008).
+/// The Okabe-Ito (2008) palette, which is safe for red-green colour blindness.
 const COLORS: [RGBColor; 6] = [
     RGBColor(0, 114, 178),
     RGBColor(213, 94, 0),
@@ -21,23 +21,23 @@ const COLORS: [RGBColor; 6] = [
 
 type Failed = DrawingAreaErrorKind<io::Error>;
 
-/// A table as it is drawn: its first column from left to right, and a curve for each name in a column of words.
+/// The chart of a table. The first column is the x axis, and each distinct value of a text column is a curve.
 struct Picture<'a> {
     table: &'a Table,
-    /// The cells of the first column, each once.
+    /// The distinct values of the first column.
     folders: Vec<String>,
     curves: Vec<Curve>,
 }
 
-/// Points of one name, by their places.
+/// A named series. Its x coordinates are indices into `folders`.
 struct Curve {
     name: String,
     points: Vec<(f64, f64)>,
-    /// Is it what was published, and not ours?
+    /// Whether the values are the paper's rather than ours.
     is_papers: bool,
 }
 
-/// The pictures of all tables that have anything to draw, as an SVG file.
+/// Returns an SVG document with a chart for each table that has numeric data.
 pub(super) fn svg(findings: &Findings) -> io::Result<String> {
     let pictures: Vec<Picture<'_>> =
         findings.tables.iter().map(Picture::of).filter(|picture| !picture.curves.is_empty()).collect();
@@ -62,7 +62,7 @@ impl<'a> Picture<'a> {
         let mut folders: Vec<String> = Vec::new();
         let is_words = |column: &usize| table.rows.iter().all(|row| matches!(row[*column], Cell::Text(_)));
         let names = (1..table.columns.len()).find(is_words);
-        // Numbers of one kind: what is beside them, such as a ratio, has another scale.
+        // Plot only columns of one unit. Others, such as a ratio, have a different scale.
         let numbers: Vec<usize> = (1..table.columns.len())
             .filter(|&column| matches!(table.columns[column].unit, Unit::Number | Unit::Seconds))
             .filter(|&column| table.columns[column].name != "ratio")
@@ -93,7 +93,7 @@ impl<'a> Picture<'a> {
         let points = || self.curves.iter().flat_map(|curve| &curve.points).map(|point| point.1);
         let (least, most) = (points().fold(0.0, f64::min), points().fold(0.0, f64::max));
         let right = (self.folders.len().max(2) - 1) as f64;
-        // The names of the curves stand beside them.
+        // Leave room for the legend on the right.
         let names = 0.3 * right;
         let mut chart = ChartBuilder::on(area)
             .caption(&self.table.title, ("sans-serif", 17))

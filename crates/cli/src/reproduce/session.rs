@@ -40,7 +40,7 @@ impl<'a> Session<'a> {
         Self { workbench, seed, quick, part, interrupt: Interrupt::listen(), bar: Bar::new() }
     }
 
-    /// Is this part to be reproduced? All are, unless the user named one.
+    /// Whether to reproduce this part. All parts are selected unless the user named one.
     #[must_use]
     pub fn wants(&self, part: &str) -> bool {
         self.part.as_deref().is_none_or(|wanted| wanted == part)
@@ -91,7 +91,7 @@ impl<'a> Session<'a> {
     }
 
     fn one<S: Sink + Send + 'static>(&self, experiment: &Experiment, order: Order, sink: S) -> anyhow::Result<S> {
-        // Orders have seed 1, and those that differ in nothing else the next ones.
+        // Requests number their seeds from 1, relative to the session's seed.
         let seed = self.seed.wrapping_add(order.seed.wrapping_sub(1));
         let order = Order { seed, record: None, threads: 1, ..order };
         let resolved = Resolved::of(experiment.clone(), order, &self.workbench.registry)?;
@@ -110,7 +110,7 @@ impl<'a> Session<'a> {
     }
 }
 
-/// Tells a sink what happens, and gives it back at the end.
+/// An observer that forwards events to a sink, and returns the sink when the run ends.
 struct Watch<S> {
     sink: Option<S>,
     back: Sender<S>,
@@ -128,7 +128,7 @@ impl<S: Sink + Send> Observer for Watch<S> {
     }
 
     fn ended(&mut self, _: &RunFile) {
-        // Nobody waits for it when the run could not even start.
+        // The receiver is gone if the run failed to start.
         let _ = self.sink.take().map(|sink| self.back.send(sink));
     }
 }

@@ -6,7 +6,6 @@ use super::Reproduction;
 use super::findings::{Cell, Findings, Table, Unit};
 use crate::output;
 
-/// All that can be reproduced.
 pub(super) fn list(all: &[&Reproduction]) {
     let mut table = output::table(&["name", "source", "what it shows", "duration"], &[3]);
     for one in all {
@@ -17,7 +16,6 @@ pub(super) fn list(all: &[&Reproduction]) {
     output::print(&table);
 }
 
-/// What was found.
 pub(super) fn findings(what: &Reproduction, findings: &Findings, seed: u64) {
     output::line(&format!("{}  {}", output::strong(what.title), output::quiet(&format!("seed {seed}"))));
     output::line(&output::quiet(what.source));
@@ -44,7 +42,7 @@ fn table(table: &Table) {
     }
 }
 
-/// As a table, whose cells are wrapped at words.
+/// Prints the notes as a table, which wraps them at word boundaries.
 fn notes(notes: &[String]) {
     if notes.is_empty() {
         return;
@@ -60,7 +58,7 @@ fn words(cell: &Cell, unit: Unit) -> String {
         (Cell::Text(text), _) => text.clone(),
         (Cell::Count(count), _) => output::count(*count),
         (Cell::Number(seconds), Unit::Seconds) => output::seconds(*seconds),
-        // What is nearer than a tenth has no sign.
+        // A deviation that rounds to zero gets no sign.
         (Cell::Number(hundredths), Unit::Deviation) if hundredths.abs() < 0.05 => "0.0 %".into(),
         (Cell::Number(hundredths), Unit::Deviation) => format!("{hundredths:+.1} %"),
         (Cell::Number(number), _) => format!("{number:.2}"),
