@@ -17,11 +17,11 @@ fn a_violated_property_is_named_with_what_shows_it() {
     let violations = report["violations"].as_array().unwrap();
     assert_eq!((violations.len(), &violations[0]["property"]), (1, &json!("everyone_has_all")), "{violations:?}");
     assert_eq!((&violations[0]["at_s"], &violations[0]["event"]), (&json!(60.0), &Value::Null));
-    // It happens again.
+    // The replay reproduces the violation.
     let name = report["run"].as_str().unwrap();
     let replayed = run(folder.path(), ["replay", name, "--json"]).expect(0).json();
     assert_eq!((&replayed["same"], &replayed["replayed_outcome"]), (&json!(true), &json!("violated")), "{replayed}");
-    // Its trace is all right.
+    // No trace property is violated.
     let checked = run(folder.path(), ["check", name, "--json"]).expect(0).json();
     assert_eq!((&checked["violations"], &checked["outcome"]), (&json!([]), &json!("violated")), "{checked:#}");
     assert!(checked["events"].as_u64().unwrap() > 1_000, "{checked:#}");

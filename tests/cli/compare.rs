@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::support::{folder, run};
 
-/// Records a run of five peers; gives its folder's name.
+/// Records a run of five peers, and returns the name of its folder.
 fn record(folder: &Path, seed: &str, more: &[&str]) -> String {
     let arguments = ["run", "flood", "--peers", "5", "--messages", "2", "--seed", seed, "--json"];
     let report = run(folder, arguments.iter().chain(more)).expect(0).json();

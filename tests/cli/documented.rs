@@ -1,4 +1,4 @@
-//! The commands that the manual shows work.
+//! Runs the commands that the manual shows.
 
 use std::fs;
 
@@ -83,7 +83,7 @@ fn runs_and_searches_succeed_unless_they_inject_a_bug() {
     assert!(wrong.is_empty(), "{}", wrong.join("\n"));
 }
 
-/// Each search for a bug, exactly as written, finds and saves a counterexample. The slowest are tests of their own.
+/// Each documented search for a bug finds and saves a counterexample. The slowest have separate tests.
 mod bug_searches {
     use super::*;
 
@@ -123,7 +123,7 @@ mod bug_searches {
     }
 }
 
-/// These need servers, earlier runs or placeholders filled in. The tests of each command run them.
+/// These commands need servers, earlier runs or real values for placeholders. Each command's own tests run it.
 #[test]
 fn all_other_commands_parse() {
     let folder = folder();

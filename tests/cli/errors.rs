@@ -7,7 +7,7 @@ use std::net::TcpListener;
 use crate::support::disk::SmallDisk;
 use crate::support::{Said, folder, run};
 
-/// Runs flood with these arguments; nothing may be written into the folder.
+/// Runs `flood` with these arguments, and asserts that it writes no file.
 #[track_caller]
 fn flood(arguments: &[&str]) -> Said {
     let folder = folder();
@@ -102,7 +102,7 @@ fn a_broken_experiment_is_listed_not_hidden() {
     assert!(all.contains("broken") && all.contains("flood"), "{said:#?}");
 }
 
-/// A file where a folder should be: not even root can write below it.
+/// A file in place of the folder makes the write fail even for root.
 #[test]
 fn a_folder_that_cannot_be_written_is_named_before_anything_runs() {
     let folder = folder();

@@ -148,7 +148,7 @@ fn a_time_limit_says_who_did_not_call_done() {
     prints(run(folder.path(), ["explore", "e"]).expect(1), &["time-limit", "no peer called done", "time_limit("]);
     write(folder.path(), "def on_start(self, cx):\n    if cx.me != 2: cx.done()", stop);
     run(folder.path(), ["run", "e"]).expect(1).complains(&["peer 2 did not call done"]);
-    // A real peer may not even have started by then.
+    // A real peer may not have started before the time limit, so the message may name other peers.
     run(folder.path(), ["run", "e", "--as", "processes"]).expect(1).complains(&["Call cx.done()"]);
     write(folder.path(), "def on_start(self, cx): cx.progress('work', 0, 1)", stop);
     assert!(run(folder.path(), ["run", "e", "--json"]).expect(1).json()["error"].is_null(), "the target is the cause");

@@ -1,4 +1,4 @@
-//! The ten examples, and the simulation of folder sync: each holds under its nemesis, shows its bug, and runs as processes.
+//! The ten examples and the folder-sync simulation: each passes under its nemesis, exposes its bug, and runs as processes.
 
 use rumormill_test_kit::is_full;
 use serde_json::Value;
@@ -12,7 +12,7 @@ fn holds(name: &str, seeds: u32) {
     assert!(said.out.contains("checked: ") && !said.out.contains("never reached"), "{}", said.out);
 }
 
-/// Checks that a search blames a bug on this property.
+/// Checks that a search finds the injected bug as a violation of `property`.
 fn finds(name: &str, bug: &str, property: &str) {
     let bug = format!("bug={bug}");
     let said = run(folder().path(), ["explore", name, "--seeds", "1..500", "--set", &bug]).expect(1);
@@ -79,7 +79,7 @@ fn folder_sync_survives_housekeeping_unless_a_bug_is_injected() {
     }
 }
 
-/// The mean of what the peers have measured, for each value of a swept parameter.
+/// Returns the mean of a metric for each value of a swept parameter.
 fn swept(arguments: &str, measure: &str) -> Vec<f64> {
     let json = run(folder().path(), format!("run {arguments} --seeds=1..1 --json").split(' ')).expect(0).json();
     let mean = |point: &Value| point["measures"][measure]["mean"].as_f64().unwrap_or_else(|| panic!("{point:#}"));

@@ -54,7 +54,7 @@ fn a_planted_bug_is_found_shrunk_and_replayed() {
     let json = said.out.split('"').rfind(|word| word.ends_with(".json")).unwrap_or_else(|| panic!("{}", said.out));
     let replayed = rumormill::sim::testing::replay::<rumormill::protocols::Flood>(folder.path().join(json));
     assert!(replayed.unwrap_err().to_string().contains("was violated"));
-    // The command that replays it stands in the output, and does replay it.
+    // The output contains a command that reproduces the failure.
     let all = format!("{}\n{}", said.out, said.err);
     let command = all.lines().find(|line| line.contains("rumormill run")).unwrap_or_else(|| panic!("{all}"));
     let words: Vec<&str> = command.split_whitespace().skip_while(|word| !word.ends_with("rumormill")).skip(1).collect();

@@ -18,7 +18,7 @@ fn check_verdicts(histories: &Path) -> usize {
         let said = run(folder.path(), arguments).expect((valid == "false").into()).json();
         assert_eq!(said["valid"].to_string(), valid, "{row}");
         let witness = said["anomalies"][0]["operations"].as_array().map_or(0, Vec::len);
-        // In the lock's history, blocked acquisitions carry a surplus from the start to the end.
+        // The mutex history's witness is long: blocked acquisitions carry a surplus from its start to its end.
         assert!(valid == "true" || model == "mutex" || (1..=12).contains(&witness), "{row}: {witness} operations");
     }
     expected.lines().count() - 1

@@ -42,7 +42,7 @@ fn the_udp_flood_completes() {
 #[test]
 fn peers_get_five_values_and_leave_together_with_their_output_kept() {
     let folder = folder();
-    // Peer 1 names peer 2 before that has reported, and can leave only after it.
+    // Peer 1 refers to peer 2 before peer 2 has reported, and can exit only after peer 2 has ended.
     let code = "\
 print(sys.argv[1:-1])
 if me == 1: report('CON101,A;COM101,102,A;nonsense;'); open('sent', 'w')
@@ -59,7 +59,7 @@ assert os.path.exists('late')";
 #[test]
 fn crashes_restarts_and_pauses_reach_the_processes() {
     let folder = folder();
-    // Peer 1 ends only when it is restarted. Peer 2 starts paused, and must find that restart done.
+    // Peer 1 ends only after its restart. Peer 2 starts paused, and asserts on resuming that the restart happened.
     let code = "\
 if me == 1 and not os.path.exists('first'): open('first', 'w'); time.sleep(600)
 if me == 1: open('second', 'w')

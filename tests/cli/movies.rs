@@ -72,7 +72,7 @@ fn overloaded_servers_are_counted() {
     let arguments = ["--overload", "0.2", "--seed", "1", "--repeat", "2000", "average", "#1", "--json"];
     let told = movies(&arguments).expect(0).json();
     assert_eq!(told["calls"], 2000);
-    // 0.2 cubed: 16 are expected, and the seed says which.
+    // A call fails if all three servers are overloaded: 2,000 * 0.2^3 = 16 are expected.
     assert!((3..=40).contains(&told["busy"].as_u64().unwrap()), "{told}");
 }
 

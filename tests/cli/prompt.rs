@@ -10,19 +10,19 @@ use std::time::{Duration, Instant};
 
 use crate::support::{finish, folder, rumormill};
 
-/// Nothing at a prompt takes longer, or it hangs.
+/// The timeout after which the prompt is considered hung.
 const LIMIT: Duration = Duration::from_secs(30);
 
 const UP: &str = "\x1b[A";
 const CTRL_C: &str = "\x03";
 const CTRL_D: &str = "\x04";
 
-/// A terminal in which the prompt runs.
+/// A pseudo-terminal that runs the prompt.
 struct Terminal {
     script: Child,
     keys: ChildStdin,
     said: Receiver<Vec<u8>>,
-    /// What it said since a test looked last, and all of it.
+    /// The output since the last key press.
     news: String,
     all: String,
 }
@@ -56,7 +56,7 @@ impl Terminal {
         self.keys.write_all(keys.as_bytes()).unwrap();
     }
 
-    /// Waits until it has said all of this since the last key.
+    /// Waits until the output since the last key press contains all of `words`.
     #[track_caller]
     fn shows(&mut self, words: &[&str]) {
         let until = Instant::now() + LIMIT;
@@ -69,7 +69,7 @@ impl Terminal {
         }
     }
 
-    /// Waits until it has ended by itself; gives its exit code.
+    /// Waits for the program to exit, and returns its exit code.
     #[track_caller]
     fn ends(mut self) -> i32 {
         let until = Instant::now() + LIMIT;
@@ -85,7 +85,7 @@ impl Terminal {
 
 impl Drop for Terminal {
     fn drop(&mut self) {
-        // The terminal goes, and with it what runs in it.
+        // Killing `script` closes the terminal, which ends the program in it.
         let _ = self.script.kill();
         let _ = self.script.wait();
     }

@@ -7,7 +7,7 @@ use serde_json::Value;
 
 use crate::support::{folder, only_entry, run};
 
-/// Every file below a folder that belongs to the events of a run, finished or not.
+/// Returns all event segment files below a folder, including unfinished ones.
 pub fn segments(folder: &Path) -> Vec<PathBuf> {
     let mut found = Vec::new();
     for entry in fs::read_dir(folder).into_iter().flatten().flatten() {
@@ -21,7 +21,7 @@ pub fn segments(folder: &Path) -> Vec<PathBuf> {
     found
 }
 
-/// A recorded run of five peers below this folder, and its report.
+/// Records a run of five peers, and returns its folder and report.
 fn recorded(folder: &Path) -> (PathBuf, Value) {
     let arguments = ["run", "flood", "--peers", "5", "--messages", "2", "--seed", "7", "--record", "runs", "--json"];
     let report = run(folder, arguments).expect(0).json();

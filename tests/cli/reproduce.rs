@@ -60,7 +60,7 @@ fn lazy_replication_costs_what_the_paper_says_except_for_ordered_updates() {
     for operation in ["query", "causal update", "forced update", "immediate update"] {
         assert_eq!(rows.iter().filter(|row| row[0] == operation).count(), 3, "{operation}");
     }
-    // What the claims mean, from the numbers.
+    // Verify the claims independently from the numbers.
     let costs = column(&found, "Messages per operation", "ours");
     let formula = column(&found, "Messages per operation", "formula");
     assert_eq!(costs.len(), formula.len());
@@ -98,7 +98,7 @@ fn swim_notices_failures_as_soon_as_the_papers_say() {
         .sum();
     assert_eq!(std::fs::read_to_string(folder.path().join("swim.csv")).unwrap().lines().count(), cells + 1);
     assert_eq!((&found["holds"], said.err.as_str()), (&true.into(), ""), "{found:#}");
-    // What the claims mean, from the numbers.
+    // Verify the claims independently from the numbers.
     let periods = column(&found, "First detection", "ours");
     let errors = column(&found, "First detection", "± error");
     assert!(periods.len() >= 3 && periods.iter().all(|mean| (1.2..2.0).contains(mean)), "{periods:?}");
@@ -152,7 +152,7 @@ fn selfish_neighbors_are_better_off() {
     let costs = column(&found, "Delay, measured by ping", "ours");
     let paper = column(&found, "Delay, measured by ping", "paper");
     assert!(costs.len() == 8 && paper[0] == 2.92, "{found:#}");
-    // Random, regular, closest and all, with two links.
+    // The first rows have two links: random, regular, closest and full mesh.
     assert!(costs[3] < 1.0 && 1.0 < costs[2] && costs[2] < costs[0] && costs[0] < costs[1], "{costs:?}");
     let folder = folder();
     let part = run(folder.path(), ["reproduce", "egoist", "paths", "--quick", "--json"]).expect(0).json();
@@ -191,7 +191,7 @@ fn ctrl_c_ends_it_in_good_order() {
     assert_eq!((said.out.as_str(), said.err.as_str()), ("", ""));
 }
 
-/// The numbers in a column of the table whose title begins so.
+/// Returns the numbers in a column of the table whose title starts with `title`.
 fn column(found: &Value, title: &str, name: &str) -> Vec<f64> {
     let tables = found["tables"].as_array().unwrap();
     let table = tables.iter().find(|table| table["title"].as_str().unwrap().starts_with(title)).unwrap();

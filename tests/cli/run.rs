@@ -27,7 +27,7 @@ fn a_run_reports_every_field() {
     }
     let messages = &report["messages"];
     let count = |field: &str| messages[field].as_u64().unwrap_or_else(|| panic!("{field} in {messages:#}"));
-    // 100 messages reach 9 peers; each is signed, so it has 64 bytes at the least.
+    // 100 messages reach 9 peers. Each is signed, so it has at least 64 bytes.
     assert!(count("delivered") >= 900, "{messages:#}");
     assert!(count("sent") >= count("delivered"), "{messages:#}");
     assert!(count("dropped") <= count("sent"), "{messages:#}");
@@ -80,7 +80,7 @@ fn a_hundred_thousand_peers_complete_in_little_memory() {
         ["run", "flood", "--peers", "100000", "--messages", "1 if peerid == 1 else 0", "--json", "--no-record"];
     let report = run(folder().path(), arguments).expect(0).json();
     assert_eq!(report["targets"], json!({"messages": {"met": 100_000, "peers": 100_000}}));
-    // A peer at rest costs little more than its state.
+    // An idle peer needs little memory beyond its state.
     assert!(report["peak_memory_bytes"].as_u64().unwrap() < 400_000_000, "{report:#}");
 }
 

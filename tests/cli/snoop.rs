@@ -69,7 +69,7 @@ fn a_broker_that_is_away_is_named_once_and_waited_for() {
     assert_eq!((said.out.as_str(), said.err.matches("no connection to 127.0.0.1:1").count()), ("", 1), "{said:#?}");
 }
 
-/// What a chart tells that was told to go, again and again.
+/// Repeatedly publishes the trace of a chart that receives the signal `GO`.
 async fn tell(links: Links, keys: Keys) {
     let speaker = Publisher::start(links, Network::Trace, keys);
     for time in 1.. {

@@ -26,7 +26,7 @@ fn a_sweep_measures_every_point_with_every_seed() {
             let [min, p50, mean, max] = ["min", "p50", "mean", "max"].map(|field| measure[field].as_f64().unwrap());
             assert!(min <= p50 && p50 <= max && min <= mean && mean <= max, "{name}: {measure}");
         }
-        // What one of the runs says alone.
+        // The sweep's values for seed 3 equal those of a standalone run.
         let peers = point["value"].as_str().unwrap();
         let arguments = ["run", "flood", "--peers", peers, "--seed", "3", "--no-record", "--json"];
         let alone = run(folder.path(), arguments).expect(0).json();

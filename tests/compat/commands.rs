@@ -26,8 +26,8 @@ fn parse(directory: &Path, words: &[&str]) -> Result<(), String> {
     if said.code == Some(0) && said.out.contains("Usage: rumormill") { Ok(()) } else { Err(said.err) }
 }
 
-/// Is `flag` a flag of `run` or `explore`? These commands parse any unknown flag as an experiment parameter, so only
-/// the error for a missing or superfluous value shows that a flag is their own.
+/// Whether `flag` is a flag of `run` or `explore`. These commands parse any unknown flag as an experiment parameter,
+/// so only the error for a missing or superfluous value shows that a flag is their own.
 fn is_own_flag(directory: &Path, command: &str, flag: &str, takes_value: bool) -> bool {
     let (word, error) =
         if takes_value { (flag.into(), "a value is required") } else { (format!("{flag}=x"), "unexpected value") };

@@ -31,7 +31,7 @@ fn output(project: &TempDir, line: &str, code: i32) -> Value {
     run(project.path(), line.split(' ').chain(["--json"])).expect(code).json()
 }
 
-/// The child checks each command that it gets, so a test must show that it got them.
+/// Asserts that the child received these commands. The child validates each command itself.
 #[track_caller]
 fn assert_received(project: &TempDir, commands: &str) {
     let received = fs::read_to_string(project.path().join("experiments/commands")).unwrap();

@@ -4,7 +4,7 @@ use crate::fixture;
 use crate::server::Server;
 use crate::support::folder;
 
-/// Does a handler, and not one of the router's fallbacks, answer this request?
+/// Whether a handler, rather than one of the router's fallbacks, answers this request.
 fn is_routed(server: &Server, method: &str, path: &str) -> bool {
     let status = |method, path: &str| server.request(method, path, None).status;
     match status(method, path) {

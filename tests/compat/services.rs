@@ -157,7 +157,7 @@ fn ring_node_folders_serve_their_data_and_accept_their_invitation() {
     assert_eq!(fs::read_to_string(directory.path().join("tree/sub/long.txt")).unwrap(), "0123456789".repeat(30_000));
     assert_eq!(ask(&founder, &format!("get {SHARED}")).expect(0).out, "shared from disk");
 
-    // The second node rejoins the closed ring with its stored pass and contact list; only the founder's port is new.
+    // The second node rejoins the closed ring with its stored capability chain and contacts. Only the port is new.
     let contacts = directory.path().join("second/ring");
     let stored = fs::read_to_string(&contacts).unwrap();
     let (key, _) = stored.split_once('@').unwrap();

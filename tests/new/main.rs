@@ -18,7 +18,7 @@ fn with_cargo(mut command: Command) -> Command {
     command
 }
 
-/// Runs `cargo test` as a user would; whether it passed, and all that it printed.
+/// Runs `cargo test` as a user would. Returns whether it passed, and its output.
 fn cargo_test(folder: &Path) -> (bool, String) {
     let mut cargo = with_cargo(Command::new(env!("CARGO")));
     let output = cargo.current_dir(folder).args(["test", "--offline", "--", "--nocapture"]).output().unwrap();
@@ -30,7 +30,7 @@ fn cargo_test_of_a_new_crate_passes_and_catches_a_bug() {
     let folder = folder();
     run(folder.path(), ["new", "hear-say", "--path", root().to_str().unwrap()]).expect(0);
     let new = folder.path().join("hear-say");
-    // The versions that are already downloaded.
+    // Pin the dependency versions that are already downloaded.
     fs::copy(root().join("Cargo.lock"), new.join("Cargo.lock")).unwrap();
     assert!(fs::read_to_string(new.join("src/main.rs")).unwrap().contains("<hear_say::Gossip>"));
 
@@ -76,7 +76,7 @@ fn explore_without_cargo(new: &Path) -> Said {
     finish(command.args(["--remote-binary", env!("CARGO_BIN_EXE_rumormill")]).spawn().unwrap())
 }
 
-/// Does what "Find a bug in your protocol" says, in a new crate.
+/// Follows the guide "Find a bug in your protocol" in a new crate.
 fn follow_the_guide(new: &Path) {
     let guide = fs::read_to_string(root().join("docs/find-a-bug.md")).unwrap();
     let blocks =

@@ -14,10 +14,10 @@ use std::time::Duration;
 use serde_json::json;
 use support::{eventually, processes};
 
-/// A run long enough to be disturbed: its messages come at intervals.
+/// A run that lasts long enough for a test to interfere, because its messages are sent at intervals.
 const LONG: [&str; 8] = ["run", "flood", "--as", "processes", "--peers", "10", "--messages", "100"];
 
-/// What the page sends to start a run as processes.
+/// The request with which the page starts a run as processes.
 fn order() -> serde_json::Value {
     json!({
         "experiment": "flood", "values": {"peers": 10, "messages": "100"}, "as": "processes",
@@ -25,7 +25,7 @@ fn order() -> serde_json::Value {
     })
 }
 
-/// Waits until a command has started this many peer processes.
+/// Waits until process `pid` has started `count` peer processes.
 #[track_caller]
 fn peers_of(pid: u32, count: usize) -> Vec<u32> {
     let peers = || processes::children(pid).into_iter().filter(|&pid| processes::is_peer(pid)).collect::<Vec<_>>();
@@ -33,7 +33,7 @@ fn peers_of(pid: u32, count: usize) -> Vec<u32> {
     found.unwrap_or_else(|| panic!("{count} peer processes were expected; there are {:?}", peers()))
 }
 
-/// Checks that none of these processes is there, at the latest after this many seconds.
+/// Asserts that all these processes exit within `seconds`.
 #[track_caller]
 fn all_gone(pids: &[u32], seconds: u64) {
     let alive = || pids.iter().copied().filter(|&pid| processes::alive(pid)).collect::<Vec<_>>();

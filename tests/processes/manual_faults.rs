@@ -7,8 +7,8 @@ use serde_json::{Value, json};
 use crate::support::lab::Lab;
 use crate::support::{eventually, folder};
 
-/// Peers compare what they have ten times a second, for as long as the run lasts. Peer 6 has a message that all
-/// others want, and would join only after ten minutes: so the run goes on until somebody lets it join.
+/// Peers run anti-entropy ten times a second. All need the messages of peer 6, which is scheduled to join only after
+/// ten minutes, so the run continues until the test makes it join.
 const EXPERIMENT: &str = r#"
 experiment(
     title = "Six peers",
@@ -25,22 +25,22 @@ experiment(
 )
 "#;
 
-/// What the link layer says of a message between peers that are apart.
+/// The link layer's reason for dropping a message across a partition.
 const CUT: &str = "partitioned";
 
-/// What it says of one that is lost by chance.
+/// The link layer's reason for a random drop.
 const LOST: &str = "random loss";
 
-/// A run under way.
+/// A run in progress into which the test injects faults.
 struct Hands {
     lab: Lab,
     run: String,
-    /// What was done, and when in seconds of the run.
+    /// The injected faults, with their times in seconds.
     done: Vec<(f64, Value)>,
 }
 
 impl Hands {
-    /// Does this now; returns when that was.
+    /// Injects a fault and returns its time.
     fn inject(&mut self, fault: Value) -> f64 {
         let answer = self.lab.post(&format!("/api/runs/{}/faults", self.run), &json!({ "fault": fault }));
         assert_eq!(answer.status, 200, "{fault}: {answer:#?}");
@@ -49,19 +49,19 @@ impl Hands {
         at
     }
 
-    /// The first recorded events that are as asked for, such as `kind=sent&peer=1`.
+    /// Returns the first recorded events that match a query such as `kind=sent&peer=1`.
     fn events(&self, query: &str) -> Vec<Value> {
         let found = self.lab.get(&format!("/api/runs/{}/search?{query}", self.run)).json();
         found["events"].as_array().cloned().unwrap_or_default()
     }
 
-    /// Waits until the recording tells something.
+    /// Polls `tell` until it returns a value.
     #[track_caller]
     fn wait<T>(&self, what: &str, tell: impl Fn() -> Option<T>) -> T {
         eventually(Duration::from_secs(60), tell).unwrap_or_else(|| panic!("never: {what}; done: {:#?}", self.done))
     }
 
-    /// Waits until a message was lost on this link for this reason, at this moment or later; returns when.
+    /// Waits for a message on this link to be dropped for reason `why`, at or after `since`. Returns the time.
     #[track_caller]
     fn loses(&self, from: u32, to: u32, why: &str, since: f64) -> f64 {
         let query = format!("kind=dropped&peer={from}&other={to}&from={since}");
@@ -69,7 +69,7 @@ impl Hands {
         self.wait(&format!("from {from} to {to}: {why}"), || lost(self.events(&query)))
     }
 
-    /// Waits until a message arrives that left at this moment or later.
+    /// Waits for the delivery of a message that was sent at or after `since`.
     #[track_caller]
     fn passes(&self, from: u32, to: u32, since: f64) {
         let sent = format!("kind=sent&peer={from}&other={to}&from={since}");
@@ -80,23 +80,23 @@ impl Hands {
         });
     }
 
-    /// Between the things that a peer did one after the other, seconds: messages and timers that reached it.
+    /// Returns the seconds between a peer's consecutive deliveries and timers.
     fn gaps(&self, peer: u32, since: f64) -> Vec<f64> {
         let times = ["delivered", "timer"].map(|kind| self.events(&format!("kind={kind}&peer={peer}&from={since}")));
-        // Each answer may end before the other.
+        // Each result may be truncated, so use only the time range that both cover.
         let until = times.iter().filter_map(|events| events.last().map(time)).fold(f64::MAX, f64::min);
         let mut times: Vec<f64> = times.iter().flatten().map(time).filter(|&at| at <= until).collect();
         times.sort_by(f64::total_cmp);
         times.windows(2).map(|pair| pair[1] - pair[0]).collect()
     }
 
-    /// From each comparison that a peer began to its next one, seconds.
+    /// Returns the seconds between a peer's consecutive anti-entropy rounds.
     fn intervals(&self, peer: u32, since: f64) -> Vec<f64> {
         let timers = self.events(&format!("kind=timer&name=Sync&peer={peer}&from={since}"));
         timers.windows(2).map(|pair| time(&pair[1]) - time(&pair[0])).collect()
     }
 
-    /// When the run is now, in its own seconds, as far as it is recorded.
+    /// Returns the run's current time in seconds.
     fn now(&self) -> f64 {
         self.lab.get(&format!("/api/runs/{}", self.run)).json()["virtual_seconds"].as_f64().unwrap()
     }
@@ -134,7 +134,7 @@ fn begin(folder: &std::path::Path) -> Hands {
     Hands { lab, run, done: Vec::new() }
 }
 
-/// Cuts, conditions and partitions of real links.
+/// Tests cuts, link conditions and partitions on real links.
 fn break_links(hands: &mut Hands) {
     hands.passes(1, 2, 0.0);
     let at = hands.inject(json!({ "cut": { "from": peers(&[1]), "to": peers(&[2]), "both": false } }));
@@ -162,22 +162,22 @@ fn break_links(hands: &mut Hands) {
     hands.passes(4, 1, healed);
 }
 
-/// A peer that takes long, and a clock that runs at half the speed.
+/// Tests a slow peer, and a clock that runs at half speed.
 fn disturb_peers(hands: &mut Hands) {
     let by = Duration::from_millis(250);
     assert!(hands.gaps(2, 0.0).iter().any(|&gap| gap < by.as_secs_f64()), "fast before");
     let at = hands.inject(slow(by));
     hands.wait("peer 2 is slow", || {
-        // Messages come faster than it handles them, and yet its timers have their turn.
+        // Its timers still fire, although messages arrive faster than it handles them.
         hands.intervals(2, at).get(1)?;
         let gaps = hands.gaps(2, at);
-        // Until it hears of the fault, it is as fast as before.
+        // The peer stays fast until the fault reaches it, so check only the last gaps.
         let last = &gaps[gaps.len().checked_sub(4)?..];
         last.iter().all(|&gap| gap >= by.as_secs_f64()).then_some(())
     });
     hands.inject(slow(Duration::ZERO));
 
-    // Comparisons come every 90 to 110 ms of the peer's clock.
+    // Anti-entropy runs every 90 to 110 ms on the peer's clock.
     let least = 2.0 * 0.090;
     assert!(hands.intervals(3, 0.0).iter().any(|&interval| interval < least), "on time before");
     let clock = json!({ "peers": peers(&[3]), "offset_ns": 3_600_000_000_000_u64, "drift_ppm": -500_000 });

@@ -21,7 +21,7 @@ fn none_is_left_when_the_runner_is_killed_while_a_peer_is_stopped() {
     let folder = folder();
     let mut runner = rumormill(folder.path()).args(LONG).arg("--no-record").spawn().unwrap();
     let peers = peers_of(runner.id(), 10);
-    // A peer ties its life to the runner's before it opens a socket, and the runner pauses only peers that have connected.
+    // A peer sets its parent-death signal before it opens a socket, and the runner pauses only connected peers.
     assert!(eventually(Duration::from_secs(20), || processes::has_socket(peers[0]).then_some(())).is_some());
     processes::signal(peers[0], "STOP");
     runner.kill().unwrap();

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::support::processes::signal;
 use crate::support::{Said, eventually, folder, http, rumormill, run};
 
-/// A command that keeps running until it is dropped, which kills it.
+/// A long-running command, killed on drop.
 struct Running(Child, Lines<BufReader<ChildStdout>>);
 
 impl Running {

@@ -12,17 +12,17 @@ use crate::store::Store;
 use crate::support::processes::{alive, signal};
 use crate::support::{eventually, folder};
 
-/// Clients at once.
+/// The number of concurrent clients.
 const WRITERS: usize = 4;
 
-/// Kills in one test, unless `RUMORMILL_KILLS` says how many.
+/// The number of kills per test, unless `RUMORMILL_KILLS` overrides it.
 const KILLS: u32 = 20;
 
-/// After so many kills the front ends may come back. Else, once all processes are down, each is killed the moment that it is
-/// started, and there is no load any more.
+/// After this many kills, the test waits for the front ends to return. Otherwise, once all processes are down, each
+/// would be killed as soon as it starts, and the load would stop.
 const BURST: u32 = 5;
 
-/// Between two kills, in milliseconds: often before who was killed last is back.
+/// The pause between kills in milliseconds, often shorter than a restart.
 const PAUSE_MS: std::ops::Range<u64> = 20..400;
 
 #[test]
@@ -49,7 +49,7 @@ fn survives(arguments: &[&str], processes: usize, seed: u64) {
                     while !over.load(Ordering::Relaxed) {
                         writer.round();
                     }
-                    // Once more when nobody is killed any more: every writer gets through.
+                    // One more round after the last kill: every writer must succeed.
                     writer.round();
                     writer
                 })
@@ -69,7 +69,7 @@ fn survives(arguments: &[&str], processes: usize, seed: u64) {
     }
 }
 
-/// Kills processes of the store at random moments.
+/// Kills random processes of the store at random times.
 fn kill_some(store: &Store, processes: usize, seed: u64) {
     let kills = std::env::var("RUMORMILL_KILLS").map_or(KILLS, |kills| kills.parse().unwrap());
     let mut random = Random(seed);
@@ -90,7 +90,7 @@ fn kill_some(store: &Store, processes: usize, seed: u64) {
     assert!(back.is_some(), "not all came back: {:?}", store.processes());
 }
 
-/// Checks that this replica, asked alone of all members, has all that was promised.
+/// Asserts that this replica, queried alone, has every acknowledged write.
 pub fn holds(store: &Store, replica: u64, members: &[u64], writers: &[Writer]) {
     store.ask_only(replica, members);
     let mut client = Client::to(&store.redis(0));
@@ -105,11 +105,10 @@ pub fn holds(store: &Store, replica: u64, members: &[u64], writers: &[Writer]) {
     }
 }
 
-/// Numbers that look random, the same for one seed.
+/// A seeded SplitMix64 generator.
 struct Random(u64);
 
 impl Random {
-    /// One of 0 to `bound` - 1 (splitmix64).
     fn below(&mut self, bound: u64) -> u64 {
         self.0 = self.0.wrapping_add(0x9e37_79b9_7f4a_7c15);
         let mut mixed = self.0;

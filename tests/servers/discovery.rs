@@ -15,7 +15,7 @@ use crate::tracker::Tracker;
 
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// What the lab lists of the service at this address.
+/// Returns the lab's entry for the service at this address.
 fn listed(lab: &Lab, address: &str) -> Option<Value> {
     let told = lab.get("/api/services").json();
     let services = told["services"].as_array().unwrap();
@@ -64,7 +64,7 @@ fn a_store_is_found_watched_and_switched() {
 fn a_store_that_has_ended_is_no_longer_listed_however_it_ended() {
     let folder = folder();
     let (mut stopped, mut killed) = (Store::up(folder.path(), &[]), Store::up(folder.path(), &[]));
-    // One that comes later finds them as well.
+    // A lab that starts after the stores also finds them.
     let lab = Lab::start(folder.path(), &[]);
     let (first, second) = (stopped.http(0), killed.http(0));
     assert!(listed(&lab, &first).is_some() && listed(&lab, &second).is_some());
@@ -105,7 +105,7 @@ fn a_killed_replica_is_not_reached_until_it_is_back() {
     let reached = |number: usize| replicas(&lab, &address)[number - 1]["reached"] == true;
     assert!(reached(2));
     let victim: u32 = store.line["replicas"][1]["pid"].as_u64().unwrap().try_into().unwrap();
-    // While the keeper holds its breath, nobody starts it again.
+    // Pause the supervisor so that it does not restart the replica.
     signal(store.pid(), "STOP");
     signal(victim, "KILL");
     let gone = eventually(LIMIT, || (!reached(2)).then_some(()));

@@ -57,7 +57,7 @@ fn copy(from: &Path, to: &Path) {
     assert!(Command::new("cp").arg("-Rp").args([from, to]).status().unwrap().success());
 }
 
-/// A replica's journal, and its contents without the zeros that end it.
+/// Returns the path of a replica's journal, and its contents without trailing zeros.
 fn journal(replica: &Path) -> (PathBuf, Vec<u8>) {
     let files = fs::read_dir(replica.join("disk")).unwrap().map(|entry| entry.unwrap().path());
     let path = files.filter(|path| path.extension().is_some_and(|it| it == "jnl")).max().unwrap();
@@ -131,7 +131,7 @@ fn a_full_disk_loses_no_acknowledged_write() {
         member
     });
     let store = up();
-    // It was not acknowledged, so it may be there or not.
+    // The large member was not acknowledged, so it may or may not be present.
     ledger.write(&store);
     Client::to(&store.redis(0)).ask(&["SREM", "ledger", &member]);
     ledger.check(disk.0, &store, "after the disk was full");

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant};
 
 use crate::resp::Client;
 
-/// The longest that a client has to wait for a front end to come back.
+/// How long a client waits for a front end to restart.
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// Has everybody end who goes on until this is set, also when the test fails.
+/// Sets a stop flag on drop, so that load threads end even if the test panics.
 pub struct Ends<'a>(pub &'a AtomicBool);
 
 impl Drop for Ends<'_> {
@@ -21,25 +21,25 @@ impl Drop for Ends<'_> {
     }
 }
 
-/// A client, and what it knows.
+/// A client with a record of its acknowledged writes and its reads.
 pub struct Writer {
     number: usize,
-    /// Where front ends are.
+    /// The addresses of the front ends.
     addresses: Vec<String>,
     client: Option<Client>,
-    /// Connections it has had: it takes the front ends in turn.
+    /// Counts connection attempts, to choose front ends round-robin.
     connections: usize,
-    /// What its session had seen when its last round was whole.
+    /// The session token after its last completed round.
     pub token: Option<String>,
-    /// Members that were added to its set, as it was told.
+    /// The members whose addition to its set was acknowledged.
     pub promised: BTreeSet<String>,
-    /// The newest values that it saw of each writer's number.
+    /// The latest value that it has read of each writer's counter.
     seen: Vec<u64>,
     rounds: u64,
 }
 
 impl Writer {
-    /// Number `number` of `count`, from 0.
+    /// Creates writer `number` of `count`, numbered from 0.
     pub fn new(number: usize, count: usize, addresses: Vec<String>) -> Self {
         Self {
             number,
@@ -58,18 +58,18 @@ impl Writer {
         format!("promised:{number}")
     }
 
-    /// Rounds that were whole.
+    /// The number of completed rounds.
     pub fn rounds(&self) -> u64 {
         self.rounds
     }
 
-    /// Connections that it needed after the first.
+    /// The number of connection attempts after the first.
     pub fn reconnected(&self) -> usize {
         self.connections - self.number - 1
     }
 
-    /// One round, again and again until it is whole: adds a value that nobody added before, writes its number,
-    /// and reads everybody's. Panics when a promise is broken.
+    /// Retries one round until it completes: adds a unique member, writes its counter, and reads all counters. Panics
+    /// if read-your-writes or monotonic reads are violated.
     pub fn round(&mut self) {
         let start = Instant::now();
         while let Err(error) = self.attempt() {
@@ -80,7 +80,7 @@ impl Writer {
         self.rounds += 1;
     }
 
-    /// One try; an error when the connection breaks, which only the death of its front end may do.
+    /// Attempts a round. Fails if the connection breaks, which only a crash of the front end may cause.
     fn attempt(&mut self) -> io::Result<()> {
         if self.client.is_none() {
             let mut client = Client::connect(&self.addresses[self.connections % self.addresses.len()]);
@@ -101,7 +101,7 @@ impl Writer {
         client.send(&["SESSION", "GET"])?;
 
         let added = client.read()?;
-        // A copy of an earlier try may have added it: then there is nothing new, and it is there.
+        // The reply is 0 if an earlier attempt already added the member.
         assert!(added == ":1" || added == ":0", "writer {number} adds {member}: {added}");
         self.promised.insert(member);
         assert_eq!(client.read()?, "+OK", "writer {number} writes {value}");

@@ -10,7 +10,7 @@ use serde_json::{Value, json};
 use crate::store::Store;
 use crate::support::folder;
 
-/// An answer.
+/// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
     pub status: u16,
@@ -28,7 +28,7 @@ impl Answer {
         line.unwrap_or_else(|| panic!("no session in {self:#?}")).to_string()
     }
 
-    /// Checks that it is refused with this status, and that the message names the field.
+    /// Asserts an error response with this status that names `field`.
     #[track_caller]
     fn refused(&self, status: u16, field: &str) {
         let error = self.json();
@@ -37,7 +37,7 @@ impl Answer {
     }
 }
 
-/// Asks, with further header lines.
+/// Sends a request with additional header lines.
 pub fn send(address: &str, method: &str, path: &str, headers: &[&str], body: &str) -> Answer {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(60))).unwrap();
@@ -49,7 +49,7 @@ pub fn send(address: &str, method: &str, path: &str, headers: &[&str], body: &st
     let headers: String = headers.iter().map(|line| format!("{line}\r\n")).collect();
     let head = format!("{method} {path} HTTP/1.0\r\n{host}{headers}Content-Length: {}\r\n\r\n", body.len());
     stream.write_all(head.as_bytes()).unwrap();
-    let _ = stream.write_all(body.as_bytes()); // who refuses need not read it
+    let _ = stream.write_all(body.as_bytes()); // a server that rejects the request may close early
     let mut text = Vec::new();
     let ended = stream.read_to_end(&mut text);
     let text = String::from_utf8(text).unwrap();
@@ -58,7 +58,7 @@ pub fn send(address: &str, method: &str, path: &str, headers: &[&str], body: &st
     Answer { status, head: head.to_string(), body: body.to_string() }
 }
 
-/// Every call that is described: method, address as described, address as called, body, and the status.
+/// A call of each documented operation: method, documented path, actual path, body and expected status.
 fn calls() -> Vec<(&'static str, &'static str, &'static str, Value, u16)> {
     let none = Value::Null;
     let film = json!({
@@ -144,7 +144,7 @@ fn a_token_carries_a_session_to_another_front_end() {
     let mut header = String::new();
     for nth in 0..10 {
         let value = json!({ "value": nth.to_string() });
-        // The first request has seen nothing.
+        // The first request has no session token.
         let headers = &[header.as_str()][usize::from(nth == 0)..];
         let written = send(&here, "PUT", "/v1/keys/news", headers, &value.to_string());
         assert_eq!(written.status, 200, "{written:#?}");
@@ -198,7 +198,7 @@ fn pages_of_other_sites_are_refused() {
     for header in ["Host: shop.example", "Host: shop.example:80", "Origin: http://shop.example", "Origin: null"] {
         assert_eq!(send(&address, "GET", "/v1/keys", &[header], "").status, 403, "{header}");
     }
-    // A page can have a browser send these without asking first, with text that is JSON.
+    // A browser sends these requests without a CORS preflight, even if the plain-text body is JSON.
     for header in ["Origin: http://127.0.0.1:1", "Sec-Fetch-Site: cross-site", "Sec-Fetch-Site: same-site"] {
         let body = r#"{"movies": [{"id": 1, "title": "Planted"}]}"#;
         let answer = send(&address, "POST", "/v1/movies", &[header, "Content-Type: text/plain"], body);

@@ -16,12 +16,12 @@ use crate::store::Store;
 use crate::support::processes::signal;
 use crate::support::{Said, eventually, finish, folder, rumormill, run};
 
-/// `store` with these words, about this store.
+/// Runs a `store` subcommand against this store.
 fn manage(folder: &Path, store: &Store, words: &[&str]) -> Said {
     run(folder, [&["store"], words, &["--server", &store.url()]].concat())
 }
 
-/// The numbers of all members, as the store tells.
+/// Returns the numbers of the member replicas.
 fn members(store: &Store) -> Vec<u64> {
     let rows = store.rows();
     rows.iter().filter(|row| row["member"] == true).map(|row| row["replica"].as_u64().unwrap()).collect()
@@ -58,7 +58,7 @@ fn replicas_come_and_go_under_load() {
         pause();
         let said = [manage(folder.path(), &store, &["add", "6"]), manage(folder.path(), &store, &["remove", "1"])];
         pause();
-        // It never answers again, and nobody starts it anew.
+        // A stopped process neither responds nor gets restarted by the supervisor.
         signal(store.process_of(2), "STOP");
         pause();
         let evicted = manage(folder.path(), &store, &["evict", "2"]);
@@ -79,12 +79,12 @@ fn replicas_come_and_go_under_load() {
     for replica in [3, 6] {
         holds(&store, replica, &[3, 6], &writers);
     }
-    // Whoever comes back is told.
+    // When the evicted replica resumes, it learns that it is fenced.
     signal(store.process_of(2), "CONT");
     let back = eventually(Duration::from_secs(30), || Some(row(&store, 2)).filter(|row| row["fenced"] == true));
     assert!(back.is_some(), "{}", row(&store, 2));
     assert_eq!(members(&store), [3, 6]);
-    // And may be taken in again.
+    // It can then be added again.
     store.ask_only(3, &[3]);
     store.ask_only(6, &[6]);
     manage(folder.path(), &store, &["add", "2"]).expect(0);
@@ -125,7 +125,7 @@ fn who_is_a_member_stays_when_the_store_comes_back() {
     first.stop();
     let second = Store::up(folder.path(), &arguments);
     assert_eq!(Client::to(&second.redis(0)).ask(&["GET", "kept"]), "yes");
-    // The last change is known again when a primary is elected.
+    // The last membership change becomes known again once a primary is elected.
     let same = eventually(Duration::from_secs(30), || (members(&second) == [2, 3, 5]).then_some(()));
     assert!(same.is_some(), "{:?}", second.rows());
     let told: Value = manage(folder.path(), &second, &["status", "--json"]).expect(0).json();
@@ -150,7 +150,7 @@ fn with_a_lease_a_replica_that_is_out_of_touch_takes_no_calls() {
     signal(others[0], "CONT");
     assert!(matches!(refused, 503 | 504), "{refused}");
     assert_eq!(write(30_000), 200);
-    // Nobody gives it a lease any more: it may be evicted when its last one is over.
+    // The stopped replica's lease is not renewed, so it can be evicted once the lease expires.
     let start = Instant::now();
     let said = manage(folder.path(), &store, &["evict", "2"]);
     println!("evicted after {:?}", start.elapsed());
@@ -168,7 +168,7 @@ fn what_cannot_be_is_said() {
     manage(&["add", "2"]).expect(2).complains(&["no replica 2"]);
     manage(&["remove", "first"]).expect(2).complains(&["first"]);
     manage(&["remove", "1"]).expect(1).complains(&["last replica"]);
-    // What is so already is done.
+    // Membership changes are idempotent.
     manage(&["remove", "3"]).expect(0);
     let row = manage(&["add", "1", "--json"]).expect(0).json();
     assert_eq!((&row["replica"], &row["member"], &row["fenced"]), (&json!(1), &json!(true), &json!(false)));

@@ -15,10 +15,10 @@ use crate::store::Store;
 use crate::support::processes::signal;
 use crate::support::{eventually, folder};
 
-/// Rounds of gossip so far apart that nothing is known anywhere because of one.
+/// A gossip interval so long that gossip cannot explain what a replica knows.
 const SELDOM: [&str; 2] = ["--gossip-every", "5s"];
 
-/// A client at this front end whose commands have this order.
+/// Connects to a front end and sets the session's ordering.
 fn client(store: &Store, place: usize, order: &str) -> Client {
     let mut client = Client::to(&store.redis(place));
     assert_eq!(client.ask(&["SESSION", "ORDER", order]), "+OK");
@@ -26,7 +26,7 @@ fn client(store: &Store, place: usize, order: &str) -> Client {
     client
 }
 
-/// Counts up, and returns what the counter was then.
+/// Increments the counter and returns its new value.
 #[track_caller]
 fn increment(client: &mut Client) -> u64 {
     let answer = client.ask(&["INCR", "counter"]);
@@ -46,7 +46,7 @@ fn forced_increments_happen_in_one_order() {
         let all: Vec<_> = [0, 1, 0, 1].map(|place| scope.spawn(move || counting(place))).into();
         all.into_iter().map(|one| one.join().unwrap()).collect()
     });
-    // Each was told its place in the order, and of causal ones two could have been told the same.
+    // Each result is a position in the total order. Two causal increments could have returned the same value.
     assert!(counted.iter().all(|own| own.is_sorted()), "{counted:?}");
     let all: BTreeSet<u64> = counted.into_iter().flatten().collect();
     assert!(all.into_iter().eq(1..=4 * EACH));
@@ -126,19 +126,19 @@ fn forced_updates_go_on_when_the_primary_is_killed() {
     assert_eq!(read, Some(total.to_string()));
 }
 
-/// The process of the primary, now.
+/// Returns the process id of the current primary.
 fn primary(store: &Store) -> u32 {
     let found = eventually(Duration::from_secs(60), || {
         let rows = store.rows();
         let primary = rows.iter().find_map(|row| row["primary"].as_u64())?;
         let running = store.processes();
-        // Who was killed before is another process now.
+        // A replica that was killed earlier has a new process id.
         running.into_iter().find(|&pid| number_of(pid) == Some(primary))
     });
     found.expect("there is a primary")
 }
 
-/// The number that a replica's process was started with.
+/// Returns the `--number` argument of a replica's process.
 fn number_of(pid: u32) -> Option<u64> {
     let line = std::fs::read(format!("/proc/{pid}/cmdline")).ok()?;
     let words: Vec<&[u8]> = line.split(|&byte| byte == 0).collect();
@@ -157,7 +157,7 @@ fn an_immediate_call_needs_all_replicas() {
     signal(store.process_of(other), "STOP");
     let refused = send(&store.http(0), "PUT", path, &[], r#"{"value": "2"}"#);
     signal(store.process_of(other), "CONT");
-    // Whoever asked others meanwhile does not know what became of it.
+    // If the front end retried at other replicas, the outcome is unknown (504).
     let is_named = refused.status == 503 && refused.body.contains(&format!("the request needs replica {other}"));
     assert!(is_named || refused.status == 504, "{refused:?}");
     let path = path.replace("4000", "30000");

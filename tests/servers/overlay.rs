@@ -14,7 +14,7 @@ use crate::support::{eventually, folder, rumormill, run};
 
 const LIMIT: Duration = Duration::from_secs(60);
 
-/// A node as a process.
+/// An overlay node process.
 struct Node {
     child: Child,
     line: Value,
@@ -25,7 +25,7 @@ impl Node {
         let mut command = rumormill(folder);
         command.args(["overlay", "node", "--json", "--listen", "127.0.0.1:0", "--epoch", "2s", "--degree", "2"]);
         let child = command.args(arguments).stderr(Stdio::inherit()).spawn().unwrap();
-        // Whatever it says, it ends with this.
+        // Wrap the child first, so that it is killed even if its output cannot be parsed.
         let (mut node, mut line) = (Self { child, line: Value::Null }, String::new());
         BufReader::new(node.child.stdout.take().unwrap()).read_line(&mut line).unwrap();
         node.line = serde_json::from_str(&line).unwrap();
@@ -36,12 +36,12 @@ impl Node {
         self.line[what].as_str().unwrap()
     }
 
-    /// Asks it by the command line.
+    /// Runs an `overlay` subcommand against this node.
     fn ask(&self, folder: &Path, arguments: &[&str]) -> Value {
         run(folder, [&["overlay"], arguments, &["--server", self.says("http"), "--json"]].concat()).json()
     }
 
-    /// The names of those that it has links to.
+    /// Returns the names of its neighbors.
     fn links(&self, folder: &Path) -> Vec<String> {
         let about = self.ask(folder, &["nodes"]);
         let own = about["nodes"].as_array().unwrap().iter().find(|node| node["name"] == self.line["name"]);
@@ -49,7 +49,7 @@ impl Node {
         links.map(|link| link["to"].as_str().unwrap().to_string()).collect()
     }
 
-    /// Waits until it reaches so many others.
+    /// Waits until it can reach `others` other nodes.
     fn until_it_knows(&self, folder: &Path, others: usize) {
         let known = eventually(LIMIT, || {
             let about = self.ask(folder, &["nodes"]);
@@ -67,7 +67,7 @@ impl Drop for Node {
     }
 }
 
-/// A program that says each line back; returns its port.
+/// Starts a line echo server and returns its port.
 fn parrot() -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
@@ -75,7 +75,7 @@ fn parrot() -> u16 {
         for stream in listener.incoming().flatten() {
             thread::spawn(move || {
                 let (mut to, from) = (stream.try_clone().unwrap(), BufReader::new(stream));
-                // Until either side hangs up.
+                // Echo until either side closes the connection.
                 let _ = from.lines().map_while(Result::ok).try_for_each(|line| writeln!(to, "{line}"));
             });
         }
@@ -92,7 +92,7 @@ fn a_connection_survives_those_that_carried_it() {
         (0..7).map(|_| Node::start(folder.path(), &["--expose", &port, "--join", first.says("contact")])).collect();
     first.until_it_knows(folder.path(), 7);
 
-    // Somebody to whom there is no link.
+    // Choose a destination that is not a neighbor.
     let links = eventually(LIMIT, || Some(first.links(folder.path())).filter(|links| links.len() == 2)).unwrap();
     let far = others.iter().position(|node| !links.contains(&node.says("name").into())).unwrap();
     let far = others.swap_remove(far);
@@ -108,7 +108,7 @@ fn a_connection_survives_those_that_carried_it() {
     (0..100).for_each(|nth| say(format!("line {nth}")));
     say("a long one ".repeat(200_000));
 
-    // Both who could carry it die at once, so whichever did.
+    // Kill both neighbors at once. One of them relays the connection.
     others.retain_mut(|node| {
         let carries = links.contains(&node.says("name").into());
         if carries {
@@ -145,7 +145,7 @@ fn only_what_is_exposed_is_reached() {
     let made = second.ask(folder.path(), &["forward", "0", "to", &format!("{}:{port}", first.says("name"))]);
     let mut connection = TcpStream::connect(made["listen"].as_str().unwrap()).unwrap();
     connection.set_read_timeout(Some(LIMIT)).unwrap();
-    // It ends or is reset, and brings nothing.
+    // The connection is closed or reset without any data.
     assert!(!matches!(connection.read(&mut [0; 10]), Ok(1..)));
     let wrong = ["overlay", "forward", "0", "to", "nobody:80", "--server", second.says("http")];
     run(folder.path(), wrong).expect(1).complains(&["unknown node nobody"]);
@@ -158,7 +158,7 @@ fn nodes_meet_by_a_tracker() {
     let address = tracker.ready["address"].as_str().unwrap().to_string();
     let nodes = [(); 3].map(|()| Node::start(folder.path(), &["--tracker", &address]));
     nodes.iter().for_each(|node| node.until_it_knows(folder.path(), 2));
-    // And it knows their links.
+    // The tracker also learns their links.
     let shown = eventually(LIMIT, || {
         let overlay: Value = serde_json::from_str(&tracker.get("/v1/overlay")).unwrap();
         (overlay["links"].as_array().unwrap().len() == 6).then_some(())

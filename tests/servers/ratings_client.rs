@@ -10,8 +10,8 @@ use serde_json::{Value, json};
 use crate::store::Store;
 use crate::support::{Said, finish, folder, root, rumormill, run};
 
-/// Each command is a session of its own, and may see less than the one before: waits until all servers that
-/// answer are equally far.
+/// Waits until all reachable replicas have converged. Each command is a new session, so it could otherwise read older
+/// state than the previous command.
 fn settle(store: &Store) {
     for _ in 0..200 {
         let told = crate::support::http::request(&store.http(0), "", "GET", "/v1/replicas", None).json();
@@ -27,13 +27,13 @@ fn settle(store: &Store) {
     panic!("the servers do not agree");
 }
 
-/// One action of user 7, on a store's servers.
+/// Runs one `movies` action as user 7.
 fn movies(folder: &Path, store: &Store, action: &[&str]) -> Said {
     settle(store);
     run(folder, [&["movies", "--server", &store.url(), "--user", "7", "--json"], action].concat())
 }
 
-/// Lines typed at the prompt, and all that was said.
+/// Types these lines at the prompt, and returns the output.
 fn typed(folder: &Path, store: &Store, lines: &[&str]) -> Said {
     settle(store);
     let mut command = rumormill(folder);

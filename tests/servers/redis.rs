@@ -11,7 +11,7 @@ use crate::resp::Client;
 use crate::store::Store;
 use crate::support::{finish, folder, root};
 
-/// What `redis-cli` prints for a command, as it does when it talks to a program.
+/// Runs a command with `redis-cli`, and returns its non-interactive output.
 #[track_caller]
 fn cli(port: &str, words: &[&str]) -> String {
     let mut command = Command::new("redis-cli");
@@ -42,7 +42,7 @@ fn the_session_checks_of_the_guide() {
     assert_eq!(ask("SADD crew Ripley Ash Ripley"), "2");
     assert_eq!(ask("SMEMBERS crew"), "Ash\nRipley");
     assert_eq!((ask("SISMEMBER crew Ash"), ask("SCARD crew")), ("1".into(), "2".into()));
-    // 5: what all keys have in common.
+    // 5: generic key commands.
     assert_eq!(ask("MSET a 1 b 2"), "OK");
     assert_eq!(ask("MGET a b none"), "1\n2");
     assert_eq!(ask("TYPE film"), "hash");
@@ -55,7 +55,7 @@ fn the_session_checks_of_the_guide() {
     for other in ["CONFIG GET", "CONFIG GET maxmemory", "CONFIG SET save save"] {
         assert!(ask(other).starts_with("ERR CONFIG GET supports only"), "{other}");
     }
-    // 6: what is refused.
+    // 6: errors.
     assert!(ask("LPUSH list 1").starts_with("ERR unknown command 'LPUSH'"), "{}", ask("LPUSH list 1"));
     assert!(ask("GET film").starts_with("WRONGTYPE"), "{}", ask("GET film"));
     assert!(ask("INCR fruit").contains("not an integer"), "{}", ask("INCR fruit"));
@@ -149,7 +149,7 @@ fn a_transaction_that_is_too_large_or_is_cut_off_writes_nothing() {
 #[test]
 fn a_session_goes_on_at_another_front_end() {
     let folder = folder();
-    // Replicas tell each other the news so seldom that only sessions bring it to another one in time.
+    // Gossip is so infrequent that only the session token can make a write visible at another replica in time.
     let store = Store::up(folder.path(), &["--front-ends", "3", "--gossip-every", "5s"]);
     let [mut here, mut there] = [0, 1].map(|place| Client::to(&store.redis(place)));
     for nth in 0..20 {
@@ -204,7 +204,7 @@ fn replies_come_in_the_order_of_the_commands() {
     }
 }
 
-/// How much memory the process of the front end has, in bytes.
+/// Returns the front end's resident memory in bytes.
 fn memory(store: &Store) -> u64 {
     let pid = store.line["front_ends"][0]["pid"].as_u64().unwrap();
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
@@ -276,7 +276,7 @@ fn a_page_in_a_browser_cannot_have_commands_executed() {
         stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();
         stream.write_all(request.as_bytes()).unwrap();
         let mut said = Vec::new();
-        let _ = stream.read_to_end(&mut said); // a connection that is reset has ended, too
+        let _ = stream.read_to_end(&mut said); // a reset also ends the connection
         assert!(!said.contains(&b'+'), "{}", said.escape_ascii());
         assert_eq!(Client::to(&store.redis(0)).ask(&["EXISTS", key]), ":0");
     }

@@ -62,7 +62,7 @@ impl Connection {
         }
     }
 
-    /// Asks a scan for all of its pages, and returns them as one.
+    /// Fetches all pages of a scan, and returns them as one reply.
     fn scan(&mut self, words: &[String]) -> Reply {
         let (mut words, mut all) = (words.to_vec(), Vec::new());
         let position = if words[0] == "scan" { 1 } else { 2 };
@@ -79,7 +79,7 @@ impl Connection {
     }
 }
 
-/// Removes from a reply what Redis leaves open: the order of a collection, and the time between the two servers' calls.
+/// Normalizes what may legitimately differ: the order of a collection, and the time elapsed between the two calls.
 fn normalized(command: &str, reply: Reply) -> Reply {
     match (command, reply) {
         ("hgetall" | "hscan", Reply::List(kind, items)) => {

@@ -4,21 +4,19 @@ use std::io::{self, BufRead, BufReader, Read, Write};
 use std::net::TcpStream;
 use std::time::Duration;
 
-/// The longest that an answer may take: more than a front end tries for.
+/// The reply timeout, which is longer than a front end's retry period.
 const TIMEOUT: Duration = Duration::from_secs(60);
 
-/// A connection.
 pub struct Client {
     stream: BufReader<TcpStream>,
 }
 
 impl Client {
-    /// Connects; that somebody listens is expected.
+    /// Connects, and panics on failure.
     pub fn to(address: &str) -> Self {
         Self::connect(address).unwrap()
     }
 
-    /// Connects.
     pub fn connect(address: &str) -> io::Result<Self> {
         let stream = TcpStream::connect(address)?;
         stream.set_nodelay(true)?;
@@ -26,18 +24,17 @@ impl Client {
         Ok(Self { stream: BufReader::new(stream) })
     }
 
-    /// Sends a command and reads the answer, as [`read`](Self::read) has it.
+    /// Sends a command, and returns the reply as formatted by [`read`](Self::read).
     pub fn ask(&mut self, words: &[&str]) -> String {
         self.try_ask(words).unwrap()
     }
 
-    /// Sends a command and reads the answer; an error when the connection breaks.
+    /// Like `ask`, but returns an error if the connection breaks.
     pub fn try_ask(&mut self, words: &[&str]) -> io::Result<String> {
         self.send(words)?;
         self.read()
     }
 
-    /// Sends a command.
     pub fn send(&mut self, words: &[&str]) -> io::Result<()> {
         let mut text = format!("*{}\r\n", words.len());
         for word in words {
@@ -46,8 +43,8 @@ impl Client {
         self.stream.get_mut().write_all(text.as_bytes())
     }
 
-    /// Reads an answer: a bulk string as its text, null as `(nil)`, an array as its parts with commas, anything
-    /// else as it is written (`+OK`, `:1`, `-ERR ...`).
+    /// Reads a reply: a bulk string as its text, null as `(nil)`, an array as comma-separated elements, and anything
+    /// else verbatim (`+OK`, `:1`, `-ERR ...`).
     pub fn read(&mut self) -> io::Result<String> {
         let mut line = String::new();
         if self.stream.read_line(&mut line)? == 0 {

@@ -11,7 +11,7 @@ use serde_json::Value;
 use crate::support::processes::signal;
 use crate::support::{finish, folder, rumormill, run};
 
-/// A tracker that runs, and what it said when it was ready.
+/// A running tracker, and the JSON line that it printed when ready.
 pub struct Tracker {
     child: Option<Child>,
     pub ready: Value,
@@ -26,7 +26,7 @@ impl Tracker {
         Self { child: Some(child), ready: serde_json::from_str(&line).unwrap() }
     }
 
-    /// What it says to a line.
+    /// Sends a line of the tracker's protocol, and returns the reply.
     pub fn say(&self, line: &str) -> String {
         let mut stream = TcpStream::connect(self.ready["address"].as_str().unwrap()).unwrap();
         stream.set_read_timeout(Some(Duration::from_secs(10))).unwrap();
@@ -36,7 +36,7 @@ impl Tracker {
         said.trim_end().into()
     }
 
-    /// What it answers over HTTP.
+    /// Returns the body of a successful GET request.
     pub fn get(&self, path: &str) -> String {
         let address = self.ready["http"].as_str().unwrap().trim_start_matches("http://");
         let mut stream = TcpStream::connect(address).unwrap();

@@ -47,7 +47,7 @@ fn one_line_says_where_everybody_is() {
 #[test]
 fn it_is_ready_when_every_replica_has_the_data() {
     let folder = folder();
-    // Without waiting for gossip, only one would have it.
+    // Unless `store up` waits for gossip, only one replica has the sample data.
     let store = Store::up(folder.path(), &["--sample", "--gossip-every", "2s"]);
     let told = request(&store.http(0), "", "GET", "/v1/replicas", None).json();
     let lines: Vec<Value> = told["replicas"].as_array().unwrap().iter().map(|one| one["lines"].clone()).collect();
@@ -186,7 +186,7 @@ fn a_process_that_dies_comes_back() {
         Some(store.processes()).filter(|now| now.len() == 3 && !now.contains(&before[0]))
     });
     assert!(after.is_some(), "{before:?}, then {:?}", store.processes());
-    // The front end died with it.
+    // The front end ran in the killed process.
     let mut client = eventually(Duration::from_secs(20), || Client::connect(&store.redis(0)).ok()).unwrap();
     assert_eq!((client.ask(&["SET", "a", "1"]), client.ask(&["GET", "a"])), ("+OK".into(), "1".into()));
 }

@@ -10,7 +10,7 @@ use rumormill_flood_protocol::Flood;
 use rumormill_flood_protocol::{Held, ItemId};
 use rumormill_sim::{Explored, Report, Settings, Simulation, Verdict, explore};
 
-/// A run of flood before it starts.
+/// The inputs of a flood simulation.
 #[derive(Clone, Debug)]
 pub struct Case {
     pub seed: u64,
@@ -21,7 +21,7 @@ pub struct Case {
 }
 
 impl Case {
-    /// This many peers with this many messages each, signed and durable, in a perfect network.
+    /// Creates a case with `messages` signed, durable messages per peer on a fault-free network.
     pub fn new(seed: u64, peers: u32, messages: u64) -> Self {
         let parameters = [
             ("peers", Value::Count(peers.into())),
@@ -33,7 +33,7 @@ impl Case {
         Self { seed, peers, parameters, topology: Topology::Random { degree: 6 }, plan: Plan::default() }
     }
 
-    /// An experiment of the gallery, with these values in place of its own.
+    /// Creates a case from a built-in experiment, overriding these values.
     pub fn of(experiment: &str, seed: u64, values: serde_json::Value) -> Self {
         let values: Values = serde_json::from_value(values).unwrap();
         let Setup { parameters, peers, topology, plan, .. } =
@@ -41,13 +41,12 @@ impl Case {
         Self { seed, peers, parameters, topology, plan }
     }
 
-    /// The same with another parameter.
+    /// Sets a parameter.
     pub fn with(mut self, name: &str, value: Value) -> Self {
         self.parameters.0.insert(name.into(), value);
         self
     }
 
-    /// The simulation, before its first event.
     pub fn simulation(&self) -> Simulation<Flood> {
         let mut settings = Settings::new(self.seed, self.peers);
         settings.topology = self.topology;
@@ -56,17 +55,16 @@ impl Case {
         Simulation::new(Flood::config(&self.parameters).unwrap(), settings).unwrap()
     }
 
-    /// Runs it to its end.
     pub fn run(&self) -> Report {
         self.simulation().run()
     }
 
-    /// How many messages a peer creates.
+    /// The number of messages that this peer creates.
     pub fn share(&self, peerid: u32) -> u32 {
         self.parameters.per_peer("messages").unwrap()[peerid as usize - 1].try_into().unwrap()
     }
 
-    /// The name of every message that there will be.
+    /// The ids of all messages that the run creates.
     pub fn items(&self) -> Vec<ItemId> {
         let of =
             |peerid: u32| (1..=self.share(peerid)).map(move |number| ItemId { author: PeerId(peerid.into()), number });
@@ -74,12 +72,12 @@ impl Case {
     }
 }
 
-/// A moment of a run, in milliseconds after its start.
+/// The instant `millis` milliseconds after the start.
 pub fn at(millis: u64) -> Instant {
     Instant::ZERO + Duration::from_millis(millis)
 }
 
-/// Which messages a peer has now.
+/// The messages that a peer currently holds.
 pub fn held(run: &Simulation<Flood>, peerid: u32) -> &Held {
     run.state(peerid).unwrap().held()
 }
@@ -89,7 +87,7 @@ pub fn seeds() -> u64 {
     std::env::var("RUMORMILL_SEEDS").map_or(rumormill_test_kit::scaled(12, 200), |seeds| seeds.parse().unwrap())
 }
 
-/// Did the run complete?
+/// Holds if the run completed.
 pub fn completed(report: &Report) -> Verdict {
     match report.outcome {
         Outcome::Completed => Verdict::Holds,
@@ -97,7 +95,7 @@ pub fn completed(report: &Report) -> Verdict {
     }
 }
 
-/// Tries this for many seeds; fails with the lowest seed for which it does not hold, and with what to do.
+/// Runs `judge` for many seeds. Panics with the lowest failing seed and the command that replays it.
 #[track_caller]
 pub fn holds_for_all_seeds(replay: &str, judge: impl Fn(u64) -> Verdict + Sync) {
     let seeds = seeds();

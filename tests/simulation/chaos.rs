@@ -5,10 +5,10 @@ use std::time::Duration;
 use rumormill_core::Rng;
 use rumormill_core::plan::{Conditions, DiskFate, Fault, Latency, Peers, Plan, Timed};
 
-/// From then on nothing goes wrong, and what was wrong is mended.
+/// The time at which all faults are healed. Only 10 % message loss remains.
 pub const CALM: Duration = Duration::from_secs(8);
 
-/// A plan of up to a dozen faults in a bad network. Disks keep what was durable.
+/// Generates fewer than 12 random faults on an unreliable network. Disks keep their durable data.
 pub fn plan(seed: u64) -> Plan {
     let mut rng = Rng::new(seed);
     let mut plan = Plan::default();

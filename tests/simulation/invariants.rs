@@ -9,7 +9,7 @@ use rumormill_sim::{Simulation, Verdict};
 use crate::case::{Case, at, held, holds_for_all_seeds};
 use crate::chaos;
 
-/// The first thing that is wrong now, given what was held at the last look.
+/// Returns the first violated invariant. `before` has each peer's message count at the previous check.
 fn wrong(case: &Case, run: &Simulation<Flood>, restarted: &BTreeSet<u32>, before: &mut [u64]) -> Option<String> {
     let items = case.items();
     for peerid in 1..=case.peers {
@@ -22,7 +22,7 @@ fn wrong(case: &Case, run: &Simulation<Flood>, restarted: &BTreeSet<u32>, before
         if holds.len() < last && !restarted.contains(&peerid) {
             return Some(format!("peer {peerid} held {last} messages and now {}", holds.len()));
         }
-        // An author pushes a message only once it is on its disk, so no crash makes it forget one that is known.
+        // An author pushes a message only once it is durable, so a crash cannot lose one that another peer holds.
         let forgotten = items.iter().find(|item| {
             let author = item.author.0 as u32;
             holds.contains(**item) && !restarted.contains(&author) && !held(run, author).contains(**item)
@@ -34,7 +34,7 @@ fn wrong(case: &Case, run: &Simulation<Flood>, restarted: &BTreeSet<u32>, before
     None
 }
 
-/// The peers that a plan crashes at any time: for a moment after their restart they hold nothing.
+/// Returns the peers that the plan crashes. They briefly hold no messages after a restart.
 fn crashed(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
     let of = |fault: &Fault| match fault {
         Fault::Crash { peers: who } => who.resolve(seed, peers),
@@ -59,7 +59,7 @@ fn peers_hold_only_what_was_created_and_forget_nothing() {
                 break;
             }
         }
-        // At the end also those that crashed hold everything that they wrote.
+        // At the end, even restarted peers hold all the messages that they created.
         match wrong(&case, &run, &BTreeSet::new(), &mut vec![0; case.peers as usize]) {
             Some(wrong) => Verdict::Fails(format!("at the end: {wrong}")),
             None => Verdict::Holds,

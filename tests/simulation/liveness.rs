@@ -24,7 +24,7 @@ fn flood_completes_whatever_went_wrong_once_it_is_mended() {
     });
 }
 
-/// What explore and shrink are for: without anti-entropy, what is lost stays lost.
+/// Without anti-entropy, lost messages are never repaired.
 #[test]
 fn a_planted_bug_is_found_and_made_small() {
     let values = json!({"anti_entropy": false});

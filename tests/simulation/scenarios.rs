@@ -55,8 +55,8 @@ fn a_one_way_cut_lets_the_other_way_pass() {
     assert_eq!(held(&run, 2).len(), 1, "what peer 1 sends does not");
 }
 
-/// Six peers with three messages each. Peer 1 is alone until 6 s, so that the run goes on; peer 4 learns all
-/// others, is alone from 1 s on, crashes at 2 s and restarts at 3 s with its disk as said.
+/// Six peers with three messages each. Peer 1 is isolated until 6 s, which keeps the run going. Peer 4 receives the
+/// other messages, is isolated from 1 s, crashes at 2 s, and restarts at 3 s with the given `disk`.
 fn crash_of_peer_4(seed: u64, disk: DiskFate) -> Case {
     let mut case = Case::new(seed, 6, 3);
     let [one, four] = [1, 4].map(|number| Peers::Numbers(vec![number]));

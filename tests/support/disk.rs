@@ -30,6 +30,6 @@ impl<'a> SmallDisk<'a> {
 
 impl Drop for SmallDisk<'_> {
     fn drop(&mut self) {
-        let _ = Command::new("umount").arg("--lazy").arg(self.0).status(); // nothing else could be done
+        let _ = Command::new("umount").arg("--lazy").arg(self.0).status(); // best effort
     }
 }

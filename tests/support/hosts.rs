@@ -24,7 +24,7 @@ pub struct Hosts {
 }
 
 impl Hosts {
-    /// Boots `count` hosts. Without the right to, it reports the test as skipped.
+    /// Boots `count` hosts. Without the necessary privileges, it reports the test as skipped.
     pub fn new(count: usize) -> Option<Self> {
         let folder = folder();
         let prefix = format!("rumormill{}", folder.path().file_name().unwrap().display());
@@ -57,7 +57,7 @@ impl Hosts {
 
     /// Starts a host that is off.
     pub fn boot(&mut self, host: usize) {
-        // The first process reaps orphans, and ends with its standard input, so also when the test is killed.
+        // The init process reaps orphans. It exits when its standard input closes, even if the test is killed.
         let script = format!(
             "hostname h{host} && mount --bind hosts /etc/hosts && mount -t tmpfs run /run && echo up && \
              {{ cat <&3 & wait $!; }} 3<&0"
@@ -75,7 +75,7 @@ impl Hosts {
         self.connect(host, true);
     }
 
-    /// Cuts a host's power: its processes die, and their connections fall silent.
+    /// Simulates a power failure: the host's processes die without closing their connections.
     pub fn power_off(&mut self, host: usize) {
         self.connect(host, false);
         if let Some(mut child) = self.booted[host - 1].take() {
@@ -83,7 +83,7 @@ impl Hosts {
         }
     }
 
-    /// Plugs a host's cable in, or pulls it.
+    /// Connects a host to the bridge, or disconnects it.
     pub fn connect(&self, host: usize, is_plugged: bool) {
         let master = if is_plugged { "master br0" } else { "nomaster" };
         try_ip(&format!("-n {} link set p{host} {master}", self.namespaces[0]));
@@ -109,7 +109,7 @@ impl Hosts {
         command
     }
 
-    /// Runs a shell command line on a host to its end.
+    /// Runs a shell command line on a host, and waits for it.
     pub fn run(&self, host: usize, line: &str) -> Said {
         finish(self.shell(host, line).spawn().unwrap())
     }
@@ -124,7 +124,7 @@ impl Hosts {
         serde_json::from_str(&ready.unwrap_or_else(|| panic!("{line}: {}", self.read(log))).unwrap()).unwrap()
     }
 
-    /// A file in the working directory.
+    /// Reads a file in the working directory.
     pub fn read(&self, name: &str) -> String {
         fs::read_to_string(self.folder().join(name)).unwrap_or_default()
     }

@@ -6,10 +6,10 @@ use std::time::Duration;
 
 use serde_json::Value;
 
-/// An answer.
+/// An HTTP response.
 #[derive(Debug)]
 pub struct Answer {
-    /// The status, for example 200.
+    /// The status code.
     pub status: u16,
     /// The body.
     pub body: String,
@@ -22,7 +22,7 @@ impl Answer {
     }
 }
 
-/// Asks the server at `address`, for example `127.0.0.1:7117`.
+/// Sends a request to the server at `address`, such as `127.0.0.1:7117`.
 pub fn request(address: &str, token: &str, method: &str, path: &str, body: Option<&Value>) -> Answer {
     let mut stream = TcpStream::connect(address).unwrap();
     stream.set_read_timeout(Some(Duration::from_secs(30))).unwrap();

@@ -39,17 +39,17 @@ impl Lab {
         lab
     }
 
-    /// The lab's process.
+    /// The lab's process id.
     pub fn pid(&self) -> u32 {
         self.child.id()
     }
 
-    /// Asks for something.
+    /// Sends a GET request.
     pub fn get(&self, path: &str) -> Answer {
         request(&self.address, &self.token, "GET", path, None)
     }
 
-    /// Asks for something with a JSON body.
+    /// Sends a POST request with a JSON body.
     pub fn post(&self, path: &str, body: &Value) -> Answer {
         request(&self.address, &self.token, "POST", path, Some(body))
     }
@@ -61,7 +61,7 @@ impl Lab {
         answer.json()["run"].as_str().unwrap().to_string()
     }
 
-    /// Waits until a run is as wanted.
+    /// Polls a run until its status satisfies `wanted`, and returns that status.
     pub fn until(&self, run: &str, wanted: impl Fn(&Value) -> bool) -> Value {
         let mut last = Value::Null;
         let found = eventually(Duration::from_secs(60), || {
@@ -71,13 +71,13 @@ impl Lab {
         found.unwrap_or_else(|| panic!("the run never came to be as wanted: {last:#}"))
     }
 
-    /// Ends the lab as Ctrl-C does, and waits for it.
+    /// Sends SIGINT, and waits for the lab to exit.
     pub fn stop(&mut self) -> ExitStatus {
         signal(self.child.id(), "INT");
         eventually(LIMIT, || self.child.try_wait().unwrap()).expect("the lab ends when asked")
     }
 
-    /// Ends the lab without asking.
+    /// Kills the lab with SIGKILL.
     pub fn kill(&mut self) {
         self.child.kill().unwrap();
         self.child.wait().unwrap();
@@ -86,19 +86,19 @@ impl Lab {
 
 impl Drop for Lab {
     fn drop(&mut self) {
-        // Both fail when it has ended already.
+        // Errors mean that it has already exited.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// Reads what the lab prints to its end, and sends on the address that it names.
+/// Copies the lab's output to the test's, and sends each URL in it to `found`.
 fn watch(output: impl Read + Send + 'static, found: mpsc::Sender<String>) {
     thread::spawn(move || {
         for line in BufReader::new(output).lines().map_while(Result::ok) {
             println!("lab: {line}");
             if let Some(address) = line.split_whitespace().find(|word| word.starts_with("http://")) {
-                let _ = found.send(address.to_string()); // nobody listens after the first
+                let _ = found.send(address.to_string()); // only the first URL is received
             }
         }
     });

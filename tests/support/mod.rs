@@ -16,13 +16,13 @@ use std::time::{Duration, Instant};
 
 use serde_json::Value;
 
-/// No command in these tests takes longer, or it hangs.
+/// The timeout after which a command is considered hung.
 const LIMIT: Duration = Duration::from_secs(280);
 
-/// What a finished command said.
+/// The exit code and output of a finished command.
 #[derive(Debug)]
 pub struct Said {
-    /// The exit code; none when a signal ended it.
+    /// The exit code, or `None` if a signal killed the process.
     pub code: Option<i32>,
     /// Standard output.
     pub out: String,
@@ -31,19 +31,19 @@ pub struct Said {
 }
 
 impl Said {
-    /// The one JSON document on standard output.
+    /// Parses standard output as one JSON document.
     pub fn json(&self) -> Value {
         serde_json::from_str(&self.out).unwrap_or_else(|error| panic!("{error} in the output of {self:#?}"))
     }
 
-    /// Checks the exit code, and shows everything when it is another.
+    /// Asserts the exit code, and prints all output on a mismatch.
     #[track_caller]
     pub fn expect(self, code: i32) -> Self {
         assert_eq!(self.code, Some(code), "{self:#?}");
         self
     }
 
-    /// Checks that standard error says all of this.
+    /// Asserts that standard error contains all of `words` and no panic.
     #[track_caller]
     pub fn complains(self, words: &[&str]) -> Self {
         for word in words {
@@ -54,12 +54,12 @@ impl Said {
     }
 }
 
-/// The folder of the checkout.
+/// The root of the checkout.
 pub fn root() -> &'static Path {
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
-/// The binary under test, to be run in this folder.
+/// Returns a command that runs the binary under test in this folder.
 pub fn rumormill(folder: &Path) -> Command {
     let mut command = Command::new(env!("CARGO_BIN_EXE_rumormill"));
     command.current_dir(folder).env("NO_COLOR", "1").env_remove("RUST_LOG").env_remove("RUST_BACKTRACE");
@@ -68,14 +68,14 @@ pub fn rumormill(folder: &Path) -> Command {
     command
 }
 
-/// Runs the binary in this folder to its end.
+/// Runs the binary in this folder, and waits for it.
 pub fn run<I: AsRef<OsStr>>(folder: &Path, arguments: impl IntoIterator<Item = I>) -> Said {
     let mut command = rumormill(folder);
     command.args(arguments);
     finish(command.spawn().unwrap())
 }
 
-/// Waits for a started command to end, and reads all that it says.
+/// Waits for a child process to exit, and collects its output.
 pub fn finish(mut child: Child) -> Said {
     let read = |mut pipe: Box<dyn Read + Send>| {
         thread::spawn(move || {
@@ -98,7 +98,7 @@ pub fn finish(mut child: Child) -> Said {
     }
 }
 
-/// Tries until there is a value or the time is over.
+/// Retries `attempt` until it returns a value or `limit` has passed.
 pub fn eventually<T>(limit: Duration, mut attempt: impl FnMut() -> Option<T>) -> Option<T> {
     let start = Instant::now();
     loop {
@@ -112,7 +112,7 @@ pub fn eventually<T>(limit: Duration, mut attempt: impl FnMut() -> Option<T>) ->
     }
 }
 
-/// A folder of this test alone, removed with the value.
+/// Creates a temporary directory that is removed on drop.
 pub fn folder() -> tempfile::TempDir {
     tempfile::tempdir().unwrap()
 }

@@ -3,7 +3,7 @@
 use std::fs;
 use std::process::Command;
 
-/// The processes that this one started.
+/// Returns the child processes of `pid`.
 pub fn children(pid: u32) -> Vec<u32> {
     let mut children = Vec::new();
     let Ok(tasks) = fs::read_dir(format!("/proc/{pid}/task")) else { return children };
@@ -15,15 +15,15 @@ pub fn children(pid: u32) -> Vec<u32> {
     children
 }
 
-/// Is there a process of this number that still runs (not only waits for its parent to take notice)?
+/// Whether the process exists and is not a zombie.
 pub fn alive(pid: u32) -> bool {
     let Ok(stat) = fs::read_to_string(format!("/proc/{pid}/stat")) else { return false };
-    // The state stands after the program's name, which is in parentheses and may hold anything.
+    // The state follows the program's name, which is in parentheses and may contain any character.
     let state = stat.rsplit_once(')').and_then(|(_, rest)| rest.split_whitespace().next());
     !matches!(state, Some("Z" | "X") | None)
 }
 
-/// Is this process our program, running as a peer?
+/// Whether the process was started with the subcommand `peer`.
 pub fn is_peer(pid: u32) -> bool {
     let words = fs::read(format!("/proc/{pid}/cmdline")).unwrap_or_default();
     words.split(|&byte| byte == 0).nth(1) == Some(b"peer")
@@ -35,7 +35,7 @@ pub fn has_socket(pid: u32) -> bool {
     files.filter_map(|file| fs::read_link(file.path()).ok()).any(|file| file.to_string_lossy().starts_with("socket:"))
 }
 
-/// Sends a signal, for example `KILL`. Whoever is to be killed may be dying already, of an earlier one.
+/// Sends a signal such as `KILL`. Killing a process that has already exited is not an error.
 pub fn signal(pid: u32, name: &str) {
     let status = Command::new("kill").args([&format!("-{name}"), &pid.to_string()]).status().unwrap();
     assert!(status.success() || name == "KILL" && !alive(pid), "kill -{name} {pid}: {status}");

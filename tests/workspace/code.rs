@@ -1,18 +1,18 @@
-//! Finding and reading the project's files.
+//! Finds and reads the project's files.
 
 use std::fs;
 use std::path::{Path, PathBuf};
 
-/// The folder of the checkout.
+/// The root of the checkout.
 pub fn root() -> &'static Path {
     // This file is built as part of crates/rumormill.
     Path::new(env!("CARGO_MANIFEST_DIR")).ancestors().nth(2).unwrap()
 }
 
-/// Folders with what is built, installed or recorded.
+/// Folders with build output, installed packages or recordings.
 const NOT_OURS: [&str; 6] = ["target", "node_modules", ".git", "dist", "runs", "corpus"];
 
-/// Every file below `folder` whose name ends with one of `endings`, sorted; their path from the checkout.
+/// Returns the files below `folder` whose names end with one of `endings`, sorted and relative to the checkout.
 pub fn files(folder: &str, endings: &[&str]) -> Vec<PathBuf> {
     let mut files = Vec::new();
     let mut folders = vec![root().join(folder)];
@@ -36,13 +36,11 @@ pub fn files(folder: &str, endings: &[&str]) -> Vec<PathBuf> {
     files
 }
 
-/// The text of a file.
 pub fn text(file: &Path) -> String {
     fs::read_to_string(root().join(file)).unwrap_or_else(|error| panic!("{}: {error}", file.display()))
 }
 
-/// The code of a Rust file that is part of the product, with its line numbers: without comments, and
-/// without the tests that close it.
+/// Returns the numbered lines of a Rust file, without comments and without the trailing test module.
 pub fn product_code(text: &str) -> Vec<(usize, &str)> {
     let mut code = Vec::new();
     for (index, line) in text.lines().enumerate() {

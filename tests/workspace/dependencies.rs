@@ -33,7 +33,7 @@ const EMBEDDED: (&str, &str) = ("systems/store/protocol", "systems/raft/protocol
 /// Libraries with I/O or unseeded randomness.
 const RUNTIMES: [&str; 6] = ["tokio", "mio", "quinn", "rand", "getrandom", "tracing"];
 
-/// May the product code of the crate in folder `from` depend on the crate in folder `to`?
+/// Whether the crate in folder `from` may have a non-dev dependency on the crate in folder `to`.
 fn is_allowed(from: &str, to: &str) -> bool {
     match (&from.split('/').collect::<Vec<_>>()[..], &to.split('/').collect::<Vec<_>>()[..]) {
         (["crates", "rumormill"], _) => true,

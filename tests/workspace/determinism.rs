@@ -3,7 +3,7 @@
 use crate::code::{files, product_code, text};
 use crate::dependencies::packages;
 
-/// What their code may not say, and why.
+/// Banned identifiers, each with the reason.
 const BANNED: [(&str, &str); 29] = [
     ("std::time::Instant", "reads the wall clock; use cx.now"),
     ("time::SystemTime", "reads the wall clock; use cx.now"),
@@ -36,7 +36,7 @@ const BANNED: [(&str, &str); 29] = [
     ("as *const", "addresses differ from run to run"),
 ];
 
-/// The exceptions, which cannot affect a run: (file, what it may say nevertheless).
+/// Exceptions that cannot affect a run: a file, and the banned identifier that it may use.
 const ALLOWED: [(&str, &str); 6] = [
     ("crates/sim/src/engine/threads.rs", "std::thread"),
     ("crates/sim/src/explore.rs", "std::thread"),
@@ -46,7 +46,7 @@ const ALLOWED: [(&str, &str); 6] = [
     ("crates/sim/src/panics.rs", "std::env::var"),
 ];
 
-/// The places in a Rust file that break a ban, as `line: why`.
+/// Returns the line number, identifier and reason of each use of a banned identifier in a Rust file.
 fn violations(text: &str) -> Vec<(usize, &'static str, &'static str)> {
     let mut found = Vec::new();
     let mut block = String::new(); // the open `use std::…::{`, when it spans lines
@@ -65,7 +65,7 @@ fn violations(text: &str) -> Vec<(usize, &'static str, &'static str)> {
     found
 }
 
-/// Does the code say the word, from the start of an identifier on?
+/// Whether `code` contains `word` at identifier boundaries.
 fn says(code: &str, word: &str) -> bool {
     code.match_indices(word).any(|(at, _)| {
         let before = code[..at].chars().next_back();
@@ -76,7 +76,7 @@ fn says(code: &str, word: &str) -> bool {
     })
 }
 
-/// `use a::{b, c};` as `a::b a::c`, so that both are found.
+/// Expands `use a::{b, c};` to `a::b a::c`, so that both paths can be matched.
 fn expand(statement: &str) -> String {
     let Some(imported) = statement.trim_start_matches("pub ").strip_prefix("use ") else {
         return statement.to_string();

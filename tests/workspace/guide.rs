@@ -1,10 +1,10 @@
-//! The guide shows what there is.
+//! The manual is consistent with the code.
 
 use std::path::Path;
 
 use crate::code::text;
 
-/// The first block of Rust in a text of Markdown.
+/// Returns the first Rust block in a Markdown text.
 fn first_block(markdown: &str) -> String {
     let (_, rest) = markdown.split_once("```rust").unwrap();
     let (_, rest) = rest.split_once('\n').unwrap();

@@ -1,4 +1,4 @@
-//! Every published crate is complete by itself. `cargo xtask package` also packages and installs them.
+//! Every published crate is self-contained. `cargo xtask package` also packages and installs them.
 
 use std::path::Path;
 

@@ -1,4 +1,4 @@
-//! Files that a person can read: not too long, true to their links, and without the paths of a machine.
+//! Source hygiene: file length, file headers, Markdown links, and no machine-specific paths.
 
 use std::path::{Component, Path, PathBuf};
 
@@ -21,7 +21,7 @@ fn no_file_is_too_long() {
 
 #[test]
 fn no_file_names_the_machine_it_was_written_on() {
-    // Put together here, so that this file does not name them.
+    // The paths are split so that this file passes its own check.
     let paths = [["/wo", "rk/"], ["/ho", "me/"], ["/ro", "ot/"]].map(|parts| parts.concat());
     let mut found = Vec::new();
     for file in files("", &CODE) {
@@ -40,12 +40,12 @@ fn every_rust_file_says_what_it_is() {
     assert!(silent.is_empty(), "no //! at the head of {silent:?}");
 }
 
-/// The targets of the links in a text of Markdown.
+/// Returns the link targets in a Markdown text.
 fn links(text: &str) -> Vec<&str> {
     text.split("](").skip(1).filter_map(|rest| rest.split([')', ' ', '\n']).next()).collect()
 }
 
-/// The path without `.` and `..`.
+/// Resolves `.` and `..` lexically.
 fn normal(path: &Path) -> PathBuf {
     let mut normal = PathBuf::new();
     for part in path.components() {
@@ -58,7 +58,7 @@ fn normal(path: &Path) -> PathBuf {
     normal
 }
 
-/// The heading as the name that a link after `#` uses.
+/// Converts a heading to its URL fragment.
 fn anchor(heading: &str) -> String {
     let kept: String = heading.chars().filter(|c| c.is_alphanumeric() || matches!(c, ' ' | '-' | '_')).collect();
     kept.trim().to_lowercase().replace(' ', "-")

@@ -1,4 +1,4 @@
-//! What a protocol's file needs: `use rumormill::prelude::*;`.
+//! The imports that most protocols need: `use rumormill::prelude::*;`.
 
 pub use rumormill_core::coverage::Coverage;
 pub use rumormill_core::property::{Monitor, Property};

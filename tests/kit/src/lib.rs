@@ -27,7 +27,7 @@ pub fn skip(reason: &str) {
     }
 }
 
-/// Is this `cargo xtask test --full`?
+/// Whether the tests run under `cargo xtask test --full`.
 #[must_use]
 pub fn is_full() -> bool {
     std::env::var_os("RUMORMILL_FULL").is_some()

@@ -8,8 +8,8 @@ const PAIRS: u32 = 500;
 
 /// A loopback address that is free for TCP and UDP, and reserved until this process ends.
 ///
-/// Binding port 0 and closing the socket would not do: the system may assign that port again before the server binds it.
-/// Holding the UDP port above keeps other tests away.
+/// Binding port 0 and closing the socket is racy: the system may reassign the port before the server binds it.
+/// Instead, the next higher UDP port stays bound as a lock against other tests.
 #[must_use]
 pub fn reserve_address() -> SocketAddr {
     let reserve = |port: u16| {
@@ -21,7 +21,7 @@ pub fn reserve_address() -> SocketAddr {
             address
         })
     };
-    // Starting elsewhere in each process avoids ports that a server of the previous test is still closing.
+    // Each process starts at a different offset, to avoid ports that the previous test's server is still closing.
     let pairs = (0..PAIRS).map(|nth| (std::process::id() * 7 + nth) % PAIRS);
     pairs.map(|pair| FIRST + 2 * pair as u16).find_map(reserve).expect("a free port from 10000 to 10999")
 }

@@ -1,4 +1,4 @@
-//! A world for any protocol: peers on a usual network, their parameters, and what happens to them when.
+//! A builder of simulation scenarios for any protocol: peers, parameters, network and faults.
 
 use std::collections::BTreeMap;
 use std::time::Duration;
@@ -7,7 +7,7 @@ use rumormill_core::plan::{Conditions, Fault, Latency, Network, Peers, Plan, Tim
 use rumormill_core::{Parameters, Topology, Value};
 use rumormill_sim::{Checks, Settings, Simulate, Simulation, StopRule};
 
-/// Peers, and what happens to them.
+/// A simulation scenario.
 pub struct World {
     /// The seed of the run.
     pub seed: u64,
@@ -27,35 +27,35 @@ impl World {
         Self { seed, peers, parameters: parameters.into(), plan: Plan { network, ..Plan::default() } }
     }
 
-    /// With a parameter that counts something.
+    /// Sets a count parameter.
     pub fn with(self, name: &str, count: u64) -> Self {
         self.set(name, Value::Count(count))
     }
 
-    /// With a parameter that is a text.
+    /// Sets a text parameter.
     pub fn text(self, name: &str, text: &str) -> Self {
         self.set(name, Value::Text(text.into()))
     }
 
-    /// With a parameter of any type.
+    /// Sets a parameter of any type.
     pub fn set(mut self, name: &str, value: Value) -> Self {
         self.parameters.insert(name.into(), value);
         self
     }
 
-    /// So many milliseconds after the beginning, this happens.
+    /// Schedules a fault `ms` milliseconds after the start.
     pub fn at(mut self, ms: u64, fault: Fault) -> Self {
         self.plan.faults.push(Timed { at: Duration::from_millis(ms), fault });
         self
     }
 
-    /// Its run at the beginning, with all properties of the protocol. Every eighth seed encodes all messages, too.
+    /// Creates a simulation that checks all of the protocol's properties. Every eighth seed also checks the codec.
     pub fn simulation<P: Simulate>(self, seconds: u64, stop: StopRule) -> Simulation<P> {
         let (settings, checks) = (self.settings(seconds, stop), Checks::new(P::properties()));
         Simulation::checked_only(P::config(&settings.parameters).unwrap(), settings, &checks).unwrap()
     }
 
-    /// The settings of its run.
+    /// Returns the simulator settings.
     pub fn settings(self, seconds: u64, stop: StopRule) -> Settings {
         Settings {
             topology: Topology::Full,
@@ -68,7 +68,7 @@ impl World {
         }
     }
 
-    /// Runs it for so long; what is wrong then.
+    /// Simulates `seconds` of virtual time, and returns the violations.
     pub fn judge<P: Simulate>(self, seconds: u64) -> Vec<String> {
         let seed = self.seed;
         let report = self.simulation::<P>(seconds, StopRule::TimeLimit).run();
@@ -77,7 +77,7 @@ impl World {
     }
 }
 
-/// The peer of this number.
+/// Selects a single peer.
 pub fn one(number: u32) -> Peers {
     Peers::Numbers(vec![number])
 }

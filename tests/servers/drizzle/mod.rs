@@ -11,11 +11,11 @@ use rumormill_dht_service::drizzle::{DrizzleError, LocalPort};
 use crate::support::{eventually, folder, root, run};
 use nodes::{Ours, Theirs, tell};
 
-/// How long a ring may take to close around a node that died.
+/// The time allowed for the ring to repair itself after a node crashes.
 const HEALED_WITHIN: Duration = Duration::from_secs(30);
 
-/// 24 ports from the beginning of a thousand on, and those 10,000 further, for one test at a time: below those that the
-/// system gives to connections. There are ten such thousands; an eleventh would be the first one's ports further on.
+/// An exclusive claim on 24 ports from a multiple of 1,000, and on those 10,000 higher, all below the ephemeral range.
+/// There are ten such blocks; an eleventh would collide with the upper ports of the first.
 struct Ports {
     first: u16,
     _claim: TcpListener,
@@ -28,14 +28,14 @@ impl Ports {
         let claim = |first| Some(Self { first, _claim: TcpListener::bind(("127.0.0.1", first + 999)).ok()? });
         let begin = std::process::id() as u16 % 10;
         let mut thousands = (0..10).map(|nth| 11_000 + (begin + nth) % 10 * 1_000).cycle();
-        // Somebody who listens there and is no node would have BitDrizzle wait for ever.
+        // A listener on these ports that is not a node would make BitDrizzle hang.
         let claimed =
             eventually(Duration::from_secs(60), || claim(thousands.next()?).filter(|ports| is_free(ports.first)));
         claimed.expect("ports that nobody else has")
     }
 
-    /// The last port that is free. BitDrizzle takes the first ones, and later ones while connections to these are
-    /// remembered by the system.
+    /// Returns the highest free port. BitDrizzle takes the lowest ones, and moves up while those have connections in
+    /// `TIME_WAIT`.
     fn free(&self) -> u16 {
         (self.first..self.first + 24).rev().find(|&port| Self::is_free(port)).unwrap()
     }
@@ -86,7 +86,7 @@ fn three_models_of_bitdrizzle_and_three_of_ours_are_one_ring() {
 fn mixed_ring(source: &Path) {
     assert!(source.join("bit_drizzle_cmd_line.py").is_file(), "BitDrizzle is not in {}", source.display());
     let (folder, ports) = (folder(), Ports::claim());
-    // One after the other: it joins whom it finds first, also somebody who is in no network yet.
+    // Start them one at a time: a node joins the first node that it finds, even one that is not in a network yet.
     let mut theirs = vec![Theirs::start(source, ports.first)];
     for _ in 0..2 {
         let mut node = Theirs::start(source, ports.first);
@@ -98,7 +98,7 @@ fn mixed_ring(source: &Path) {
     let mut ours: Vec<Ours> = ours.collect();
     all_count(&mut theirs, &ours, 6);
 
-    // Each writes, by the port that BitDrizzle's command line uses, and each reads.
+    // Every node writes and reads through its local port, as BitDrizzle's command line does.
     let locals: Vec<u16> = theirs.iter().map(Theirs::local).chain(ours.iter().map(Ours::local)).collect();
     let values: Vec<String> = (0..30).map(|nth| format!("value {nth}: as it is")).collect();
     let mut keys = Vec::new();
@@ -111,7 +111,7 @@ fn mixed_ring(source: &Path) {
     all_read(&mut theirs, &ours, &all);
     in_pieces(theirs[1].local());
 
-    // One of each leaves. What a node of BitDrizzle has is gone with it: it hands nothing over.
+    // One node of each kind leaves. A BitDrizzle node does not hand off its values, so they are lost.
     let left: Vec<_> = all.into_iter().filter(|(key, _)| owner(&ours[0], key) != theirs[2].port()).collect();
     assert_eq!(theirs[2].say("LN"), "Left network");
     drop(theirs.remove(2));
@@ -119,7 +119,7 @@ fn mixed_ring(source: &Path) {
     all_count(&mut theirs, &ours, 4);
     all_read(&mut theirs, &ours, &left);
 
-    // One of each dies. What ours had lives on in its copies.
+    // One node of each kind crashes. Our node's values survive on their replicas.
     let left: Vec<_> = left.into_iter().filter(|(key, _)| owner(&ours[0], key) != theirs[1].port()).collect();
     drop(theirs.remove(1));
     counts(&ours[0], 3);
@@ -127,12 +127,12 @@ fn mixed_ring(source: &Path) {
     assert!(copied.is_some(), "the next node does not get its copies");
     ours.remove(1).kill();
     counts(&ours[0], 2);
-    // BitDrizzle goes on asking the node by which it once came in; looking for the network anew gives it another.
+    // BitDrizzle keeps using the node through which it joined. Searching for the network again selects a live one.
     assert!(theirs[0].say("FN").starts_with("Found network at: 127.0.0.1,"));
     all_read(&mut theirs, &ours, &left);
 }
 
-/// A long text goes through a node of BitDrizzle in pieces that it takes; what it would cut is refused.
+/// Writes a long text through a BitDrizzle node in pieces that fit. Text that the node would truncate is rejected.
 fn in_pieces(local: u16) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
@@ -143,13 +143,13 @@ fn in_pieces(local: u16) {
     });
 }
 
-/// The port of the node that has this key.
+/// Returns the port of the node that owns this key.
 fn owner(asked: &Ours, key: &str) -> u16 {
     let node = tell(asked.local(), &format!("LOOKUP|{key}"));
     node.split(',').nth(1).unwrap().parse().unwrap()
 }
 
-/// Whether the next node has a copy of all values that are this one's.
+/// Whether this node's successor has replicas of all the values that this node owns.
 fn is_copied(node: &Ours, values: &[(&String, &String)]) -> bool {
     let status = tell(node.local(), "GET_NET_STAT|CSV");
     let next = status.rsplit(',').next().unwrap().parse().unwrap();
@@ -157,7 +157,7 @@ fn is_copied(node: &Ours, values: &[(&String, &String)]) -> bool {
     own.all(|(key, value)| tell(next, &format!("READ_DATA|{key}|127.0.0.1|1")) == **value)
 }
 
-/// This node counts so many nodes, at the latest when the ring has closed around the dead.
+/// Waits until this node reports a ring of `count` nodes.
 #[track_caller]
 fn counts(node: &Ours, count: usize) {
     let expected = format!("Total nodes in network: {count}");

@@ -14,10 +14,10 @@ use serde_json::Value;
 use crate::support::processes::signal;
 use crate::support::{eventually, folder, rumormill};
 
-/// Nothing takes longer, or it hangs.
+/// The timeout after which a node is considered hung.
 const LIMIT: Duration = Duration::from_secs(30);
 
-/// What BitDrizzle's command line says when it waits for a command.
+/// The prompt of BitDrizzle's command line.
 const PROMPT: &str = "Enter a command or type H for help: ";
 
 /// Sends a command to a node's local port, as BitDrizzle's command line does, and returns the answer.
@@ -31,27 +31,27 @@ pub fn tell(port: u16, command: &str) -> String {
     String::from_utf8(bytes[..count].to_vec()).unwrap()
 }
 
-/// The hash of a value as text.
+/// Returns a value's key, as text.
 pub fn md5(value: &str) -> String {
     rumormill_dht_service::drizzle::Key::of(value).to_string()
 }
 
-/// A node of ours.
+/// A Rumormill node.
 pub struct Ours {
     child: Child,
-    /// The line of `--json`.
+    /// The JSON line that it printed when ready.
     pub line: Value,
 }
 
 impl Ours {
-    /// Starts one at this port, and has it join the ring of the node at that one.
+    /// Starts a node on `port`, which joins the ring of the node on port `join`.
     pub fn start(folder: &Path, port: u16, join: Option<u16>) -> Self {
         let mut command = rumormill(folder);
         command.args(["ring", "node", "--wire", "bitdrizzle", "--json", "--listen", &format!("127.0.0.1:{port}")]);
         command.args(join.map(|port| format!("--join=127.0.0.1:{port}")));
         let mut child = command.stderr(Stdio::inherit()).spawn().unwrap();
         let mut line = String::new();
-        // A node that does not join says so within some seconds, and ends.
+        // A node that cannot join exits within seconds, so this read does not hang.
         BufReader::new(child.stdout.take().unwrap()).read_line(&mut line).unwrap();
         Self { child, line: serde_json::from_str(&line).expect("a node that is ready") }
     }
@@ -66,13 +66,13 @@ impl Ours {
         self.line["local"].as_str().unwrap().rsplit_once(':').unwrap().1.parse().unwrap()
     }
 
-    /// Asks it to leave, and waits until it has.
+    /// Asks the node to leave, and waits for it to exit.
     pub fn stop(mut self) -> ExitStatus {
         signal(self.child.id(), "INT");
         eventually(LIMIT, || self.child.try_wait().unwrap()).expect("it ends")
     }
 
-    /// Ends it without a word.
+    /// Kills the node by dropping it.
     pub fn kill(self) {}
 }
 
@@ -83,7 +83,7 @@ impl Drop for Ours {
     }
 }
 
-/// A node of BitDrizzle with its command line.
+/// A BitDrizzle node, driven through its command line.
 pub struct Theirs {
     child: Child,
     input: ChildStdin,
@@ -93,7 +93,7 @@ pub struct Theirs {
 }
 
 impl Theirs {
-    /// Starts one in the first free port of 24 from this one on, from a copy of its source with settings of its own.
+    /// Starts a node on the first free one of the 24 ports from `first`, in a copy of its source with its own settings.
     pub fn start(source: &Path, first: u16) -> Self {
         let folder = folder();
         copy(source, folder.path());
@@ -111,7 +111,7 @@ impl Theirs {
         thread::spawn(move || answers(output, &tell));
         let mut node = Self { child, input, said, port: 0, _folder: folder };
         node.answer("");
-        // Its command line breaks when it asks its own node too early.
+        // Its command line crashes if it queries the node before the node listens.
         let is_listening = eventually(LIMIT, || node.say("LL").contains("is listening").then_some(()));
         assert!(is_listening.is_some(), "a node of BitDrizzle starts");
         node.port = node.say("RI CSV").split(',').next().unwrap().parse().unwrap();
@@ -148,7 +148,7 @@ impl Drop for Theirs {
     }
 }
 
-/// Tells what is printed between prompts.
+/// Sends the output between consecutive prompts to the channel.
 fn answers(mut output: impl Read, tell: &mpsc::Sender<String>) {
     let (mut bytes, mut piece) = (Vec::new(), [0; 4_096]);
     while let Ok(count @ 1..) = output.read(&mut piece) {
@@ -156,12 +156,12 @@ fn answers(mut output: impl Read, tell: &mpsc::Sender<String>) {
         while let Some(at) = bytes.windows(PROMPT.len()).position(|window| window == PROMPT.as_bytes()) {
             let said = String::from_utf8_lossy(&bytes[..at]).trim_end_matches('\n').to_string();
             bytes.drain(..at + PROMPT.len());
-            let _ = tell.send(said); // nobody listens any more when the test is over
+            let _ = tell.send(said); // the receiver is gone after the test
         }
     }
 }
 
-/// Copies the Python files of a folder, and of those in it.
+/// Copies the Python files of a folder recursively.
 fn copy(from: &Path, to: &Path) {
     fs::create_dir_all(to).unwrap();
     for entry in fs::read_dir(from).unwrap().map(Result::unwrap) {

@@ -46,7 +46,7 @@ pub(super) fn await_ring(nodes: &[Node]) {
     assert!(eventually(TIMEOUT, || nodes.iter().all(knows_all).then_some(())).is_some(), "the ring does not form");
 }
 
-/// Reads every key until it answers. A key may be unavailable meanwhile, but never missing.
+/// Reads every key, retrying while it is unavailable. A key must never be reported missing.
 fn check(node: &Node, when: &str) {
     for key in 0..KEYS {
         let answer = eventually(TIMEOUT, || {

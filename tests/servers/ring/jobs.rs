@@ -43,7 +43,7 @@ fn the_result_equals_a_local_run_also_when_nodes_hang_or_die() {
         let local = run(folder, ["ring", "map", &job, "text", "--local", "--json", "--split", split]).expect(0).json();
         assert_eq!(local["results"], counts(&text));
     }
-    // The node that is asked runs no task itself.
+    // The node that receives the job runs no task itself.
     let asked = Node::start(folder, &[]);
     let mut workers = [(); 2].map(|()| Some(Node::start(folder, &["--allow-jobs", "--join", asked.address()])));
     let is_whole = |node: &Node| ring(folder, node, &["size"]).json()["nodes"] == 3;

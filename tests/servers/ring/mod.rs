@@ -28,7 +28,7 @@ use crate::support::processes::{alive, signal};
 use crate::support::{eventually, finish, folder, rumormill, run};
 use prompt::Prompt;
 
-/// Values that have broken others: none, long, with what separates fields elsewhere, and letters of several bytes.
+/// Edge-case values that have broken other systems: empty, long, with field separators, and multi-byte text.
 fn values() -> Vec<Vec<u8>> {
     let mut rng = Rng::new(7);
     let long = (0..1 << 17).flat_map(|_| rng.next_u64().to_le_bytes()).collect();
@@ -36,7 +36,7 @@ fn values() -> Vec<Vec<u8>> {
     texts.map(|text| text.as_bytes().to_vec()).into_iter().chain([long]).collect()
 }
 
-/// The address of the node that a prompt asks.
+/// Returns the HTTP address of the node that the prompt uses.
 fn http(prompt: &mut Prompt) -> String {
     let (info, _) = prompt.say("RI FULL");
     info.lines().find_map(|line| line.strip_prefix("http")).unwrap().trim().to_string()
@@ -50,7 +50,7 @@ fn a_session_with_24_nodes() {
     assert_eq!(prompt.say("sz").0, "24 nodes");
     owners_are_right(&http(&mut prompt));
 
-    // Each value comes back under the hash of its bytes, from whichever node has it.
+    // Each value is stored under its content hash, and is read back from whichever node holds it.
     let written: Vec<(String, Vec<u8>)> = (0..)
         .zip(values())
         .map(|(nth, value)| {
@@ -71,7 +71,7 @@ fn a_session_with_24_nodes() {
     };
     all_are_there(&mut prompt, "at first");
 
-    // Any two of them die at the same moment; the first one is who is asked.
+    // Kill two nodes at once, including the one that the prompt uses.
     let (nodes, _) = prompt.say("LL");
     let pids: Vec<u32> = nodes.lines().map(|line| line.rsplit(' ').next().unwrap().parse().unwrap()).collect();
     assert_eq!(pids.len(), 24);
@@ -88,7 +88,7 @@ fn a_session_with_24_nodes() {
     assert!(left.is_some(), "nodes stay behind");
 }
 
-/// A node finds the owners of a thousand keys, as everybody can work them out who knows all nodes.
+/// Checks the lookups of 1,000 random keys against the owners computed from the full membership.
 fn owners_are_right(http: &str) {
     let address = http.trim_start_matches("http://");
     let get = |path: &str| request(address, "", "GET", path, None).json();
@@ -128,7 +128,7 @@ fn a_script_counts_small_rings_and_keeps_pieces() {
     assert_eq!(said.out.matches(&"0123456789".repeat(300)).count(), 2, "{said:#?}");
 }
 
-/// A node as a process.
+/// A ring node process.
 struct Node {
     child: Child,
     line: Value,
@@ -225,7 +225,6 @@ fn folders_go_to_one_node_and_come_from_another_that_was_killed_and_came_back() 
     assert_eq!(here(&two, &["get", key, "--output", "copy"]).expect(0).json()["files"], 0);
 }
 
-/// The same in a program: nodes find what others wrote, and who leaves hands over.
 #[test]
 fn nodes_in_a_program() {
     let folder = folder();
@@ -259,7 +258,6 @@ fn nodes_in_a_program() {
     });
 }
 
-/// Only who was invited comes, for as long as that is not taken back.
 #[test]
 fn a_closed_ring() {
     let folder = folder();
@@ -275,7 +273,7 @@ fn a_closed_ring() {
         ring(&two, refused).expect(1).complains(&["grants write permission, but this needs admin permission"]);
     }
 
-    // What one node signs another one reads, and cannot replace.
+    // Another node can read a signed value, but cannot overwrite it.
     fs::write(folder.path().join("page"), "signed").unwrap();
     let put = ring(&one, &["put", "page", "--sign", "page"]).expect(0).json();
     let key = put["key"].as_str().unwrap();
@@ -283,7 +281,7 @@ fn a_closed_ring() {
     ring(&two, &["get", key, "--output", "copy"]).expect(0);
     ring(&two, &["put", "page", "--key", key]).expect(1).complains(&["only the key's author can write it"]);
 
-    // A node that comes back needs no invitation, until it is not wanted any more.
+    // A restarted node needs no new invitation, and stays a member until its invitation is revoked.
     drop(two);
     let two = Node::start(folder.path(), &["--dir", "two"]);
     assert!(eventually(Duration::from_secs(20), || (size(&two) == 2).then_some(())).is_some());
@@ -291,7 +289,6 @@ fn a_closed_ring() {
     assert!(eventually(Duration::from_secs(30), || (size(&one) == 1).then_some(())).is_some(), "it is still there");
 }
 
-/// Nodes on a list talk to each other, and to nobody else.
 #[test]
 fn a_ring_that_goes_by_a_list() {
     let folder = folder();
@@ -339,7 +336,7 @@ fn what_cannot_be_is_refused() {
     ring(&["invite"]).expect(1).complains(&["this ring is open"]);
     ring(&["revoke", "key"]).expect(2).complains(&["a key is 64 hexadecimal digits"]);
 
-    // No page of another site may write, and no name that it has made lead here.
+    // Cross-origin writes and DNS rebinding are rejected.
     let ask = |host: &str, origin: &str| {
         let mut stream = std::net::TcpStream::connect(node.address()).unwrap();
         write!(stream, "PUT /v1/keys/a HTTP/1.0\r\nHost: {host}\r\n{origin}Content-Length: 1\r\n\r\nb").unwrap();

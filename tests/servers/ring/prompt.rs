@@ -9,10 +9,9 @@ use std::time::Duration;
 
 use crate::support::{eventually, rumormill};
 
-/// No command takes longer, or it hangs.
+/// The timeout after which a command is considered hung.
 const LIMIT: Duration = Duration::from_secs(120);
 
-/// A prompt.
 pub struct Prompt {
     child: Child,
     keys: Option<ChildStdin>,
@@ -20,7 +19,6 @@ pub struct Prompt {
 }
 
 impl Prompt {
-    /// Opens one in this folder.
     pub fn open(folder: &Path) -> Self {
         let mut child = rumormill(folder).arg("ring").stdin(Stdio::piped()).stderr(Stdio::inherit()).spawn().unwrap();
         let (keys, out) = (child.stdin.take(), child.stdout.take().unwrap());
@@ -35,7 +33,7 @@ impl Prompt {
         Self { child, keys, said }
     }
 
-    /// Types a command, and returns what it says before the line that tells how long it took, and that line.
+    /// Types a command. Returns its output, and the final line that reports its duration.
     #[track_caller]
     pub fn say(&mut self, command: &str) -> (String, String) {
         writeln!(self.keys.as_mut().unwrap(), "{command}").unwrap();
@@ -49,7 +47,7 @@ impl Prompt {
         }
     }
 
-    /// Leaves, and waits until it has ended.
+    /// Closes the input, and waits for the process to exit.
     #[track_caller]
     pub fn leave(mut self) -> ExitStatus {
         drop(self.keys.take());
@@ -59,13 +57,13 @@ impl Prompt {
 
 impl Drop for Prompt {
     fn drop(&mut self) {
-        // Its nodes go with it.
+        // Its nodes exit with it.
         let _ = self.child.kill();
         let _ = self.child.wait();
     }
 }
 
-/// `12.3 ms`, and what may stand before it.
+/// Whether the line ends with a duration such as `12.3 ms`.
 fn is_time(line: &str) -> bool {
     let last = line.rsplit(", ").next().unwrap_or_default();
     let time = last.rsplit_once(' ').filter(|(_, unit)| ["s", "ms", "µs"].contains(unit));

@@ -58,7 +58,7 @@ fn a_refused_join_gets_its_reason() {
     join(folder, revoked["invitation"].as_str().unwrap(), &[]).complains(&["revoked"]);
     is_counted_and_logged(folder, &one, "revoked", "revoked");
 
-    // A node sees these two itself, and keeps the capability chain that it has.
+    // A node detects these two problems locally, and keeps its existing capability chain.
     let good = invite(&[]);
     drop(Node::start(folder, &["--dir", "two", "--join", good["invitation"].as_str().unwrap()]));
     std::thread::sleep(Duration::from_secs(1));

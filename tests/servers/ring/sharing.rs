@@ -37,7 +37,7 @@ fn who_gets_something_shares_it_too() {
     drop(first);
     get(&third, "three");
 
-    // Back from the dead, a node goes on sharing; and who wants to, stops.
+    // A restarted node resumes sharing, and `unshare` stops it.
     drop(third);
     let third = Node::start(folder.path(), &["--dir", "third"]);
     let shares = |node: &Node| here(node, &["shared"]).expect(0).json()["shared"][0]["is_complete"] == true;

@@ -43,7 +43,7 @@ fn the_template_completes_simulated_and_as_processes() {
     assert!(String::from_utf8_lossy(&by_hand.stderr).contains("run `rumormill` in its folder"));
 }
 
-/// Between them these use timers, the disk, signatures, requests, and properties with a memory.
+/// Together these cases cover timers, the disk, signatures, requests and stateful properties.
 #[test]
 fn runs_have_the_same_digests_and_violations() {
     let raft = "run --peers 3 --entries 3 --nemesis 2s --seed 3";
