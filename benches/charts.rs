@@ -10,7 +10,7 @@ use divan::counter::ItemsCount;
 use rumormill_charts::{Builder, Chart, Machine, State};
 use statig::prelude::IntoStateMachineExt as _;
 
-/// Pairs of events in one sample.
+/// The number of event pairs per sample.
 const PAIRS: u64 = 10_000;
 
 fn main() {
@@ -32,7 +32,7 @@ fn chart() -> Chart<u64> {
     states.into_iter().fold(Chart::build("deep"), Builder::state).begin("left").expect("the states fit together")
 }
 
-/// With the spy and the trace, or without.
+/// Runs with and without instrumentation (spy and trace).
 #[divan::bench(args = [false, true])]
 fn rumormill(bencher: divan::Bencher<'_, '_>, spied_on: bool) {
     let chart = chart();
@@ -59,7 +59,7 @@ fn statig(bencher: divan::Bencher<'_, '_>) {
     assert!(machine.count > 0);
 }
 
-/// The same chart, as statig has it: states are functions.
+/// The same chart in statig, where states are functions.
 mod theirs {
     use statig::prelude::*;
 

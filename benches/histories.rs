@@ -4,15 +4,15 @@
 use rumormill_check::history::{Builder, History, Promise};
 use rumormill_core::Rng;
 
-/// Keys that are written and read.
+/// The number of distinct keys.
 const KEYS: u64 = 32;
 
 fn main() {
     divan::main();
 }
 
-/// Sessions that each read from their own copy of one sequence of writes, some behind others, and write at its
-/// end. It keeps every promise about causality.
+/// Generates a causally consistent history. Each session reads from its own, possibly stale, prefix of one global
+/// sequence of writes, and appends its writes to that sequence.
 fn history(operations: u64, sessions: u64) -> History {
     let mut rng = Rng::new(operations ^ sessions);
     let mut build = Builder::default();
@@ -38,7 +38,7 @@ fn history(operations: u64, sessions: u64) -> History {
     build.history()
 }
 
-/// By the number of sessions.
+/// Checks one consistency guarantee, for several numbers of sessions.
 #[divan::bench(
     args = [10, 100, 1_000],
     consts = [0, 4, 5, 6],

@@ -2,7 +2,7 @@
 
 use std::path::PathBuf;
 
-/// The program that was built beside the bench, or the one that `RUMORMILL_BENCH_PROGRAM` names.
+/// Returns the binary named by `RUMORMILL_BENCH_PROGRAM`, or else the one built next to the benchmark.
 pub fn program() -> PathBuf {
     if let Some(program) = std::env::var_os("RUMORMILL_BENCH_PROGRAM") {
         return program.into();
@@ -14,7 +14,7 @@ pub fn program() -> PathBuf {
     program
 }
 
-/// For how long these processes have used a processor, in nanoseconds, where the system tells.
+/// Returns the total CPU time of these processes in nanoseconds, if the system reports it.
 pub fn busy(pids: &[u32]) -> Option<u64> {
     let of = |pid: &u32| -> Option<u64> {
         let threads = std::fs::read_dir(format!("/proc/{pid}/task")).ok()?;

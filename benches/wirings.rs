@@ -20,14 +20,14 @@ fn main() {
     divan::main();
 }
 
-/// An overlay, and what links cost its first node.
+/// An overlay graph, and the direct link costs of its first node.
 struct Overlay {
     graph: Graph,
     direct: Vec<f64>,
     degree: usize,
 }
 
-/// Nodes at random places of a square, and how many milliseconds one is from another.
+/// Places nodes at random in a square, and returns the delay between two nodes in milliseconds.
 fn square(nodes: usize, rng: &mut Rng) -> impl Fn(usize, usize) -> f64 + use<> {
     let places: Vec<[f64; 2]> = (0..nodes).map(|_| [rng.unit(), rng.unit()]).collect();
     move |one, other| {
@@ -46,7 +46,7 @@ impl Overlay {
             others.retain(|other| *other != node);
             others.sort_by(|one, other| delay(node, *one).total_cmp(&delay(node, *other)));
             others.dedup();
-            // Half of them near, half anywhere.
+            // Half of the links go to the nearest candidates, and half to the farthest.
             let far = others.len().saturating_sub(degree / 2);
             let links = others[..degree.div_ceil(2)].iter().chain(&others[far..]);
             graph.set(node, links.map(|&to| (to, delay(node, to))));
@@ -61,7 +61,7 @@ impl Overlay {
     }
 }
 
-/// Nodes, and how many links one may have.
+/// The arguments are the number of nodes and the maximum degree.
 #[divan::bench(args = [(50, 3), (295, 8), (1_000, 8), (5_000, 10)], max_time = 20)]
 fn best_response(bencher: divan::Bencher<'_, '_>, (nodes, degree): (usize, usize)) {
     let (overlay, weights) = (Overlay::new(nodes, degree), vec![1.0; nodes]);
@@ -70,7 +70,7 @@ fn best_response(bencher: divan::Bencher<'_, '_>, (nodes, degree): (usize, usize
     bencher.counter(ItemsCount::new(nodes)).bench_local(choose);
 }
 
-/// Nodes that choose once a minute, and look at twenty others each time.
+/// Each node rewires once a minute, from a sample of twenty others.
 #[divan::bench(sample_count = 1, sample_size = 1)]
 fn a_thousand_nodes_for_ten_hours(bencher: divan::Bencher<'_, '_>) {
     let nodes = 1_000;

@@ -23,30 +23,30 @@ use futures_util::FutureExt as _;
 use futures_util::future::BoxFuture;
 use tokio::time::{interval, timeout};
 
-/// How often all is measured.
+/// The number of times that each system is measured.
 const ROUNDS: usize = 5;
 
-/// Messages that are sent one every millisecond, in each round.
+/// The number of messages in each latency measurement.
 const PACED: usize = 1_000;
 
-/// Nothing that is measured takes so long.
+/// The timeout of one measurement.
 const PATIENCE: Duration = Duration::from_secs(30);
 
-/// Says something to whoever hears it.
+/// The publishing side of a system.
 trait Speak: Clone + Send + Sync + 'static {
     fn say(&self, text: String) -> impl Future<Output = Result<()>> + Send;
 }
 
-/// Hears the numbers that were said.
+/// The subscribing side of a system, which returns the number in each message.
 trait Listen: Send {
     fn hear(&mut self) -> impl Future<Output = Result<usize>> + Send;
 }
 
-/// Two programs that are measured.
+/// A connected publisher and subscriber.
 struct Pair<S, L> {
     speaker: S,
     listener: L,
-    /// Messages that are sent as fast as they are taken.
+    /// The number of messages in a throughput measurement.
     many: usize,
 }
 
@@ -56,7 +56,7 @@ struct Row {
     encrypted: &'static str,
     acknowledged: &'static str,
     pair: Box<dyn Measure>,
-    /// Messages a second, and for how long half and nearly all of them were under way, in milliseconds.
+    /// For each round: messages per second, and the p50 and p99 latency in milliseconds.
     figures: Vec<[f64; 3]>,
 }
 
@@ -101,24 +101,24 @@ fn print(rows: &[Row]) {
     }
 }
 
-/// What stands after a message's number.
+/// The padding after a message's number.
 const REST: &str = match str::from_utf8(&[b'.'; 240]) {
     Ok(text) => text,
     Err(_) => panic!("points are text"),
 };
 
-/// 256 bytes that say a number.
+/// Encodes a number as a 256-byte message.
 fn text(number: usize) -> String {
     format!("{number:016}{REST}")
 }
 
-/// The number that a message says.
+/// Decodes the number in a message.
 fn number(text: &str) -> Result<usize> {
     Ok(text.get(..16).context("nobody said this")?.parse()?)
 }
 
 impl<S: Speak, L: Listen> Pair<S, L> {
-    /// Both, once what one says is heard by the other.
+    /// Sends probes until one arrives, and returns the connected pair.
     async fn meet(speaker: S, mut listener: L, many: usize) -> Result<Box<Self>> {
         loop {
             match timeout(Duration::from_millis(100), listener.hear()).await {
@@ -129,14 +129,14 @@ impl<S: Speak, L: Listen> Pair<S, L> {
                 }
             }
         }
-        // More than one may be on its way.
+        // Drain the probes that are still in flight.
         while let Ok(heard) = timeout(Duration::from_millis(500), listener.hear()).await {
             heard?;
         }
         Ok(Box::new(Self { speaker, listener, many }))
     }
 
-    /// How many messages there are in a second.
+    /// Measures the throughput in messages per second.
     async fn burst(&mut self) -> Result<f64> {
         let (begun, speaker, many) = (Instant::now(), self.speaker.clone(), self.many);
         let speaking = tokio::spawn(async move {
@@ -154,7 +154,7 @@ impl<S: Speak, L: Listen> Pair<S, L> {
         Ok(many as f64 / took.as_secs_f64())
     }
 
-    /// For how long messages are under way when there are a thousand a second, in microseconds, sorted.
+    /// Measures latencies at 1,000 messages per second. Returns them sorted, in microseconds.
     async fn pace(&mut self) -> Result<Vec<usize>> {
         let (begun, speaker) = (Instant::now(), self.speaker.clone());
         let speaking = tokio::spawn(async move {

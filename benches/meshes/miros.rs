@@ -5,7 +5,7 @@ use std::process::{Command, Stdio};
 
 const SCRIPT: &str = include_str!("miros.py");
 
-/// Measures it, and says so; or that it is not installed.
+/// Measures and prints the throughput, or reports that miros is not installed.
 pub fn print() {
     let usual = Path::new(env!("CARGO_MANIFEST_DIR")).join("../target/miros/bin/python");
     let python = std::env::var_os("RUMORMILL_MIROS").map_or(usual, Into::into);

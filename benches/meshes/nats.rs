@@ -10,20 +10,20 @@ use futures_util::StreamExt as _;
 
 use super::{Listen, Pair, Row, Speak, number};
 
-/// Where it is: Debian has it where only root looks.
+/// Candidate paths. Debian installs it in `/usr/sbin`, which is only on root's `PATH`.
 const PROGRAMS: [&str; 2] = ["nats-server", "/usr/sbin/nats-server"];
 
-/// So many messages are sent at once: the server keeps 64 MiB for a subscriber, and drops one that needs more.
+/// The size of a burst. The server buffers 64 MiB per subscriber, and disconnects one that needs more.
 const MANY: usize = 200_000;
 
-/// A server on loopback, ended with the value.
+/// A server on loopback, killed on drop.
 pub struct Server {
     child: Child,
     port: u16,
 }
 
 impl Server {
-    /// Starts one; none when it is not installed, which is said.
+    /// Starts a server. If NATS is not installed, prints a note and returns `None`.
     pub async fn start() -> Result<Option<Self>> {
         let port = TcpListener::bind("127.0.0.1:0")?.local_addr()?.port();
         let start = |program| {

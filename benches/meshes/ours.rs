@@ -8,7 +8,7 @@ use serde_json::Value;
 
 use super::{Listen, Pair, Row, Speak, number};
 
-/// Two programs with links to each other, which have this folder for their keys.
+/// Sets up two directly linked endpoints, whose keys are stored in `folder`.
 pub async fn links(folder: &Path) -> Result<Row> {
     let here = ([127, 0, 0, 1], 0).into();
     let first = Links::open(folder.join("first"), here, &[]).await?;

@@ -14,7 +14,7 @@ use super::{Listen, Pair, Row, Speak, number};
 const EXCHANGE: &str = "plain";
 const KEY: &str = "clock";
 
-/// An end of a connection, which closes with it.
+/// A channel that keeps its connection open.
 #[derive(Clone)]
 struct End {
     channel: Channel,

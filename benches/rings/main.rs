@@ -17,10 +17,10 @@ mod processes;
 use std::process::Child;
 use std::time::{Duration, Instant};
 
-/// Nodes of each ring.
+/// The number of nodes in each DHT.
 const NODES: usize = 24;
 
-/// Processes of nodes, ended with the value.
+/// Node processes, killed on drop.
 struct Nodes(Vec<Child>);
 
 impl Drop for Nodes {
@@ -30,21 +30,21 @@ impl Drop for Nodes {
     }
 }
 
-/// So long values are written, at most.
+/// The time limit of the write phase.
 const WRITE_FOR: Duration = Duration::from_secs(10);
 
-/// What was measured of a ring.
+/// The measurements of one DHT.
 struct Figures {
     name: &'static str,
     guarantee: &'static str,
     put: Vec<Duration>,
     get: Vec<Duration>,
     hits: usize,
-    /// Processor time of the nodes for a call, where it is known.
+    /// The nodes' CPU time per call, if known.
     cpu: Option<Duration>,
 }
 
-/// Writes these values to a ring and reads them; nothing when it is not installed.
+/// Writes these values to a DHT and reads them back. Returns `None` if the DHT is not installed.
 type Measure = fn(&[Vec<u8>]) -> Option<Figures>;
 
 fn main() {
@@ -87,12 +87,12 @@ fn main() {
     }
 }
 
-/// A value that no other is like.
+/// Returns a unique 100-byte value.
 fn value(number: usize) -> Vec<u8> {
     format!("{number:0100}").into_bytes()
 }
 
-/// Writes all values, or as many as are written in [`WRITE_FOR`], and reads them in another order.
+/// Writes as many values as [`WRITE_FOR`] allows, and reads them back in a different order.
 fn measure<K>(
     values: &[Vec<u8>],
     mut put: impl FnMut(&[u8]) -> K,
@@ -115,7 +115,7 @@ fn timed<T>(times: &mut Vec<Duration>, call: impl FnOnce() -> T) -> T {
     result
 }
 
-/// In milliseconds.
+/// Returns a percentile in milliseconds.
 fn percentile(times: &[Duration], part: f64) -> f64 {
     let mut times = times.to_vec();
     times.sort_unstable();

@@ -8,7 +8,7 @@ use super::{Figures, NODES, Nodes, processes};
 
 const SCRIPT: &str = include_str!("opendht.py");
 
-/// Debian's own, for which the binding is packaged.
+/// Debian's system interpreter, for which the binding is packaged.
 const PYTHON: &str = "/usr/bin/python3";
 
 pub fn measure(values: &[Vec<u8>]) -> Option<Figures> {

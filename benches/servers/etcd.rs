@@ -7,7 +7,7 @@ use base64::engine::general_purpose::STANDARD as BASE64;
 
 use super::load::{Figures, Load};
 
-/// Measures a server on this port, if it understands such calls: it has no pipelines, counters or hashes.
+/// Measures the server on this port. Returns `None` for pipelines, counters and hashes, which etcd lacks.
 pub fn measure(port: u16, load: Load, calls: u64) -> Option<Figures> {
     let path = match load.call {
         "set" => "put",
@@ -32,7 +32,7 @@ pub fn measure(port: u16, load: Load, calls: u64) -> Option<Figures> {
     Some(Figures { per_second, p99: spans[spans.len() * 99 / 100].as_secs_f64() * 1_000.0, cpu: None })
 }
 
-/// One client's calls, one after the other; how long each took.
+/// Makes one client's calls sequentially, and returns their latencies.
 fn call(url: &str, client: u64, calls: u64) -> Vec<Duration> {
     let agent = ureq::Agent::from(ureq::Agent::config_builder().proxy(None).build());
     let (put, keys) = (url.ends_with("put"), super::keys());
@@ -41,7 +41,7 @@ fn call(url: &str, client: u64, calls: u64) -> Vec<Duration> {
         let value = if put { r#","value":"eHh4""# } else { "" };
         let body = format!(r#"{{"key":"{key}"{value}}}"#);
         let begun = Instant::now();
-        // The answer is read to its end, so that the connection can be used again.
+        // Read the whole response, so that the connection can be reused.
         agent.post(url).send(body).unwrap().body_mut().read_to_string().unwrap();
         begun.elapsed()
     };

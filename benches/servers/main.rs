@@ -55,17 +55,17 @@ fn main() {
     print(&figures, &kinds);
 }
 
-/// How many keys calls are about.
+/// The size of the key space.
 fn keys() -> u64 {
     number("RUMORMILL_BENCH_KEYS", 100_000).max(1)
 }
 
-/// A number from the environment.
+/// Reads a number from an environment variable.
 fn number(name: &str, default: u64) -> u64 {
     std::env::var(name).ok().map_or(default, |text| text.parse().expect("a whole number"))
 }
 
-/// Can it be measured here? Says so if not.
+/// Whether the programs that this server needs are installed. Prints a note if not.
 fn is_there(kind: Kind) -> bool {
     let missing: Vec<&str> = kind.programs().into_iter().filter(|program| !load::can_run(program)).collect();
     if !missing.is_empty() {
@@ -74,7 +74,7 @@ fn is_there(kind: Kind) -> bool {
     missing.is_empty()
 }
 
-/// One row for each load and server, with what it does in relation to our own with the nearest guarantee.
+/// Prints a row for each workload and server, with the ratio to our configuration with the closest guarantee.
 fn print(figures: &BTreeMap<(Load, Kind), Vec<Figures>>, kinds: &[Kind]) {
     println!(
         "{:<5} {:>7} {:>8} {:<18} {:>9} {:>9} {:>8} {:>19}  guarantee",
@@ -99,7 +99,7 @@ fn print(figures: &BTreeMap<(Load, Kind), Vec<Figures>>, kinds: &[Kind]) {
     }
 }
 
-/// Our speed by theirs in the same repeat, for a machine's own changes meanwhile: the median, the least and the most.
+/// Formats the median and range of our throughput over theirs. Repetitions are paired to cancel machine drift.
 fn ratio(ours: &[Figures], theirs: &[Figures]) -> String {
     let pairs = || ours.iter().zip(theirs).map(|(ours, theirs)| ours.per_second / theirs.per_second);
     let (least, most) = (pairs().fold(f64::MAX, f64::min), pairs().fold(0.0, f64::max));

@@ -4,7 +4,7 @@ use std::process::Command;
 
 use super::load::{Figures, Load};
 
-/// Measures a server on this port.
+/// Measures the server on this port.
 pub fn measure(port: u16, load: Load, calls: u64) -> Figures {
     let (clients, pipeline) = (load.clients.to_string(), load.pipeline.to_string());
     let (port, calls) = (port.to_string(), calls.to_string());
@@ -17,7 +17,7 @@ pub fn measure(port: u16, load: Load, calls: u64) -> Figures {
     parse(&text).unwrap_or_else(|| panic!("redis-benchmark of {}: {text}", load.name()))
 }
 
-/// The figures of the only call, by the names in the first line.
+/// Parses the single result row of redis-benchmark's CSV output.
 fn parse(csv: &str) -> Option<Figures> {
     let mut lines = csv.lines().skip_while(|line| !line.starts_with("\"test\""));
     let (names, values) = (lines.next()?, lines.next()?);

@@ -12,10 +12,10 @@ use super::load::{Figures, Load};
 use super::processes::{busy, program};
 use super::{etcd, redis};
 
-/// How long a server may take to come up, or to end.
+/// The timeout for a server to start or exit.
 const PATIENCE: Duration = Duration::from_secs(20);
 
-/// What is measured, so that what is compared is measured one after the other.
+/// A server configuration. Those that are compared are adjacent, so that they are measured close in time.
 #[derive(Clone, Copy, PartialEq, Eq, PartialOrd, Ord)]
 pub enum Kind {
     Fsync,
@@ -28,7 +28,7 @@ pub enum Kind {
 }
 
 impl Kind {
-    /// All, in the order in which they are measured and shown.
+    /// All configurations, in the order in which they are measured and shown.
     pub const ALL: [Self; 7] = [
         Self::Fsync,
         Self::FsyncTwo,
@@ -39,7 +39,7 @@ impl Kind {
         Self::RedisEverysec,
     ];
 
-    /// What it needs.
+    /// The programs that must be installed.
     pub fn programs(self) -> Vec<&'static str> {
         match self {
             Self::Fsync | Self::FsyncTwo | Self::Memory | Self::MemoryTwo => vec!["redis-benchmark"],
@@ -48,7 +48,7 @@ impl Kind {
         }
     }
 
-    /// What an answered update can rely on.
+    /// The guarantee for an acknowledged update.
     pub fn guarantee(self) -> &'static str {
         match self {
             Self::Fsync => "on one of 3 replicas' disks; causal sessions",
@@ -61,7 +61,7 @@ impl Kind {
         }
     }
 
-    /// Ours with the nearest guarantee, and as many copies where there are several.
+    /// Our configuration with the closest guarantee and, for a replicated server, the same replication factor.
     pub fn ours(self) -> Option<Self> {
         match self {
             Self::Fsync | Self::FsyncTwo | Self::Memory | Self::MemoryTwo => None,
@@ -86,19 +86,19 @@ impl fmt::Display for Kind {
     }
 }
 
-/// A server that runs.
+/// A running server.
 pub struct Server {
     kind: Kind,
     port: u16,
     processes: Vec<Child>,
-    /// Those that do the work.
+    /// The processes whose CPU time is measured.
     workers: Vec<u32>,
-    /// Removed when it is dropped, after the processes have ended.
+    /// Removed on drop, after the processes have exited.
     _folder: tempfile::TempDir,
 }
 
 impl Server {
-    /// Starts it in an empty folder, and waits until it answers.
+    /// Starts the server in an empty folder, and waits until it is ready.
     pub fn start(kind: Kind) -> Self {
         let folder = tempfile::tempdir().unwrap();
         let (port, processes, workers) = match kind {
@@ -112,14 +112,14 @@ impl Server {
         };
         let server = Self { kind, port, processes, workers, _folder: folder };
         await_port(port);
-        // A replica has first to take over what there is, and a council to elect its leader.
+        // Allow time for a replica's initial synchronization and for leader election.
         std::thread::sleep(Duration::from_secs(2));
         server
     }
 
-    /// Asks it for this, if it understands that.
+    /// Runs a workload. Returns `None` if the server does not support it.
     pub fn measure(&self, load: Load, scale: u64) -> Option<Figures> {
-        // It takes about as long for a tenth.
+        // With concurrent clients, etcd takes about as long for a tenth of the calls.
         let calls = load.calls(scale) / if self.kind == Kind::Etcd && load.clients > 1 { 10 } else { 1 };
         let before = busy(&self.workers);
         let figures = match self.kind {
@@ -135,14 +135,14 @@ impl Server {
 impl Drop for Server {
     fn drop(&mut self) {
         for process in &mut self.processes {
-            // Asked to end, a store ends its replicas too.
+            // On SIGTERM, a store also stops its replicas.
             let pid = rustix::process::Pid::from_child(process);
             let _ = rustix::process::kill_process(pid, rustix::process::Signal::TERM);
         }
         let begun = Instant::now();
         for process in &mut self.processes {
             while matches!(process.try_wait(), Ok(None)) {
-                // A Redis may wait for its replica, and that one is gone.
+                // Redis may wait for its replica, which has already exited.
                 if begun.elapsed() > PATIENCE {
                     let _ = process.kill();
                 }
@@ -152,7 +152,7 @@ impl Drop for Server {
     }
 }
 
-/// Replicas and a front end.
+/// Starts our store with one front end.
 fn store(folder: &Path, ack: &str, replicas: u32) -> (u16, Vec<Child>, Vec<u32>) {
     let replicas = replicas.to_string();
     let mut child = quiet(Command::new(program()).args(["store", "up", "--replicas", &replicas, "--front-ends", "1"]))
@@ -167,12 +167,12 @@ fn store(folder: &Path, ack: &str, replicas: u32) -> (u16, Vec<Child>, Vec<u32>)
     let address = up["front_ends"][0]["redis"].as_str().expect("the front end speaks the Redis protocol");
     let address: std::net::SocketAddr = address.parse().unwrap();
     let all = ["replicas", "front_ends"].iter().filter_map(|role| up[role].as_array()).flatten();
-    // A front end may live with a replica.
+    // A front end may share a process with a replica.
     let workers: BTreeSet<u32> = all.filter_map(|process| u32::try_from(process["pid"].as_u64()?).ok()).collect();
     (address.port(), vec![child], workers.into_iter().collect())
 }
 
-/// A Redis and its replica.
+/// Starts a Redis primary and its replica.
 fn pair(folder: &Path, fsync: &str) -> (u16, Vec<Child>, Vec<u32>) {
     let (primary, replica) = (free_port(), free_port());
     let start = |port: u16, more: &[&str]| {
@@ -181,7 +181,7 @@ fn pair(folder: &Path, fsync: &str) -> (u16, Vec<Child>, Vec<u32>) {
         let port = port.to_string();
         quiet(Command::new("redis-server").args(["--port", &port, "--bind", "127.0.0.1", "--save", ""]))
             .args(["--appendonly", "yes", "--appendfsync", fsync])
-            // Else a primary first waits five seconds for more replicas, and is measured with none.
+            // Otherwise the primary waits five seconds for more replicas, and is measured without one.
             .args(["--repl-diskless-sync-delay", "0"])
             .args(more)
             .arg("--dir")
@@ -196,7 +196,7 @@ fn pair(folder: &Path, fsync: &str) -> (u16, Vec<Child>, Vec<u32>) {
     (primary, processes, workers)
 }
 
-/// Waits until this Redis follows its primary.
+/// Waits until this Redis replica is connected to its primary.
 fn await_link(replica: u16) {
     let begun = Instant::now();
     await_port(replica);
@@ -206,7 +206,7 @@ fn await_link(replica: u16) {
     }
 }
 
-/// What a Redis says of its replication.
+/// Returns the reply to `INFO replication`.
 fn info(port: u16) -> std::io::Result<String> {
     let mut stream = TcpStream::connect(("127.0.0.1", port))?;
     stream.write_all(b"INFO replication\r\nQUIT\r\n")?;
@@ -215,7 +215,7 @@ fn info(port: u16) -> std::io::Result<String> {
     Ok(said)
 }
 
-/// An etcd of one member.
+/// Starts a single-member etcd.
 fn member(folder: &Path) -> (u16, Vec<Child>, Vec<u32>) {
     let (clients, peers) = (free_port(), free_port());
     let [client_url, peer_url] = [clients, peers].map(|port| format!("http://127.0.0.1:{port}"));
@@ -233,7 +233,7 @@ fn quiet(command: &mut Command) -> &mut Command {
     command.stdin(Stdio::null()).stdout(Stdio::null()).stderr(Stdio::null())
 }
 
-/// A port that nobody listens on, for now.
+/// Returns a port that is currently free.
 fn free_port() -> u16 {
     TcpListener::bind("127.0.0.1:0").unwrap().local_addr().unwrap().port()
 }

@@ -18,7 +18,7 @@ mod ping;
 use std::process::Command;
 use std::time::{Duration, Instant};
 
-/// What one case measured.
+/// The measurements of one case.
 struct Figures {
     events: u64,
     seconds: f64,
@@ -37,7 +37,7 @@ impl Figures {
     }
 }
 
-/// A row of the table: who simulates, what, how many peers, on how many threads.
+/// A row of the table: simulator, workload, peers and threads.
 type Case = (&'static str, &'static str, u32, u32);
 
 const CASES: [Case; 19] = [
@@ -125,8 +125,8 @@ fn measure(who: &str, load: &str, peers: u32, threads: u32) -> Figures {
     }
 }
 
-/// Runs with seeds 1, 2, … for at least a second; a run returns its events and the time they took.
-/// Memory is that of the first run: what a simulator leaks from run to run is not its peers'.
+/// Runs seeds 1, 2, … for at least a second. `run` returns its event count and duration. Memory is measured after the
+/// first run, so that leaks between runs are not attributed to peers.
 fn repeat(peers: u32, mut run: impl FnMut(u64) -> (u64, Duration)) -> Figures {
     let base = peak_memory_bytes();
     let (mut events, mut busy, begun, mut peak) = (0, Duration::ZERO, Instant::now(), 0);
@@ -145,7 +145,7 @@ fn repeat(peers: u32, mut run: impl FnMut(u64) -> (u64, Duration)) -> Figures {
     Figures { events, seconds: busy.as_secs_f64(), bytes_per_peer }
 }
 
-/// The most memory that this process has had, as the kernel counts it (Linux; elsewhere 0).
+/// The peak resident memory of this process on Linux, and 0 elsewhere.
 fn peak_memory_bytes() -> u64 {
     let status = std::fs::read_to_string("/proc/self/status").unwrap_or_default();
     let line = status.lines().find_map(|line| line.strip_prefix("VmHWM:"));

@@ -3,7 +3,7 @@
 use std::path::Path;
 use std::process::{Command, Output};
 
-/// Builds the program in `benches/madsim` when need be and runs one load.
+/// Builds the program in `benches/madsim` if necessary, and runs one workload.
 pub fn run(load: &str, peers: u32) -> std::io::Result<Output> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("madsim");
     Command::new(env!("CARGO"))

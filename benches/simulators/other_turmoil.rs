@@ -36,7 +36,7 @@ fn address(peerid: u32) -> SocketAddr {
     (turmoil::lookup(name(peerid)), PORT).into()
 }
 
-/// One rumor until all have it.
+/// Floods one rumor until all peers have it.
 pub fn flood(seed: u64, peers: u32) -> (u64, Duration) {
     let (events, heard) = (Arc::new(AtomicU64::new(0)), Arc::new(AtomicU64::new(0)));
     let mut sim = simulation(seed, 60, 0.0);
@@ -72,7 +72,7 @@ pub fn flood(seed: u64, peers: u32) -> (u64, Duration) {
     (events.load(Ordering::Relaxed), begun.elapsed())
 }
 
-/// Five seconds of pings.
+/// Runs five seconds of pings.
 pub fn ping(seed: u64, peers: u32) -> (u64, Duration) {
     let events = Arc::new(AtomicU64::new(0));
     let mut sim = simulation(seed, 5, 0.01);

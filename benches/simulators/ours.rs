@@ -10,7 +10,7 @@ use rumormill_sim::{Settings, Simulate, Simulation, StopRule};
 
 use crate::ping::Pinger;
 
-/// One rumor until all have it.
+/// Floods one rumor until all peers have it.
 pub fn flood(seed: u64, peers: u32, threads: u32) -> (u64, Duration) {
     let messages: Arc<[u64]> = (1..=peers).map(|peerid| u64::from(peerid == 1)).collect();
     let parameters = Parameters(
@@ -27,7 +27,7 @@ pub fn flood(seed: u64, peers: u32, threads: u32) -> (u64, Duration) {
     run::<Flood>(&parameters, settings(seed, peers, threads, 0.0, StopRule::TargetsMet))
 }
 
-/// Five seconds of pings.
+/// Runs five seconds of pings.
 pub fn ping(seed: u64, peers: u32, threads: u32) -> (u64, Duration) {
     let parameters = Parameters([("peers".to_string(), Value::Count(peers.into()))].into());
     run::<Pinger>(&parameters, settings(seed, peers, threads, 0.01, StopRule::TimeLimit))

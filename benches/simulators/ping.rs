@@ -26,7 +26,7 @@ pub enum Timer {
 }
 
 impl Launch for Pinger {
-    /// The number of peers.
+    /// The configuration is the number of peers.
     fn config(parameters: &Parameters) -> Result<u32, ParameterError> {
         parameters.peers()
     }

@@ -28,7 +28,7 @@ mod loads {
 
     const PORT: u16 = 1999;
 
-    /// Runs with seeds 1, 2, … for at least a second and prints the figures as the bench reads them.
+    /// Runs seeds 1, 2, … for at least a second, and prints the figures in the format that `simulators` parses.
     pub fn measure(load: &str, peers: u32) {
         let base = peak_memory_bytes();
         let (mut events, mut busy, begun, mut peak) = (0, Duration::ZERO, Instant::now(), 0);
@@ -58,7 +58,7 @@ mod loads {
         Runtime::with_seed_and_config(seed, config)
     }
 
-    /// The address of a simulated node: nothing leaves this process.
+    /// The address of a node on the simulated network.
     fn address(peerid: u32) -> SocketAddr {
         let [_, high, mid, low] = peerid.to_be_bytes();
         SocketAddr::new(IpAddr::V4(Ipv4Addr::new(10, high, mid, low)), PORT)
@@ -74,7 +74,7 @@ mod loads {
                 let mut neighbors = Vec::new();
                 Topology::Random { degree: 8 }.neighbors(seed, peers, peerid, &mut neighbors);
                 let socket = UdpSocket::bind(address(peerid)).await.expect("a free port");
-                // All bind before the rumor starts.
+                // Let all nodes bind before the rumor starts.
                 time::sleep(Duration::from_millis(1)).await;
                 let (mut buffer, mut has) = ([0; 64], false);
                 loop {
