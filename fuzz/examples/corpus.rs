@@ -44,7 +44,7 @@ fn main() -> Result<(), Box<dyn Error>> {
 fn write(target: &str, inputs: &[Vec<u8>]) -> Result<(), Box<dyn Error>> {
     let folder = Path::new(env!("CARGO_MANIFEST_DIR")).join("corpus").join(target);
     fs::create_dir_all(&folder)?;
-    // What was added by hand, for it once failed, has another name.
+    // Regression inputs have other names, and are kept.
     for entry in fs::read_dir(&folder)? {
         let path = entry?.path();
         if path.file_name().is_some_and(|name| name.to_string_lossy().starts_with("sample-")) {
@@ -58,7 +58,7 @@ fn write(target: &str, inputs: &[Vec<u8>]) -> Result<(), Box<dyn Error>> {
     Ok(())
 }
 
-/// What programs report; the first byte is how it is cut into chunks.
+/// Reporter input. The first byte determines how it is split into chunks.
 const REPORTED: [&str; 4] = [
     "\u{3}CON10001,flood;CON10002,flood;COM10001,10002,flood;CTM10001,messages,1,2;END10001;END10002;",
     "\0CON1,ABCMeta;CTM1,messages,10,50;",
@@ -66,7 +66,7 @@ const REPORTED: [&str; 4] = [
     "\u{1} CON 1 , two words ; END 1 ; ",
 ];
 
-/// What charts say to each other over links: texts, events, and stamps.
+/// Mesh batches: texts, events and stamps.
 const PARCELS: [&str; 4] = [
     "\0\u{6}a line\0",
     "\u{1}\u{3}::1\u{2}GO\u{4}null\0\u{1}\0\0\r[1, {\"a\": 2}]\0",
@@ -74,7 +74,7 @@ const PARCELS: [&str; 4] = [
     "\0\u{7f}short",
 ];
 
-/// What Redis clients send, one after the other.
+/// Sequences of Redis commands.
 const COMMANDS: [&str; 9] = [
     "PING\r\nset a 1\r\n\r\nget  a\nincr n\nincrby n -3\nmget a b\nquit\n",
     "*3\r\n$3\r\nSET\r\n$1\r\na\r\n$5\r\na\r\nb\0\r\n*2\r\n$3\r\nGET\r\n$1\r\na\r\n",
@@ -87,7 +87,7 @@ const COMMANDS: [&str; 9] = [
     "*4\r\n$4\r\nMSET\r\n$1\r\na\r\n$-1\r\nPOST / HTTP/1.1\r\nHost: x\r\n\r\n",
 ];
 
-/// What nodes of BitDrizzle say to each other, and programs to them.
+/// BitDrizzle messages, between nodes and from local programs.
 const DRIZZLED: [&str; 12] = [
     "FIND_PEER",
     "LOOKUP|453CD01E55EC344B11101BF96400F33A|127.0.0.1|40001",
@@ -114,14 +114,14 @@ const BODIES: [&str; 7] = [
     r#"[[[{"movies": 1e999}]], null, "#,
 ];
 
-/// What running services say of themselves.
+/// Service announcements.
 const ANNOUNCEMENTS: [&str; 3] = [
     r#"{"kind": "store", "pid": 4711, "folder": "/srv/shop", "about": "3 replicas", "addresses": ["127.0.0.1:40123", "[::1]:40124"]}"#,
     r#"{"kind": "tracker", "pid": 4294967295, "folder": null, "about": "", "addresses": ["localhost:80"]}"#,
     r#"{"kind": "mill", "pid": -1, "folder": 7, "addresses": ["nobody", "127.0.0.1:99999"]}"#,
 ];
 
-/// What front ends answer: how far replicas are, and of movies.
+/// Front-end responses about replica status and movies.
 const ANSWERS: [&str; 5] = [
     r#"{"replicas": [{"replica": 1, "reached": true, "member": true, "fenced": false, "out_of_touch": true, "stopped": false, "service": "online", "lines": [{"replica": 1, "incarnation": 0, "held": 9, "executed": 18446744073709551615}, {"replica": null, "incarnation": 0, "held": 1, "executed": 18446744073709551615}], "log": 5, "sessions": 6, "waiting": 0, "primary": 2}, {"replica": 2, "reached": false, "member": null}]}"#,
     r#"{"id": 1, "title": "Toy Story", "year": 1995, "genres": ["Comedy"], "sum": 18446744073709551615, "ratings": 3}"#,
@@ -130,14 +130,14 @@ const ANSWERS: [&str; 5] = [
     r#"[null]"#,
 ];
 
-/// Cluster files that are wrong.
+/// Invalid cluster files.
 const CLUSTERS: [&str; 3] = [
     r#"{"replicas": [], "front_ends": [], "settings": {"ack": {"Replicas": 4294967295}}}"#,
     r#"{"replicas": [], "front_ends": [], "settings": {"gossip_ms": 0, "delta_ms": 18446744073709551615}}"#,
     r#"{"replicas": [{"number": 4294967295}]}"#,
 ];
 
-/// Cluster files: one that is right, with everything that it may say, and some that are not.
+/// The invalid cluster files, and a valid one with all fields.
 fn clusters() -> Vec<Vec<u8>> {
     let key = |seed: u8| serde_json::json!(vec![seed; 32]);
     let right = serde_json::json!({
@@ -183,7 +183,7 @@ fn texts(texts: &[&str]) -> Vec<Vec<u8>> {
     texts.iter().map(|text| text.as_bytes().to_vec()).collect()
 }
 
-/// The gallery, and the blocks of the guide.
+/// The built-in experiments, and the code blocks of the guide.
 fn experiments() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     let root = Path::new(env!("CARGO_MANIFEST_DIR")).join("..");
     let mut files = Vec::new();
@@ -202,7 +202,7 @@ fn experiments() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     Ok(files)
 }
 
-/// A hello, and messages with and without cause and records; without the length before them.
+/// A hello, and messages with and without a cause and peer records, all without their length prefix.
 fn frames() -> Vec<Vec<u8>> {
     let address = [([127, 0, 0, 1], 7_000).into()];
     let record = PeerRecord::new(&Identity::from_seed(&[7; 32]), 3, &address);
@@ -215,7 +215,7 @@ fn frames() -> Vec<Vec<u8>> {
     frames.into_iter().map(|frame| frame[4..].to_vec()).collect()
 }
 
-/// The files of a small recorded run: run.json and a segment.
+/// The files of a small recorded run: `run.json` and a segment.
 fn recorded() -> Result<Vec<Vec<u8>>, Box<dyn Error>> {
     let runs = tempfile::tempdir()?;
     let file = RunFile { experiment: "flood".into(), peers: 3, seed: 7, ..RunFile::default() };

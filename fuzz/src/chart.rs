@@ -3,10 +3,10 @@
 use rumormill_charts::export;
 use rumormill_core::chart::Chart;
 
-/// Any bytes as a structure in JSON.
+/// Parses the input as a chart in JSON, and exports it.
 ///
 /// # Panics
-/// When a structure does not come back from its own JSON, or drawing it panics.
+/// When a chart does not round-trip through JSON, or exporting it panics.
 pub fn chart(bytes: &[u8]) {
     let Ok(chart) = serde_json::from_slice::<Chart>(bytes) else { return };
     assert_eq!(serde_json::from_slice::<Chart>(&encode(&chart)).ok().as_ref(), Some(&chart));
@@ -14,7 +14,7 @@ pub fn chart(bytes: &[u8]) {
     let _ = export::svg(&chart).map(|svg| svg.to_string());
 }
 
-/// Structures that charts have, and some that none has: a corpus to begin with.
+/// Returns the seed corpus: valid and malformed charts.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let whole = crate::snapshot::chart().drawing();
@@ -23,6 +23,6 @@ pub fn samples() -> Vec<Vec<u8>> {
 }
 
 fn encode(chart: &Chart) -> Vec<u8> {
-    // Texts are always JSON.
+    // Serializing a chart cannot fail.
     serde_json::to_vec(chart).unwrap_or_default()
 }

@@ -1,4 +1,4 @@
-//! Fuzzes IPv8's wire format and the community's records, in a member that takes every signature as valid.
+//! Fuzzes IPv8's wire format and the community's records, in a member that accepts every signature.
 
 use std::net::{Ipv4Addr, SocketAddrV4};
 
@@ -31,7 +31,7 @@ fn member(number: u64) -> Peer {
     peer
 }
 
-/// Any bytes as a datagram to a member that has some records.
+/// Delivers the input as a datagram to a member that has some records.
 ///
 /// # Panics
 /// When decoding or handling panics, or when a restart changes the member's active records.
@@ -39,7 +39,7 @@ pub fn community(datagram: &[u8]) {
     let mut peer = member(2);
     let id: CommunityId = peer.state.community.id();
     peer.message(PeerId(1), Message::Records(history().0.iter().map(|bytes| bytes[..].into()).collect()));
-    // A mutated packet is signed again, so that it gets past the signature.
+    // Sign the mutated packet again, so that it passes verification.
     let signed = &datagram[..datagram.len().saturating_sub(64)];
     let signatures = [TestHost::default().sign(PeerId(1), signed), Identity::from_seed(&[1; 32]).sign(signed)];
     for datagram in signatures.map(|signature| [signed, &signature.0].concat()).into_iter().chain([datagram.into()]) {
@@ -63,7 +63,7 @@ fn encoded(message: &Message) -> Vec<u8> {
     bytes
 }
 
-/// The master's records of every kind, and the master.
+/// Returns the master's records of every kind, and the master.
 fn history() -> (Vec<Vec<u8>>, Peer) {
     let (mut master, mut records) = (member(1), Vec::new());
     master.activate(|peer, cx| {
@@ -80,7 +80,7 @@ fn history() -> (Vec<Vec<u8>>, Peer) {
     (records.iter().map(|record| record.bytes().into()).collect(), master)
 }
 
-/// Datagrams of every kind: a corpus to begin with.
+/// Returns the seed corpus: datagrams of every kind.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let ((mut datagrams, mut master), mut other) = (history(), member(2));
@@ -90,7 +90,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     let sent = |effect| if let Effect::Send { message, .. } = effect { Some(message) } else { None };
     let mut messages: Vec<Message> = other.timer(()).into_iter().filter_map(sent).collect();
     messages.extend(master.message(other.me, messages[0].clone()).into_iter().filter_map(sent));
-    // The master answers its own twin with a proof.
+    // The master answers a conflicting record of its own with a proof.
     messages.extend(master.message(other.me, Message::Records(vec![twin[..].into()])).into_iter().filter_map(sent));
     let queries =
         Session::new(1).next_query(&index).into_iter().chain([(0, Query::bloom(&index, 9, &mut Rng::new(1)))]);

@@ -8,10 +8,10 @@ const PEERS: u32 = 3;
 
 type Node = TestPeer<Dht>;
 
-/// Any bytes as a message to a node that holds something, and as the disk that one boots with.
+/// Uses the input as a message to nodes that hold data, and as the disk contents at boot.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, or when handling it panics.
+/// When a decoded message does not round-trip, or handling it panics.
 pub fn dht(bytes: &[u8]) {
     if let Ok(message) = Message::decode(bytes) {
         message.mentions(&mut |_| {});
@@ -27,7 +27,7 @@ pub fn dht(bytes: &[u8]) {
                 let effects = node.message(PeerId(from), message.clone());
                 go_on(node, effects);
             }
-            // What it wrote must be something to boot from.
+            // The node must be able to boot from what it wrote.
             boot(node);
         }
     }
@@ -44,13 +44,13 @@ pub fn dht(bytes: &[u8]) {
     go_on(&mut node, effects);
 }
 
-/// Messages of nodes that write, read and compare, and what one of them has on its disk: a corpus to begin with.
+/// Returns the seed corpus: the messages of writes, reads and anti-entropy, and disk entries.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let Some((nodes, mut samples)) = table() else { return Vec::new() };
     samples.sort();
     samples.dedup();
-    // Sorted, neighbors are alike: some sixty of them show every kind.
+    // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
     let step = samples.len().div_ceil(60).max(1);
     let mut samples: Vec<Vec<u8>> = samples.into_iter().rev().step_by(step).collect();
     for node in nodes {
@@ -61,7 +61,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples
 }
 
-/// Nodes of one ring that hold some keys, and what they said.
+/// Returns the nodes of a ring that holds some keys, and the messages that they sent.
 fn table() -> Option<(Vec<Node>, Vec<Vec<u8>>)> {
     let mut nodes = (1..=PEERS).map(node).collect::<Option<Vec<_>>>()?;
     let mut said = Vec::new();
@@ -96,7 +96,7 @@ fn boot(node: &mut Node) {
     go_on(node, effects);
 }
 
-/// Lets the timers run out that it has set.
+/// Fires the timers that these effects set.
 fn go_on(node: &mut Node, effects: Vec<EffectOf<Dht>>) {
     node.now = node.now + Duration::from_secs(20);
     for effect in effects {
@@ -108,7 +108,7 @@ fn go_on(node: &mut Node, effects: Vec<EffectOf<Dht>>) {
     }
 }
 
-/// Delivers what a node sent, and all that follows.
+/// Delivers messages until none is left, and appends their encodings to `said`.
 fn talk(nodes: &mut [Node], from: u64, effects: Vec<EffectOf<Dht>>, said: &mut Vec<Vec<u8>>) {
     let mut open = vec![(from, effects)];
     while let Some((from, effects)) = open.pop() {

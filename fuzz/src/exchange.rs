@@ -6,10 +6,10 @@ use rumormill_mesh::exchange::{Exchange, Letter, Message, Request, Topic};
 
 const PEERS: u32 = 3;
 
-/// Any bytes as a message to a program.
+/// Delivers the input as a message to a peer.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, or handling it panics.
+/// When a decoded message does not round-trip, or handling it panics.
 pub fn exchange(bytes: &[u8]) {
     let Ok(message) = Message::decode(bytes) else { return };
     message.mentions(&mut |_| {});
@@ -29,7 +29,7 @@ pub fn exchange(bytes: &[u8]) {
     }
 }
 
-/// What programs say to each other: a corpus to begin with.
+/// Returns the seed corpus: the messages of peers that subscribe and publish.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let (mut peers, mut samples): (Vec<_>, _) = ((1..=PEERS).map(peer).collect(), Vec::new());

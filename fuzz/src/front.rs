@@ -14,13 +14,13 @@ use rumormill_store_protocol::{
 type Front = TestPeer<Store<KeyValue>>;
 type Effects = Vec<EffectOf<Store<KeyValue>>>;
 
-/// What begins the names of a made-up disk's entries.
+/// The key prefixes of a generated disk's entries.
 const PREFIXES: [&[u8]; 2] = [b"journal/", b"client/"];
 
-/// Any bytes as a token, as what somebody typed, as a message, and as the disk that a front end boots with.
+/// Uses the input as a token, a typed request, a message, and the disk contents of a front end at boot.
 ///
 /// # Panics
-/// When a token or message does not come back from its own encoding, or when handling it panics.
+/// When a token does not round-trip, or handling the input panics.
 pub fn front(bytes: &[u8]) {
     if let Ok(text) = std::str::from_utf8(bytes) {
         if let Ok(token) = text.parse::<Token>() {
@@ -48,7 +48,7 @@ pub fn front(bytes: &[u8]) {
     }
 }
 
-/// A front end with two made-up clients, before it boots.
+/// Returns an unstarted front end with two synthetic clients.
 fn front_end() -> Option<Front> {
     let values = [("peers", 5), ("replicas", 3), ("clients", 2), ("calls", 9), ("roam_after", 2)];
     let values = values.map(|(name, count)| (name.to_string(), Value::Count(count)));
@@ -57,13 +57,13 @@ fn front_end() -> Option<Front> {
     Some(TestPeer::new(state, config, PeerId(4), &[1, 2, 3, 5].map(PeerId)))
 }
 
-/// Somebody asks for something of each kind.
+/// Submits one request of each kind.
 fn ask(front: &mut Front) -> Effects {
     let texts = ["set x 5", "get x", "forced incr n", "immediate get n"];
     texts.into_iter().filter_map(Store::<KeyValue>::request).flat_map(|request| front.request(request)).collect()
 }
 
-/// Time goes by, and the timers that these effects set run out.
+/// Advances the clock, and fires the timers that these effects set.
 fn go_on(front: &mut Front, effects: Effects) {
     front.now = front.now + Duration::from_secs(1);
     for effect in effects {
@@ -73,8 +73,7 @@ fn go_on(front: &mut Front, effects: Effects) {
     }
 }
 
-/// A corpus to begin with: tokens, what people type, answers and refusals to calls that are under way, clients that
-/// come, and a disk.
+/// Returns the seed corpus: typed requests, a token, replies to calls in flight, client migrations, and a disk.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let label: Timestamp = (1..=3).map(|peer| (Slot { replica: PeerId(peer), incarnation: 0 }, peer * 9)).collect();

@@ -20,19 +20,16 @@ pub mod swarm;
 pub mod swim;
 pub mod wire;
 
-/// A fuzz target: its name, which is also its folder in `corpus/`, and what it does with bytes.
+/// A fuzz target.
 #[derive(Clone, Copy)]
 pub struct Target {
-    /// The name.
+    /// Its name, which is also its folder in `corpus/`.
     pub name: &'static str,
-    /// Takes any bytes and returns.
+    /// The function under test, which must return for any input.
     pub run: fn(&[u8]),
 }
 
-/// Every target: messages from peers, lines from nodes to their tracker, what a store's front ends and replicas are told and keep,
-/// parts of a store's state, what Redis and HTTP clients, nodes of BitDrizzle and statecharts send, statecharts that were written
-/// down and their structures, the cluster file, what stores tell labs and clients, frames of links, records of the line protocol,
-/// histories, lines of lock-step children and Maelstrom nodes, expressions and files of experiments, the files of recorded runs, and searches in them.
+/// All targets.
 pub const TARGETS: [Target; 32] = [
     Target { name: "wire", run: wire::wire },
     Target { name: "raft", run: raft::raft },

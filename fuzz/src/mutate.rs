@@ -2,10 +2,10 @@
 
 use rumormill_core::Rng;
 
-/// No input grows beyond this.
+/// The maximum length of a mutated input.
 const LENGTH_MAX: usize = 16 * 1024;
 
-/// Bytes at which decoders tend to change their mind: limits of varints, lengths, and text formats.
+/// Byte sequences that trigger edge cases: extreme varints and lengths, and the syntax of text formats.
 const TELLING: [&[u8]; 20] = [
     &[0],
     &[1],
@@ -29,7 +29,7 @@ const TELLING: [&[u8]; 20] = [
     "\u{2028}\u{1f41d}".as_bytes(),
 ];
 
-/// A variant of `bytes`: a few edits, sometimes with a piece of `other`.
+/// Applies a few random edits to `bytes`, which may splice in a part of `other`.
 #[must_use]
 pub fn mutate(bytes: &[u8], other: &[u8], rng: &mut Rng) -> Vec<u8> {
     let mut bytes = bytes.to_vec();
@@ -69,7 +69,7 @@ fn edit(bytes: &mut Vec<u8>, other: &[u8], rng: &mut Rng) {
     }
 }
 
-/// Anything from 0 to below `len`, which is not 0.
+/// Returns a random index below `len`, which must not be 0.
 fn place(len: usize, rng: &mut Rng) -> usize {
     rng.below(len as u64) as usize
 }

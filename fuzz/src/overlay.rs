@@ -9,7 +9,7 @@ use rumormill_overlay_protocol::tracker::{Config, LINE_BYTES, Tracker, fuzz_pack
 
 const PEERS: u32 = 4;
 
-/// Lines that nodes and trackers say.
+/// Sample lines of the tracker protocol.
 pub const LINES: [&str; 9] = [
     "REG@10.0.0.1:7000\r\nREG@10.0.0.2:7000",
     "REG@10.0.0.1:7000@[::1]:7002#@10.0.0.1:7000@[::1]:7002@41.5|",
@@ -22,10 +22,10 @@ pub const LINES: [&str; 9] = [
     "NACK@UNKNOWN\nNACK@FULL",
 ];
 
-/// Any bytes as lines to a tracker.
+/// Sends the input as lines to a tracker.
 ///
 /// # Panics
-/// When a packet does not come back from what is written of it, or handling one panics.
+/// When a packet does not round-trip, or handling one panics.
 pub fn tracker(bytes: &[u8]) {
     fuzz_packet(bytes);
     let (mut tracker, mut now) = (Tracker::new(Config { nodes_max: 100, ..Config::default() }), Instant::ZERO);
@@ -40,10 +40,10 @@ pub fn tracker(bytes: &[u8]) {
     assert!(tracker.members().len() <= 100);
 }
 
-/// Any bytes as a message to a node, and as what is in a parcel for it.
+/// Uses the input as a message to a node, and as the payload of a packet for it.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, or handling it panics.
+/// When a decoded message does not round-trip, or handling it panics.
 pub fn overlay(bytes: &[u8]) {
     let mut router = node(1);
     for (from, number) in [(2, 1), (3, 2), (2, 3)] {
@@ -55,7 +55,7 @@ pub fn overlay(bytes: &[u8]) {
     message.mentions(&mut |_| {});
     let encoded = encode(&message);
     assert_eq!(message.measure().bytes as usize, encoded.len());
-    // Numbers that are none differ from themselves, so bytes are compared.
+    // NaN is not equal to itself, so compare the encodings.
     match Message::decode(&encoded) {
         Ok(again) => assert_eq!(encode(&again), encoded),
         Err(error) => panic!("{message:?} does not come back: {error}"),
@@ -70,7 +70,7 @@ pub fn overlay(bytes: &[u8]) {
     }
 }
 
-/// What nodes say to each other: a corpus to begin with.
+/// Returns the seed corpus: the messages that overlay nodes exchange.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let mut nodes: Vec<TestPeer<Router>> = (1..=PEERS).map(node).collect();

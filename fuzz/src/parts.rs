@@ -4,18 +4,18 @@ use rumormill_core::Rng;
 use rumormill_store_protocol::apps::Bundle;
 use rumormill_store_protocol::{Application, CallId, Changed, Exercise, HlcTimestamp, Op, SessionId};
 
-/// Whose the updates are that are made here: nobody else's stamps are theirs, as no call is executed twice.
+/// The session of the generated updates. It is unique, so their timestamps do not collide with restored ones.
 const SESSION: SessionId = SessionId(0x70_6172_7473 << 80);
 
-/// Names of parts and their values, each with its length before it in one byte; the names may come again.
+/// Restores a state from the input: keys and values of parts, each with a one-byte length prefix. Keys may repeat.
 ///
 /// # Panics
-/// When a state made of them does not come back from its own parts, or when asking or settling it panics.
+/// When the state does not round-trip through its parts, or querying or compacting it panics.
 pub fn parts(bytes: &[u8]) {
     let mut state = Bundle::default();
     let (mut rest, mut changed) = (bytes, Changed::default());
     while let (Some(key), Some(value)) = (take(&mut rest), take(&mut rest)) {
-        // What is no part is refused; what is, is taken in.
+        // Invalid parts are rejected, and valid ones are restored.
         let _ = state.restore(key, value);
     }
     assert_eq!(again(&state).digest(), state.digest());
@@ -35,7 +35,7 @@ pub fn parts(bytes: &[u8]) {
     }
 }
 
-/// The state that its parts make.
+/// Rebuilds a state from its parts.
 fn again(state: &Bundle) -> Bundle {
     let (mut again, mut after) = (Bundle::default(), None);
     while let Some(key) = state.next_part(after.as_deref()) {
@@ -48,7 +48,7 @@ fn again(state: &Bundle) -> Bundle {
     again
 }
 
-/// A byte, and as many bytes as it says.
+/// Takes a field with a one-byte length prefix.
 fn take<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     let (&length, bytes) = rest.split_first()?;
     let (taken, left) = bytes.split_at_checked(length.into())?;
@@ -56,7 +56,7 @@ fn take<'a>(rest: &mut &'a [u8]) -> Option<&'a [u8]> {
     Some(taken)
 }
 
-/// The parts of states that small loads made: a corpus to begin with.
+/// Returns the seed corpus: the parts of states that small workloads produce.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     (1..=6).map(sample).collect()
@@ -81,7 +81,7 @@ fn sample(seed: u64) -> Vec<u8> {
     while let Some(key) = state.next_part(after.as_deref()) {
         let value = state.part(&key).unwrap_or_default();
         for field in [&key, &value] {
-            // Longer ones do not fit the format of this corpus.
+            // The length prefix is one byte.
             let short = &field[..field.len().min(255)];
             bytes.push(short.len() as u8);
             bytes.extend(short);

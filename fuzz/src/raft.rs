@@ -7,10 +7,10 @@ use rumormill_raft_protocol::{self as raft, ReplicatedLog};
 
 const PEERS: u32 = 3;
 
-/// Any bytes as a message to a follower and to a leader.
+/// Delivers the input as a message to followers and to a leader.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, or when handling it panics.
+/// When a decoded message does not round-trip, or handling it panics.
 pub fn raft(bytes: &[u8]) {
     let Ok(message) = Message::decode(bytes) else { return };
     message.mentions(&mut |_| {});
@@ -27,19 +27,18 @@ pub fn raft(bytes: &[u8]) {
         }
         member.timer(Timer::Raft(raft::Timer::Patience));
         member.timer(Timer::Raft(raft::Timer::Beat(1)));
-        // What it wrote must be something to boot from.
+        // The member must be able to boot from what it wrote.
         let seat = Seat { peerid: member.me.0 as u32, peers: PEERS };
         member.state = ReplicatedLog::peer(&member.config, seat);
         member.start();
     }
 }
 
-/// Messages of a group that elects a leader, writes lines, lets a new incarnation in and needs a snapshot: a
-/// corpus to begin with.
+/// Returns the seed corpus: the messages of an election, replication, a rejoin after disk loss, and a snapshot.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let Some((mut members, mut samples)) = group() else { return Vec::new() };
-    // Peer 3 loses its disk, and knocks.
+    // Peer 3 loses its disk, and asks to rejoin.
     if let Some(third) = members.get_mut(2) {
         third.host = Default::default();
         third.state = ReplicatedLog::peer(&third.config, Seat { peerid: 3, peers: PEERS });
@@ -57,15 +56,15 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     samples.sort();
     samples.dedup();
-    // Sorted, neighbors are alike: some sixty of them show every kind.
+    // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
     let step = samples.len().div_ceil(60).max(1);
     samples.into_iter().rev().step_by(step).collect()
 }
 
-/// Peers, and messages that they sent each other.
+/// The members, and the encoded messages that they exchanged.
 type Group = (Vec<TestPeer<ReplicatedLog>>, Vec<Vec<u8>>);
 
-/// Three founders of whom the first leads, some lines written and compacted, and what they said.
+/// Bootstraps three members with peer 1 as the leader, and writes and compacts some entries.
 fn group() -> Option<Group> {
     let parameters = [
         ("peers", Value::Count(PEERS.into())),
@@ -106,7 +105,7 @@ fn member(
     members.get_mut(peerid as usize - 1).map(act).unwrap_or_default()
 }
 
-/// Delivers what a member sent, and all that follows; what was said.
+/// Delivers messages until none is left, and returns their encodings.
 fn talk(members: &mut [TestPeer<ReplicatedLog>], from: u64, effects: Vec<EffectOf<ReplicatedLog>>) -> Vec<Vec<u8>> {
     let mut said = Vec::new();
     let mut open = vec![(from, effects)];

@@ -12,21 +12,20 @@ use rumormill_store_protocol::{
 type Replica = TestPeer<Store<KeyValue>>;
 type Effects = Vec<EffectOf<Store<KeyValue>>>;
 
-/// How the names of a made-up disk's entries begin: the first number of each says which. The last is for all others.
+/// The key prefixes of a generated disk's entries. The empty one covers all other keys.
 const PREFIXES: [&[u8]; 6] = [b"meta", b"life", b"floor", b"log/", b"state/", b""];
 
-/// The most samples.
 const MAX_SAMPLES: usize = 80;
 
-/// An entry of a made-up disk: how its name begins, how it goes on, and what it says.
+/// An entry of a generated disk: the index of its prefix, the rest of its key, and its value.
 type Entry = (u8, Vec<u8>, Vec<u8>);
 
 const FRONT: PeerId = PeerId(9);
 
-/// Any bytes as a message to a replica, and as the disk that one boots with.
+/// Uses the input as a message to a replica, and as the disk contents at boot.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, or when handling it panics.
+/// When a decoded message does not round-trip, or handling it panics.
 pub fn replica(bytes: &[u8]) {
     if let Ok(message) = Message::<KeyValue>::decode(bytes) {
         let encoded = encode(&message);
@@ -39,7 +38,7 @@ pub fn replica(bytes: &[u8]) {
             go_on(&mut replica, Vec::new());
             let effects = replica.message(PeerId(2), message.clone());
             go_on(&mut replica, effects);
-            // One that has lost its disk listens to snapshots.
+            // A replica that has lost its disk accepts snapshots.
             let mut lost = booted_at(1, ack, Instant::from_nanos(2));
             lost.message(PeerId(2), message.clone());
         }
@@ -55,7 +54,7 @@ pub fn replica(bytes: &[u8]) {
     }
 }
 
-/// Messages and disks of replicas in the normal course of things: a corpus to begin with.
+/// Returns the seed corpus: the messages and disks of correct replicas.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let mut replicas = [1, 2, 3].map(|number| founder(number, Ack::Fsync));
@@ -97,12 +96,12 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     samples.sort();
     samples.dedup();
-    // Sorted, neighbors are alike: so many of them show every kind.
+    // Similar messages sort together, so evenly spaced ones cover every kind.
     let step = samples.len().div_ceil(MAX_SAMPLES).max(1);
     samples.into_iter().rev().step_by(step).collect()
 }
 
-/// The timers that it set run out, and somebody asks how far it is.
+/// Fires the timers that these effects set, then sends a status request and a query. Without effects, it reboots first.
 fn go_on(replica: &mut Replica, effects: Effects) {
     let effects = if effects.is_empty() { boot(replica) } else { effects };
     for effect in effects {
@@ -130,13 +129,13 @@ fn encode(message: &Message<KeyValue>) -> Vec<u8> {
     bytes
 }
 
-/// Boots a replica with what its disk holds.
+/// Boots a replica from its disk.
 fn boot(replica: &mut Replica) -> Effects {
     replica.state = Store::new(&replica.config, Seat { peerid: replica.me.0 as u32, peers: 3 });
     replica.start()
 }
 
-/// A founder.
+/// Returns a replica that started during the bootstrap period.
 fn founder(number: u32, ack: Ack) -> Replica {
     booted_at(number, ack, Instant::ZERO)
 }

@@ -6,14 +6,13 @@ use rumormill_dht_protocol::ring::{Id, Message, Request, Ring, Timer};
 
 type Node = TestPeer<Ring>;
 
-/// Peers of a ring; the last one joins.
+/// The number of peers. The last one joins later.
 const PEERS: u32 = 6;
 
-/// Any bytes as a message to nodes that have questions open.
+/// Delivers the input as a message to nodes with requests in flight.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, when handling it panics, or when it makes a node send
-/// out more than a few messages.
+/// When a decoded message does not round-trip, handling it panics, or it makes a node send more than 64 messages.
 pub fn ring(bytes: &[u8]) {
     let Ok(message) = Message::decode(bytes) else { return };
     message.mentions(&mut |_| {});
@@ -38,7 +37,7 @@ pub fn ring(bytes: &[u8]) {
     }
 }
 
-/// Messages of nodes that join, look after each other, look keys up in both ways and leave: a corpus to begin with.
+/// Returns the seed corpus: the messages of joins, stabilization, lookups and leaves.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let mut samples = Vec::new();
@@ -58,12 +57,12 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     samples.sort();
     samples.dedup();
-    // Sorted, neighbors are alike: some sixty of them show every kind.
+    // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
     let step = samples.len().div_ceil(60).max(1);
     samples.into_iter().step_by(step).collect()
 }
 
-/// A node that has booted; those before the last one are a ring.
+/// Returns a started node. All but the last peer form the initial ring.
 fn node(peer: u32, overlay: &str) -> Node {
     let parameters = [
         ("peers", Value::Count(PEERS.into())),
@@ -84,7 +83,7 @@ fn node(peer: u32, overlay: &str) -> Node {
     node
 }
 
-/// Delivers what a node sent, and all that follows.
+/// Delivers messages until none is left, and appends their encodings to `said`.
 fn talk(nodes: &mut [Node], from: u32, effects: Vec<EffectOf<Ring>>, said: &mut Vec<Vec<u8>>) {
     let mut open = vec![(PeerId(from.into()), effects)];
     while let Some((from, effects)) = open.pop() {

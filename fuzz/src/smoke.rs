@@ -9,10 +9,10 @@ use rumormill_core::Rng;
 use crate::Target;
 use crate::mutate::mutate;
 
-/// What a smoke run did, or the input on which the target panicked.
+/// The number of inputs run, or the input on which the target panicked.
 pub type Smoke = Result<u64, Vec<u8>>;
 
-/// The committed inputs of a target.
+/// Reads the committed inputs of a target.
 ///
 /// # Errors
 /// When its folder in `corpus/` cannot be read.

@@ -2,10 +2,10 @@
 
 use rumormill_charts::{Builder, Chart, Machine, Snapshot, State};
 
-/// Any bytes as a snapshot.
+/// Restores a machine from the input, and runs it.
 ///
 /// # Panics
-/// When a machine that was restored from it does not come back from its own snapshot, or going on with it panics.
+/// When a restored machine does not round-trip through its own snapshot, or running it panics.
 pub fn snapshot(bytes: &[u8]) {
     let Ok(snapshot) = postcard::from_bytes::<Snapshot<u32, u32>>(bytes) else { return };
     let chart = chart();
@@ -21,7 +21,7 @@ pub fn snapshot(bytes: &[u8]) {
     }
 }
 
-/// Snapshots of a machine at work: a corpus to begin with.
+/// Returns the seed corpus: snapshots of a running machine.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let mut machine = Machine::start(&chart(), 0);
@@ -39,7 +39,7 @@ pub fn samples() -> Vec<Vec<u8>> {
 
 const SIGNALS: [&str; 6] = ["WORK", "LATER", "ON", "REST", "WORK", "NOW"];
 
-/// With regions, history, a timer, and events that are put off.
+/// A chart with a region, history, a timer and deferred events.
 pub(crate) fn chart() -> Chart<u32, u32> {
     let side = Chart::build("side")
         .state(State::new("first").on("ON").go("second"))

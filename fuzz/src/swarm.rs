@@ -9,11 +9,10 @@ use rumormill_dht_protocol::ring::Id;
 
 type Peer = TestPeer<Swarm>;
 
-/// Any bytes as a message to two peers, as a block, and as a directory.
+/// Uses the input as a block, as a directory listing, and as a message to a downloader and a seeder.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, when handling it panics, or when a block that nobody
-/// asked for is stored.
+/// When a decoded message does not round-trip, handling it panics, or an unrequested block is stored.
 pub fn swarm(bytes: &[u8]) {
     if let Ok(data) = Reader::new(Id::of(bytes)).give(bytes) {
         assert!(data.len() < bytes.len());
@@ -42,7 +41,7 @@ pub fn swarm(bytes: &[u8]) {
     }
 }
 
-/// What a peer that has a file and one that wants it say to each other, and a directory: a corpus to begin with.
+/// Returns the seed corpus: the messages between a seeder and a downloader, blocks, and a directory listing.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let (root, blocks) = file();
@@ -50,7 +49,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     let mut samples = Vec::new();
     let hello = peers[0].request(Request::Fetch { root, holders: vec![PeerId(2)] });
     let mut open = vec![(0, hello)];
-    // Timers run out in turn; what is said in between is delivered.
+    // Deliver all messages before the next timer's effects.
     for _ in 0..400 {
         let Some((me, effects)) = open.pop() else { break };
         for effect in effects {
@@ -83,7 +82,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples.into_iter().step_by(step).collect()
 }
 
-/// A file of three blocks of data, two of which are equal.
+/// Builds a file of three data blocks, two of which are equal.
 fn file() -> (Id, Vec<Built>) {
     let mut builder = Builder::new(Kind::File);
     let mut blocks = builder.push(&vec![b'a'; 70_000]);
@@ -114,7 +113,7 @@ fn having(id: u64, root: Id, blocks: &[Built]) -> Peer {
     peer
 }
 
-/// Lets timers run out, and those that they set, a few times.
+/// Fires timers for four rounds, including those that they set.
 fn run_out(peer: &mut Peer, effects: Vec<EffectOf<Swarm>>) {
     let mut open = effects;
     for _ in 0..4 {

@@ -7,11 +7,10 @@ use rumormill_membership_protocol::{Config, Detector, Indication, Message, PhiCo
 
 type Member = TestPeer<Membership>;
 
-/// Any bytes as a message to two members.
+/// Delivers the input as a message to a member with each failure detector.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, when handling it panics, or when it makes a member
-/// list itself.
+/// When a decoded message does not round-trip, handling it panics, or it makes a member list itself.
 pub fn swim(bytes: &[u8]) {
     let Ok(message) = Message::decode(bytes) else { return };
     message.mentions(&mut |_| {});
@@ -39,8 +38,7 @@ pub fn swim(bytes: &[u8]) {
     }
 }
 
-/// Messages of members that join, ping, ask others to, suspect and refute, exchange what they know and leave: a corpus
-/// to begin with.
+/// Returns the seed corpus: the messages of joins, direct and indirect pings, suspicion, refutation, sync and leaves.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let mut samples = Vec::new();
@@ -54,7 +52,7 @@ pub fn samples() -> Vec<Vec<u8>> {
         for round in 0..12 {
             for peer in 1..=4 {
                 members[peer as usize - 1].now = PERIOD_BEGINS + Duration::from_secs(round);
-                // Peer 4 is cut off after a while.
+                // Peer 4 is partitioned from round 5 on.
                 for timer in [Timer::Period(1), Timer::Watch(1), Timer::Sync(1), Timer::Reconnect(1)] {
                     let effects = members[peer as usize - 1].timer(timer);
                     let heard = if round > 4 && peer == 4 { Vec::new() } else { effects };
@@ -70,7 +68,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     samples.sort();
     samples.dedup();
-    // Sorted, neighbors are alike: some sixty of them show every kind.
+    // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
     let step = samples.len().div_ceil(60).max(1);
     samples.into_iter().rev().step_by(step).collect()
 }
@@ -81,7 +79,7 @@ fn detectors() -> [Detector; 2] {
     [Detector::Probes, Detector::Heartbeats { watchers: 2, phi: PhiConfig::default() }]
 }
 
-/// A member that has joined through others, which know of it; alone without any.
+/// Returns a started member that has received a join from each of `others`. Peer 1 bootstraps the group.
 fn member(peer: u64, detector: Detector, others: &[u64]) -> Member {
     let config = Config { detector, ..Config::default() };
     let mut member = TestPeer::new(Membership::default(), config, PeerId(peer), &[]);
@@ -103,7 +101,7 @@ fn timer(effect: &EffectOf<Membership>) -> Option<Timer> {
     }
 }
 
-/// Delivers what a member sent, and all that follows; whatever goes to peer 4 in the later rounds is lost.
+/// Delivers messages until none is left. Those to peer 4 are dropped in the later rounds.
 fn talk(members: &mut [Member], from: u64, effects: Vec<EffectOf<Membership>>, said: &mut Vec<Vec<u8>>) {
     let late = PERIOD_BEGINS + Duration::from_secs(5);
     let mut open = vec![(from, effects)];

@@ -7,10 +7,10 @@ use rumormill_raft_protocol::election::Election;
 
 type Message = <Flood as Protocol>::Message;
 
-/// Any bytes as a message to a member of a flood, and to a voter of an election.
+/// Delivers the input as a message to a flood peer and to an election peer.
 ///
 /// # Panics
-/// When a decoded message does not come back from its own encoding, or when handling it panics.
+/// When a decoded message does not round-trip, or handling it panics.
 pub fn wire(bytes: &[u8]) {
     to_voter(bytes);
     let Ok(message) = Message::decode(bytes) else { return };
@@ -29,7 +29,6 @@ pub fn wire(bytes: &[u8]) {
     }
 }
 
-/// The same bytes as a message to a voter.
 fn to_voter(bytes: &[u8]) {
     let Ok(message) = <Election as Protocol>::Message::decode(bytes) else { return };
     let parameters = Parameters([("peers".to_string(), Value::Count(3))].into());
@@ -41,13 +40,13 @@ fn to_voter(bytes: &[u8]) {
     voter.timer(rumormill_raft_protocol::election::Timer::Patience(1));
 }
 
-/// Messages that two members send each other in the normal course of things: a corpus to begin with.
+/// Returns the seed corpus: the messages that two correct flood peers exchange.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let mut samples = Vec::new();
     for signed in [false, true] {
         let (Some(mut one), Some(mut two)) = (member(1, signed), member(2, signed)) else { continue };
-        // Peer 2 has what it created at once; from then on it only answers peer 1.
+        // Peer 2 creates its messages first, and then only responds to peer 1.
         let mut timers = two.start();
         for _ in 0..4 {
             timers = timers.into_iter().flat_map(|effect| fire(&mut two, effect)).collect();
@@ -76,7 +75,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples
 }
 
-/// What a peer does when the timer that it set runs out.
+/// Fires the timer that this effect sets, if any.
 fn fire(peer: &mut TestPeer<Flood>, effect: EffectOf<Flood>) -> Vec<EffectOf<Flood>> {
     match effect {
         Effect::SetTimer { timer, .. } => peer.timer(timer),

@@ -21,7 +21,7 @@ fn no_target_panics() {
     }
 }
 
-/// Messages whose kinds have other numbers now decode as something else, and fuzzing would begin from noise.
+/// If message tags change, the old corpus decodes as other messages and fuzzing starts from noise.
 #[test]
 fn the_corpus_is_of_this_version() {
     let samples = [

@@ -201,7 +201,7 @@ fn debian(runner: &mut Runner, packages: &[&str]) -> Result<()> {
     }
     let advice = || format!("cannot install {}; install them yourself, then try again", packages.join(", "));
     apt(runner, packages).with_context(advice)?;
-    // Tests start their own servers. Debian's services would run for good, some of them on all interfaces.
+    // Tests start their own servers. Debian's services would keep running, some of them on all interfaces.
     for (_, service) in SERVICES.iter().filter(|(package, _)| packages.contains(package) && find("systemctl").is_some())
     {
         runner.read(as_root("systemctl")?.args(["disable", "--now", service]), |_| {})?;
