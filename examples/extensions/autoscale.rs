@@ -74,7 +74,7 @@ impl Ring {
 pub enum Message {
     Requests(Vec<u32>),
     Resize(Ring),
-    /// A worker has completed this epoch, in which so many of its keys changed their virtual node.
+    /// A worker has completed an epoch: the epoch, and the number of its keys that changed their virtual node.
     Resized(u64, u64),
     Transfer(u64, Vec<u32>),
     Stored(u64, Vec<u32>),

@@ -198,7 +198,7 @@ impl Launch for Rumor {
         let is_informed = |peer: &Peer<'_, Self>| {
             !matches!(peer.config.strategy, Strategy::Push | Strategy::Pull) || peer.state.informed_in.is_some()
         };
-        // A coin gives no bound on the time.
+        // Stopping by coin toss gives no upper bound on the time.
         let has_stopped = |peer: &Peer<'_, Self>| {
             !matches!(peer.config.strategy, Strategy::PushCounter | Strategy::PullCounter) || !peer.state.is_infective()
         };

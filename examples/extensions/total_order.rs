@@ -212,7 +212,7 @@ impl TotalOrder {
     }
 }
 
-/// The memory is the longest log so far.
+/// `longest` is the longest log seen in the run.
 fn one_order(
     longest: &mut Vec<Operation>,
     peer: &Peer<'_, TotalOrder>,

@@ -2,7 +2,7 @@
 //! 2017). The bugs are counterexamples that she found in the original papers (CCR 2012).
 //!
 //! Her assumptions apply: failures are detected reliably, so messages are not lost or late, and every member keeps a live
-//! successor, so one peer may fail for good. A peer's number is its place on the ring. Every third peer is a founder.
+//! successor, so one peer may fail permanently. A peer's number is its ring position. Every third peer bootstraps the ring.
 
 use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;
@@ -12,9 +12,9 @@ use rumormill::prelude::*;
 pub enum Bug {
     /// A joining node learns one successor, and the second only at its next stabilization.
     JoinsWithOneSuccessor,
-    /// A node adopts its successor's predecessor as its successor without asking whether that lives.
+    /// A node adopts its successor's predecessor as its successor without checking that it is alive.
     AdoptsUnasked,
-    /// A node never checks whether its predecessor lives.
+    /// A node never checks whether its predecessor is alive.
     KeepsDeadPredecessor,
 }
 

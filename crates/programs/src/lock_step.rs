@@ -105,7 +105,7 @@ impl Object {
         lock(&self.child).push(command);
     }
 
-    /// Sends a command that is no activation.
+    /// Sends a command that is not an activation.
     fn call(&self, command: &Command<'_>) -> Result<Reply, String> {
         lock(&self.child).call(command, &|_| Vec::new())
     }

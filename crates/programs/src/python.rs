@@ -39,7 +39,7 @@ if sys.prefix != sys.base_prefix: print(sys.executable)
 /// The interpreter that [`select`] has chosen.
 static SELECTED: RwLock<Option<String>> = RwLock::new(None);
 
-/// Makes this process use this interpreter, whatever its environment says.
+/// Selects the interpreter for this process, overriding the environment.
 pub fn select(interpreter: &str) {
     SELECTED.write().iter_mut().for_each(|selected| **selected = Some(interpreter.into()));
 }
@@ -51,7 +51,7 @@ fn configured() -> Option<String> {
 fn interpreter() -> String {
     let selected = SELECTED.read().ok().and_then(|selected| selected.clone());
     let name = selected.or_else(configured).unwrap_or_else(|| "python3".into());
-    // A relative path is the user's, not the experiment's.
+    // A relative path is relative to the user's working directory, not to the experiment.
     match std::path::absolute(&name) {
         Ok(path) if name.contains('/') => path.to_string_lossy().into(),
         _ => name,

@@ -24,7 +24,7 @@ const BUILD_TIMEOUT: Duration = Duration::from_secs(30 * 60);
 /// The time that a child gets to report an interruption, or to exit after closing its socket.
 const GRACE: Duration = Duration::from_secs(2);
 
-/// The most bytes of a batch.
+/// The maximum size of a batch in bytes.
 const BATCH_BYTES_MAX: usize = 64 << 10;
 
 pub(super) struct Connection {
@@ -144,7 +144,7 @@ impl Connection {
         true
     }
 
-    /// Returns the reply to an announced activation. The child goes on with the rest of the batch meanwhile.
+    /// Returns the reply to an announced activation. Meanwhile the child continues with the rest of the batch.
     pub(super) fn collect(&mut self, peer: Handle) -> Result<Reply, String> {
         if self.batch.pop_front_if(|first| *first == peer).is_some() {
             return self.reply(&|_| Vec::new());
@@ -249,7 +249,7 @@ impl Connection {
         _ = self.socket.get_ref().set_read_timeout(Some(timeout));
     }
 
-    /// Asks a child that hangs where it is.
+    /// Interrupts a hung child, so that it reports where it is stuck.
     fn interrupt(&mut self) -> String {
         // Shrinking repeats a hang many times, so later ones get less time.
         self.timeout.fetch_min(500, Ordering::Relaxed);

@@ -9,11 +9,11 @@ use rumormill_sim::lock_step::wire::{Command, Description, Effect, Hello, Reply}
 use serde::{Deserialize, Deserializer, Serialize, Serializer};
 use serde_json::value::RawValue;
 
-/// The most distinct names of message kinds, targets, points and properties in this process, and the longest.
+/// Limits on the number and length of interned names: message kinds, targets, points and properties.
 const NAMES_MAX: usize = 1 << 16;
 const NAME_BYTES_MAX: usize = 1 << 10;
 
-/// Returns a name with the static lifetime that protocols have for theirs.
+/// Interns a name, because protocols need `'static` names.
 ///
 /// # Errors
 /// When the name is too long, or there are too many.

@@ -10,7 +10,7 @@ use super::{Counts, FaultKind, Options, Report, Results, Step, Traffic, Workload
 /// The quantiles of stable latencies that Maelstrom reports.
 const QUANTILES: [f64; 5] = [0.0, 0.5, 0.95, 0.99, 1.0];
 
-/// What a test leaves to be analyzed.
+/// The raw observations of a test.
 pub(super) struct Observed {
     pub(super) history: History,
     /// The number of operations before the final ones, if the test got that far.

@@ -87,7 +87,7 @@ impl<'a> Clients<'a> {
         let now = network.emitter.now;
         while let Some(due) = self.due().filter(|&due| due <= now) {
             let gap = Duration::try_from_secs_f64(2.0 * self.rng.unit() / self.options.rate).unwrap_or(Duration::MAX);
-            // Operations that found no idle worker are not made up for.
+            // An operation that finds no idle worker is skipped, not deferred.
             self.next = Some(due.max(Instant::from_nanos(now.as_nanos().saturating_sub(10_000_000))) + gap);
             let index = self.idle[self.rng.below(self.idle.len() as u64) as usize];
             if self.options.workload == Workload::Kafka && self.workers[index].crashes_at <= now {
@@ -132,7 +132,7 @@ impl<'a> Clients<'a> {
         _ = network.send(worker.address, self.options.node_of(worker.process), body.to_string());
     }
 
-    /// Ends the operations whose time is up.
+    /// Times out overdue operations.
     pub(super) fn expire(&mut self, network: &mut Network<'_>) {
         for index in 0..self.workers.len() {
             if let Some(late) = self.workers[index].pending.take_if(|pending| pending.deadline <= network.emitter.now) {
@@ -141,7 +141,7 @@ impl<'a> Clients<'a> {
         }
     }
 
-    /// Handles a message to one of a worker's addresses. Late replies are ignored. The error says what is wrong with a reply.
+    /// Handles a message to one of a worker's addresses. Ignores late replies, and returns an error for invalid ones.
     pub(super) fn receive(
         &mut self,
         index: usize,
@@ -158,7 +158,7 @@ impl<'a> Clients<'a> {
         // Maelstrom's Go library omits the code 0.
         let code = body.get("code").filter(|code| **code != Datum::Nil).map_or(Some(0), Datum::int);
         let result = match code.filter(|_| kind == "error") {
-            // As a mere failure, it would hide that a store has lost the key.
+            // Recording it as a failed read would hide that the store has lost the key.
             Some(KEY_DOES_NOT_EXIST) if self.options.workload == Workload::LinKv && call.0 == "read" => {
                 outcome = Outcome::Ok;
                 Ok(call.1.clone())

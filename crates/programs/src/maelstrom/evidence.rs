@@ -42,7 +42,7 @@ impl<'a> Evidence<'a> {
         self.nodes_without(self.final_reads())
     }
 
-    /// Lists some nodes, unless there are none.
+    /// Formats a list of nodes, unless it is empty.
     fn names(&self, nodes: &[usize]) -> Option<String> {
         let names: Vec<&str> = nodes.iter().map(|&node| &*self.options.nodes[node]).collect();
         (!names.is_empty()).then(|| names.join(", "))
@@ -59,7 +59,7 @@ impl<'a> Evidence<'a> {
         })
     }
 
-    /// Says what the test should have exercised and did not, and what to do about it.
+    /// Describes what the test failed to exercise, with advice.
     pub(super) fn missing(&self) -> Option<String> {
         let lengthen = |lack: &str| format!("{lack}; if the nodes are correct, raise --time-limit or --rate");
         self.missing_function()

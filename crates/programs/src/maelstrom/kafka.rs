@@ -38,7 +38,7 @@ pub(super) fn has_unseen(history: &History) -> bool {
     unseen(history).next().is_some()
 }
 
-/// What the operations say about the logs, each fact with the first operation that said it.
+/// Facts about the logs, each with the first operation that observed it.
 #[derive(Default)]
 struct Logs<'a> {
     messages: BTreeMap<(&'a Datum, i64), (&'a Datum, usize)>,

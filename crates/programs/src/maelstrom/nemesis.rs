@@ -21,7 +21,7 @@ struct Schedule {
     next: Instant,
     /// What ends the fault, while it is active.
     recovery: Option<Action>,
-    /// Each kind has its own, so that a seed gives the same faults in whatever order the kinds become due.
+    /// One generator per kind, so that a seed gives the same faults regardless of the order in which kinds become due.
     rng: Rng,
 }
 
@@ -72,7 +72,7 @@ impl Schedule {
         self.rng.shuffle(&mut order);
         let any = 1 + self.rng.below(count as u64) as usize;
         let sizes: &[usize] = match kind {
-            // All nodes stand for a ring, which takes four.
+            // Choosing all nodes selects a majorities ring, which needs at least four.
             FaultKind::Partition => &[1, (count - 1) / 3, count / 2, if count > 3 { count } else { 1 }],
             _ => &[1, (count - 1) / 3, (count - 1) / 2, count / 2 + 1, count, any],
         };

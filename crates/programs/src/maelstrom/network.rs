@@ -12,7 +12,7 @@ use super::{Distribution, services};
 use crate::emitter::Emitter;
 use crate::process::excerpt;
 
-/// The most bytes of messages in flight. Further messages are dropped, and the test fails.
+/// The maximum total size of messages in flight. Further messages are dropped, and the test fails.
 const IN_FLIGHT_BYTES_MAX: usize = 1 << 30;
 
 /// What an address belongs to.
@@ -167,7 +167,7 @@ impl<'a> Network<'a> {
         *self.addresses[address].peer.insert(peer)
     }
 
-    /// Sends a line that a node printed, or says what is wrong with it.
+    /// Sends the message in a node's output line. Returns an error if it is invalid.
     pub(super) fn send_line(&mut self, line: &[u8]) -> Result<(), String> {
         let Envelope { src, dest, body, .. } = serde_json::from_slice(line).map_err(|error| match error.is_data() {
             true => format!("is not a message with src, dest and body ({error})"),

@@ -11,7 +11,7 @@ use rustix::event::PollFlags;
 use crate::Invocation;
 use crate::process::{Process, log_file, tail_of};
 
-/// The longest line from a node, and the most input that waits for one. Beyond either, the test fails.
+/// The limit on a node's line length and on its queued input. Beyond either, the test fails.
 const LINE_BYTES_MAX: usize = 16 << 20;
 const INPUT_BYTES_MAX: usize = 256 << 20;
 
@@ -23,7 +23,7 @@ pub(super) struct Node {
     input: (Vec<u8>, usize),
     /// The start of an incomplete line.
     partial: Vec<u8>,
-    /// The number of lines so far.
+    /// The number of lines read.
     lines: u64,
     log: PathBuf,
     /// Reads the log as it grows.

@@ -4,10 +4,10 @@ use std::time::Duration;
 
 use rumormill_check::jepsen::Consistency;
 
-/// The most nodes of a test.
+/// The maximum number of nodes.
 pub const NODES_MAX: usize = 200;
 
-/// The most clients of a test.
+/// The maximum number of clients.
 pub const WORKERS_MAX: usize = 1_000;
 
 /// Defines an enum whose variants have Maelstrom's names.

@@ -76,7 +76,7 @@ pub struct Step {
     pub f: &'static str,
     /// The affected nodes. For a partition, a map from each node to those that it cannot reach.
     pub value: Datum,
-    /// The same for people to read.
+    /// The same as human-readable text.
     pub text: String,
     /// Nanoseconds since the test began.
     pub time: u64,
@@ -121,7 +121,7 @@ impl Step {
             FaultKind::Partition => (Datum::Nil, String::new()),
             _ => (list(&mut side(true)), words(&mut side(true))),
         };
-        // As in Jepsen, a step takes two indexes. It is no client's operation, so the checkers must not see it.
+        // As in Jepsen, a step takes two indexes. It is not a client operation, so the checkers must not see it.
         let index = history.invoke(-1, f, Datum::Nil, time).invoked;
         history.complete(-1, Outcome::Info, Datum::Nil, time);
         history.operations.pop();

@@ -1,4 +1,4 @@
-//! The course of a test: initialization, load, recovery and final reads.
+//! The phases of a test: initialization, load, recovery and final reads.
 
 use std::collections::BTreeSet;
 use std::io::Write;
@@ -29,10 +29,10 @@ const FINAL_POLLS: Duration = Duration::from_secs(10);
 /// The pause before a failed final read is repeated.
 const RETRY_PAUSE: Duration = Duration::from_millis(200);
 
-/// The most warnings about messages. Further ones are dropped.
+/// The maximum number of warnings about messages. Further ones are dropped.
 const WARNINGS_MAX: usize = 20;
 
-/// How often timeouts, exits and interruptions are looked for.
+/// The polling interval for timeouts, exits and interruptions.
 const TICK: Duration = Duration::from_millis(20);
 
 /// Why a test ends early.
@@ -224,7 +224,7 @@ impl Test<'_> {
         }
     }
 
-    /// Runs everything for this long, or until a condition holds.
+    /// Runs the event loop for this long, or until a condition holds.
     fn run(&mut self, duration: Duration, is_over: impl Fn(&Self) -> bool) -> Result<(), Abort> {
         let (end, mut tick) = (self.now() + duration, self.now() + TICK);
         while !is_over(self) && self.now() < end {

@@ -139,7 +139,7 @@ impl<'a> Generator<'a> {
         self.poll(worker)
     }
 
-    /// Takes note of a success.
+    /// Records a successful operation.
     pub(super) fn succeeded(&mut self, worker: usize, (f, argument): &Call, result: &Datum) {
         let offsets = &mut self.offsets[worker];
         if *f == "assign" {
@@ -152,7 +152,7 @@ impl<'a> Generator<'a> {
         }
     }
 
-    /// Takes note that a worker's process has crashed.
+    /// Records that a worker's process has crashed.
     pub(super) fn crashed(&mut self, worker: usize, argument: &Datum) {
         self.offsets[worker].clear();
         if let Some(key) = argument.pair().and_then(|(key, _)| key.int()) {
@@ -193,7 +193,7 @@ pub(super) fn request(workload: Workload, (f, argument): &Call) -> Value {
     body
 }
 
-/// Returns the request that must succeed too before an operation with this result has.
+/// Returns the follow-up request that must also succeed for an operation with this result to complete.
 pub(super) fn follow_up(f: &str, result: &Datum) -> Option<Value> {
     let offsets = Datum::map(last_offsets(result).map(|(key, last)| (key.clone(), last.into())));
     (f == "poll" && offsets != Datum::Map([].into())).then(|| json!({ "type": "commit_offsets", "offsets": offsets }))

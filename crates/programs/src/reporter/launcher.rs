@@ -21,7 +21,7 @@ use crate::Invocation;
 use crate::emitter::Emitter;
 use crate::process::{Process, log_file, ready, tail_of};
 
-/// The most connections of a peer, ids of a run, notes about bad records, and messages to ids that are not known yet.
+/// Limits on a peer's connections, a run's ids, notes about bad records, and messages to ids that are not known yet.
 const CONNECTIONS_MAX: usize = 16;
 const IDS_MAX: usize = 10_000;
 const NOTES_MAX: u32 = 100;
@@ -42,7 +42,7 @@ struct Peer {
     log: PathBuf,
     has_started: bool,
     has_ended: bool,
-    /// When it is killed, if it was told to shut down.
+    /// The time at which it is killed, after a request to shut down.
     deadline: Option<Instant>,
     /// Whether each target is met.
     targets: BTreeMap<String, bool>,
@@ -57,7 +57,7 @@ pub struct Totals {
     pub messages: u64,
     /// For each target, how many of the peers that are up meet it, and how many have it.
     pub targets: BTreeMap<String, (u64, u64)>,
-    /// The number of peers that have said `END`.
+    /// The number of peers that have reported `END`.
     pub done: u32,
     /// The ids of the running processes.
     pub pids: Vec<u32>,
@@ -288,7 +288,7 @@ impl<'a> Launcher<'a> {
         self.peers[number as usize - 1].process.is_some()
     }
 
-    /// Returns the progress so far.
+    /// Returns the current progress.
     #[must_use]
     pub fn totals(&self) -> Totals {
         let mut totals = self.totals.clone();

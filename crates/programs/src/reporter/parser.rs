@@ -2,10 +2,10 @@
 
 use std::fmt;
 
-/// The most bytes of a record, without its `;`.
+/// The maximum length of a record in bytes, without its `;`.
 pub const RECORD_BYTES_MAX: usize = 4096;
 
-/// One thing that a program says.
+/// One report of a program.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Record {
     /// `CON<id>,<community>`: the peer joined a community.
@@ -24,15 +24,15 @@ pub enum Record {
         /// The community that it belongs to.
         community: String,
     },
-    /// `CTM<id>,<target>,<current>,<goal>`: how far the peer is with a target.
+    /// `CTM<id>,<target>,<current>,<goal>`: the peer's progress towards a target.
     Target {
         /// The peer.
         id: i64,
         /// The target's name.
         target: String,
-        /// Where it is.
+        /// The current value.
         current: u64,
-        /// Where it shall be.
+        /// The value to reach.
         goal: u64,
     },
     /// `END<id>`: the peer has nothing left to do and waits for the others.
@@ -45,7 +45,7 @@ pub enum Record {
 /// A malformed record, which is skipped.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct BadRecord {
-    /// What is wrong.
+    /// The kind of error.
     pub what: BadRecordKind,
     /// The beginning of the record.
     pub record: String,
@@ -55,15 +55,15 @@ pub struct BadRecord {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub enum BadRecordKind {
-    /// It begins with none of CON, COM, CTM and END.
+    /// It does not begin with CON, COM, CTM or END.
     Unknown,
-    /// It has another number of fields than its kind has.
+    /// It has the wrong number of fields.
     Fields,
-    /// A field that should be a whole number is none.
+    /// A numeric field is not a valid integer.
     Number,
     /// It is longer than [`RECORD_BYTES_MAX`].
     TooLong,
-    /// It is no text.
+    /// It is not valid UTF-8.
     NotText,
 }
 
@@ -80,7 +80,7 @@ impl fmt::Display for BadRecord {
     }
 }
 
-/// Puts records together from chunks of bytes.
+/// Assembles records from chunks of bytes.
 #[derive(Debug, Default)]
 pub struct Parser {
     record: Vec<u8>,
@@ -89,7 +89,7 @@ pub struct Parser {
 }
 
 impl Parser {
-    /// The records that end in these bytes. A record may be split over chunks at any byte.
+    /// Returns the records that end in these bytes. A record may be split over chunks at any byte.
     pub fn push(&mut self, mut bytes: &[u8]) -> Vec<Result<Record, BadRecord>> {
         let mut records = Vec::new();
         while let Some(end) = bytes.iter().position(|&byte| byte == b';') {

@@ -81,7 +81,7 @@ pub enum Body {
     Proof([Record; 2]),
 }
 
-/// Why bytes give no record.
+/// Why bytes cannot be parsed as a record.
 pub(crate) enum ParseError {
     Drop(Dropped),
     UnknownMember(MemberId),

@@ -51,7 +51,7 @@ impl Timeline {
         last.map(|(&(_, key), &(value, _))| (key, value))
     }
 
-    /// Whether a member holds a permission just before `at`. `relies_on` gets the entry that says so, if any.
+    /// Whether a member holds a permission just before `at`. `relies_on` receives the deciding entry, if any.
     pub fn allows(
         &self,
         member: MemberKey,

@@ -17,7 +17,7 @@ const LIFETIME: u64 = 115;
 const INTRO_LIFETIME: u64 = 55;
 const REVISIT_AFTER: u64 = 55;
 
-/// The most candidates. Another one replaces the stalest that has not answered a request.
+/// The maximum number of candidates. A new one replaces the stalest that has not answered a request.
 pub const CANDIDATES_MAX: usize = 256;
 
 /// How a member knows a candidate.

@@ -8,18 +8,18 @@ use crate::member::MemberId;
 use crate::sync::Key;
 use crate::{MemberKey, Record};
 
-/// The most records that wait for a key, and for anything else. One more evicts the oldest, which synchronization brings
-/// again.
+/// The limits on records that wait for a key, and on those that wait for anything else. Beyond them the oldest is
+/// evicted, and synchronization fetches it again.
 pub(super) const UNIDENTIFIED_MAX: usize = 128;
 pub(super) const RECORDS_MAX: usize = 384;
 
-/// The longest record that may wait for a key: none that is valid is longer.
+/// The maximum length of a record that waits for a key. No valid record is longer.
 const BYTES_MAX: usize = 1200;
 
-/// For how many steps a record waits.
+/// The number of steps after which a delayed record expires.
 const STEPS: u64 = 10;
 
-/// The most requests for missing things in one step.
+/// The maximum number of requests for missing dependencies per step.
 const REQUESTS_MAX: usize = 64;
 
 /// What a record waits for.

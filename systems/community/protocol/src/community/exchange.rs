@@ -7,7 +7,7 @@ use crate::record::TIME_MAX;
 use crate::sync::{ANSWER_BYTES, Parts, Query, Session};
 use crate::{Introduction, Message, Missing, Record, Summary, SyncMethod};
 
-/// The most bytes of records in one message, unless it has only one.
+/// The maximum size of the records in one message, unless it has only one.
 const DATAGRAM_BYTES: usize = 1400;
 
 /// After how many steps a session gives way to one with another peer, and after how many without an answer it ends.

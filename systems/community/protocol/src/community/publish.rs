@@ -127,7 +127,7 @@ fn grant(member: MemberKey, kind: u8, permissions: &[Permission]) -> Vec<u8> {
 }
 
 impl Community {
-    /// Advances the clock. The disk says that the time is used before anything that has it can leave.
+    /// Advances the clock. The time is reserved on disk before any message that carries it can be sent.
     pub(super) fn claim_time(&mut self, cx: &mut Cx<'_>, reserve: u64) {
         self.time += 1;
         if self.time > self.reserved {

@@ -8,7 +8,7 @@ use crate::database::Refusal;
 use crate::record::{self, ParseError, TIME_MAX};
 use crate::{MemberKey, Message, Missing, Record};
 
-/// The most authors of direct records that are remembered. Another one replaces the one that was silent longest.
+/// The maximum number of authors with an anti-replay window. A new one evicts the least recently active.
 const WINDOWS_MAX: usize = 4096;
 
 /// The global times of a member's last direct records, like IPsec's anti-replay window.
@@ -31,7 +31,7 @@ impl ReplayWindow {
 }
 
 impl Community {
-    /// Takes encoded records, whose author may be the so far unknown `member`.
+    /// Handles encoded records. Their author may be `member`, which the database does not know yet.
     pub(super) fn receive(&mut self, cx: &mut Cx<'_>, from: PeerId, records: &[Bytes], member: Option<MemberKey>) {
         let mut may_release = false;
         for bytes in records {
@@ -57,7 +57,7 @@ impl Community {
         self.commit(cx);
     }
 
-    /// Checks what needs no other record, with the first `signatures`.
+    /// Runs the checks that need no other record, and verifies the first `signatures` signatures.
     fn authenticate(&self, cx: &Cx<'_>, record: Record, signatures: usize) -> Result<Record, ParseError> {
         let is_acceptable = |now: u64| record.time() <= now.saturating_add(TIME_MARGIN).min(TIME_MAX);
         Err(ParseError::Drop(if self.is_replayed(&record) {

@@ -6,7 +6,7 @@ use serde::{Deserialize, Serialize};
 
 use super::{Have, Index, Key, Query};
 
-/// A filter of this size and with this many hash functions errs for 1 % of the keys when it is full.
+/// With this size and number of hash functions, a full filter has a false-positive rate of 1 %.
 const BYTES: usize = 1264;
 const HASHES: u64 = 7;
 pub(super) const CAPACITY: usize = 1055;

@@ -5,7 +5,7 @@ use std::ops::Range;
 use rumormill_core::Bytes;
 use serde::{Deserialize, Serialize};
 
-/// The most keys in a chunk. A lookup visits every chunk's sum, and the keys of one chunk.
+/// The maximum number of keys in a chunk. A lookup visits every chunk's sum, and the keys of one chunk.
 const CHUNK: usize = 1024;
 
 /// A record's place in the total order: by global time, then by kind, then by hash.

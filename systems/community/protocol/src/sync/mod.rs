@@ -17,15 +17,15 @@ pub use bloom::BloomFilter;
 pub use cost::{Cost, reconcile};
 pub use index::{Fingerprint, Index, Key};
 
-/// The number of parts of a split range, and the most keys that a query lists.
+/// The number of parts of a split range, and the maximum number of keys in a query.
 const PARTS: usize = 16;
 const LISTED_MAX: usize = 32;
 
-/// The most bytes of records in the answer to a list of keys, and to a Bloom filter.
+/// The maximum size of the records in the answer to a list of keys, and to a Bloom filter.
 pub(crate) const ANSWER_BYTES: usize = 24 << 10;
 const BLOOM_ANSWER_BYTES: usize = 5 << 10;
 
-/// The most queries in flight, and the most ranges that wait; further ranges are left to a later session.
+/// The limits on queries in flight and on queued ranges. Further ranges are left to a later session.
 const WINDOW: usize = 8;
 const QUEUE_MAX: usize = 4096;
 
