@@ -125,7 +125,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn members_converge_after_peers_fail_for_good() -> Result<(), Failure> {
+    fn members_converge_after_permanent_failures() -> Result<(), Failure> {
         let nemesis =
             Nemesis { kinds: vec![FaultKind::Kill, FaultKind::Duplicate], ..Nemesis::new(Duration::from_secs(2)) };
         let plan = Plan::default().with_fault(Duration::from_secs(10), rumormill::core::plan::Fault::Nemesis(nemesis));

@@ -21,7 +21,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     write("exchange", &rumormill_fuzz::exchange::samples())?;
     write("snapshot", &rumormill_fuzz::snapshot::samples())?;
     write("chart", &rumormill_fuzz::chart::samples())?;
-    write("parcel", &texts(&PARCELS))?;
+    write("parcel", &texts(&BATCHES))?;
     write("overlay", &rumormill_fuzz::overlay::samples())?;
     write("tracker", &texts(&rumormill_fuzz::overlay::LINES))?;
     write("parts", &rumormill_fuzz::parts::samples())?;
@@ -29,7 +29,7 @@ fn main() -> Result<(), Box<dyn Error>> {
     write("replica", &rumormill_fuzz::replica::samples())?;
     write("resp", &texts(&COMMANDS))?;
     write("http", &texts(&BODIES))?;
-    write("drizzle", &texts(&DRIZZLED))?;
+    write("drizzle", &texts(&DRIZZLE_MESSAGES))?;
     write("cluster", &clusters())?;
     write("announcement", &texts(&ANNOUNCEMENTS))?;
     write("answer", &texts(&ANSWERS))?;
@@ -67,7 +67,7 @@ const REPORTED: [&str; 4] = [
 ];
 
 /// Mesh batches: texts, events and stamps.
-const PARCELS: [&str; 4] = [
+const BATCHES: [&str; 4] = [
     "\0\u{6}a line\0",
     "\u{1}\u{3}::1\u{2}GO\u{4}null\0\u{1}\0\0\r[1, {\"a\": 2}]\0",
     "\u{1}\u{9}127.0.0.1\u{4}TICK\u{2}{}\u{1}\u{5}north\u{7}\u{1}\u{4}east\u{6}\u{2}GO\0\u{1}x\0",
@@ -88,7 +88,7 @@ const COMMANDS: [&str; 9] = [
 ];
 
 /// BitDrizzle messages, between nodes and from local programs.
-const DRIZZLED: [&str; 12] = [
+const DRIZZLE_MESSAGES: [&str; 12] = [
     "FIND_PEER",
     "LOOKUP|453CD01E55EC344B11101BF96400F33A|127.0.0.1|40001",
     "INSERT|453CD01E55EC344B11101BF96400F33A|127.0.0.1|40000",

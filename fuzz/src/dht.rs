@@ -21,11 +21,11 @@ pub fn dht(bytes: &[u8]) {
             Ok(again) => assert_eq!(again, message),
             Err(error) => panic!("{message:?} does not come back from {encoded:02x?}: {error}"),
         }
-        let Some((mut nodes, _)) = table() else { return };
+        let Some((mut nodes, _)) = populated_ring() else { return };
         for node in &mut nodes {
             for from in [2, 9] {
                 let effects = node.message(PeerId(from), message.clone());
-                go_on(node, effects);
+                fire_timers(node, effects);
             }
             // The node must be able to boot from what it wrote.
             boot(node);
@@ -41,13 +41,13 @@ pub fn dht(bytes: &[u8]) {
         let request = Dht::request(&format!("get {}", rumormill_dht_protocol::ring::Id::from_bytes(*key)));
         request.into_iter().for_each(|request| rumormill_core::Protocol::on_request(dht, cx, request));
     });
-    go_on(&mut node, effects);
+    fire_timers(&mut node, effects);
 }
 
 /// Returns the seed corpus: the messages of writes, reads and anti-entropy, and disk entries.
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
-    let Some((nodes, mut samples)) = table() else { return Vec::new() };
+    let Some((nodes, mut samples)) = populated_ring() else { return Vec::new() };
     samples.sort();
     samples.dedup();
     // Similar messages sort together, so about 60 evenly spaced ones cover every kind.
@@ -62,22 +62,22 @@ pub fn samples() -> Vec<Vec<u8>> {
 }
 
 /// Returns the nodes of a ring that holds some keys, and the messages that they sent.
-fn table() -> Option<(Vec<Node>, Vec<Vec<u8>>)> {
+fn populated_ring() -> Option<(Vec<Node>, Vec<Vec<u8>>)> {
     let mut nodes = (1..=PEERS).map(node).collect::<Option<Vec<_>>>()?;
-    let mut said = Vec::new();
+    let mut encodings = Vec::new();
     for turn in 0..3 {
         for number in 1..=PEERS {
             for text in ["put a one", "put b two", "get a", "delete a", "locate c"] {
                 let effects = nodes[number as usize - 1].request(Dht::request(text)?);
-                talk(&mut nodes, number.into(), effects, &mut said);
+                deliver(&mut nodes, number.into(), effects, &mut encodings);
             }
             let node = &mut nodes[number as usize - 1];
             let effects = node.start();
             node.now = node.now + Duration::from_secs(turn);
-            talk(&mut nodes, number.into(), effects, &mut said);
+            deliver(&mut nodes, number.into(), effects, &mut encodings);
         }
     }
-    Some((nodes, said))
+    Some((nodes, encodings))
 }
 
 fn node(number: u32) -> Option<Node> {
@@ -93,11 +93,11 @@ fn node(number: u32) -> Option<Node> {
 fn boot(node: &mut Node) {
     node.state = Dht::peer(&node.config, Seat { peerid: node.me.0 as u32, peers: PEERS });
     let effects = node.start();
-    go_on(node, effects);
+    fire_timers(node, effects);
 }
 
 /// Fires the timers that these effects set.
-fn go_on(node: &mut Node, effects: Vec<EffectOf<Dht>>) {
+fn fire_timers(node: &mut Node, effects: Vec<EffectOf<Dht>>) {
     node.now = node.now + Duration::from_secs(20);
     for effect in effects {
         if let Effect::SetTimer { timer, .. } = effect
@@ -108,13 +108,13 @@ fn go_on(node: &mut Node, effects: Vec<EffectOf<Dht>>) {
     }
 }
 
-/// Delivers messages until none is left, and appends their encodings to `said`.
-fn talk(nodes: &mut [Node], from: u64, effects: Vec<EffectOf<Dht>>, said: &mut Vec<Vec<u8>>) {
+/// Delivers messages until none is left, and appends their encodings to `encodings`.
+fn deliver(nodes: &mut [Node], from: u64, effects: Vec<EffectOf<Dht>>, encodings: &mut Vec<Vec<u8>>) {
     let mut open = vec![(from, effects)];
     while let Some((from, effects)) = open.pop() {
         for effect in effects {
             let Effect::Send { to, message } = effect else { continue };
-            said.push(encode(&message));
+            encodings.push(encode(&message));
             if let Some(receiver) = nodes.get_mut(to.0 as usize - 1) {
                 open.push((to.0, receiver.message(PeerId(from), message)));
             }

@@ -47,12 +47,17 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples
 }
 
-fn deliver(peers: &mut [TestPeer<Exchange>], from: usize, effects: Vec<EffectOf<Exchange>>, said: &mut Vec<Vec<u8>>) {
+fn deliver(
+    peers: &mut [TestPeer<Exchange>],
+    from: usize,
+    effects: Vec<EffectOf<Exchange>>,
+    encodings: &mut Vec<Vec<u8>>,
+) {
     let mut open = vec![(from, effects)];
     while let Some((from, effects)) = open.pop() {
         for effect in effects {
             let Effect::Send { to, message } = effect else { continue };
-            said.push(encode(&message));
+            encodings.push(encode(&message));
             let (by, to) = (peers[from].me, to.0 as usize - 1);
             open.push((to, peers[to].message(by, message)));
         }

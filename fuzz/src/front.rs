@@ -36,7 +36,7 @@ pub fn front(bytes: &[u8]) {
         for from in 1..=3 {
             effects.extend(front.message(PeerId(from), message.clone()));
         }
-        go_on(&mut front, effects);
+        fire_timers(&mut front, effects);
     }
     if let (Ok(entries), Some(mut front)) = (postcard::from_bytes::<Vec<(u8, u32, Vec<u8>)>>(bytes), front_end()) {
         for (kind, number, value) in entries {
@@ -44,7 +44,7 @@ pub fn front(bytes: &[u8]) {
             front.host.disk.borrow_mut().insert((PeerId(4), key), value);
         }
         let effects = front.start();
-        go_on(&mut front, effects);
+        fire_timers(&mut front, effects);
     }
 }
 
@@ -64,7 +64,7 @@ fn ask(front: &mut Front) -> Effects {
 }
 
 /// Advances the clock, and fires the timers that these effects set.
-fn go_on(front: &mut Front, effects: Effects) {
+fn fire_timers(front: &mut Front, effects: Effects) {
     front.now = front.now + Duration::from_secs(1);
     for effect in effects {
         if let Effect::SetTimer { timer, .. } = effect {

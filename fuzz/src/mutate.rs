@@ -6,7 +6,7 @@ use rumormill_core::Rng;
 const LENGTH_MAX: usize = 16 * 1024;
 
 /// Byte sequences that trigger edge cases: extreme varints and lengths, and the syntax of text formats.
-const TELLING: [&[u8]; 20] = [
+const INTERESTING: [&[u8]; 20] = [
     &[0],
     &[1],
     &[0x7f],
@@ -54,7 +54,7 @@ fn edit(bytes: &mut Vec<u8>, other: &[u8], rng: &mut Rng) {
                 *byte = rng.below(256) as u8;
             }
         }
-        2 => drop(bytes.splice(at..at, TELLING[place(TELLING.len(), rng)].iter().copied())),
+        2 => drop(bytes.splice(at..at, INTERESTING[place(INTERESTING.len(), rng)].iter().copied())),
         3 => drop(bytes.drain(at..end)),
         4 => bytes.truncate(at),
         5 => {

@@ -104,14 +104,14 @@ pub fn samples() -> Vec<Vec<u8>> {
     samples.into_iter().step_by(step).collect()
 }
 
-fn deliver(nodes: &mut [TestPeer<Router>], from: usize, effects: Vec<EffectOf<Router>>, said: &mut Vec<Vec<u8>>) {
+fn deliver(nodes: &mut [TestPeer<Router>], from: usize, effects: Vec<EffectOf<Router>>, encodings: &mut Vec<Vec<u8>>) {
     let mut open = vec![(from, effects)];
     while let Some((from, effects)) = open.pop() {
         for effect in effects {
             let Effect::Send { to, message } = effect else { continue };
-            said.push(encode(&message));
+            encodings.push(encode(&message));
             if let Message::Parcel { bytes, .. } = &message {
-                said.push(bytes.clone());
+                encodings.push(bytes.clone());
             }
             let (by, to) = (nodes[from].me, to.0 as usize - 1);
             open.push((to, nodes[to].message(by, message)));

@@ -28,8 +28,8 @@ pub fn parts(bytes: &[u8]) {
         }
     }
     let seen = state.digest();
-    for floor in [1 << 20, 1 << 27, u64::MAX] {
-        state.settle(floor, &mut changed);
+    for watermark in [1 << 20, 1 << 27, u64::MAX] {
+        state.settle(watermark, &mut changed);
         assert_eq!(state.digest(), seen, "settling changes nothing that is seen");
         assert_eq!(again(&state).digest(), seen);
     }

@@ -43,7 +43,7 @@ pub fn samples() -> Vec<Vec<u8>> {
         third.host = Default::default();
         third.state = ReplicatedLog::peer(&third.config, Seat { peerid: 3, peers: PEERS });
         let effects = third.start();
-        samples.extend(talk(&mut members, 3, effects));
+        samples.extend(deliver(&mut members, 3, effects));
     }
     for _ in 0..8 {
         for member in &mut members {
@@ -51,7 +51,7 @@ pub fn samples() -> Vec<Vec<u8>> {
         }
         for (peerid, timer) in [(3, raft::Timer::Patience), (1, raft::Timer::Beat(1))] {
             let effects = member(&mut members, peerid, |member| member.timer(Timer::Raft(timer)));
-            samples.extend(talk(&mut members, peerid, effects));
+            samples.extend(deliver(&mut members, peerid, effects));
         }
     }
     samples.sort();
@@ -87,7 +87,7 @@ fn group() -> Option<Group> {
     let mut samples = Vec::new();
     let mut step = |members: &mut Vec<_>, peerid, timer| {
         let effects = member(members, peerid, |member: &mut TestPeer<ReplicatedLog>| member.timer(timer));
-        samples.extend(talk(members, peerid, effects));
+        samples.extend(deliver(members, peerid, effects));
     };
     step(&mut members, 1, Timer::Raft(raft::Timer::Patience));
     for _ in 0..4 {
@@ -106,18 +106,18 @@ fn member(
 }
 
 /// Delivers messages until none is left, and returns their encodings.
-fn talk(members: &mut [TestPeer<ReplicatedLog>], from: u64, effects: Vec<EffectOf<ReplicatedLog>>) -> Vec<Vec<u8>> {
-    let mut said = Vec::new();
+fn deliver(members: &mut [TestPeer<ReplicatedLog>], from: u64, effects: Vec<EffectOf<ReplicatedLog>>) -> Vec<Vec<u8>> {
+    let mut encodings = Vec::new();
     let mut open = vec![(from, effects)];
     while let Some((from, effects)) = open.pop() {
         for effect in effects {
             if let Effect::Send { to, message } = effect {
-                said.push(encode(&message));
+                encodings.push(encode(&message));
                 open.push((to.0, member(members, to.0, |member| member.message(PeerId(from), message))));
             }
         }
     }
-    said
+    encodings
 }
 
 fn encode(message: &<ReplicatedLog as Protocol>::Message) -> Vec<u8> {

@@ -35,9 +35,9 @@ pub fn replica(bytes: &[u8]) {
         }
         for ack in [Ack::Fsync, Ack::Replicas(1)] {
             let mut replica = founder(1, ack);
-            go_on(&mut replica, Vec::new());
+            drive(&mut replica, Vec::new());
             let effects = replica.message(PeerId(2), message.clone());
-            go_on(&mut replica, effects);
+            drive(&mut replica, effects);
             // A replica that has lost its disk accepts snapshots.
             let mut lost = booted_at(1, ack, Instant::from_nanos(2));
             lost.message(PeerId(2), message.clone());
@@ -50,7 +50,7 @@ pub fn replica(bytes: &[u8]) {
             replica.host.disk.borrow_mut().insert((PeerId(1), key), value);
         }
         let effects = boot(&mut replica);
-        go_on(&mut replica, effects);
+        drive(&mut replica, effects);
     }
 }
 
@@ -86,7 +86,7 @@ pub fn samples() -> Vec<Vec<u8>> {
     }
     for replica in &mut replicas {
         replica.now = replica.now + Duration::from_secs(10);
-        go_on(replica, Vec::new());
+        drive(replica, Vec::new());
         let disk = replica.host.disk.borrow();
         let entries = disk.iter().filter_map(|((_, key), value)| {
             let kind = PREFIXES.iter().position(|prefix| key.starts_with(prefix))?;
@@ -102,7 +102,7 @@ pub fn samples() -> Vec<Vec<u8>> {
 }
 
 /// Fires the timers that these effects set, then sends a status request and a query. Without effects, it reboots first.
-fn go_on(replica: &mut Replica, effects: Effects) {
+fn drive(replica: &mut Replica, effects: Effects) {
     let effects = if effects.is_empty() { boot(replica) } else { effects };
     for effect in effects {
         if let Effect::SetTimer { timer, .. } = effect {

@@ -49,11 +49,11 @@ pub fn samples() -> Vec<Vec<u8>> {
                 let mut effects = node.timer(Timer::Join);
                 effects.extend(node.timer(Timer::Stabilize));
                 effects.extend(node.request(Request::Lookup(Id::of(&[round, peer as u8]))));
-                talk(&mut nodes, peer, effects, &mut samples);
+                deliver(&mut nodes, peer, effects, &mut samples);
             }
         }
         let effects = nodes[2].request(Request::Leave);
-        talk(&mut nodes, 3, effects, &mut samples);
+        deliver(&mut nodes, 3, effects, &mut samples);
     }
     samples.sort();
     samples.dedup();
@@ -83,13 +83,13 @@ fn node(peer: u32, overlay: &str) -> Node {
     node
 }
 
-/// Delivers messages until none is left, and appends their encodings to `said`.
-fn talk(nodes: &mut [Node], from: u32, effects: Vec<EffectOf<Ring>>, said: &mut Vec<Vec<u8>>) {
+/// Delivers messages until none is left, and appends their encodings to `encodings`.
+fn deliver(nodes: &mut [Node], from: u32, effects: Vec<EffectOf<Ring>>, encodings: &mut Vec<Vec<u8>>) {
     let mut open = vec![(PeerId(from.into()), effects)];
     while let Some((from, effects)) = open.pop() {
         for effect in effects {
             let Effect::Send { to, message } = effect else { continue };
-            said.push(encode(&message));
+            encodings.push(encode(&message));
             if let Some(receiver) = nodes.get_mut(to.0 as usize - 1) {
                 open.push((to, receiver.message(from, message)));
             }

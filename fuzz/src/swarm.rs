@@ -30,11 +30,11 @@ pub fn swarm(bytes: &[u8]) {
         Err(error) => panic!("{message:?} does not come back: {error}"),
     }
     let (root, blocks) = file();
-    for mut peer in [wanting(1, root), having(1, root, &blocks)] {
+    for mut peer in [downloader(1, root), seeder(1, root, &blocks)] {
         let before = peer.host.disk.borrow().len();
         for from in [2, 3, 2] {
             let effects = peer.message(PeerId(from), message.clone());
-            run_out(&mut peer, effects);
+            fire_timers(&mut peer, effects);
             peer.now = peer.now + Duration::from_secs(3);
         }
         assert!(peer.host.disk.borrow().len() <= before + blocks.len(), "{message:?}");
@@ -45,7 +45,7 @@ pub fn swarm(bytes: &[u8]) {
 #[must_use]
 pub fn samples() -> Vec<Vec<u8>> {
     let (root, blocks) = file();
-    let mut peers = [peer(1), having(2, root, &blocks)];
+    let mut peers = [peer(1), seeder(2, root, &blocks)];
     let mut samples = Vec::new();
     let hello = peers[0].request(Request::Fetch { root, holders: vec![PeerId(2)] });
     let mut open = vec![(0, hello)];
@@ -97,24 +97,24 @@ fn peer(id: u64) -> Peer {
     peer
 }
 
-fn wanting(id: u64, root: Id) -> Peer {
+fn downloader(id: u64, root: Id) -> Peer {
     let mut peer = peer(id);
     peer.request(Request::Fetch { root, holders: vec![PeerId(2), PeerId(3)] });
     peer
 }
 
-fn having(id: u64, root: Id, blocks: &[Built]) -> Peer {
+fn seeder(id: u64, root: Id, blocks: &[Built]) -> Peer {
     let mut peer = peer(id);
     for block in blocks {
         peer.request(Request::Store(Bytes(block.bytes.clone())));
     }
     let effects = peer.request(Request::Fetch { root, holders: Vec::new() });
-    run_out(&mut peer, effects);
+    fire_timers(&mut peer, effects);
     peer
 }
 
 /// Fires timers for four rounds, including those that they set.
-fn run_out(peer: &mut Peer, effects: Vec<EffectOf<Swarm>>) {
+fn fire_timers(peer: &mut Peer, effects: Vec<EffectOf<Swarm>>) {
     let mut open = effects;
     for _ in 0..4 {
         let timers = open.drain(..).filter_map(|effect| match effect {

@@ -47,7 +47,7 @@ pub fn samples() -> Vec<Vec<u8>> {
         for peer in 2..=4 {
             let contacts = vec![PeerId(1)];
             let effects = members[peer as usize - 1].request(Request::Join { contacts });
-            talk(&mut members, peer, effects, &mut samples);
+            deliver(&mut members, peer, effects, &mut samples);
         }
         for round in 0..12 {
             for peer in 1..=4 {
@@ -56,15 +56,15 @@ pub fn samples() -> Vec<Vec<u8>> {
                 for timer in [Timer::Period(1), Timer::Watch(1), Timer::Sync(1), Timer::Reconnect(1)] {
                     let effects = members[peer as usize - 1].timer(timer);
                     let heard = if round > 4 && peer == 4 { Vec::new() } else { effects };
-                    talk(&mut members, peer, heard, &mut samples);
+                    deliver(&mut members, peer, heard, &mut samples);
                 }
                 let number = round as u32 + 1;
                 let effects = members[peer as usize - 1].timer(Timer::Unanswered(number));
-                talk(&mut members, peer, effects, &mut samples);
+                deliver(&mut members, peer, effects, &mut samples);
             }
         }
         let effects = members[1].request(Request::Leave);
-        talk(&mut members, 2, effects, &mut samples);
+        deliver(&mut members, 2, effects, &mut samples);
     }
     samples.sort();
     samples.dedup();
@@ -102,13 +102,13 @@ fn timer(effect: &EffectOf<Membership>) -> Option<Timer> {
 }
 
 /// Delivers messages until none is left. Those to peer 4 are dropped in the later rounds.
-fn talk(members: &mut [Member], from: u64, effects: Vec<EffectOf<Membership>>, said: &mut Vec<Vec<u8>>) {
+fn deliver(members: &mut [Member], from: u64, effects: Vec<EffectOf<Membership>>, encodings: &mut Vec<Vec<u8>>) {
     let late = PERIOD_BEGINS + Duration::from_secs(5);
     let mut open = vec![(from, effects)];
     while let Some((from, effects)) = open.pop() {
         for effect in effects {
             let Effect::Send { to, message } = effect else { continue };
-            said.push(encode(&message));
+            encodings.push(encode(&message));
             let Some(receiver) = members.get_mut(to.0 as usize - 1) else { continue };
             if to.0 != 4 || receiver.now < late {
                 open.push((to.0, receiver.message(PeerId(from), message)));

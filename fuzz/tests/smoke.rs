@@ -23,7 +23,7 @@ fn no_target_panics() {
 
 /// If message tags change, the old corpus decodes as other messages and fuzzing starts from noise.
 #[test]
-fn the_corpus_is_of_this_version() {
+fn the_corpus_matches_the_current_encodings() {
     let samples = [
         ("wire", rumormill_fuzz::wire::samples()),
         ("raft", rumormill_fuzz::raft::samples()),

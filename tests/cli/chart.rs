@@ -5,7 +5,7 @@ use std::fs;
 use crate::support::{folder, run};
 
 #[test]
-fn a_protocol_s_chart_is_written_in_every_format() {
+fn a_chart_is_exported_in_every_format() {
     let folder = folder();
     let listed = run(folder.path(), ["chart"]).expect(0);
     assert!(listed.out.contains("election") && listed.out.contains("candidate"), "{listed:#?}");
@@ -25,7 +25,7 @@ fn a_protocol_s_chart_is_written_in_every_format() {
 }
 
 #[test]
-fn a_recorded_run_has_the_states_that_its_peers_were_in() {
+fn the_chart_of_a_recorded_run_shows_the_observed_transitions() {
     let folder = folder();
     run(folder.path(), ["run", "election", "--peers", "3", "--record", "runs"]).expect(0);
     let said = run(folder.path(), ["chart", "latest"]).expect(0);
@@ -33,7 +33,7 @@ fn a_recorded_run_has_the_states_that_its_peers_were_in() {
 }
 
 #[test]
-fn what_has_no_chart_is_told_with_what_has_one() {
+fn a_missing_chart_is_reported_with_alternatives() {
     let folder = folder();
     run(folder.path(), ["chart", "flood"]).expect(2).complains(&["flood publishes no chart", "election"]);
     run(folder.path(), ["chart", "nothing"]).expect(2).complains(&["nothing", "rumormill chart", "rumormill show"]);

@@ -5,7 +5,7 @@ use serde_json::{Value, json};
 use crate::support::{folder, run};
 
 #[test]
-fn a_violated_property_is_named_with_what_shows_it() {
+fn a_violation_is_reported_with_its_property_and_time() {
     let folder = folder();
     let arguments = ["run", "flood-faults", "--anti-entropy", "no", "--seed", "3"];
     let said = run(folder.path(), arguments).expect(1);
@@ -28,7 +28,7 @@ fn a_violated_property_is_named_with_what_shows_it() {
 }
 
 #[test]
-fn what_holds_changes_nothing() {
+fn checking_properties_does_not_change_the_digest() {
     let report = |more: &[&str]| {
         let arguments = ["run", "flood-faults", "--seed", "2", "--no-record", "--json"];
         run(folder().path(), [&arguments[..], more].concat()).expect(0).json()
@@ -41,7 +41,7 @@ fn what_holds_changes_nothing() {
 }
 
 #[test]
-fn a_recorded_run_is_checked_for_what_its_trace_tells() {
+fn a_recorded_run_is_checked_against_trace_properties() {
     let folder = folder();
     let report = run(folder.path(), ["run", "flood", "--json"]).expect(0).json();
     let name = report["run"].as_str().unwrap();
@@ -69,7 +69,7 @@ fn a_property_that_does_not_exist_is_refused() {
 }
 
 #[test]
-fn of_real_peers_the_trace_is_checked() {
+fn trace_properties_are_checked_for_real_peers() {
     let arguments = ["run", "flood", "--as", "processes", "--peers", "4", "--check", "all", "--json"];
     let folder = folder();
     let report = run(folder.path(), arguments).expect(0).json();

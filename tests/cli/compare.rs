@@ -15,7 +15,7 @@ fn record(folder: &Path, seed: &str, more: &[&str]) -> String {
 }
 
 #[test]
-fn two_runs_of_one_seed_agree_and_of_two_seeds_differ() {
+fn runs_agree_for_equal_seeds_and_differ_otherwise() {
     let folder = folder();
     let one = record(folder.path(), "7", &[]);
     let again = record(folder.path(), "7", &["--threads", "2"]);
@@ -47,12 +47,12 @@ fn a_simulated_run_is_compared_with_a_real_one_peer_by_peer() {
     let compared: Value = serde_json::from_str(&answer.out).unwrap();
     assert_eq!(compared["aligned"][0], "peer by peer");
     let asked: Vec<&Value> = compared["parameters"].as_array().unwrap().iter().map(|asked| &asked["name"]).collect();
-    assert_eq!(asked, ["as"], "nothing else was asked differently");
+    assert_eq!(asked, ["as"], "only the mode differs");
     assert!(compared["same"][0].as_u64().unwrap() >= 5, "all peers start in both");
 }
 
 #[test]
-fn what_cannot_be_compared_is_said() {
+fn missing_or_too_few_runs_are_rejected() {
     let folder = folder();
     let one = record(folder.path(), "7", &[]);
     assert!(run(folder.path(), ["compare", &one, "nothing"]).expect(2).err.contains("nothing: no such run"));

@@ -17,7 +17,7 @@ fn flood(arguments: &[&str]) -> Said {
 }
 
 #[test]
-fn wrong_usage_is_told_from_a_failed_run() {
+fn usage_errors_exit_with_code_2() {
     for arguments in [&["run"][..], &["fly"], &["run", "flood", "--seed", "x"], &["run", "flood", "--as", "magic"]] {
         let said = run(folder().path(), arguments).expect(2);
         assert_eq!(said.out, "", "{said:#?}");
@@ -26,7 +26,7 @@ fn wrong_usage_is_told_from_a_failed_run() {
 }
 
 #[test]
-fn an_unknown_experiment_is_answered_with_a_near_one() {
+fn an_unknown_experiment_gets_a_suggestion() {
     run(folder().path(), ["run", "flod"]).expect(2).complains(&["flod", "flood", "list"]);
     run(folder().path(), ["run", "nowhere/mine.star"]).expect(2).complains(&["nowhere/mine.star"]);
 }
@@ -47,7 +47,7 @@ fn too_few_and_too_many_peers_are_refused_with_the_limit() {
 }
 
 #[test]
-fn a_wrong_expression_is_shown_where_it_is_wrong() {
+fn an_invalid_expression_is_reported_with_its_position() {
     flood(&["--messages", "100 if peerid =="]).expect(2).complains(&["messages", "line 1", "column"]);
     flood(&["--messages", "100 if peer == 1 else 0"]).expect(2).complains(&["messages", "peer", "column"]);
     flood(&["--messages", ""]).expect(2).complains(&["messages"]);
@@ -56,7 +56,7 @@ fn a_wrong_expression_is_shown_where_it_is_wrong() {
 }
 
 #[test]
-fn an_expression_cannot_take_the_machine() {
+fn an_expression_cannot_exhaust_resources_or_open_files() {
     for expression in
         ["10 ** 10 ** 9", "\"a\" * 10 ** 12", "[0] * 10 ** 12", "(lambda f: f(f))(lambda f: f(f))", "open(\"x\")"]
     {
@@ -67,7 +67,7 @@ fn an_expression_cannot_take_the_machine() {
 }
 
 #[test]
-fn a_broken_experiment_file_is_shown_where_it_is_broken() {
+fn an_invalid_experiment_file_is_reported_with_its_location() {
     let folder = folder();
     let broken = folder.path().join("broken.star");
     for (text, words) in [
@@ -114,7 +114,7 @@ fn a_folder_that_cannot_be_written_is_named_before_anything_runs() {
 }
 
 #[test]
-fn a_taken_port_is_named_with_a_way_out() {
+fn a_port_in_use_is_reported_with_a_remedy() {
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
     let port = taken.local_addr().unwrap().port().to_string();
@@ -122,12 +122,12 @@ fn a_taken_port_is_named_with_a_way_out() {
 }
 
 #[test]
-fn the_lab_is_not_opened_to_the_network() {
+fn the_lab_refuses_non_loopback_addresses() {
     run(folder().path(), ["lab", "--no-open", "--listen", "0.0.0.0:0"]).expect(2).complains(&["0.0.0.0", "127.0.0.1"]);
 }
 
 #[test]
-fn a_run_that_is_not_there_is_named() {
+fn a_missing_run_is_named_in_the_error() {
     for command in ["show", "replay"] {
         run(folder().path(), [command, "nothing"]).expect(2).complains(&["nothing"]);
     }
@@ -136,7 +136,7 @@ fn a_run_that_is_not_there_is_named() {
 }
 
 #[test]
-fn a_full_disk_ends_the_recording_and_says_so() {
+fn a_full_disk_ends_the_recording_with_an_error() {
     let folder = folder();
     let Some(disk) = SmallDisk::mount(folder.path(), "1m") else { return };
     fs::write(disk.0.join("ballast"), vec![7; 960_000]).unwrap();

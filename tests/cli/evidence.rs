@@ -141,7 +141,7 @@ fn a_misspelled_handler_is_named() {
 }
 
 #[test]
-fn a_time_limit_says_who_did_not_call_done() {
+fn a_time_limit_names_the_peers_that_did_not_call_done() {
     let folder = folder();
     let stop = "stop = targets_met(within = '1s')";
     write(folder.path(), "pass", stop);

@@ -5,7 +5,7 @@ use std::fs;
 use crate::support::{folder, run};
 
 #[test]
-fn many_seeds_hold() {
+fn a_passing_search_saves_no_files() {
     let folder = folder();
     let said = run(folder.path(), ["explore", "flood-faults", "--seeds", "1..20", "--json"]).expect(0).json();
     assert!(said.to_string().contains("20"), "{said:#}");
@@ -22,7 +22,7 @@ fn the_summary_says_what_was_checked() {
 }
 
 #[test]
-fn a_single_seed_is_not_taken_for_a_count_in_silence() {
+fn a_single_seed_that_looks_like_a_count_gets_a_note() {
     let explore = |seeds| run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(0);
     let said = explore("100").complains(&["runs only seed 100", "--seeds 1..100"]);
     assert!(said.out.starts_with("1 seed completed"), "{said:#?}");
@@ -47,7 +47,7 @@ fn latest_is_the_last_run_even_within_one_second() {
 }
 
 #[test]
-fn a_planted_bug_is_found_shrunk_and_replayed() {
+fn an_injected_bug_is_found_shrunk_and_replayed() {
     let folder = folder();
     let arguments = ["explore", "flood-faults", "--seeds", "1..20", "--set", "anti_entropy=false"];
     let said = run(folder.path(), arguments).expect(1);
@@ -64,7 +64,7 @@ fn a_planted_bug_is_found_shrunk_and_replayed() {
 }
 
 #[test]
-fn seeds_that_are_none_are_refused() {
+fn invalid_seed_ranges_are_rejected() {
     for seeds in ["", "a..b", "5..1", "1..99999999999999999999"] {
         let said = run(folder().path(), ["explore", "flood", "--seeds", seeds]).expect(2);
         assert!(said.err.contains("seeds"), "{said:#?}");

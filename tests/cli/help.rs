@@ -10,7 +10,7 @@ const COMMANDS: &str = "lab,list,run,explore,collect,merge,check,maelstrom,maels
                         community undo,community grant,community revoke,community open,community close";
 
 #[test]
-fn every_command_explains_itself_with_an_example() {
+fn every_help_text_has_an_example_and_matches_its_snapshot() {
     let folder = folder();
     for command in COMMANDS.split(',').chain([""]) {
         let arguments: Vec<&str> = command.split(' ').chain(["--help"]).filter(|word| !word.is_empty()).collect();
@@ -23,13 +23,13 @@ fn every_command_explains_itself_with_an_example() {
 }
 
 #[test]
-fn what_only_we_use_is_not_shown() {
+fn internal_commands_are_hidden() {
     let said = run(folder().path(), ["--help"]).expect(0);
     assert!(!said.out.contains("peer  "), "{}", said.out);
 }
 
 #[test]
-fn the_version_is_told() {
+fn the_version_is_printed() {
     let said = run(folder().path(), ["--version"]).expect(0);
     assert!(said.out.starts_with(concat!("rumormill ", env!("CARGO_PKG_VERSION"))), "{}", said.out);
 }

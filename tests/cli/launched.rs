@@ -40,7 +40,7 @@ fn the_udp_flood_completes() {
 }
 
 #[test]
-fn peers_get_five_values_and_leave_together_with_their_output_kept() {
+fn peers_get_five_arguments_exit_together_and_have_their_output_saved() {
     let folder = folder();
     // Peer 1 refers to peer 2 before peer 2 has reported, and can exit only after peer 2 has ended.
     let code = "\

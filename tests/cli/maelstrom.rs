@@ -51,7 +51,7 @@ fn correct_nodes_pass_and_broken_ones_show_their_anomaly() {
 }
 
 #[test]
-fn the_nemesis_and_latency_act_and_everything_is_recorded() {
+fn the_nemesis_and_latency_take_effect_and_are_recorded() {
     let folder = folder();
     let flags =
         "-w broadcast --node-count 3 --nemesis partition,pause --nemesis-interval 0.3 --latency 100 --time-limit 3";
@@ -155,7 +155,7 @@ fn echo_requires_every_reply_from_a_node_that_is_up() {
 }
 
 #[test]
-fn what_was_never_exercised_is_not_valid() {
+fn a_workload_that_exercised_nothing_is_undecided() {
     let refuse = "reply(m, type='error', code=11)";
     let only_n0 = |code: &str| format!("if me == 'n1': {refuse}; continue\n{code}");
     let set = only_n0("if b['type'] == 'add': seen.append(b['element']); reply(m)\nelse: reply(m, value=seen)");
@@ -205,7 +205,7 @@ fn a_store_that_denies_a_written_key_is_not_linearizable() {
 }
 
 #[test]
-fn an_error_without_a_code_is_indefinite_and_oddities_get_warnings() {
+fn an_error_without_a_code_is_indefinite_and_unusual_messages_get_warnings() {
     let code = "\
 send('lin-kv', type='delete')
 reply(m, type='error', text='timed out') if n == 1 else reply(m, id=n, note='x')";
@@ -221,7 +221,7 @@ reply(m, type='error', text='timed out') if n == 1 else reply(m, id=n, note='x')
 }
 
 #[test]
-fn each_requested_fault_acts_and_is_listed() {
+fn each_requested_fault_is_injected_and_listed() {
     let (folder, node) = (folder(), script(ECHO));
     let flags = "maelstrom test -w echo --node-count 2 --time-limit 0.4 --nemesis partition,pause --seed 40 --bin python3 -- -c";
     let said = run(folder.path(), flags.split(' ').chain([&*node])).expect(0);

@@ -11,7 +11,7 @@ fn movies(arguments: &[&str]) -> Said {
 }
 
 #[test]
-fn each_action_says_what_came_of_it() {
+fn each_action_prints_its_result() {
     for (arguments, words) in [
         (&["find", "#1"][..], "(movie 1): 1987; Drama, Romance"),
         (&["--user", "7", "rate", "#1", "4.5"], "rating sent: The Clockmaker's Orchard (1987) 4.5"),
@@ -27,7 +27,7 @@ fn each_action_says_what_came_of_it() {
 }
 
 #[test]
-fn a_program_reads_json() {
+fn results_are_available_as_json() {
     let found = movies(&["find", "the clockmaker's orchard", "--json"]).expect(0).json();
     assert_eq!(
         found,
@@ -50,7 +50,7 @@ fn a_folder_of_data_is_read() {
 }
 
 #[test]
-fn what_is_wrong_is_told_from_what_failed() {
+fn invalid_input_and_failed_operations_have_different_exit_codes() {
     movies(&["rate", "#1", "9", "--user", "7"]).expect(2).complains(&["0 to 5"]);
     movies(&["rate", "#1", "-1", "--user", "7"]).expect(2).complains(&["0 to 5"]);
     movies(&["view", "#1"]).expect(2).complains(&["--user"]);

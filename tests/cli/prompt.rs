@@ -23,7 +23,7 @@ struct Terminal {
     keys: ChildStdin,
     said: Receiver<Vec<u8>>,
     /// The output since the last key press.
-    news: String,
+    recent: String,
     all: String,
 }
 
@@ -39,20 +39,20 @@ impl Terminal {
             .spawn()
             .expect("this test needs the command script, of util-linux");
         let (keys, mut out) = (script.stdin.take().unwrap(), script.stdout.take().unwrap());
-        let (tell, said) = channel();
+        let (sender, said) = channel();
         thread::spawn(move || {
             let mut bytes = [0; 4096];
             while let Ok(count @ 1..) = out.read(&mut bytes) {
-                if tell.send(bytes[..count].to_vec()).is_err() {
+                if sender.send(bytes[..count].to_vec()).is_err() {
                     break;
                 }
             }
         });
-        Self { script, keys, said, news: String::new(), all: String::new() }
+        Self { script, keys, said, recent: String::new(), all: String::new() }
     }
 
     fn press(&mut self, keys: &str) {
-        self.news.clear();
+        self.recent.clear();
         self.keys.write_all(keys.as_bytes()).unwrap();
     }
 
@@ -60,11 +60,11 @@ impl Terminal {
     #[track_caller]
     fn shows(&mut self, words: &[&str]) {
         let until = Instant::now() + LIMIT;
-        while !words.iter().all(|word| self.news.contains(word)) {
+        while !words.iter().all(|word| self.recent.contains(word)) {
             let left = until.saturating_duration_since(Instant::now());
             let Ok(bytes) = self.said.recv_timeout(left) else { panic!("no {words:?} in {:?}", self.all) };
             let text = String::from_utf8_lossy(&bytes);
-            self.news += &text;
+            self.recent += &text;
             self.all += &text;
         }
     }
@@ -77,7 +77,7 @@ impl Terminal {
             if let Some(status) = self.script.try_wait().unwrap() {
                 return status.code().unwrap();
             }
-            assert!(Instant::now() < until, "it goes on after {:?}", self.all);
+            assert!(Instant::now() < until, "still running after {:?}", self.all);
             thread::sleep(Duration::from_millis(20));
         }
     }
@@ -92,7 +92,7 @@ impl Drop for Terminal {
 }
 
 #[test]
-fn tab_completes_words_and_titles_and_lists_what_they_may_be() {
+fn tab_completes_actions_and_titles_and_lists_candidates() {
     let mut terminal = Terminal::open("movies");
     terminal.shows(&["your user id: "]);
     terminal.press("f\t");
@@ -121,7 +121,7 @@ fn tab_completes_words_and_titles_and_lists_what_they_may_be() {
 }
 
 #[test]
-fn up_recalls_what_answers_the_question() {
+fn arrow_up_recalls_earlier_answers_to_the_same_prompt() {
     let mut terminal = Terminal::open("movies --user 7");
     terminal.shows(&["action: "]);
     terminal.press("rate\r");
@@ -143,7 +143,7 @@ fn up_recalls_what_answers_the_question() {
 }
 
 #[test]
-fn ctrl_c_drops_what_was_begun_and_then_leaves() {
+fn ctrl_c_cancels_the_current_action_and_then_exits() {
     let mut terminal = Terminal::open("movies --user 7");
     terminal.shows(&["action: "]);
     terminal.press("find\r");
@@ -155,7 +155,7 @@ fn ctrl_c_drops_what_was_begun_and_then_leaves() {
 }
 
 #[test]
-fn without_a_terminal_nothing_but_answers_is_said() {
+fn without_a_terminal_only_results_are_printed() {
     let folder = folder();
     let mut command = rumormill(folder.path());
     let mut child = command.args(["movies", "--user", "7"]).stdin(Stdio::piped()).spawn().unwrap();

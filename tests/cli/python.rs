@@ -66,7 +66,7 @@ fn an_exception_is_a_failure_with_its_traceback_and_seed() {
 }
 
 #[test]
-fn a_hang_and_a_death_are_failures() {
+fn a_hang_and_an_exit_are_failures() {
     prints(explore("while True: pass").expect(1), &["seed 1: ", "did not reply in time", "line 7, in on_message"]);
     prints(
         explore("sys.stderr.write('last words'); os._exit(9)").expect(1),

@@ -29,7 +29,7 @@ fn recorded(folder: &Path) -> (PathBuf, Value) {
 }
 
 #[test]
-fn a_run_folder_has_what_a_person_needs() {
+fn a_run_folder_has_a_run_file_segments_and_a_report() {
     let folder = folder();
     let (run_folder, report) = recorded(folder.path());
     let named = PathBuf::from(report["run"].as_str().unwrap());
@@ -58,7 +58,7 @@ fn a_run_is_shown_and_replayed_to_the_same_digest() {
 }
 
 #[test]
-fn a_replay_that_differs_is_no_success() {
+fn a_replay_with_another_digest_fails() {
     let folder = folder();
     let (run_folder, report) = recorded(folder.path());
     let path = run_folder.join("run.json");

@@ -10,7 +10,7 @@ use crate::support::processes::signal;
 use crate::support::{finish, folder, root, rumormill, run};
 
 #[test]
-fn what_can_be_reproduced_is_listed() {
+fn reproductions_are_listed_and_documented() {
     let said = run(folder().path(), ["reproduce"]).expect(0);
     assert!(said.out.contains("lazy-replication") && said.out.contains("TOCS"), "{}", said.out);
     let json = run(folder().path(), ["reproduce", "--json"]).expect(0).json();
@@ -29,7 +29,7 @@ fn what_can_be_reproduced_is_listed() {
 }
 
 #[test]
-fn a_reproduction_that_there_is_not_is_refused() {
+fn an_unknown_reproduction_or_part_is_rejected() {
     run(folder().path(), ["reproduce", "lazy-replicas"]).expect(2).complains(&["did you mean lazy-replication?"]);
     run(folder().path(), ["reproduce", "zebra"])
         .expect(2)
@@ -41,7 +41,7 @@ fn a_reproduction_that_there_is_not_is_refused() {
 }
 
 #[test]
-fn lazy_replication_costs_what_the_paper_says_except_for_ordered_updates() {
+fn lazy_replication_costs_match_the_paper_except_for_ordered_updates() {
     let folder = folder();
     let arguments = ["reproduce", "lazy-replication", "--quick", "--seed", "3", "--json"];
     let said = run(folder.path(), arguments).expect(1);
@@ -84,7 +84,7 @@ fn lazy_replication_costs_what_the_paper_says_except_for_ordered_updates() {
 }
 
 #[test]
-fn swim_notices_failures_as_soon_as_the_papers_say() {
+fn swim_detection_times_match_the_papers() {
     let folder = folder();
     let arguments = ["reproduce", "swim", "--quick", "--seed", "3", "--json"];
     let said = run(folder.path(), [&arguments[..], &["--csv", "swim.csv"]].concat()).expect(0);
@@ -113,7 +113,7 @@ fn swim_notices_failures_as_soon_as_the_papers_say() {
 }
 
 #[test]
-fn chord_balances_keys_and_finds_owners_in_half_the_logarithm_of_hops() {
+fn chord_balances_keys_and_lookups_take_half_log_n_hops() {
     let found = reproduced("chord", "balance");
     let tops = column(&found, "Keys per node", "99th percentile");
     assert!(tops[0] > 3.5 && tops[4] < 2.0, "{tops:?}");
@@ -128,7 +128,7 @@ fn chord_balances_keys_and_finds_owners_in_half_the_logarithm_of_hops() {
 }
 
 #[test]
-fn kademlia_finds_its_way_among_liars() {
+fn kademlia_lookups_succeed_despite_colluding_nodes() {
     let found = reproduced("kademlia", "liars");
     let hops = column(&reproduced("kademlia", "hops"), "Hops against", "hops");
     assert!(hops.iter().all(|hops| (0.1..6.0).contains(hops)), "{hops:?}");
@@ -144,7 +144,7 @@ fn egoist_under_churn_is_not_reproduced() {
 }
 
 #[test]
-fn selfish_neighbors_are_better_off() {
+fn egoist_best_response_has_lower_cost_than_heuristic_policies() {
     let part = if is_full() { &[][..] } else { &["cost"] };
     let found = run(folder().path(), [&["reproduce", "egoist"], part, &["--quick", "--json"]].concat()).json();
     let is_known = |claim: &&str| claim.starts_with("the paper's values") || claim.starts_with("HybridBR overtakes");
@@ -173,7 +173,7 @@ fn reproduced(name: &str, part: &str) -> Value {
 }
 
 #[test]
-fn a_person_reads_tables_claims_and_notes() {
+fn text_output_has_tables_claims_and_the_source() {
     let said = run(folder().path(), ["reproduce", "chord", "balance", "--quick"]).expect(0);
     for words in ["Keys per node", "99th percentile", "✓ ", "Stoica", " hold"] {
         assert!(said.out.contains(words), "no {words:?} in {}", said.out);
@@ -182,7 +182,7 @@ fn a_person_reads_tables_claims_and_notes() {
 }
 
 #[test]
-fn ctrl_c_ends_it_in_good_order() {
+fn ctrl_c_exits_cleanly_with_code_130() {
     let folder = folder();
     let child = rumormill(folder.path()).args(["reproduce", "lazy-replication"]).spawn().unwrap();
     thread::sleep(Duration::from_secs(1));
@@ -206,7 +206,7 @@ fn not_reproduced(found: &Value) -> Vec<&str> {
 }
 
 #[test]
-fn puncturing_connects_all_but_symmetric_nats() {
+fn hole_punching_connects_all_but_symmetric_nats() {
     let json = run(folder().path(), ["reproduce", "nat", "--quick", "--json"]).expect(0).json();
     let table = &json["tables"][0];
     assert_eq!((table["rows"].as_array().unwrap().len(), table["claims"].as_array().unwrap().len()), (8, 3));

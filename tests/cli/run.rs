@@ -59,7 +59,7 @@ fn parameters_are_set_by_name() {
 }
 
 #[test]
-fn a_person_reads_how_it_ended() {
+fn text_output_shows_the_outcome() {
     let said = run(folder().path(), ["run", "flood", "--peers", "5", "--no-record"]).expect(0);
     assert!(said.out.contains("ompleted"), "{said:#?}");
     assert!(said.out.contains("messages"), "{said:#?}");
@@ -67,7 +67,7 @@ fn a_person_reads_how_it_ended() {
 }
 
 #[test]
-fn time_over_is_no_success() {
+fn reaching_the_time_limit_fails_the_run() {
     let arguments = ["run", "flood", "--peers", "10", "--time-limit", "1ms", "--json", "--no-record"];
     let report = run(folder().path(), arguments).expect(1).json();
     assert_eq!(report["outcome"], "time-limit");

@@ -8,7 +8,7 @@ use rumormill_mesh::{Cause, Keys, Links, Message, Network, Publisher, Stamp};
 use crate::support::{folder, run};
 
 #[test]
-fn keys_are_made_and_asked_for() {
+fn keygen_creates_a_key_and_snoop_requires_one() {
     let folder = folder();
     let key = run(folder.path(), ["keygen"]).expect(0).out.trim().to_string();
     assert_eq!(key.len(), 44, "{key}");
@@ -61,34 +61,35 @@ fn lan_prints_the_known_brokers_without_their_password() {
 }
 
 #[test]
-fn a_broker_that_is_away_is_named_once_and_waited_for() {
+fn an_unreachable_broker_is_reported_once_and_retried() {
     let folder = folder();
     let key = run(folder.path(), ["keygen", "--json"]).expect(0).json()["key"].as_str().unwrap().to_string();
-    let nobody = "amqp://guest:guest@127.0.0.1:1";
-    let said = run(folder.path(), ["snoop", "trace", "--key", &key, "--broker", nobody, "--for", "1500ms"]).expect(1);
+    let unreachable = "amqp://guest:guest@127.0.0.1:1";
+    let said =
+        run(folder.path(), ["snoop", "trace", "--key", &key, "--broker", unreachable, "--for", "1500ms"]).expect(1);
     assert_eq!((said.out.as_str(), said.err.matches("no connection to 127.0.0.1:1").count()), ("", 1), "{said:#?}");
 }
 
 /// Repeatedly publishes the trace of a chart that receives the signal `GO`.
-async fn tell(links: Links, keys: Keys) {
-    let speaker = Publisher::start(links, Network::Trace, keys);
+async fn publish_trace(links: Links, keys: Keys) {
+    let publisher = Publisher::start(links, Network::Trace, keys);
     for time in 1.. {
         let cause = Cause { by: "north".into(), time, signal: "GO".into() };
         let stamp = Stamp { by: "east".into(), time: time + 1, cause: Some(cause), chart: None };
         let line = Message::Text("[now] [east] e->GO() red->green".into());
-        speaker.publish_stamped(Network::Trace.key(), &line, Some(&stamp)).await;
+        publisher.publish_stamped(Network::Trace.key(), &line, Some(&stamp)).await;
         tokio::time::sleep(Duration::from_millis(100)).await;
     }
 }
 
 #[test]
-fn who_sent_what_to_whom_is_drawn_and_recorded() {
+fn snooped_messages_are_recorded_and_drawn_as_a_sequence_diagram() {
     let (folder, key) = (folder(), Keys::generate());
     let runtime = tokio::runtime::Runtime::new().unwrap();
     let links = Links::open(folder.path().join("links"), ([127, 0, 0, 1], 0).into(), &[]);
     let links = runtime.block_on(links).unwrap();
     let _presence = links.announce().unwrap();
-    runtime.spawn(tell(links, key.parse().unwrap()));
+    runtime.spawn(publish_trace(links, key.parse().unwrap()));
     let asked = ["snoop", "trace", "--key", &key, "--find", "mdns", "--at", "127.0.0.1"];
     let wanted = ["--for", "5s", "--mermaid", "--record", "runs"];
     let drawn = run(folder.path(), asked.into_iter().chain(wanted)).expect(0);
@@ -101,7 +102,7 @@ fn who_sent_what_to_whom_is_drawn_and_recorded() {
 }
 
 #[test]
-fn who_has_a_broker_in_the_subnet_is_found_and_nobody_is_said_to_be_there() {
+fn a_subnet_scan_finds_a_broker_or_reports_that_there_is_none() {
     let folder = folder();
     let listener = TcpListener::bind("127.0.0.77:0").unwrap();
     let broker = format!("amqp://guest:guest@127.0.0.1:{}", listener.local_addr().unwrap().port());
@@ -114,7 +115,7 @@ fn who_has_a_broker_in_the_subnet_is_found_and_nobody_is_said_to_be_there() {
 }
 
 #[test]
-fn the_lab_does_not_print_lines() {
+fn watch_conflicts_with_mermaid_and_requires_a_key() {
     let folder = folder();
     run(folder.path(), ["snoop", "both", "--watch", "--mermaid"]).expect(2).complains(&["--watch", "--mermaid"]);
     run(folder.path(), ["snoop", "both", "--watch"]).expect(2).complains(&["--key", "SNOOP_TRACE_ENCRYPTION_KEY"]);

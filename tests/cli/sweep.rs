@@ -40,12 +40,12 @@ fn a_sweep_measures_every_point_with_every_seed() {
 }
 
 #[test]
-fn a_sweep_is_a_table_for_a_person() {
+fn text_output_of_a_sweep_is_a_table() {
     let said = run(folder().path(), ["run", "flood", "--sweep", "peers=4..12:4", "--seeds", "1..2"]).expect(0);
     for word in ["peers", "completed", "2 of 2", " ± ", "seeds 1 to 2"] {
         assert!(said.out.contains(word), "no {word:?} in {}", said.out);
     }
-    assert_eq!(said.out.lines().count(), 5, "a title, a head and three points: {}", said.out);
+    assert_eq!(said.out.lines().count(), 5, "a title, a header and three points: {}", said.out);
 }
 
 #[test]
@@ -56,7 +56,7 @@ fn seeds_that_fail_are_named() {
     let json = run(folder().path(), [&arguments[..], &["--json"]].concat()).expect(1).json();
     assert_eq!(json["points"][0]["failing"], Value::Array(Vec::new()));
     assert_eq!(json["points"][1]["failing"], serde_json::json!([1, 2, 3]));
-    assert!(json["points"][1]["measures"]["virtual_seconds"].is_null(), "none of them came to an end");
+    assert!(json["points"][1]["measures"]["virtual_seconds"].is_null(), "no run completed");
 }
 
 #[test]
@@ -74,7 +74,7 @@ fn sweeps_that_cannot_run_are_refused() {
 }
 
 #[test]
-fn real_processes_are_swept_one_run_after_the_other() {
+fn a_sweep_runs_as_real_processes() {
     let arguments = ["run", "flood", "--as", "processes", "--sweep", "peers=2,3", "--seeds", "1..2", "--json"];
     let said = run(folder().path(), arguments).expect(0).json();
     assert_eq!(said["as"], "processes");

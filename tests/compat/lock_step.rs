@@ -81,7 +81,7 @@ fn the_lab_shows_a_state() {
 }
 
 #[test]
-fn real_processes_run_it() {
+fn the_child_runs_as_real_processes() {
     let project = project();
     output(&project, "run child --as processes --faults false --check none --no-record", 0);
     assert_received(&project, "link");

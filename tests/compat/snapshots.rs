@@ -11,7 +11,7 @@ use rumormill_charts::{Chart, Cx, Event, Machine, Snapshot, State};
 use crate::fixture;
 
 #[test]
-fn a_simulator_snapshot_runs_on_to_the_same_digest() {
+fn a_simulator_snapshot_resumes_to_the_same_digest() {
     let bytes = fs::read(fixture::path("flood.snapshot")).unwrap();
     assert_eq!(bytes[0], 2, "the format version");
     let values = [("peers", Value::Count(6)), ("messages", Value::PerPeer([2; 6].into()))];
@@ -31,7 +31,7 @@ fn a_simulator_snapshot_runs_on_to_the_same_digest() {
 }
 
 #[test]
-fn a_simulator_snapshot_of_format_3_runs_on_to_the_end() {
+fn a_simulator_snapshot_of_format_3_resumes_and_completes() {
     let values = [("peers", Value::Count(6)), ("messages", Value::PerPeer([2; 6].into()))];
     let parameters = Parameters(values.map(|(name, value)| (name.into(), value)).into());
     let bytes = fs::read(fixture::path("flood-3.snapshot")).unwrap();

@@ -108,7 +108,7 @@ fn a_new_crate_can_depend_on_a_git_revision() {
 }
 
 #[test]
-fn nothing_is_written_over() {
+fn an_existing_folder_or_invalid_input_writes_nothing() {
     let folder = folder();
     fs::create_dir(folder.path().join("mine")).unwrap();
     run(folder.path(), ["new", "mine"]).expect(2).complains(&["mine", "exists"]);

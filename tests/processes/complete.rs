@@ -17,7 +17,7 @@ fn pids(report: &Value) -> Vec<u32> {
 }
 
 #[test]
-fn ten_peers_are_ten_processes_and_none_is_left() {
+fn ten_peers_run_as_ten_processes_that_all_exit() {
     let folder = folder();
     let mut command = rumormill(folder.path());
     command.args(["run", "flood", "--as", "processes", "--peers", "10", "--messages", "100 if peerid == 1 else 0"]);
@@ -43,7 +43,7 @@ fn several_peers_can_share_a_process() {
 }
 
 #[test]
-fn a_killed_peer_comes_back_from_its_disk_and_the_run_completes() {
+fn a_killed_peer_recovers_from_its_disk_and_the_run_completes() {
     let folder = folder();
     let lab = Lab::start(folder.path(), &[]);
     let run = lab.launch(&order());
@@ -58,7 +58,7 @@ fn a_killed_peer_comes_back_from_its_disk_and_the_run_completes() {
 }
 
 #[test]
-fn one_experiment_has_one_verdict_simulated_and_as_processes() {
+fn simulation_and_processes_reach_the_same_verdict() {
     let folder = folder();
     let verdict = |mode: &str| {
         let arguments = ["run", "flood-faults", "--as", mode, "--seed", "5", "--json", "--no-record"];
@@ -69,7 +69,7 @@ fn one_experiment_has_one_verdict_simulated_and_as_processes() {
 }
 
 #[test]
-fn an_overlay_of_processes_comes_to_the_links_of_the_simulated_one() {
+fn an_overlay_of_processes_converges_to_the_simulated_links() {
     let links = |mode: &str| {
         let folder = folder();
         let arguments = ["run", "overlay", "--as", mode, "--peers", "12", "--policy", "regular", "--seconds", "15"];

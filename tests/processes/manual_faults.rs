@@ -32,14 +32,14 @@ const CUT: &str = "partitioned";
 const LOST: &str = "random loss";
 
 /// A run in progress into which the test injects faults.
-struct Hands {
+struct Injector {
     lab: Lab,
     run: String,
     /// The injected faults, with their times in seconds.
     done: Vec<(f64, Value)>,
 }
 
-impl Hands {
+impl Injector {
     /// Injects a fault and returns its time.
     fn inject(&mut self, fault: Value) -> f64 {
         let answer = self.lab.post(&format!("/api/runs/{}/faults", self.run), &json!({ "fault": fault }));
@@ -55,10 +55,10 @@ impl Hands {
         found["events"].as_array().cloned().unwrap_or_default()
     }
 
-    /// Polls `tell` until it returns a value.
+    /// Polls `probe` until it returns a value.
     #[track_caller]
-    fn wait<T>(&self, what: &str, tell: impl Fn() -> Option<T>) -> T {
-        eventually(Duration::from_secs(60), tell).unwrap_or_else(|| panic!("never: {what}; done: {:#?}", self.done))
+    fn wait<T>(&self, what: &str, probe: impl Fn() -> Option<T>) -> T {
+        eventually(Duration::from_secs(60), probe).unwrap_or_else(|| panic!("never: {what}; done: {:#?}", self.done))
     }
 
     /// Waits for a message on this link to be dropped for reason `why`, at or after `since`. Returns the time.
@@ -125,91 +125,95 @@ fn slow(by: Duration) -> Value {
     json!({ "slow": { "peers": peers(&[2]), "by": by } })
 }
 
-fn begin(folder: &std::path::Path) -> Hands {
+fn begin(folder: &std::path::Path) -> Injector {
     let experiments = folder.join("experiments");
     std::fs::create_dir_all(&experiments).unwrap();
     std::fs::write(experiments.join("six-peers.star"), EXPERIMENT).unwrap();
     let lab = Lab::start(folder, &["--experiments", experiments.to_str().unwrap()]);
     let run = lab.launch(&json!({ "experiment": "six-peers", "as": "processes", "seed": 4, "record": true }));
-    Hands { lab, run, done: Vec::new() }
+    Injector { lab, run, done: Vec::new() }
 }
 
 /// Tests cuts, link conditions and partitions on real links.
-fn break_links(hands: &mut Hands) {
-    hands.passes(1, 2, 0.0);
-    let at = hands.inject(json!({ "cut": { "from": peers(&[1]), "to": peers(&[2]), "both": false } }));
-    let lost = hands.loses(1, 2, CUT, at);
-    hands.passes(2, 1, lost);
+fn break_links(injector: &mut Injector) {
+    injector.passes(1, 2, 0.0);
+    let at = injector.inject(json!({ "cut": { "from": peers(&[1]), "to": peers(&[2]), "both": false } }));
+    let lost = injector.loses(1, 2, CUT, at);
+    injector.passes(2, 1, lost);
 
-    hands.inject(link(1, 3, 0.0, 1.0));
-    let at = hands.inject(link(3, 1, 1.0, 0.0));
-    hands.loses(3, 1, LOST, at);
-    hands.wait("a message arrives twice", || {
-        let arrivals = hands.events(&format!("kind=delivered&peer=3&other=1&from={at}"));
+    injector.inject(link(1, 3, 0.0, 1.0));
+    let at = injector.inject(link(3, 1, 1.0, 0.0));
+    injector.loses(3, 1, LOST, at);
+    injector.wait("a message arrives twice", || {
+        let arrivals = injector.events(&format!("kind=delivered&peer=3&other=1&from={at}"));
         let causes: Vec<&Value> = arrivals.iter().map(|event| &event["cause"]).collect();
         (1..causes.len()).any(|place| causes[..place].contains(&causes[place])).then_some(())
     });
 
-    let healed = hands.inject(json!("heal"));
-    hands.passes(1, 2, healed);
-    hands.passes(3, 1, healed);
+    let healed = injector.inject(json!("heal"));
+    injector.passes(1, 2, healed);
+    injector.passes(3, 1, healed);
 
-    let at = hands.inject(json!({ "partition": { "groups": [peers(&[4, 5])] } }));
-    let lost = hands.loses(4, 1, CUT, at).max(hands.loses(1, 4, CUT, at));
-    hands.passes(4, 5, lost);
-    hands.passes(1, 3, lost);
-    let healed = hands.inject(json!("heal"));
-    hands.passes(4, 1, healed);
+    let at = injector.inject(json!({ "partition": { "groups": [peers(&[4, 5])] } }));
+    let lost = injector.loses(4, 1, CUT, at).max(injector.loses(1, 4, CUT, at));
+    injector.passes(4, 5, lost);
+    injector.passes(1, 3, lost);
+    let healed = injector.inject(json!("heal"));
+    injector.passes(4, 1, healed);
 }
 
 /// Tests a slow peer, and a clock that runs at half speed.
-fn disturb_peers(hands: &mut Hands) {
+fn disturb_peers(injector: &mut Injector) {
     let by = Duration::from_millis(250);
-    assert!(hands.gaps(2, 0.0).iter().any(|&gap| gap < by.as_secs_f64()), "fast before");
-    let at = hands.inject(slow(by));
-    hands.wait("peer 2 is slow", || {
+    assert!(injector.gaps(2, 0.0).iter().any(|&gap| gap < by.as_secs_f64()), "fast before");
+    let at = injector.inject(slow(by));
+    injector.wait("peer 2 is slow", || {
         // Its timers still fire, although messages arrive faster than it handles them.
-        hands.intervals(2, at).get(1)?;
-        let gaps = hands.gaps(2, at);
+        injector.intervals(2, at).get(1)?;
+        let gaps = injector.gaps(2, at);
         // The peer stays fast until the fault reaches it, so check only the last gaps.
         let last = &gaps[gaps.len().checked_sub(4)?..];
         last.iter().all(|&gap| gap >= by.as_secs_f64()).then_some(())
     });
-    hands.inject(slow(Duration::ZERO));
+    injector.inject(slow(Duration::ZERO));
 
     // Anti-entropy runs every 90 to 110 ms on the peer's clock.
     let least = 2.0 * 0.090;
-    assert!(hands.intervals(3, 0.0).iter().any(|&interval| interval < least), "on time before");
+    assert!(injector.intervals(3, 0.0).iter().any(|&interval| interval < least), "on time before");
     let clock = json!({ "peers": peers(&[3]), "offset_ns": 3_600_000_000_000_u64, "drift_ppm": -500_000 });
-    let at = hands.inject(json!({ "clock": clock }));
-    hands.wait("peer 3 has a slow clock", || {
-        let intervals = hands.intervals(3, at);
+    let at = injector.inject(json!({ "clock": clock }));
+    injector.wait("peer 3 has a slow clock", || {
+        let intervals = injector.intervals(3, at);
         let last = &intervals[intervals.len().checked_sub(4)?..];
         last.iter().all(|&interval| interval >= least).then_some(())
     });
 }
 
 #[test]
-fn what_is_done_by_hand_has_its_effect_and_is_in_the_plan() {
+fn manual_faults_take_effect_and_are_added_to_the_plan() {
     let folder = folder();
-    let mut hands = begin(folder.path());
-    break_links(&mut hands);
-    disturb_peers(&mut hands);
+    let mut injector = begin(folder.path());
+    break_links(&mut injector);
+    disturb_peers(&mut injector);
 
-    assert_eq!(hands.events("kind=started&peer=6"), Vec::<Value>::new(), "{} s", hands.now());
-    let at = hands.inject(json!({ "join": { "peers": peers(&[6]) } }));
-    let started = hands.wait("peer 6 joins", || hands.events("kind=started&peer=6").first().map(time));
+    assert_eq!(injector.events("kind=started&peer=6"), Vec::<Value>::new(), "{} s", injector.now());
+    let at = injector.inject(json!({ "join": { "peers": peers(&[6]) } }));
+    let started = injector.wait("peer 6 joins", || injector.events("kind=started&peer=6").first().map(time));
     assert!(started >= at, "{started} {at}");
-    let ended = hands.lab.until(&hands.run, |run| run["state"] == "ended");
+    let ended = injector.lab.until(&injector.run, |run| run["state"] == "ended");
     assert_eq!(ended["outcome"], "completed", "{ended:#}");
 
     let run = folder.path().join("runs").join(ended["name"].as_str().unwrap()).join("run.json");
     let file: Value = serde_json::from_str(&std::fs::read_to_string(run).unwrap()).unwrap();
-    assert_eq!(file["by_hand"], json!(hands.done.len()));
+    assert_eq!(file["by_hand"], json!(injector.done.len()));
     let planned = file["plan"]["faults"].as_array().unwrap();
-    let traced = hands.events("kind=fault");
-    assert_eq!((planned.len(), traced.len()), (hands.done.len() + 1, hands.done.len()), "the planned one never came");
-    for ((timed, event), (at, fault)) in planned[1..].iter().zip(&traced).zip(&hands.done) {
+    let traced = injector.events("kind=fault");
+    assert_eq!(
+        (planned.len(), traced.len()),
+        (injector.done.len() + 1, injector.done.len()),
+        "the scheduled join must not have happened"
+    );
+    for ((timed, event), (at, fault)) in planned[1..].iter().zip(&traced).zip(&injector.done) {
         assert_eq!(&timed["fault"], fault);
         let planned_at = timed["at"]["secs"].as_f64().unwrap() + timed["at"]["nanos"].as_f64().unwrap() / 1e9;
         assert!((planned_at - at).abs() < 1e-6 && (time(event) - at).abs() < 1e-6, "{timed} {event} {at}");

@@ -7,7 +7,7 @@ use crate::support::{eventually, finish, folder, processes, rumormill};
 use crate::{LONG, all_gone, order, peers_of};
 
 #[test]
-fn none_is_left_when_the_runner_is_killed() {
+fn peers_exit_when_the_runner_is_killed() {
     let folder = folder();
     let mut runner = rumormill(folder.path()).args(LONG).arg("--no-record").spawn().unwrap();
     let peers = peers_of(runner.id(), 10);
@@ -17,7 +17,7 @@ fn none_is_left_when_the_runner_is_killed() {
 }
 
 #[test]
-fn none_is_left_when_the_runner_is_killed_while_a_peer_is_stopped() {
+fn a_paused_peer_exits_when_the_runner_is_killed() {
     let folder = folder();
     let mut runner = rumormill(folder.path()).args(LONG).arg("--no-record").spawn().unwrap();
     let peers = peers_of(runner.id(), 10);
@@ -30,7 +30,7 @@ fn none_is_left_when_the_runner_is_killed_while_a_peer_is_stopped() {
 }
 
 #[test]
-fn ctrl_c_ends_all_in_good_order() {
+fn ctrl_c_stops_all_peers_and_finishes_the_recording() {
     let folder = folder();
     let runner = rumormill(folder.path()).args(LONG).args(["--record", "runs"]).spawn().unwrap();
     let peers = peers_of(runner.id(), 10);
@@ -43,7 +43,7 @@ fn ctrl_c_ends_all_in_good_order() {
 }
 
 #[test]
-fn none_is_left_when_the_lab_is_killed() {
+fn peers_exit_when_the_lab_is_killed() {
     let folder = folder();
     let mut lab = Lab::start(folder.path(), &[]);
     lab.launch(&order());
@@ -53,7 +53,7 @@ fn none_is_left_when_the_lab_is_killed() {
 }
 
 #[test]
-fn the_lab_ends_its_runs_before_itself() {
+fn the_lab_stops_its_runs_before_it_exits() {
     let folder = folder();
     let mut lab = Lab::start(folder.path(), &[]);
     lab.launch(&order());
@@ -63,7 +63,7 @@ fn the_lab_ends_its_runs_before_itself() {
 }
 
 #[test]
-fn two_runs_at_once_and_one_after_them() {
+fn concurrent_and_consecutive_runs_complete_without_orphans() {
     let folder = folder();
     let lab = Lab::start(folder.path(), &[]);
     let mut order = order();

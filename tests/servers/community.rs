@@ -138,7 +138,7 @@ fn a_revoke_undoes_what_a_member_posted_while_it_was_cut_off() {
 }
 
 #[test]
-fn a_long_board_is_read_whole_and_text_stays_text() {
+fn a_long_board_is_read_completely_with_control_characters_escaped() {
     let folder = folder();
     let alice = Node::start(folder.path(), "create");
     let address = alice.get("http").trim_start_matches("http://");

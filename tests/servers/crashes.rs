@@ -6,7 +6,7 @@ use std::sync::atomic::{AtomicBool, Ordering};
 use std::thread;
 use std::time::Duration;
 
-use crate::history::{Ends, Writer};
+use crate::history::{StopOnDrop, Writer};
 use crate::resp::Client;
 use crate::store::Store;
 use crate::support::processes::{alive, signal};
@@ -26,12 +26,12 @@ const BURST: u32 = 5;
 const PAUSE_MS: std::ops::Range<u64> = 20..400;
 
 #[test]
-fn with_fsync_nothing_is_lost() {
+fn no_write_acknowledged_after_fsync_is_lost() {
     survives(&["--ack", "fsync"], 3, 1);
 }
 
 #[test]
-fn with_one_replica_more_and_front_ends_apart_nothing_is_lost() {
+fn no_write_acknowledged_by_f_plus_1_replicas_is_lost() {
     survives(&["--ack", "f+1", "--separate-front-ends"], 5, 2);
 }
 
@@ -55,7 +55,7 @@ fn survives(arguments: &[&str], processes: usize, seed: u64) {
                 })
             })
             .collect();
-        let ends = Ends(&over);
+        let ends = StopOnDrop(&over);
         kill_some(&store, processes, seed);
         drop(ends);
         writers.into_iter().map(|writer| writer.join().unwrap()).collect()
@@ -65,7 +65,7 @@ fn survives(arguments: &[&str], processes: usize, seed: u64) {
     println!("{arguments:?}: {rounds} rounds, {reconnected} connections lost");
     assert!(reconnected > 0, "no front end died under load");
     for replica in 1..=3 {
-        holds(&store, replica, &[1, 2, 3], &writers);
+        assert_no_write_lost(&store, replica, &[1, 2, 3], &writers);
     }
 }
 
@@ -91,7 +91,7 @@ fn kill_some(store: &Store, processes: usize, seed: u64) {
 }
 
 /// Asserts that this replica, queried alone, has every acknowledged write.
-pub fn holds(store: &Store, replica: u64, members: &[u64], writers: &[Writer]) {
+pub fn assert_no_write_lost(store: &Store, replica: u64, members: &[u64], writers: &[Writer]) {
     store.ask_only(replica, members);
     let mut client = Client::to(&store.redis(0));
     for writer in writers {
@@ -100,8 +100,8 @@ pub fn holds(store: &Store, replica: u64, members: &[u64], writers: &[Writer]) {
     for (number, writer) in writers.iter().enumerate() {
         let members = client.ask(&["SMEMBERS", &Writer::set(number)]);
         let members: BTreeSet<String> = members.split(',').map(String::from).collect();
-        let lost: Vec<&String> = writer.promised.difference(&members).collect();
-        assert!(lost.is_empty(), "replica {replica} lost {} of {}: {lost:?}", lost.len(), writer.promised.len());
+        let lost: Vec<&String> = writer.acknowledged.difference(&members).collect();
+        assert!(lost.is_empty(), "replica {replica} lost {} of {}: {lost:?}", lost.len(), writer.acknowledged.len());
     }
 }
 

@@ -17,19 +17,19 @@ const LIMIT: Duration = Duration::from_secs(30);
 
 /// Returns the lab's entry for the service at this address.
 fn listed(lab: &Lab, address: &str) -> Option<Value> {
-    let told = lab.get("/api/services").json();
-    let services = told["services"].as_array().unwrap();
+    let response = lab.get("/api/services").json();
+    let services = response["services"].as_array().unwrap();
     services.iter().find(|service| service["addresses"].as_array().unwrap().contains(&json!(address))).cloned()
 }
 
 fn replicas(lab: &Lab, address: &str) -> Vec<Value> {
-    let told = lab.get(&format!("/api/stores/{address}")).json();
-    assert_eq!(told["answers"], true, "{told}");
-    told["told"]["replicas"].as_array().unwrap().clone()
+    let response = lab.get(&format!("/api/stores/{address}")).json();
+    assert_eq!(response["answers"], true, "{response}");
+    response["told"]["replicas"].as_array().unwrap().clone()
 }
 
 #[test]
-fn a_store_is_found_watched_and_switched() {
+fn the_lab_discovers_inspects_and_controls_a_store() {
     let folder = folder();
     let lab = Lab::start(folder.path(), &["--token-file", "token"]);
     let token = std::fs::read_to_string(folder.path().join("token")).unwrap();
@@ -61,7 +61,7 @@ fn a_store_is_found_watched_and_switched() {
 }
 
 #[test]
-fn a_store_that_has_ended_is_no_longer_listed_however_it_ended() {
+fn a_stopped_or_killed_store_is_no_longer_listed() {
     let folder = folder();
     let (mut stopped, mut killed) = (Store::up(folder.path(), &[]), Store::up(folder.path(), &[]));
     // A lab that starts after the stores also finds them.
@@ -72,12 +72,12 @@ fn a_store_that_has_ended_is_no_longer_listed_however_it_ended() {
     assert!(listed(&lab, &first).is_none() && listed(&lab, &second).is_some());
     killed.kill();
     assert!(listed(&lab, &second).is_none());
-    let told = lab.get(&format!("/api/stores/{first}")).json();
-    assert_eq!((&told["answers"], &told["told"]), (&json!(false), &Value::Null));
+    let response = lab.get(&format!("/api/stores/{first}")).json();
+    assert_eq!((&response["answers"], &response["told"]), (&json!(false), &Value::Null));
 }
 
 #[test]
-fn a_tracker_is_found_and_says_who_is_there() {
+fn the_lab_discovers_a_tracker_and_lists_its_nodes() {
     let folder = folder();
     let (lab, tracker) = (Lab::start(folder.path(), &[]), Tracker::start(folder.path()));
     let http = tracker.ready["http"].as_str().unwrap().trim_start_matches("http://").to_string();
@@ -88,17 +88,17 @@ fn a_tracker_is_found_and_says_who_is_there() {
     tracker.say("REG@127.0.0.1:7002");
     tracker.say("UPT@127.0.0.1:7002@127.0.0.1:7000@20.5|");
     tracker.say("RMV@127.0.0.1:7000@127.0.0.1:7002");
-    let told = lab.get(&format!("/api/trackers/{http}")).json()["told"].clone();
-    assert_eq!(told["totals"], json!({ "nodes": 2, "suspects": 1, "links": 1 }));
-    assert_eq!(told["nodes"][0]["reporters"], json!(["127.0.0.1:7002"]));
-    assert_eq!((&told["links"], &told["log"][0]["event"]), (&json!([[1, 0, 20.5]]), &json!("REMOVE")));
+    let response = lab.get(&format!("/api/trackers/{http}")).json()["told"].clone();
+    assert_eq!(response["totals"], json!({ "nodes": 2, "suspects": 1, "links": 1 }));
+    assert_eq!(response["nodes"][0]["reporters"], json!(["127.0.0.1:7002"]));
+    assert_eq!((&response["links"], &response["log"][0]["event"]), (&json!([[1, 0, 20.5]]), &json!("REMOVE")));
     drop(tracker);
     assert!(listed(&lab, &http).is_none());
     assert_eq!(lab.get(&format!("/api/trackers/{http}")).json()["answers"], false);
 }
 
 #[test]
-fn a_killed_replica_is_not_reached_until_it_is_back() {
+fn a_killed_replica_is_unreachable_until_it_restarts() {
     let folder = folder();
     let (store, lab) = (Store::up(folder.path(), &[]), Lab::start(folder.path(), &[]));
     let address = store.http(0);
@@ -116,14 +116,14 @@ fn a_killed_replica_is_not_reached_until_it_is_back() {
 }
 
 #[test]
-fn a_store_says_how_to_watch_it_and_a_lab_can_be_told() {
+fn a_store_prints_a_url_that_the_lab_accepts_with_its_store_flag() {
     let folder = folder();
     let mut up = rumormill(folder.path()).args(["store", "up"]).spawn().unwrap();
     let lines: Vec<String> = {
         let mut said = BufReader::new(up.stdout.take().unwrap()).lines().map(Result::unwrap);
         let mut lines = Vec::new();
         while !lines.last().is_some_and(|line: &String| line.contains("Ctrl-C")) {
-            lines.push(said.next().expect("it says how it ends"));
+            lines.push(said.next().expect("the store mentions Ctrl-C"));
         }
         lines
     };

@@ -13,9 +13,9 @@ use crate::resp::Client;
 const LIMIT: Duration = Duration::from_secs(60);
 
 /// Sets a stop flag on drop, so that load threads end even if the test panics.
-pub struct Ends<'a>(pub &'a AtomicBool);
+pub struct StopOnDrop<'a>(pub &'a AtomicBool);
 
-impl Drop for Ends<'_> {
+impl Drop for StopOnDrop<'_> {
     fn drop(&mut self) {
         self.0.store(true, Ordering::Relaxed);
     }
@@ -32,7 +32,7 @@ pub struct Writer {
     /// The session token after its last completed round.
     pub token: Option<String>,
     /// The members whose addition to its set was acknowledged.
-    pub promised: BTreeSet<String>,
+    pub acknowledged: BTreeSet<String>,
     /// The latest value that it has read of each writer's counter.
     seen: Vec<u64>,
     rounds: u64,
@@ -47,7 +47,7 @@ impl Writer {
             client: None,
             connections: number,
             token: None,
-            promised: BTreeSet::new(),
+            acknowledged: BTreeSet::new(),
             seen: vec![0; count],
             rounds: 0,
         }
@@ -103,7 +103,7 @@ impl Writer {
         let added = client.read()?;
         // The reply is 0 if an earlier attempt already added the member.
         assert!(added == ":1" || added == ":0", "writer {number} adds {member}: {added}");
-        self.promised.insert(member);
+        self.acknowledged.insert(member);
         assert_eq!(client.read()?, "+OK", "writer {number} writes {value}");
         let mut seen = Vec::new();
         for other in 0..self.seen.len() {

@@ -105,7 +105,7 @@ fn calls() -> Vec<(&'static str, &'static str, &'static str, Value, u16)> {
 }
 
 #[test]
-fn all_that_is_described_is_served() {
+fn every_documented_operation_is_served() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let address = store.http(0);
@@ -133,7 +133,7 @@ fn all_that_is_described_is_served() {
         }
         rest.remove(&(method.to_string(), described.to_string()));
     }
-    assert_eq!(Vec::from_iter(rest), [("get".into(), "/v1/backup".into())], "only a backup is no JSON");
+    assert_eq!(Vec::from_iter(rest), [("get".into(), "/v1/backup".into())], "only the backup is not JSON");
 }
 
 #[test]
@@ -155,7 +155,7 @@ fn a_token_carries_a_session_to_another_front_end() {
 }
 
 #[test]
-fn what_is_wrong_is_named() {
+fn an_invalid_request_is_rejected_with_its_field() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let address = store.http(0);
@@ -191,7 +191,7 @@ fn what_is_wrong_is_named() {
 }
 
 #[test]
-fn pages_of_other_sites_are_refused() {
+fn cross_site_requests_are_rejected() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let address = store.http(0);

@@ -8,8 +8,8 @@ use std::time::{Duration, Instant};
 
 use serde_json::{Value, json};
 
-use crate::crashes::holds;
-use crate::history::{Ends, Writer};
+use crate::crashes::assert_no_write_lost;
+use crate::history::{StopOnDrop, Writer};
 use crate::http::send;
 use crate::resp::Client;
 use crate::store::Store;
@@ -32,7 +32,7 @@ fn row(store: &Store, number: u64) -> Value {
 }
 
 #[test]
-fn replicas_come_and_go_under_load() {
+fn replicas_join_and_leave_under_load() {
     const WRITERS: usize = 3;
     let folder = folder();
     let store =
@@ -53,7 +53,7 @@ fn replicas_come_and_go_under_load() {
                 })
             })
             .collect();
-        let ends = Ends(&over);
+        let ends = StopOnDrop(&over);
         let pause = || thread::sleep(Duration::from_millis(500));
         pause();
         let said = [manage(folder.path(), &store, &["add", "6"]), manage(folder.path(), &store, &["remove", "1"])];
@@ -77,7 +77,7 @@ fn replicas_come_and_go_under_load() {
     let rounds: u64 = writers.iter().map(Writer::rounds).sum();
     println!("{rounds} rounds");
     for replica in [3, 6] {
-        holds(&store, replica, &[3, 6], &writers);
+        assert_no_write_lost(&store, replica, &[3, 6], &writers);
     }
     // When the evicted replica resumes, it learns that it is fenced.
     signal(store.process_of(2), "CONT");
@@ -88,11 +88,11 @@ fn replicas_come_and_go_under_load() {
     store.ask_only(3, &[3]);
     store.ask_only(6, &[6]);
     manage(folder.path(), &store, &["add", "2"]).expect(0);
-    holds(&store, 2, &[2, 3, 6], &writers);
+    assert_no_write_lost(&store, 2, &[2, 3, 6], &writers);
 }
 
 #[test]
-fn a_front_end_finds_who_came_when_all_that_it_knew_have_left() {
+fn a_front_end_finds_new_replicas_after_all_original_ones_have_left() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--replicas", "1", "--spares", "1"]);
     assert_eq!(Client::to(&store.redis(0)).ask(&["SET", "kept", "yes"]), "+OK");
@@ -102,7 +102,7 @@ fn a_front_end_finds_who_came_when_all_that_it_knew_have_left() {
 }
 
 #[test]
-fn who_was_let_go_does_not_found_the_store_again() {
+fn a_removed_replica_does_not_bootstrap_the_store_again() {
     let folder = folder();
     let arguments = ["--dir", "shop", "--replicas", "1", "--spares", "1"];
     let mut first = Store::up(folder.path(), &arguments);
@@ -115,7 +115,7 @@ fn who_was_let_go_does_not_found_the_store_again() {
 }
 
 #[test]
-fn who_is_a_member_stays_when_the_store_comes_back() {
+fn membership_survives_a_restart() {
     let folder = folder();
     let arguments = ["--dir", "shop", "--spares", "1"];
     let mut first = Store::up(folder.path(), &arguments);
@@ -128,18 +128,18 @@ fn who_is_a_member_stays_when_the_store_comes_back() {
     // The last membership change becomes known again once a primary is elected.
     let same = eventually(Duration::from_secs(30), || (members(&second) == [2, 3, 5]).then_some(()));
     assert!(same.is_some(), "{:?}", second.rows());
-    let told: Value = manage(folder.path(), &second, &["status", "--json"]).expect(0).json();
-    assert_eq!((&told["replicas"][0]["member"], &told["replicas"][3]["member"]), (&json!(false), &json!(true)));
+    let response: Value = manage(folder.path(), &second, &["status", "--json"]).expect(0).json();
+    assert_eq!((&response["replicas"][0]["member"], &response["replicas"][3]["member"]), (&json!(false), &json!(true)));
     let shown = manage(folder.path(), &second, &["status"]).expect(0).out;
     assert!(shown.lines().count() == 5 && shown.contains("spare"), "{shown}");
 }
 
 #[test]
-fn with_a_lease_a_replica_that_is_out_of_touch_takes_no_calls() {
+fn an_isolated_replica_rejects_calls_after_its_lease_expires() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--lease", "2s", "--separate-front-ends"]);
-    let write = |patience| {
-        let path = format!("/v1/keys/a?timeout_ms={patience}");
+    let write = |timeout_ms| {
+        let path = format!("/v1/keys/a?timeout_ms={timeout_ms}");
         send(&store.http(0), "PUT", &path, &[], r#"{"value": "1"}"#).status
     };
     assert_eq!(write(30_000), 200);
@@ -160,7 +160,7 @@ fn with_a_lease_a_replica_that_is_out_of_touch_takes_no_calls() {
 }
 
 #[test]
-fn what_cannot_be_is_said() {
+fn invalid_membership_changes_are_reported() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--replicas", "1", "--spares", "1"]);
     let manage = |words: &[&str]| manage(folder.path(), &store, words);
@@ -187,7 +187,7 @@ fn what_cannot_be_is_said() {
 }
 
 #[test]
-fn the_only_store_on_this_machine_needs_no_name() {
+fn the_only_local_store_is_found_without_an_address() {
     let folder = folder();
     let announced = folder.path().join("announced");
     std::fs::create_dir(&announced).unwrap();

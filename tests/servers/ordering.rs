@@ -8,7 +8,7 @@ use std::time::Duration;
 
 use serde_json::json;
 
-use crate::history::Ends;
+use crate::history::StopOnDrop;
 use crate::http::send;
 use crate::resp::Client;
 use crate::store::Store;
@@ -16,7 +16,7 @@ use crate::support::processes::signal;
 use crate::support::{eventually, folder};
 
 /// A gossip interval so long that gossip cannot explain what a replica knows.
-const SELDOM: [&str; 2] = ["--gossip-every", "5s"];
+const SLOW_GOSSIP: [&str; 2] = ["--gossip-every", "5s"];
 
 /// Connects to a front end and sets the session's ordering.
 fn client(store: &Store, place: usize, order: &str) -> Client {
@@ -34,7 +34,7 @@ fn increment(client: &mut Client) -> u64 {
 }
 
 #[test]
-fn forced_increments_happen_in_one_order() {
+fn forced_increments_are_totally_ordered() {
     const EACH: u64 = 25;
     let folder = folder();
     let store = Store::up(folder.path(), &["--front-ends", "2"]);
@@ -58,7 +58,7 @@ fn forced_increments_happen_in_one_order() {
 #[test]
 fn immediate_reads_see_what_was_written_anywhere() {
     let folder = folder();
-    let store = Store::up(folder.path(), &[&["--front-ends", "3"], &SELDOM[..]].concat());
+    let store = Store::up(folder.path(), &[&["--front-ends", "3"], &SLOW_GOSSIP[..]].concat());
     let mut writers = [0, 1].map(|place| client(&store, place, "causal"));
     let mut reader = client(&store, 2, "immediate");
     for nth in 0..40 {
@@ -75,7 +75,7 @@ fn immediate_reads_see_what_was_written_anywhere() {
 #[test]
 fn immediate_updates_are_seen_at_once_and_counted_once() {
     let folder = folder();
-    let store = Store::up(folder.path(), &[&["--front-ends", "2"], &SELDOM[..]].concat());
+    let store = Store::up(folder.path(), &[&["--front-ends", "2"], &SLOW_GOSSIP[..]].concat());
     let mut clients = [0, 1].map(|place| client(&store, place, "immediate"));
     for nth in 1..=30 {
         assert_eq!(increment(&mut clients[nth as usize % 2]), nth);
@@ -88,37 +88,37 @@ fn immediate_updates_are_seen_at_once_and_counted_once() {
 }
 
 #[test]
-fn forced_updates_go_on_when_the_primary_is_killed() {
+fn forced_updates_continue_after_the_primary_is_killed() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--front-ends", "2", "--separate-front-ends"]);
     let (over, count) = (AtomicBool::new(false), AtomicUsize::new(0));
-    let told: Vec<u64> = thread::scope(|scope| {
+    let results: Vec<u64> = thread::scope(|scope| {
         let counting = |place| {
             let mut client = client(&store, place, "forced");
-            let mut told = Vec::new();
+            let mut results = Vec::new();
             while !over.load(Ordering::Relaxed) {
-                told.push(increment(&mut client));
+                results.push(increment(&mut client));
                 count.fetch_add(1, Ordering::Relaxed);
             }
-            told
+            results
         };
         let before = || count.load(Ordering::Relaxed);
         let all = [0, 1].map(|place| scope.spawn(move || counting(place)));
-        let ends = Ends(&over);
+        let ends = StopOnDrop(&over);
         for _ in 0..2 {
             let had = before();
             let goes_on = eventually(Duration::from_secs(60), || (before() >= had + 20).then_some(()));
-            goes_on.expect("increments go on");
+            goes_on.expect("increments continue");
             signal(primary(&store), "KILL");
         }
         let had = before();
         let goes_on = eventually(Duration::from_secs(60), || (before() >= had + 20).then_some(()));
         drop(ends);
-        goes_on.expect("increments go on after the last one died");
+        goes_on.expect("increments continue after the last kill");
         all.into_iter().flat_map(|one| one.join().unwrap()).collect()
     });
-    let total = told.len() as u64;
-    assert!(told.into_iter().collect::<BTreeSet<u64>>().into_iter().eq(1..=total), "one is lost, or was done twice");
+    let total = results.len() as u64;
+    assert!(results.into_iter().collect::<BTreeSet<u64>>().into_iter().eq(1..=total), "a lost or repeated increment");
     let read = eventually(Duration::from_secs(60), || {
         let read = client(&store, 0, "immediate").ask(&["GET", "counter"]);
         (!read.starts_with('-')).then_some(read)

@@ -68,7 +68,7 @@ impl Drop for Node {
 }
 
 /// Starts a line echo server and returns its port.
-fn parrot() -> u16 {
+fn echo_server() -> u16 {
     let listener = TcpListener::bind("127.0.0.1:0").unwrap();
     let port = listener.local_addr().unwrap().port();
     thread::spawn(move || {
@@ -84,9 +84,9 @@ fn parrot() -> u16 {
 }
 
 #[test]
-fn a_connection_survives_those_that_carried_it() {
+fn a_connection_survives_the_crash_of_its_relays() {
     let folder = folder();
-    let port = parrot().to_string();
+    let port = echo_server().to_string();
     let first = Node::start(folder.path(), &["--expose", &port]);
     let mut others: Vec<Node> =
         (0..7).map(|_| Node::start(folder.path(), &["--expose", &port, "--join", first.says("contact")])).collect();
@@ -126,7 +126,7 @@ fn a_connection_survives_those_that_carried_it() {
 }
 
 #[test]
-fn a_total_without_the_only_link_is_not_a_number() {
+fn the_cost_without_the_only_link_is_null() {
     let folder = folder();
     let first = Node::start(folder.path(), &[]);
     let second = Node::start(folder.path(), &["--join", first.says("http")]);
@@ -136,9 +136,9 @@ fn a_total_without_the_only_link_is_not_a_number() {
 }
 
 #[test]
-fn only_what_is_exposed_is_reached() {
+fn only_exposed_ports_are_reachable() {
     let folder = folder();
-    let port = parrot();
+    let port = echo_server();
     let first = Node::start(folder.path(), &[]);
     let second = Node::start(folder.path(), &["--join", first.says("http")]);
     second.until_it_knows(folder.path(), 1);
@@ -152,7 +152,7 @@ fn only_what_is_exposed_is_reached() {
 }
 
 #[test]
-fn nodes_meet_by_a_tracker() {
+fn nodes_discover_each_other_through_a_tracker() {
     let folder = folder();
     let tracker = Tracker::start(folder.path());
     let address = tracker.ready["address"].as_str().unwrap().to_string();

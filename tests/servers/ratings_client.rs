@@ -12,10 +12,10 @@ use crate::support::{Said, finish, folder, root, rumormill, run};
 
 /// Waits until all reachable replicas have converged. Each command is a new session, so it could otherwise read older
 /// state than the previous command.
-fn settle(store: &Store) {
+fn await_convergence(store: &Store) {
     for _ in 0..200 {
-        let told = crate::support::http::request(&store.http(0), "", "GET", "/v1/replicas", None).json();
-        let reached = told["replicas"].as_array().unwrap().iter().filter(|replica| replica["reached"] == true);
+        let response = crate::support::http::request(&store.http(0), "", "GET", "/v1/replicas", None).json();
+        let reached = response["replicas"].as_array().unwrap().iter().filter(|replica| replica["reached"] == true);
         let lines: Vec<Value> = reached.map(|replica| replica["lines"].clone()).collect();
         let executed = |line: &Value| line["held"] == line["executed"];
         let all_executed = lines.iter().all(|all| all.as_array().unwrap().iter().all(executed));
@@ -29,13 +29,13 @@ fn settle(store: &Store) {
 
 /// Runs one `movies` action as user 7.
 fn movies(folder: &Path, store: &Store, action: &[&str]) -> Said {
-    settle(store);
+    await_convergence(store);
     run(folder, [&["movies", "--server", &store.url(), "--user", "7", "--json"], action].concat())
 }
 
 /// Types these lines at the prompt, and returns the output.
 fn typed(folder: &Path, store: &Store, lines: &[&str]) -> Said {
-    settle(store);
+    await_convergence(store);
     let mut command = rumormill(folder);
     let mut child = command.args(["movies", "--server", &store.url()]).stdin(Stdio::piped()).spawn().unwrap();
     let mut input = child.stdin.take().unwrap();
@@ -45,7 +45,7 @@ fn typed(folder: &Path, store: &Store, lines: &[&str]) -> Said {
 }
 
 #[test]
-fn the_walk_by_single_commands() {
+fn the_ratings_scenario_works_with_single_commands() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--sample"]);
     let act = |action: &[&str]| movies(folder.path(), &store, action);
@@ -68,13 +68,13 @@ fn the_walk_by_single_commands() {
     for server in ["1", "2", "3"] {
         act(&["change", server, "online"]).expect(0);
     }
-    assert_eq!(view().expect(0).json()["stars"], json!(4.5), "what was refused was not done");
+    assert_eq!(view().expect(0).json()["stars"], json!(4.5), "a rejected rating has no effect");
     assert_eq!(act(&["delete", "#1"]).expect(0).json()["before"], json!(4.5));
     assert_eq!(view().expect(0).json()["stars"], json!(null));
 }
 
 #[test]
-fn the_walk_at_the_prompt() {
+fn the_ratings_scenario_works_at_the_prompt() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--sample"]);
     let said = typed(
@@ -112,7 +112,7 @@ fn the_walk_at_the_prompt() {
 }
 
 #[test]
-fn what_the_store_has_is_not_taken_in_twice() {
+fn data_is_not_imported_again_after_a_restart() {
     let folder = folder();
     let sample = root().join("systems/store/service/src/movies/sample");
     let up = || Store::up(folder.path(), &["--dir", "shop", "--data", sample.to_str().unwrap()]);
@@ -128,7 +128,7 @@ fn what_the_store_has_is_not_taken_in_twice() {
 }
 
 #[test]
-fn a_crashed_server_is_not_noticed() {
+fn a_server_crash_is_invisible_to_the_client() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--sample", "--separate-front-ends"]);
     movies(folder.path(), &store, &["rate", "#1", "3"]).expect(0);

@@ -23,7 +23,7 @@ fn cli(port: &str, words: &[&str]) -> String {
 }
 
 #[test]
-fn the_session_checks_of_the_guide() {
+fn the_redis_cli_session_in_the_guide_works() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--front-ends", "2"]);
     let port = store.port(0);
@@ -147,7 +147,7 @@ fn a_transaction_that_is_too_large_or_is_cut_off_writes_nothing() {
 }
 
 #[test]
-fn a_session_goes_on_at_another_front_end() {
+fn a_session_continues_at_another_front_end() {
     let folder = folder();
     // Gossip is so infrequent that only the session token can make a write visible at another replica in time.
     let store = Store::up(folder.path(), &["--front-ends", "3", "--gossip-every", "5s"]);
@@ -161,11 +161,11 @@ fn a_session_goes_on_at_another_front_end() {
     }
     assert!(there.ask(&["SESSION", "SET", "nonsense"]).starts_with("-ERR session token"));
     assert!(there.ask(&["SESSION", "LOSE"]).starts_with("-ERR"));
-    assert_eq!(there.ask(&["GET", "news"]), "19", "a wrong token costs nothing");
+    assert_eq!(there.ask(&["GET", "news"]), "19", "an invalid token leaves the session unchanged");
 }
 
 #[test]
-fn the_third_version_of_the_protocol() {
+fn resp3_is_supported() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut client = Client::to(&store.redis(0));
@@ -213,7 +213,7 @@ fn memory(store: &Store) -> u64 {
 }
 
 #[test]
-fn a_client_that_does_not_read_gets_everything_in_order_and_piles_up_little() {
+fn a_client_that_does_not_read_causes_bounded_buffering_and_loses_no_reply() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--separate-front-ends"]);
     let mut client = Client::to(&store.redis(0));
@@ -237,7 +237,7 @@ fn a_client_that_does_not_read_gets_everything_in_order_and_piles_up_little() {
 }
 
 #[test]
-fn more_commands_at_once_than_may_wait_are_all_carried_out() {
+fn a_pipeline_longer_than_the_pending_limit_is_fully_executed() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut client = Client::to(&store.redis(0));
@@ -251,7 +251,7 @@ fn more_commands_at_once_than_may_wait_are_all_carried_out() {
 }
 
 #[test]
-fn who_ends_his_own_side_gets_all_answers() {
+fn a_half_closed_connection_gets_all_replies() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     const ADDS: usize = 40_000;
@@ -265,7 +265,7 @@ fn who_ends_his_own_side_gets_all_answers() {
 }
 
 #[test]
-fn a_page_in_a_browser_cannot_have_commands_executed() {
+fn http_requests_to_the_redis_port_execute_no_commands() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     for (request, key) in [
@@ -283,7 +283,7 @@ fn a_page_in_a_browser_cannot_have_commands_executed() {
 }
 
 #[test]
-fn what_is_no_command_ends_its_connection_alone() {
+fn a_protocol_error_closes_only_its_own_connection() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut other = Client::to(&store.redis(0));
@@ -299,7 +299,7 @@ fn what_is_no_command_ends_its_connection_alone() {
 }
 
 #[test]
-fn who_sends_too_much_reads_why() {
+fn an_oversized_command_gets_an_error_reply() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut client = Client::to(&store.redis(0));
@@ -312,7 +312,7 @@ fn who_sends_too_much_reads_why() {
 }
 
 #[test]
-fn an_answer_that_no_message_carries_is_refused() {
+fn an_oversized_response_is_replaced_by_an_error() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut client = Client::to(&store.redis(0));
@@ -324,7 +324,7 @@ fn an_answer_that_no_message_carries_is_refused() {
     client.send(&["SMEMBERS", "crowd"]).unwrap();
     client.send(&["SCARD", "crowd"]).unwrap();
     assert_eq!(client.read().unwrap(), "-ERR refused: the response exceeds 2 MiB; request less at once");
-    assert_eq!(client.read().unwrap(), format!(":{MEMBERS}"), "what comes after it goes on");
+    assert_eq!(client.read().unwrap(), format!(":{MEMBERS}"), "the next command still works");
     let (mut cursor, mut scanned) = ("0".to_string(), 0);
     while scanned == 0 || cursor != "0" {
         let page = client.ask(&["SSCAN", "crowd", &cursor, "COUNT", "1000"]);
@@ -337,7 +337,7 @@ fn an_answer_that_no_message_carries_is_refused() {
 }
 
 #[test]
-fn the_benchmark_of_redis_runs_clean() {
+fn redis_benchmark_runs_without_errors() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let mut command = Command::new("redis-benchmark");

@@ -70,8 +70,8 @@ impl Store {
 
     /// Returns the status of all replicas and spares, as the first front end reports it.
     pub fn rows(&self) -> Vec<Value> {
-        let told = request(&self.http(0), "", "GET", "/v1/replicas", None).json();
-        told["replicas"].as_array().unwrap().clone()
+        let response = request(&self.http(0), "", "GET", "/v1/replicas", None).json();
+        response["replicas"].as_array().unwrap().clone()
     }
 
     /// Takes all replicas in `all` offline except `replica`.

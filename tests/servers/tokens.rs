@@ -58,7 +58,7 @@ fn an_unusable_token_is_an_error_that_does_not_repeat_it() {
 }
 
 #[test]
-fn every_listener_beyond_loopback_warns_without_a_token_also_under_json() {
+fn every_non_loopback_listener_without_a_token_warns_even_with_json() {
     let Some(hosts) = Hosts::new(1) else { return };
     for (command, exposed) in [
         ("store up --replicas 1 --http 0.0.0.0:8001 --redis 0.0.0.0:8002", &["0.0.0.0:8001", "0.0.0.0:8002"][..]),

@@ -75,12 +75,15 @@ fn the_overlay_outlives_a_tracker_that_is_killed() {
     assert!(tracker.get("/").contains("<title>Tracker</title>"));
     drop(tracker);
 
-    let told = run(folder.path(), ["tracker", "--replay", "kept"]).expect(0).out;
-    assert!(told.contains("127.0.0.1 sent REG@127.0.0.1:7002") && told.contains("2 nodes at the end"), "{told}");
+    let response = run(folder.path(), ["tracker", "--replay", "kept"]).expect(0).out;
+    assert!(
+        response.contains("127.0.0.1 sent REG@127.0.0.1:7002") && response.contains("2 nodes at the end"),
+        "{response}"
+    );
 }
 
 #[test]
-fn it_ends_in_good_order_and_says_what_is_wrong() {
+fn the_tracker_exits_cleanly_and_reports_invalid_input() {
     let folder = folder();
     let mut tracker = Tracker::start(folder.path());
     let address = tracker.ready["address"].as_str().unwrap().to_string();

@@ -24,7 +24,7 @@ fn numbers(list: &Value) -> Vec<u64> {
 }
 
 #[test]
-fn one_line_says_where_everybody_is() {
+fn the_ready_line_lists_all_processes_and_addresses() {
     let folder = folder();
     let store = Store::up(folder.path(), &["--replicas", "3", "--front-ends", "2", "--spares", "2"]);
     let line = &store.line;
@@ -45,15 +45,15 @@ fn one_line_says_where_everybody_is() {
 }
 
 #[test]
-fn it_is_ready_when_every_replica_has_the_data() {
+fn the_store_is_ready_only_when_every_replica_has_the_data() {
     let folder = folder();
     // Unless `store up` waits for gossip, only one replica has the sample data.
     let store = Store::up(folder.path(), &["--sample", "--gossip-every", "2s"]);
-    let told = request(&store.http(0), "", "GET", "/v1/replicas", None).json();
-    let lines: Vec<Value> = told["replicas"].as_array().unwrap().iter().map(|one| one["lines"].clone()).collect();
+    let response = request(&store.http(0), "", "GET", "/v1/replicas", None).json();
+    let lines: Vec<Value> = response["replicas"].as_array().unwrap().iter().map(|one| one["lines"].clone()).collect();
     let executed = |line: &Value| line["executed"].as_u64() >= Some(1) && line["executed"] == line["held"];
-    assert!(lines[0].as_array().unwrap().iter().any(executed), "{told}");
-    assert!(lines.iter().all(|all| *all == lines[0] && all.as_array().unwrap().iter().all(executed)), "{told}");
+    assert!(lines[0].as_array().unwrap().iter().any(executed), "{response}");
+    assert!(lines.iter().all(|all| *all == lines[0] && all.as_array().unwrap().iter().all(executed)), "{response}");
 }
 
 #[test]
@@ -80,7 +80,7 @@ fn a_store_of_another_size_is_refused() {
 }
 
 #[test]
-fn a_port_that_another_program_took_meanwhile_is_no_obstacle() {
+fn a_restart_replaces_a_port_that_is_in_use() {
     let folder = folder();
     let mut first = Store::up(folder.path(), &["--dir", "shop"]);
     let before = first.line["replicas"].clone();
@@ -93,7 +93,7 @@ fn a_port_that_another_program_took_meanwhile_is_no_obstacle() {
 }
 
 #[test]
-fn what_is_not_said_stays_as_it_was() {
+fn omitted_settings_keep_their_stored_values() {
     let folder = folder();
     let made = ["--dir", "shop", "--replicas", "2", "--front-ends", "2", "--ack", "f+1", "--lease", "5s"];
     let settings = |arguments: &[&str]| {
@@ -110,7 +110,7 @@ fn what_is_not_said_stays_as_it_was() {
 }
 
 #[test]
-fn what_cannot_be_listened_on_is_refused() {
+fn an_address_in_use_is_rejected() {
     let folder = folder();
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
     let address = taken.local_addr().unwrap().to_string();
@@ -124,7 +124,7 @@ fn what_cannot_be_listened_on_is_refused() {
 }
 
 #[test]
-fn what_makes_no_sense_is_refused_before_anything_starts() {
+fn invalid_options_are_rejected_before_any_process_starts() {
     let folder = folder();
     for (arguments, words) in [
         (&["--replicas", "0"][..], "0"),
@@ -147,7 +147,7 @@ fn what_makes_no_sense_is_refused_before_anything_starts() {
 }
 
 #[test]
-fn no_process_is_left_however_it_ends() {
+fn no_process_outlives_the_store_after_any_signal() {
     let folder = folder();
     for by in ["INT", "TERM", "KILL"] {
         let mut store = Store::up(folder.path(), &[]);
@@ -177,7 +177,7 @@ fn a_folder_belongs_to_one_process() {
 }
 
 #[test]
-fn a_process_that_dies_comes_back() {
+fn a_killed_process_is_restarted() {
     let folder = folder();
     let store = Store::up(folder.path(), &[]);
     let before = store.processes();

@@ -95,11 +95,11 @@ pub fn completed(report: &Report) -> Verdict {
     }
 }
 
-/// Runs `judge` for many seeds. Panics with the lowest failing seed and the command that replays it.
+/// Runs `check` for many seeds. Panics with the lowest failing seed and the command that replays it.
 #[track_caller]
-pub fn holds_for_all_seeds(replay: &str, judge: impl Fn(u64) -> Verdict + Sync) {
+pub fn holds_for_all_seeds(replay: &str, check: impl Fn(u64) -> Verdict + Sync) {
     let seeds = seeds();
-    let found = explore(1..=seeds, 2, judge, |_: Explored| {}, &AtomicBool::new(false));
+    let found = explore(1..=seeds, 2, check, |_: Explored| {}, &AtomicBool::new(false));
     if let Some((seed, why)) = found.failing {
         panic!("seed {seed}: {why}\nreplay: {}", replay.replace("SEED", &seed.to_string()));
     }

@@ -21,14 +21,14 @@ pub fn plan(seed: u64) -> Plan {
         let fault = fault(&mut rng);
         plan.faults.push(Timed { at, fault });
     }
-    let mended = [
+    let healed = [
         Fault::Heal,
         Fault::Conditions(Conditions { loss: 0.1, ..Conditions::default() }),
         Fault::Resume { peers: Peers::All },
         Fault::Slow { peers: Peers::All, by: Duration::ZERO },
         Fault::Restart { peers: Peers::All, disk: DiskFate::Kept },
     ];
-    plan.faults.extend(mended.map(|fault| Timed { at: CALM, fault }));
+    plan.faults.extend(healed.map(|fault| Timed { at: CALM, fault }));
     plan
 }
 

@@ -44,8 +44,8 @@ fn crashed(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
 }
 
 #[test]
-fn peers_hold_only_what_was_created_and_forget_nothing() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation only_what", |seed| {
+fn peers_hold_only_created_messages_and_lose_none() {
+    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation only_created", |seed| {
         let case = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) };
         let restarted = crashed(&case.plan, seed, case.peers);
         let mut run = case.simulation();
@@ -68,12 +68,12 @@ fn peers_hold_only_what_was_created_and_forget_nothing() {
 }
 
 #[test]
-fn every_message_is_somewhere_before_it_is_there() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation somewhere", |seed| {
+fn deliveries_and_drops_never_exceed_sends() {
+    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation exceed_sends", |seed| {
         let report = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) }.run();
         let messages = report.messages;
         if messages.delivered + messages.dropped > messages.sent + messages.duplicated {
-            return Verdict::Fails(format!("more came than left: {messages:?}"));
+            return Verdict::Fails(format!("more deliveries and drops than sends: {messages:?}"));
         }
         Verdict::Holds
     });

@@ -17,8 +17,8 @@ fn flood_completes_under_loss_partition_and_crashes() {
 }
 
 #[test]
-fn flood_completes_whatever_went_wrong_once_it_is_mended() {
-    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation whatever", |seed| {
+fn flood_completes_after_random_faults_heal() {
+    holds_for_all_seeds("RUMORMILL_SEEDS=SEED cargo test --profile suite --test simulation random_faults", |seed| {
         let case = Case { plan: chaos::plan(seed), ..Case::new(seed, 10, 3) };
         completed(&case.run())
     });
@@ -26,11 +26,11 @@ fn flood_completes_whatever_went_wrong_once_it_is_mended() {
 
 /// Without anti-entropy, lost messages are never repaired.
 #[test]
-fn a_planted_bug_is_found_and_made_small() {
+fn an_injected_bug_is_found_and_shrunk() {
     let values = json!({"anti_entropy": false});
     let fails = |case: &Case| completed(&case.run()) != Verdict::Holds;
-    let judge = |seed| completed(&Case::of("flood-faults", seed, values.clone()).run());
-    let found = explore(1..=20, 2, judge, |_| {}, &AtomicBool::new(false));
+    let check = |seed| completed(&Case::of("flood-faults", seed, values.clone()).run());
+    let found = explore(1..=20, 2, check, |_| {}, &AtomicBool::new(false));
     let (seed, _) = found.failing.expect("without anti-entropy, a partition is not survived");
 
     let case = Case::of("flood-faults", seed, values.clone());

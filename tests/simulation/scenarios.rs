@@ -45,7 +45,7 @@ fn a_partition_keeps_the_halves_apart_until_it_heals() {
 }
 
 #[test]
-fn a_one_way_cut_lets_the_other_way_pass() {
+fn a_one_way_cut_blocks_only_one_direction() {
     let mut case = Case::new(3, 2, 1).with("anti_entropy", Value::Flag(false));
     let (from, to) = (Peers::Numbers(vec![1]), Peers::Numbers(vec![2]));
     case.plan.faults = vec![fault(0, Fault::Cut { from, to, both: false })];
@@ -71,14 +71,14 @@ fn crash_of_peer_4(seed: u64, disk: DiskFate) -> Case {
 }
 
 #[test]
-fn a_restarted_peer_has_what_its_disk_kept() {
+fn a_restarted_peer_recovers_its_messages_from_disk() {
     let mut run = crash_of_peer_4(4, DiskFate::Kept).simulation();
     run.run_until(at(1_900));
     assert_eq!(held(&run, 4).len(), 15, "all but those of peer 1");
     run.run_until(at(2_900));
     assert!(!run.is_up(4));
     run.run_until(at(5_900));
-    assert_eq!(held(&run, 4).len(), 15, "nobody could have told it again");
+    assert_eq!(held(&run, 4).len(), 15, "it is isolated, so these come from its disk");
     assert_eq!(run.run().outcome, Outcome::Completed);
 }
 
@@ -117,7 +117,7 @@ fn a_paused_peer_holds_up_only_itself() {
 }
 
 #[test]
-fn duplicates_and_overtaking_change_nothing_for_the_members() {
+fn flood_completes_despite_duplication_and_reordering() {
     let mut case = Case::new(8, 10, 5);
     case.plan.network.conditions = Conditions {
         duplication: 0.5,
@@ -131,7 +131,7 @@ fn duplicates_and_overtaking_change_nothing_for_the_members() {
 }
 
 #[test]
-fn a_peer_that_is_down_for_good_does_not_hold_up_the_others() {
+fn a_permanently_crashed_peer_does_not_block_the_others() {
     let mut case = Case::new(9, 10, 1);
     case.plan.faults = vec![
         fault(0, Fault::Partition { groups: vec![Peers::Numbers(vec![1])] }),

@@ -68,7 +68,7 @@ impl Lab {
             last = self.get(&format!("/api/runs/{run}")).json();
             wanted(&last).then(|| last.clone())
         });
-        found.unwrap_or_else(|| panic!("the run never came to be as wanted: {last:#}"))
+        found.unwrap_or_else(|| panic!("the run never reached the expected state: {last:#}"))
     }
 
     /// Sends SIGINT, and waits for the lab to exit.

@@ -8,8 +8,8 @@ const BANNED: [(&str, &str); 29] = [
     ("std::time::Instant", "reads the wall clock; use cx.now"),
     ("time::SystemTime", "reads the wall clock; use cx.now"),
     ("SystemTime::", "reads the wall clock; use cx.now"),
-    ("std::thread", "runs at the scheduler's mercy"),
-    ("thread::spawn", "runs at the scheduler's mercy"),
+    ("std::thread", "depends on the scheduler"),
+    ("thread::spawn", "depends on the scheduler"),
     ("thread_local!", "differs from thread to thread"),
     ("RandomState", "seeds itself; use a BTreeMap or a fixed hasher"),
     ("collections::HashMap", "is ordered at random; use a BTreeMap or hashbrown with a fixed hasher"),
@@ -57,7 +57,7 @@ fn violations(text: &str) -> Vec<(usize, &'static str, &'static str)> {
         } else {
             let statement = expand(&joined);
             found.extend(
-                BANNED.iter().filter(|(word, _)| says(&statement, word)).map(|(word, why)| (number, *word, *why)),
+                BANNED.iter().filter(|(word, _)| mentions(&statement, word)).map(|(word, why)| (number, *word, *why)),
             );
             String::new()
         };
@@ -66,7 +66,7 @@ fn violations(text: &str) -> Vec<(usize, &'static str, &'static str)> {
 }
 
 /// Whether `code` contains `word` at identifier boundaries.
-fn says(code: &str, word: &str) -> bool {
+fn mentions(code: &str, word: &str) -> bool {
     code.match_indices(word).any(|(at, _)| {
         let before = code[..at].chars().next_back();
         let open = word.starts_with('.') || !before.is_some_and(|c| c.is_alphanumeric() || c == '_');
@@ -107,7 +107,7 @@ fn the_sdk_and_the_protocols_are_deterministic() {
 }
 
 #[test]
-fn every_ban_is_noticed() {
+fn every_banned_identifier_is_detected() {
     for (word, _) in BANNED {
         let text = format!("fn f() {{ let _ = {word}; }}");
         assert!(violations(&text).iter().any(|(_, found, _)| *found == word), "{word} in {text}");
@@ -122,7 +122,7 @@ fn every_ban_is_noticed() {
 }
 
 #[test]
-fn comments_and_tests_may_say_anything() {
+fn comments_and_tests_are_exempt() {
     let text =
         "// std::thread\nuse crate::time::Instant; // println!(\n#[cfg(test)]\nmod tests {\n    use std::thread;\n}\n";
     assert_eq!(violations(text), []);

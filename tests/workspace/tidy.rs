@@ -20,7 +20,7 @@ fn no_file_is_too_long() {
 }
 
 #[test]
-fn no_file_names_the_machine_it_was_written_on() {
+fn no_file_contains_a_machine_specific_path() {
     // The paths are split so that this file passes its own check.
     let paths = [["/wo", "rk/"], ["/ho", "me/"], ["/ro", "ot/"]].map(|parts| parts.concat());
     let mut found = Vec::new();
@@ -35,7 +35,7 @@ fn no_file_names_the_machine_it_was_written_on() {
 }
 
 #[test]
-fn every_rust_file_says_what_it_is() {
+fn every_rust_file_has_a_module_comment() {
     let silent: Vec<PathBuf> = files("", &[".rs"]).into_iter().filter(|file| !text(file).starts_with("//!")).collect();
     assert!(silent.is_empty(), "no //! at the head of {silent:?}");
 }
@@ -65,7 +65,7 @@ fn anchor(heading: &str) -> String {
 }
 
 #[test]
-fn links_in_the_guide_lead_somewhere() {
+fn markdown_links_resolve() {
     let mut broken = Vec::new();
     for file in files("", &[".md"]) {
         for link in links(&text(&file)).into_iter().filter(|link| !link.contains("://")) {
@@ -86,7 +86,7 @@ fn links_in_the_guide_lead_somewhere() {
 }
 
 #[test]
-fn links_and_sections_are_found() {
+fn links_and_anchors_are_parsed() {
     assert_eq!(links("[a](b.md) and [c](d/e.md#f \"title\")"), ["b.md", "d/e.md#f"]);
     assert_eq!(anchor(" The run folder, `run.json`"), "the-run-folder-runjson");
     assert_eq!(normal(Path::new("docs/../docs/./a.md")), Path::new("docs/a.md"));

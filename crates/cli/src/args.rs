@@ -472,7 +472,7 @@ mod tests {
     use clap::CommandFactory;
 
     #[test]
-    fn the_table_is_consistent() {
+    fn the_command_line_definition_is_consistent() {
         Cli::command().debug_assert();
     }
 

@@ -66,7 +66,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn moments_are_read_as_people_write_them() {
+    fn times_accept_fractions_and_units() {
         let nanos = |text: &str| span("at", text).map(|span| span.as_nanos()).map_err(|problem| problem.to_string());
         assert_eq!(nanos("1.5s"), Ok(1_500_000_000));
         assert_eq!(nanos("0.123456789s"), Ok(123_456_789));
@@ -76,7 +76,7 @@ mod tests {
     }
 
     #[test]
-    fn a_request_names_who_is_asked() {
+    fn a_request_names_its_target_peers() {
         let asked = |text: &str| request(text).map(|fault| fault.to_string());
         assert_eq!(asked("3: sync").unwrap(), "peer 3 is asked: sync");
         assert_eq!(asked("*: sync").unwrap(), "all peers are asked: sync");

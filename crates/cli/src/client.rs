@@ -12,13 +12,13 @@ use ureq::{Agent, Body};
 
 use super::Failure;
 
-const CONNECT_WITHIN: Duration = Duration::from_secs(3);
+const CONNECT_TIMEOUT: Duration = Duration::from_secs(3);
 
 /// The timeout for probing one port during server discovery.
 const PROBE_TIMEOUT: Duration = Duration::from_secs(2);
 
 /// The timeout of each read or write while a body is transferred.
-const SILENCE_MAX: Duration = Duration::from_secs(40);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(40);
 
 /// The maximum size of a JSON response.
 const JSON_BYTES_MAX: u64 = 16 << 20;
@@ -78,8 +78,8 @@ impl Server {
             return Err(Failure::Input(anyhow!("{address}: write a node's address, such as http://127.0.0.1:7300")));
         }
         let config = Agent::config_builder().http_status_as_error(false).proxy(None);
-        let config = config.timeout_connect(Some(CONNECT_WITHIN)).timeout_recv_response(Some(within));
-        let config = config.timeout_per_read(Some(SILENCE_MAX)).timeout_per_write(Some(SILENCE_MAX));
+        let config = config.timeout_connect(Some(CONNECT_TIMEOUT)).timeout_recv_response(Some(within));
+        let config = config.timeout_per_read(Some(IDLE_TIMEOUT)).timeout_per_write(Some(IDLE_TIMEOUT));
         Ok(Self { url, agent: config.middleware(crate::token::send).build().into() })
     }
 

@@ -1,7 +1,7 @@
 //! `rumormill compare`: compares recorded runs.
 
 use comfy_table::Cell;
-use rumormill_lab_server::compare::{Compared, Difference, Total, compare as beside};
+use rumormill_lab_server::compare::{Compared, Difference, Total, compare as compare_runs};
 use rumormill_lab_server::view::RunLine;
 use rumormill_lab_server::view::log::LogLine;
 use rumormill_trace::{Meter, Run};
@@ -13,7 +13,7 @@ use super::{CommandResult, Exit, Failure, output};
 pub(crate) fn compare(args: &CompareArgs, folders: &Folders) -> CommandResult {
     let runs = args.names.iter().map(|name| open(name, folders)).collect::<Result<Vec<_>, _>>()?;
     let mut meters: Vec<Meter> = runs.iter().map(|(_, run)| Meter::of(run)).collect();
-    let compared = beside(&runs, &mut meters);
+    let compared = compare_runs(&runs, &mut meters);
     if args.json.json {
         output::json(&compared);
     } else {

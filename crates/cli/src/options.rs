@@ -152,7 +152,7 @@ mod tests {
     }
 
     #[test]
-    fn options_stay_options() {
+    fn known_options_are_not_rewritten() {
         for line in [
             "rumormill run flood --messages --odd --json --no-record",
             "rumormill run flood --set loss=1 --runs there --as processes",
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_slip_in_an_option_is_recognised() {
+    fn a_misspelled_option_gets_a_suggestion() {
         assert_eq!(option_meant("theads", &Cli::command()).as_deref(), Some("--threads"));
         assert_eq!(option_meant("zebra", &Cli::command()), None);
     }

@@ -200,7 +200,7 @@ mod tests {
     }
 
     #[test]
-    fn numbers_are_easy_to_read() {
+    fn numbers_are_formatted_with_separators_and_units() {
         assert_eq!([plural(1, "peer"), plural(2_000, "peer")], ["1 peer", "2,000 peers"]);
         assert_eq!([0, 999, 1_000, 1_234_567].map(count), ["0", "999", "1,000", "1,234,567"]);
         assert_eq!([12, 1_500, 2_500_000, 123_000_000_000].map(bytes), ["12 B", "1.50 kB", "2.50 MB", "123 GB"]);

@@ -17,7 +17,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn sizes_are_read_as_written() {
+    fn sizes_are_parsed_with_their_units() {
         assert_eq!(
             [recording("500MB"), recording("1.5 GB"), recording("1000000")].map(Result::unwrap),
             [500_000_000, 1_500_000_000, 1_000_000]

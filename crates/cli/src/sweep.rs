@@ -231,7 +231,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_list_is_refused() {
+    fn malformed_value_lists_are_rejected() {
         for (asked, says) in [
             ("peers", "has no \"=\""),
             ("peers=", "a value is missing"),

@@ -57,7 +57,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_the_dead_left_is_removed() {
+    fn directories_of_dead_processes_are_removed() {
         let place = tempfile::tempdir().unwrap();
         let mut gone = process::Command::new("true").spawn().unwrap();
         gone.wait().unwrap();

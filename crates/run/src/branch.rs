@@ -212,8 +212,8 @@ fn of_type(name: &str, value: &Value) -> Parameter {
 
 /// Attributes an error in the added faults to the input field that caused it.
 fn fault_problem(error: &SettingsError, planned: usize) -> Problem {
-    let said = error.to_string();
-    let why = said.strip_prefix(&format!("{}: ", error.field())).unwrap_or(&said).to_string();
+    let text = error.to_string();
+    let why = text.strip_prefix(&format!("{}: ", error.field())).unwrap_or(&text).to_string();
     let place = error.field().strip_prefix("plan.faults[").and_then(|rest| rest.split_once(']'));
     let place = place.and_then(|(place, rest)| Some((place.parse::<usize>().ok()?.checked_sub(planned)?, rest)));
     match place {

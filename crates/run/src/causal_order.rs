@@ -112,7 +112,7 @@ mod tests {
     }
 
     #[test]
-    fn no_message_arrives_before_it_was_sent_whatever_the_skew_and_the_lag() {
+    fn deliveries_follow_their_sends_despite_clock_skew_and_lag() {
         for seed in 0..50 {
             let (mut rng, mut lanes, mut sent) = (Rng::new(seed), [const { VecDeque::new() }; 4], Vec::new());
             let skews = [0; 4].map(|_| rng.below(100));
@@ -140,7 +140,7 @@ mod tests {
     }
 
     #[test]
-    fn an_event_whose_cause_never_comes_is_passed_on_later() {
+    fn an_event_with_a_missing_cause_is_released_after_a_timeout() {
         let (mut order, mut out) = (CausalOrder::default(), Vec::new());
         order.push(event(1, 0, 5, Some(EventId::new(2, 7))), &mut |event| out.push(event));
         order.advance(Instant::ZERO + WAIT / 2, &mut |event| out.push(event));

@@ -43,8 +43,8 @@ mod tests {
         assert!(all.len() > 4 && all.contains(&"delivered_was_sent".to_string()), "{all:?}");
         assert_eq!(resolve(&["everyone_has_all", "everyone_has_all"]).unwrap(), ["everyone_has_all"]);
         assert!(resolve(&[]).unwrap().is_empty());
-        let said = resolve(&["everyone_has_al"]).unwrap_err().to_string();
-        assert_eq!(said, "check: unknown property \"everyone_has_al\" (did you mean everyone_has_all?)");
+        let text = resolve(&["everyone_has_al"]).unwrap_err().to_string();
+        assert_eq!(text, "check: unknown property \"everyone_has_al\" (did you mean everyone_has_all?)");
         assert!(resolve(&["zzz"]).unwrap_err().to_string().contains("(available: "));
     }
 }

@@ -13,10 +13,10 @@ use rumormill_sim::testing::Summary;
 use rumormill_trace::Violation;
 use serde::Serialize;
 
-use super::shrink::{Variants, save};
+use super::variants::{Variants, save};
 use super::{Mode, Order, Resolved, Runnable, Workbench};
 
-pub use super::shrink::{Size, TRIES_MAX};
+pub use super::variants::{Size, TRIES_MAX};
 
 /// The options of a search over seeds.
 #[derive(Clone, Debug)]

@@ -121,8 +121,8 @@ impl InjectError {
         if *error == SettingsError::Ended {
             return Self::Over;
         }
-        let said = error.to_string();
-        let (field, why) = said.split_once(": ").unwrap_or(("fault", &said));
+        let message = error.to_string();
+        let (field, why) = message.split_once(": ").unwrap_or(("fault", &message));
         Self::Wrong { field: field.replace("plan.faults[0]", "fault"), why: why.into() }
     }
 }
@@ -159,7 +159,7 @@ impl RunController {
     pub fn inject(&self, fault: Fault) -> Result<Timed, InjectError> {
         let fault = crate::branch::renamed(fault, &self.settings.parameters);
         self.check(&fault)?;
-        let answer = self.control.ask(fault)?;
+        let answer = self.control.request_fault(fault)?;
         match answer.recv_timeout(INJECT_TIMEOUT) {
             Ok(answer) => answer,
             Err(std::sync::mpsc::RecvTimeoutError::Timeout) => Err(InjectError::Late),
@@ -185,7 +185,7 @@ impl RunController {
 #[derive(Debug, Default)]
 pub(super) struct Control {
     pending: Mutex<PendingFaults>,
-    heard: Condvar,
+    wakeup: Condvar,
 }
 
 #[derive(Debug, Default)]
@@ -213,14 +213,14 @@ impl Control {
 
     fn stop(&self) {
         self.lock().stop = true;
-        self.heard.notify_all();
+        self.wakeup.notify_all();
     }
 
     pub(super) fn is_stopped(&self) -> bool {
         self.lock().stop
     }
 
-    fn ask(&self, fault: Fault) -> Result<Receiver<Result<Timed, InjectError>>, InjectError> {
+    fn request_fault(&self, fault: Fault) -> Result<Receiver<Result<Timed, InjectError>>, InjectError> {
         let (answer, receiver) = channel();
         let mut pending = self.lock();
         if pending.is_over {
@@ -232,7 +232,7 @@ impl Control {
         pending.by_hand += 1;
         pending.faults.push(FaultRequest { fault, answer });
         drop(pending);
-        self.heard.notify_all();
+        self.wakeup.notify_all();
         Ok(receiver)
     }
 
@@ -252,6 +252,6 @@ impl Control {
         let pending = self.lock();
         // The caller rereads its clock, so waking early or late is harmless.
         let sleeps = |pending: &mut PendingFaults| !pending.stop && pending.faults.is_empty();
-        drop(self.heard.wait_timeout_while(pending, span, sleeps));
+        drop(self.wakeup.wait_timeout_while(pending, span, sleeps));
     }
 }

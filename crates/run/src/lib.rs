@@ -27,11 +27,11 @@ mod registry;
 mod reorder;
 mod replay;
 pub mod rewind;
-mod shrink;
 mod simulate;
 mod start;
 mod sweep;
 mod trial;
+mod variants;
 mod verdict;
 mod watch;
 

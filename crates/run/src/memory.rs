@@ -148,7 +148,7 @@ mod tests {
     }
 
     #[test]
-    fn version_1_is_read_too() {
+    fn cgroup_v1_limits_are_read() {
         let files = |limit| {
             [
                 ("memory/memory.limit_in_bytes", limit),

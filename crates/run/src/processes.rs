@@ -73,7 +73,7 @@ impl Running {
                     None => break,
                 },
                 _ = tick.tick() => {
-                    let now = self.look(&remote, &mut stopping).await;
+                    let now = self.poll(&remote, &mut stopping).await;
                     causal_order.iter_mut().for_each(|it| it.advance(Instant::ZERO + now, &mut |event| reorder_buffer.push(event)));
                     Instant::ZERO + now.saturating_sub(REORDER_WINDOW)
                 }
@@ -103,17 +103,17 @@ impl Running {
         if let Some(program) = self.protocol.program().and_then(|program| serde_json::to_string(program).ok()) {
             parameters.0.insert(PROGRAM_PARAMETER.into(), Value::Text(program));
         }
-        let mut launchpad = LaunchConfig::new(self.peer.binary.clone(), protocol, parameters, setup.peers);
-        launchpad.args.clone_from(&self.peer.args);
-        launchpad.seed = order.seed;
-        launchpad.peers_per_process =
+        let mut config = LaunchConfig::new(self.peer.binary.clone(), protocol, parameters, setup.peers);
+        config.args.clone_from(&self.peer.args);
+        config.seed = order.seed;
+        config.peers_per_process =
             limits::peers_per_process(&self.resolved, self.cluster.as_ref().map_or(1, |it| it.host_count()));
-        launchpad.topology = setup.topology;
-        launchpad.plan = setup.plan.clone();
-        launchpad.time_limit = setup.stop.time_limit;
-        launchpad.until_time_limit = !setup.stop.targets_met;
-        launchpad.recording = self.wants_events || !self.file.checks.is_empty();
-        let Some(cluster) = &self.cluster else { return Ok(Supervisor::start(launchpad).await?) };
+        config.topology = setup.topology;
+        config.plan = setup.plan.clone();
+        config.time_limit = setup.stop.time_limit;
+        config.until_time_limit = !setup.stop.targets_met;
+        config.recording = self.wants_events || !self.file.checks.is_empty();
+        let Some(cluster) = &self.cluster else { return Ok(Supervisor::start(config).await?) };
         let (bundle, python) = (Bundle::of(&self.resolved.experiment, &[])?, interpreter_of(&self.resolved.experiment));
         let task = Task::Peers { bundle, python, remote_python: cluster.remote_python.clone() };
         let (agents, started) = cluster.connect(&self.peer.binary).await?;
@@ -121,10 +121,10 @@ impl Running {
         for agent in &agents {
             agent.channel.sender.send(&task).await;
         }
-        Ok(Supervisor::start_on(launchpad, agents).await?)
+        Ok(Supervisor::start_on(config, agents).await?)
     }
 
-    async fn look(&mut self, remote: &Remote, stopping: &mut bool) -> Duration {
+    async fn poll(&mut self, remote: &Remote, stopping: &mut bool) -> Duration {
         for FaultRequest { fault, answer } in self.control.take_faults() {
             let timed = match remote.inject(fault.clone()).await {
                 Some(at) => Ok(Timed { at: at.since(Instant::ZERO), fault }),
@@ -134,8 +134,8 @@ impl Running {
             // The requester may have gone.
             let _ = answer.send(timed);
         }
-        let is_enough = self.control.is_stopped() || self.sinks.is_violated();
-        if is_enough && !std::mem::replace(stopping, true) {
+        let should_stop = self.control.is_stopped() || self.sinks.is_violated();
+        if should_stop && !std::mem::replace(stopping, true) {
             remote.stop().await;
         }
         let report = remote.report();

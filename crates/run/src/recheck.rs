@@ -40,8 +40,8 @@ impl Workbench {
         let wanted =
             if names.is_empty() { vec![rumormill_experiment::ALL_PROPERTIES.to_string()] } else { names.to_vec() };
         let chosen = checks::resolve(&wanted, &known)?;
-        let mut judge = protocol.trace_checker(&chosen);
-        let names_checked: Vec<&str> = judge.names().collect();
+        let mut checker = protocol.trace_checker(&chosen);
+        let names_checked: Vec<&str> = checker.names().collect();
         let is_chosen = |line: &&PropertyLine| chosen.iter().any(|name| name == line.name);
         let (checked, not_checked): (Vec<_>, Vec<_>) =
             known.iter().filter(is_chosen).copied().partition(|line| names_checked.contains(&line.name));
@@ -49,25 +49,25 @@ impl Workbench {
             let message = format!("no trace property among {}", chosen.join(", "));
             return Err(Problem::field("property", message).next("run the experiment again to check it").into());
         }
-        whole(run)?;
+        require_complete(run)?;
         let mut events = 0;
         for event in run.events() {
             let event = event.map_err(|error| Problem::new(format!("{} cannot be read: {error}", file.name)))?;
             events += 1;
-            judge.read(&event);
+            checker.read(&event);
         }
         let has_ended = matches!(file.outcome, Some(Outcome::Completed | Outcome::TimeLimit | Outcome::Violated));
         // A violation at an event cut the run short, so end-of-run conditions do not apply.
         if has_ended && file.violations.iter().all(|violation| violation.event.is_none()) {
-            judge.end();
+            checker.end();
         }
-        let violations = judge.violations().iter().map(recorded).collect();
+        let violations = checker.violations().iter().map(recorded).collect();
         Ok(Rechecked { run: file.name.clone(), outcome: file.outcome, checked, not_checked, events, violations })
     }
 }
 
 /// Rejects an incomplete trace, for which no verdict would be sound.
-fn whole(run: &Run) -> Result<(), Problem> {
+fn require_complete(run: &Run) -> Result<(), Problem> {
     let (file, damage) = (run.file(), run.damage());
     if file.trace_dropped > 0 {
         let message = format!("{} events of {} were not recorded", file.trace_dropped, file.name);

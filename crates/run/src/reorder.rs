@@ -79,7 +79,7 @@ mod tests {
     }
 
     #[test]
-    fn events_come_by_time_and_those_of_a_moment_as_they_came() {
+    fn events_are_released_by_timestamp_then_arrival_order() {
         let mut waiting = ReorderBuffer::default();
         for (id, time) in [30, 10, 20, 10, 40].into_iter().enumerate() {
             waiting.push(event(time, id as u64));
@@ -94,7 +94,7 @@ mod tests {
     }
 
     #[test]
-    fn no_more_wait_than_are_allowed() {
+    fn a_full_buffer_releases_events_early() {
         let mut waiting = ReorderBuffer::default();
         (0..EVENTS_MAX as u64 + 2).for_each(|id| waiting.push(event(1_000 + id, id)));
         let gone = std::iter::from_fn(|| waiting.next(Instant::ZERO)).count();

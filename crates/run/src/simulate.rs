@@ -157,7 +157,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_run_at_full_speed_learns_how_much_it_can_do_in_a_slice() {
+    fn the_step_size_adapts_at_full_speed() {
         let mut pace = Pace::new(Speed::Max, Instant::ZERO);
         for _ in 0..10 {
             pace.next();
@@ -177,7 +177,7 @@ mod tests {
     }
 
     #[test]
-    fn another_speed_continues_from_the_time_reached() {
+    fn a_speed_change_continues_from_the_current_time() {
         let mut pace = Pace::new(Speed::Max, Instant::ZERO);
         let reached = pace.next();
         pace.set(Speed::Times(0.0));
@@ -185,7 +185,7 @@ mod tests {
     }
 
     #[test]
-    fn a_branch_is_fast_up_to_where_it_differs() {
+    fn a_branch_runs_at_full_speed_until_the_branch_point() {
         let from = Instant::from_nanos(5_000_000);
         let mut pace = Pace::new(Speed::Times(0.0), from);
         let mut reached = pace.next();

@@ -176,7 +176,7 @@ impl EventSinks {
 }
 
 impl Out {
-    fn tell(&mut self, event: &Event) {
+    fn emit(&mut self, event: &Event) {
         if let Some(recorder) = &mut self.recorder {
             recorder.event(event);
         }
@@ -187,8 +187,8 @@ impl Out {
 impl Sink for EventSinks {
     fn event(&mut self, event: &Event) {
         let out = &mut *self.lock();
-        out.tell(event);
+        out.emit(event);
         let violated = out.trace_checker.as_mut().map(|trace_checker| trace_checker.read(event)).unwrap_or_default();
-        violated.iter().for_each(|violated| out.tell(violated));
+        violated.iter().for_each(|violated| out.emit(violated));
     }
 }

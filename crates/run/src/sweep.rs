@@ -312,7 +312,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_measure_is_what_the_textbook_says() {
+    fn summary_statistics_match_known_values() {
         let measure = Measure::of("s", vec![2.0, 4.0, 4.0, 4.0, 5.0, 5.0, 7.0, 9.0]);
         assert_eq!((measure.mean, measure.min, measure.p50, measure.max), (5.0, 2.0, 4.5, 9.0));
         assert!((measure.sd - (32.0_f64 / 7.0).sqrt()).abs() < 1e-12, "{measure:?}");
@@ -321,7 +321,7 @@ mod tests {
     }
 
     #[test]
-    fn a_table_survives_what_people_type() {
+    fn csv_output_escapes_parameter_values() {
         let sweep = Sweep {
             order: Order::new("flood"),
             parameter: "messages".into(),

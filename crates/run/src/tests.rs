@@ -16,7 +16,7 @@ use rumormill_experiment::Gallery;
 inventory::submit!(rumormill_experiment::Experiments(rumormill_test_kit::FLOOD_EXPERIMENTS));
 inventory::submit!(crate::Protocols(|registry| registry.protocol::<rumormill_flood_protocol::Flood>("flood")));
 
-fn trace_checker() -> Workbench {
+fn workbench() -> Workbench {
     // Tests that start peer processes need the binary, so they are not in this crate.
     let peer = PeerCommand { binary: "/nonexistent/rumormill".into(), args: vec!["peer".into()] };
     Workbench { gallery: Gallery::new(), registry: Registry::new(), peer }
@@ -28,8 +28,8 @@ fn order(values: &[(&str, serde_json::Value)]) -> Order {
 }
 
 fn run(order: Order) -> RunFile {
-    let trace_checker = trace_checker();
-    trace_checker.start(trace_checker.resolve(order).unwrap(), Box::new(())).unwrap().wait()
+    let workbench = workbench();
+    workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap().wait()
 }
 
 /// Counts the calls of `event`, `clock` and `ended`.
@@ -55,11 +55,11 @@ impl Observer for Counter {
 }
 
 #[test]
-fn a_run_completes_and_tells_its_file_and_its_observer() {
-    let (trace_checker, counter) = (trace_checker(), Counter::default());
+fn a_completed_run_is_reported_in_its_file_and_to_its_observer() {
+    let (workbench, counter) = (workbench(), Counter::default());
     let messages = json!("100 if peerid == 1 else 0");
-    let handle = trace_checker
-        .start(trace_checker.resolve(order(&[("messages", messages)])).unwrap(), Box::new(counter.clone()))
+    let handle = workbench
+        .start(workbench.resolve(order(&[("messages", messages)])).unwrap(), Box::new(counter.clone()))
         .unwrap();
     let file = handle.wait();
     assert_eq!((file.outcome, &file.error), (Some(Outcome::Completed), &None));
@@ -69,7 +69,7 @@ fn a_run_completes_and_tells_its_file_and_its_observer() {
 }
 
 #[test]
-fn the_digest_depends_on_the_seed_and_not_on_who_watches() {
+fn the_digest_depends_on_the_seed_but_not_on_threads_or_recording() {
     let digest = |order: Order| run(order).digest.unwrap();
     let first = digest(order(&[]));
     assert_eq!(first, digest(Order { threads: 2, ..order(&[]) }));
@@ -86,17 +86,17 @@ fn a_recorded_run_is_replayed_to_the_same_digest() {
     let recorded = Run::open(&file.name, folder.path()).unwrap();
     assert_eq!(recorded.file(), &file);
     assert!(recorded.events().count() > 100);
-    let replayed = trace_checker().replay(recorded.file(), 2, &mut |_| {}, &AtomicBool::new(false)).unwrap().unwrap();
+    let replayed = workbench().replay(recorded.file(), 2, &mut |_| {}, &AtomicBool::new(false)).unwrap().unwrap();
     assert!(replayed.same, "{replayed:?}");
     let other = RunFile { seed: 4, ..file };
-    assert!(!trace_checker().replay(&other, 1, &mut |_| {}, &AtomicBool::new(false)).unwrap().unwrap().same);
+    assert!(!workbench().replay(&other, 1, &mut |_| {}, &AtomicBool::new(false)).unwrap().unwrap().same);
 }
 
 #[test]
 fn a_run_in_real_time_can_be_stopped() {
-    let trace_checker = trace_checker();
+    let workbench = workbench();
     let order = Order { speed: Speed::Times(0.01), ..order(&[]) };
-    let handle = trace_checker.start(trace_checker.resolve(order).unwrap(), Box::new(())).unwrap();
+    let handle = workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap();
     std::thread::sleep(Duration::from_millis(60));
     assert!(!handle.is_ended());
     handle.stop();
@@ -106,8 +106,8 @@ fn a_run_in_real_time_can_be_stopped() {
 }
 
 #[test]
-fn what_cannot_run_is_said_before_it_runs() {
-    let wrong = |order: Order| trace_checker().resolve(order).unwrap_err().to_string();
+fn invalid_requests_are_rejected_before_the_run() {
+    let wrong = |order: Order| workbench().resolve(order).unwrap_err().to_string();
     assert!(wrong(order(&[("peers", json!(0))])).starts_with("peers: 0 is not between 1 and 16777215"));
     assert!(wrong(order(&[("peers", json!(1_000_000_000))])).starts_with("peers: "));
     let crowd = Order { mode: Mode::Processes, ..order(&[("peers", json!(5_000))]) };
@@ -117,35 +117,35 @@ fn what_cannot_run_is_said_before_it_runs() {
     assert!(wrong(Order { threads: 0, ..order(&[]) }).starts_with("threads: "));
     assert!(wrong(Order { time_limit: Some(Duration::ZERO), ..order(&[]) }).starts_with("time-limit: "));
     assert!(wrong(Order::new("flod")).contains("did you mean flood?"));
-    let mut empty = trace_checker();
+    let mut empty = workbench();
     empty.registry = Registry::empty().protocol::<rumormill_flood_protocol::Flood>("floods");
     assert!(empty.resolve(order(&[])).unwrap_err().to_string().contains("did you mean floods?"));
 }
 
 #[test]
-fn a_peer_program_that_is_not_there_fails_the_run() {
+fn a_missing_peer_binary_fails_the_run() {
     let file = run(Order { mode: Mode::Processes, ..order(&[]) });
     assert_eq!(file.outcome, Some(Outcome::Failed));
     assert!(file.error.unwrap().contains("/nonexistent/rumormill"));
 }
 
 #[test]
-fn a_folder_that_cannot_be_written_is_said_before_it_runs() {
+fn an_unwritable_folder_is_reported_before_the_run() {
     let folder = tempfile::NamedTempFile::new().unwrap();
-    let trace_checker = trace_checker();
+    let workbench = workbench();
     let order = Order { record: Some(folder.path().join("runs")), ..order(&[]) };
-    let error = trace_checker.start(trace_checker.resolve(order).unwrap(), Box::new(())).unwrap_err().to_string();
+    let error = workbench.start(workbench.resolve(order).unwrap(), Box::new(())).unwrap_err().to_string();
     assert!(error.contains("runs"), "{error}");
 }
 
 #[test]
-fn a_planted_bug_is_found_made_small_and_kept() {
+fn an_injected_bug_is_found_shrunk_and_saved() {
     let (folder, tried) = (tempfile::tempdir().unwrap(), AtomicU64::new(0));
     let values = [("anti_entropy".to_string(), json!(false))].into();
     let order = Order { values, ..Order::new("flood-faults") };
     let step = |_| _ = tried.fetch_add(1, Ordering::Relaxed);
     let search = Search { seeds: 1..=20, threads: 2, folder: folder.path(), all: false };
-    let found = trace_checker().explore(&order, &search, step, &AtomicBool::new(false)).unwrap();
+    let found = workbench().explore(&order, &search, step, &AtomicBool::new(false)).unwrap();
     let failure = found.failure.unwrap();
     assert_eq!((failure.outcome, failure.minimal), (Outcome::Violated, true), "{failure:?}");
     assert_eq!(failure.violation.as_ref().unwrap().property, "everyone_has_all", "{failure:?}");
@@ -161,7 +161,7 @@ fn flood_under_faults_holds_for_every_seed() {
     let order = Order::new("flood-faults");
     let seeds = rumormill_test_kit::scaled(8, 30);
     let search = Search { seeds: 1..=seeds, threads: 2, folder: folder.path(), all: false };
-    let found = trace_checker().explore(&order, &search, |_| {}, &AtomicBool::new(false)).unwrap();
+    let found = workbench().explore(&order, &search, |_| {}, &AtomicBool::new(false)).unwrap();
     assert_eq!((found.held, found.failure), (seeds, None));
     assert_eq!(folder.path().read_dir().unwrap().count(), 0);
 }

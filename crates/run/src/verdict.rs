@@ -57,8 +57,8 @@ impl Running {
             return end;
         }
         if let Outcome::Completed | Outcome::TimeLimit = end.outcome {
-            let told = trace_checker.end();
-            told.iter().for_each(|event| self.sinks.event(event));
+            let emitted = trace_checker.end();
+            emitted.iter().for_each(|event| self.sinks.event(event));
         }
         self.file.violations = trace_checker.checker.violations().iter().map(recorded).collect();
         let outcome = if self.file.violations.is_empty() { end.outcome } else { Outcome::Violated };
@@ -87,17 +87,17 @@ impl OnlineChecker {
     /// Checks an event, and returns the violation events to emit after it.
     pub(super) fn read(&mut self, event: &Event) -> Vec<Event> {
         let new = self.checker.read(event).to_vec();
-        new.iter().map(|violation| self.tell(violation, event.time)).collect()
+        new.iter().map(|violation| self.emit(violation, event.time)).collect()
     }
 
     fn end(&mut self) -> Vec<Event> {
         let known = self.checker.violations().len();
         self.checker.end();
         let new = self.checker.violations()[known..].to_vec();
-        new.iter().map(|violation| self.tell(violation, violation.time)).collect()
+        new.iter().map(|violation| self.emit(violation, violation.time)).collect()
     }
 
-    fn tell(&mut self, violation: &rumormill_core::property::Violation, time: Instant) -> Event {
+    fn emit(&mut self, violation: &rumormill_core::property::Violation, time: Instant) -> Event {
         let id = EventId::new(0, FIRST_VIOLATION + self.count);
         self.count += 1;
         let mut event = Event::new(id, time, PeerId(0), Kind::Violated);
@@ -143,25 +143,29 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_once_behind_what_shows_it() {
+    fn a_violation_is_emitted_once_after_the_violating_event() {
         let mut trace_checker = trace_checker();
         assert_eq!(trace_checker.read(&event(Kind::Sent)), []);
-        let told = trace_checker.read(&event(Kind::Timer));
-        assert_eq!(told.iter().map(|told| &*told.name).collect::<Vec<_>>(), ["one", "two"]);
-        assert!(told[0].id < told[1].id, "{told:?}");
-        let told = &told[0];
-        assert_eq!((told.kind, told.cause, told.other), (Kind::Violated, Some(EventId::new(3, 7)), Some(PeerId(3))));
-        assert_eq!((&*told.text, told.peer), ("it is late", PeerId(0)));
+        let emitted = trace_checker.read(&event(Kind::Timer));
+        assert_eq!(emitted.iter().map(|emitted| &*emitted.name).collect::<Vec<_>>(), ["one", "two"]);
+        assert!(emitted[0].id < emitted[1].id, "{emitted:?}");
+        let emitted = &emitted[0];
+        assert_eq!(
+            (emitted.kind, emitted.cause, emitted.other),
+            (Kind::Violated, Some(EventId::new(3, 7)), Some(PeerId(3)))
+        );
+        assert_eq!((&*emitted.text, emitted.peer), ("it is late", PeerId(0)));
         assert_eq!(trace_checker.read(&event(Kind::Timer)), [], "each property once");
         assert!(trace_checker.end().is_empty());
     }
 
     #[test]
-    fn the_end_is_told_too() {
+    fn end_of_run_violations_are_emitted() {
         let mut late = trace_checker();
-        let told: Vec<_> = late.end().iter().map(|told| (told.name.clone(), told.text.clone(), told.cause)).collect();
+        let emitted: Vec<_> =
+            late.end().iter().map(|emitted| (emitted.name.clone(), emitted.text.clone(), emitted.cause)).collect();
         let wrong = |name: &'static str| (name.into(), "nobody is done".to_string(), None);
-        assert_eq!(told, [wrong("one"), wrong("two")]);
+        assert_eq!(emitted, [wrong("one"), wrong("two")]);
         let mut done = trace_checker();
         done.read(&event(Kind::Done));
         assert!(done.end().is_empty());

@@ -31,7 +31,7 @@ impl Ports {
         // A listener on these ports that is not a node would make BitDrizzle hang.
         let claimed =
             eventually(Duration::from_secs(60), || claim(thousands.next()?).filter(|ports| is_free(ports.first)));
-        claimed.expect("ports that nobody else has")
+        claimed.expect("a free block of ports")
     }
 
     /// Returns the highest free port. BitDrizzle takes the lowest ones, and moves up while those have connections in
@@ -46,7 +46,7 @@ impl Ports {
 }
 
 #[test]
-fn a_node_says_where_it_is_and_leaves_in_good_order() {
+fn a_node_reports_its_address_and_leaves_gracefully() {
     let (folder, ports) = (folder(), Ports::claim());
     let one = Ours::start(folder.path(), ports.free(), None);
     let other = Ours::start(folder.path(), ports.free(), Some(one.port()));
@@ -58,7 +58,7 @@ fn a_node_says_where_it_is_and_leaves_in_good_order() {
 }
 
 #[test]
-fn what_cannot_be_is_refused() {
+fn invalid_addresses_are_rejected() {
     let folder = folder();
     let node = |arguments: &[&str]| run(folder.path(), [&["ring", "node", "--wire", "bitdrizzle"], arguments].concat());
     let taken = TcpListener::bind("127.0.0.1:0").unwrap();
@@ -70,7 +70,7 @@ fn what_cannot_be_is_refused() {
 }
 
 #[test]
-fn three_nodes_of_bitdrizzle_and_three_of_ours_are_one_ring() {
+fn our_nodes_form_a_ring_with_bitdrizzle_nodes() {
     let Some(source) = std::env::var_os("RUMORMILL_BITDRIZZLE") else {
         return rumormill_test_kit::skip("RUMORMILL_BITDRIZZLE does not name a folder with BitDrizzle's source");
     };
@@ -78,7 +78,7 @@ fn three_nodes_of_bitdrizzle_and_three_of_ours_are_one_ring() {
 }
 
 #[test]
-fn three_models_of_bitdrizzle_and_three_of_ours_are_one_ring() {
+fn our_nodes_form_a_ring_with_a_model_of_bitdrizzle() {
     mixed_ring(&root().join("tests/servers/drizzle/model"));
 }
 

@@ -8,7 +8,7 @@ use super::Node;
 use crate::support::{folder, run};
 
 #[test]
-fn get_keeps_what_kind_of_file_its_output_is() {
+fn get_preserves_the_type_and_mode_of_its_output_file() {
     let folder = folder();
     let path = |name: &str| folder.path().join(name);
     let node = Node::start(folder.path(), &[]);
@@ -87,7 +87,7 @@ fn a_folder_survives_links_in_it_and_changes_to_the_keys_of_its_files() {
 }
 
 #[test]
-fn a_folder_of_many_files_is_stored_whole() {
+fn a_folder_of_many_files_is_stored_completely() {
     let folder = folder();
     let node = Node::start(folder.path(), &[]);
     let ring =

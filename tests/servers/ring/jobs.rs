@@ -35,7 +35,7 @@ fn counts(text: &str) -> Value {
 }
 
 #[test]
-fn the_result_equals_a_local_run_also_when_nodes_hang_or_die() {
+fn the_result_equals_a_local_run_even_when_nodes_hang_or_crash() {
     let (folder, text) = (folder(), text());
     let (folder, job) = (folder.path(), word_count());
     fs::write(folder.join("text"), &text).unwrap();

@@ -43,12 +43,12 @@ fn http(prompt: &mut Prompt) -> String {
 }
 
 #[test]
-fn a_session_with_24_nodes() {
+fn a_ring_of_24_nodes_keeps_its_values_through_crashes_and_a_leave() {
     let folder = folder();
     let mut prompt = Prompt::open(folder.path());
     assert_eq!(prompt.say("MM").0, "24 of 24 nodes are up, 24 on the ring");
     assert_eq!(prompt.say("sz").0, "24 nodes");
-    owners_are_right(&http(&mut prompt));
+    assert_correct_owners(&http(&mut prompt));
 
     // Each value is stored under its content hash, and is read back from whichever node holds it.
     let written: Vec<(String, Vec<u8>)> = (0..)
@@ -66,7 +66,7 @@ fn a_session_with_24_nodes() {
             let out = folder.path().join(format!("out{nth}"));
             let _ = fs::remove_file(&out);
             prompt.say(&format!("R {key} out{nth}"));
-            assert!(fs::read(out).unwrap() == *value, "value {nth} is another one {when}");
+            assert!(fs::read(out).unwrap() == *value, "value {nth} differs {when}");
         }
     };
     all_are_there(&mut prompt, "at first");
@@ -81,7 +81,7 @@ fn a_session_with_24_nodes() {
     assert!(prompt.say("LN").0.ends_with("has left the ring"));
     all_are_there(&mut prompt, "after a node has left");
     let size = eventually(Duration::from_secs(30), || (prompt.say("SZ").0 == "21 nodes").then_some(()));
-    assert!(size.is_some(), "the ring does not close around the dead");
+    assert!(size.is_some(), "the ring does not remove the dead nodes");
 
     assert!(prompt.leave().success());
     let left = eventually(Duration::from_secs(10), || pids.iter().all(|&pid| !alive(pid)).then_some(()));
@@ -89,7 +89,7 @@ fn a_session_with_24_nodes() {
 }
 
 /// Checks the lookups of 1,000 random keys against the owners computed from the full membership.
-fn owners_are_right(http: &str) {
+fn assert_correct_owners(http: &str) {
     let address = http.trim_start_matches("http://");
     let get = |path: &str| request(address, "", "GET", path, None).json();
     let id = |node: &Value| node["id"].as_str().unwrap().parse::<Id>().unwrap();
@@ -114,7 +114,7 @@ fn grouped(number: usize) -> String {
 }
 
 #[test]
-fn a_script_counts_small_rings_and_keeps_pieces() {
+fn a_prompt_script_sizes_small_rings_and_stores_a_file_in_pieces() {
     let folder = folder();
     fs::write(folder.path().join("test_file.txt"), "0123456789".repeat(300)).unwrap();
     let script = "MM 1\nSZ\nMM 2\nSZ\nJN\nSZ\n\n# a file in pieces, on the ring and here\nW test_file.txt 512\nR\nWL\nRL\nLD\n\
@@ -187,7 +187,7 @@ impl Drop for Node {
 }
 
 #[test]
-fn folders_go_to_one_node_and_come_from_another_that_was_killed_and_came_back() {
+fn a_folder_put_on_one_node_is_read_from_another_after_its_restart() {
     let folder = folder();
     let one = Node::start(folder.path(), &["--dir", "one"]);
     let two = Node::start(folder.path(), &["--dir", "two", "--join", one.address()]);
@@ -226,7 +226,7 @@ fn folders_go_to_one_node_and_come_from_another_that_was_killed_and_came_back() 
 }
 
 #[test]
-fn nodes_in_a_program() {
+fn embedded_nodes_share_values_and_hand_them_off_when_leaving() {
     let folder = folder();
     let settings = |name: &str| Settings::new(folder.path().join(name), ([127, 0, 0, 1], 0).into());
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
@@ -245,7 +245,7 @@ fn nodes_in_a_program() {
         let stored = writing.finish().await.unwrap();
         assert_eq!((stored.length, stored.blocks, stored.found), (100_000, 5, 0));
 
-        assert_eq!(other.leave().await.unwrap(), 0, "keys that nobody took");
+        assert_eq!(other.leave().await.unwrap(), 0, "keys that were not handed off");
         assert_eq!(one.peers().await.unwrap().len(), 1);
         for &key in &keys {
             let Content::Values { values, .. } = one.get(key).await.unwrap() else { panic!("{key:?} is lost") };
@@ -259,7 +259,7 @@ fn nodes_in_a_program() {
 }
 
 #[test]
-fn a_closed_ring() {
+fn a_closed_ring_admits_invited_nodes_until_they_are_revoked() {
     let folder = folder();
     let one = Node::start(folder.path(), &["--dir", "one", "--closed"]);
     let ring = |server: &Node, arguments: &[&str]| {
@@ -290,7 +290,7 @@ fn a_closed_ring() {
 }
 
 #[test]
-fn a_ring_that_goes_by_a_list() {
+fn an_allow_list_admits_only_the_listed_nodes() {
     let folder = folder();
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     runtime.block_on(async {
@@ -315,7 +315,7 @@ fn a_ring_that_goes_by_a_list() {
 }
 
 #[test]
-fn what_cannot_be_is_refused() {
+fn invalid_commands_and_cross_site_requests_are_rejected() {
     let folder = folder();
     let ring = |arguments: &[&str]| run(folder.path(), [&["ring"], arguments].concat());
     ring(&["node", "--listen", "0.0.0.0:0"]).expect(2).complains(&["not an address that other nodes can dial"]);

@@ -6,7 +6,7 @@ use crate::support::eventually;
 use crate::support::hosts::Hosts;
 
 #[test]
-fn nodes_of_two_networks_find_each_other_and_share() {
+fn nodes_on_two_hosts_discover_each_other_and_share_a_file() {
     let Some(hosts) = Hosts::new(2) else { return };
     if hosts.run(1, "tc qdisc add dev eth0 root netem delay 20ms loss 2%").code != Some(0) {
         eprintln!("the link between the hosts is a good one: this system has no netem");

@@ -22,10 +22,10 @@ impl Prompt {
     pub fn open(folder: &Path) -> Self {
         let mut child = rumormill(folder).arg("ring").stdin(Stdio::piped()).stderr(Stdio::inherit()).spawn().unwrap();
         let (keys, out) = (child.stdin.take(), child.stdout.take().unwrap());
-        let (tell, said) = mpsc::channel();
+        let (sender, said) = mpsc::channel();
         thread::spawn(move || {
             for line in BufReader::new(out).lines().map_while(Result::ok) {
-                if tell.send(line).is_err() {
+                if sender.send(line).is_err() {
                     break;
                 }
             }

@@ -9,7 +9,7 @@ use super::Node;
 use crate::support::{eventually, folder, run};
 
 #[test]
-fn who_gets_something_shares_it_too() {
+fn a_node_shares_the_content_that_it_downloads() {
     let folder = folder();
     let mut rng = Rng::new(7);
     let film: Vec<u8> = (0..6 << 20).map(|_| rng.next_u64() as u8).collect();
@@ -46,6 +46,6 @@ fn who_gets_something_shares_it_too() {
     assert_eq!(here(&second, &["shared"]).expect(0).json()["shared"], serde_json::json!([]));
     get(&fourth, "four");
 
-    let nobodys = "00".repeat(32);
-    here(&fourth, &["get", &nobodys, "--output", "five"]).expect(1).complains(&["no reachable node shares it"]);
+    let unshared = "00".repeat(32);
+    here(&fourth, &["get", &unshared, "--output", "five"]).expect(1).complains(&["no reachable node shares it"]);
 }

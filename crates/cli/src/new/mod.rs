@@ -96,7 +96,7 @@ pub fn create_from(source: &Source, name: &str, parent: &Path) -> Result<PathBuf
 }
 
 fn instantiate(template: &[(&str, &str)], dependency: &str, name: &str, parent: &Path) -> Result<PathBuf, NewError> {
-    if let Some(why) = name::objection(name) {
+    if let Some(why) = name::validation_error(name) {
         return Err(NewError::Name { name: name.into(), why });
     }
     let folder = parent.join(name);
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn a_crate_is_written_whole_and_once() {
+    fn a_crate_is_written_completely_and_never_overwritten() {
         let parent = tempfile::tempdir().unwrap();
         let folder = create(&options(parent.path(), "mine")).unwrap();
         assert!(fs::read_to_string(folder.join("experiments/mine.star")).unwrap().contains("name = \"mine\""));
@@ -173,14 +173,14 @@ mod tests {
         assert!(manifest.contains("crates/rumormill\", default-features = false }"), "{manifest}");
         for (path, _) in TEMPLATE {
             let text = fs::read_to_string(folder.join(path.replace("gossip", "mine"))).unwrap();
-            assert!(!text.contains("{{") && !text.contains("gossip"), "{path} has an open place");
+            assert!(!text.contains("{{") && !text.contains("gossip"), "{path} has an unfilled placeholder");
         }
         assert!(matches!(create(&options(parent.path(), "mine")), Err(NewError::Exists { .. })));
-        assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 1, "a draft stayed");
+        assert_eq!(fs::read_dir(parent.path()).unwrap().count(), 1, "the staging folder was left behind");
     }
 
     #[test]
-    fn nothing_is_written_when_it_cannot_be_whole() {
+    fn a_failed_creation_writes_nothing() {
         let parent = tempfile::tempdir().unwrap();
         assert!(matches!(create(&options(parent.path(), "no good")), Err(NewError::Name { .. })));
         let checkout = Some(parent.path().to_path_buf());

@@ -28,7 +28,7 @@ const KEYWORDS: [&str; 51] = [
 ];
 
 /// Returns why the name is invalid, or `None` if it is valid.
-pub fn objection(name: &str) -> Option<String> {
+pub fn validation_error(name: &str) -> Option<String> {
     let fits = |c: char| c.is_ascii_lowercase() || c.is_ascii_digit() || matches!(c, '-' | '_');
     if name.is_empty() {
         return Some("it is empty".into());
@@ -53,17 +53,17 @@ pub fn objection(name: &str) -> Option<String> {
 
 #[cfg(test)]
 mod tests {
-    use super::objection;
+    use super::validation_error;
 
     #[test]
-    fn ordinary_names_are_fine() {
+    fn ordinary_names_are_accepted() {
         for name in ["gossip", "my-protocol", "ring2", "a", "two_phase_commit"] {
-            assert_eq!(objection(name), None, "{name}");
+            assert_eq!(validation_error(name), None, "{name}");
         }
     }
 
     #[test]
-    fn others_are_refused_with_a_reason() {
+    fn invalid_names_are_rejected() {
         for name in [
             "",
             "2pc",
@@ -78,8 +78,8 @@ mod tests {
             "-x",
             ".",
         ] {
-            assert!(objection(name).is_some(), "{name}");
+            assert!(validation_error(name).is_some(), "{name}");
         }
-        assert!(objection(&"a".repeat(41)).is_some());
+        assert!(validation_error(&"a".repeat(41)).is_some());
     }
 }

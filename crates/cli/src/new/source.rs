@@ -140,13 +140,13 @@ mod tests {
     }
 
     #[test]
-    fn cargos_copy_of_a_repository_is_no_checkout() {
+    fn cargo_git_cache_paths_are_recognized() {
         assert!(is_in_cargo_cache(Path::new("/opt/cargo/git/checkouts/rumormill-1a2b/0123abc")));
         assert!(!is_in_cargo_cache(Path::new("/srv/git/rumormill")));
     }
 
     #[test]
-    fn any_path_can_stand_in_a_manifest() {
+    fn paths_are_escaped_as_toml_strings() {
         assert_eq!(toml_string("/a b/é"), "\"/a b/é\"");
         assert_eq!(toml_string("C:\\x\"\n"), r#""C:\\x\"\u000a""#);
     }

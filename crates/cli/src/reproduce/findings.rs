@@ -154,7 +154,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_claim_that_does_not_hold_is_enough() {
+    fn one_failed_claim_fails_the_findings() {
         let mut table = Table::new("Costs", &[("replicas", Unit::Plain), ("ours", Unit::Number)]);
         table.row([Cell::from(3), Cell::from(2.5)]);
         table.claim("they fall", true);

@@ -22,34 +22,32 @@ const COLORS: [RGBColor; 6] = [
 type Failed = DrawingAreaErrorKind<io::Error>;
 
 /// The chart of a table. The first column is the x axis, and each distinct value of a text column is a curve.
-struct Picture<'a> {
+struct Plot<'a> {
     table: &'a Table,
     /// The distinct values of the first column.
-    folders: Vec<String>,
+    x_labels: Vec<String>,
     curves: Vec<Curve>,
 }
 
-/// A named series. Its x coordinates are indices into `folders`.
+/// A named series. Its x coordinates are indices into `x_labels`.
 struct Curve {
     name: String,
     points: Vec<(f64, f64)>,
     /// Whether the values are the paper's rather than ours.
-    is_papers: bool,
+    is_published: bool,
 }
 
 /// Returns an SVG document with a chart for each table that has numeric data.
 pub(super) fn svg(findings: &Findings) -> io::Result<String> {
-    let pictures: Vec<Picture<'_>> =
-        findings.tables.iter().map(Picture::of).filter(|picture| !picture.curves.is_empty()).collect();
+    let plots: Vec<Plot<'_>> = findings.tables.iter().map(Plot::of).filter(|plot| !plot.curves.is_empty()).collect();
     let mut svg = String::new();
     let (width, height) = SIZE;
     {
-        let root =
-            SVGBackend::with_string(&mut svg, (width, height * pictures.len().max(1) as u32)).into_drawing_area();
+        let root = SVGBackend::with_string(&mut svg, (width, height * plots.len().max(1) as u32)).into_drawing_area();
         let draw = || -> Result<(), Failed> {
             root.fill(&WHITE)?;
-            let areas = root.split_evenly((pictures.len().max(1), 1));
-            areas.iter().zip(&pictures).try_for_each(|(area, picture)| picture.draw(area))?;
+            let areas = root.split_evenly((plots.len().max(1), 1));
+            areas.iter().zip(&plots).try_for_each(|(area, plot)| plot.draw(area))?;
             root.present()
         };
         draw().map_err(io::Error::other)?;
@@ -57,11 +55,11 @@ pub(super) fn svg(findings: &Findings) -> io::Result<String> {
     Ok(svg)
 }
 
-impl<'a> Picture<'a> {
+impl<'a> Plot<'a> {
     fn of(table: &'a Table) -> Self {
-        let mut folders: Vec<String> = Vec::new();
-        let is_words = |column: &usize| table.rows.iter().all(|row| matches!(row[*column], Cell::Text(_)));
-        let names = (1..table.columns.len()).find(is_words);
+        let mut x_labels: Vec<String> = Vec::new();
+        let is_text = |column: &usize| table.rows.iter().all(|row| matches!(row[*column], Cell::Text(_)));
+        let names = (1..table.columns.len()).find(is_text);
         // Plot only columns of one unit. Others, such as a ratio, have a different scale.
         let numbers: Vec<usize> = (1..table.columns.len())
             .filter(|&column| matches!(table.columns[column].unit, Unit::Number | Unit::Seconds))
@@ -71,28 +69,28 @@ impl<'a> Picture<'a> {
         let mut curves: Vec<Curve> = Vec::new();
         for row in &table.rows {
             let place = row[0].plain();
-            let x = folders.iter().position(|known| *known == place).unwrap_or_else(|| {
-                folders.push(place);
-                folders.len() - 1
+            let x = x_labels.iter().position(|known| *known == place).unwrap_or_else(|| {
+                x_labels.push(place);
+                x_labels.len() - 1
             });
             for &column in numbers.iter().filter(|column| Some(table.columns[**column].unit) == unit) {
                 let Cell::Number(y) = row[column] else { continue };
-                let (of, is_papers) = (&table.columns[column].name, table.columns[column].name == "paper");
+                let (of, is_published) = (&table.columns[column].name, table.columns[column].name == "paper");
                 let name = names.map_or_else(|| of.clone(), |names| row[names].plain());
                 let point = (x as f64, y);
-                match curves.iter_mut().find(|curve| curve.name == name && curve.is_papers == is_papers) {
+                match curves.iter_mut().find(|curve| curve.name == name && curve.is_published == is_published) {
                     Some(curve) => curve.points.push(point),
-                    None => curves.push(Curve { name, points: vec![point], is_papers }),
+                    None => curves.push(Curve { name, points: vec![point], is_published }),
                 }
             }
         }
-        Self { table, folders, curves }
+        Self { table, x_labels, curves }
     }
 
     fn draw(&self, area: &DrawingArea<SVGBackend<'_>, plotters::coord::Shift>) -> Result<(), Failed> {
         let points = || self.curves.iter().flat_map(|curve| &curve.points).map(|point| point.1);
         let (least, most) = (points().fold(0.0, f64::min), points().fold(0.0, f64::max));
-        let right = (self.folders.len().max(2) - 1) as f64;
+        let right = (self.x_labels.len().max(2) - 1) as f64;
         // Leave room for the legend on the right.
         let names = 0.3 * right;
         let mut chart = ChartBuilder::on(area)
@@ -103,10 +101,10 @@ impl<'a> Picture<'a> {
             .build_cartesian_2d(-0.05 * right..right + names, least..most * 1.08 + f64::MIN_POSITIVE)?;
         let place = |x: &f64| {
             let is_whole = (x - x.round()).abs() < 1e-6;
-            self.folders.get(x.round().max(0.0) as usize).filter(|_| is_whole).cloned().unwrap_or_default()
+            self.x_labels.get(x.round().max(0.0) as usize).filter(|_| is_whole).cloned().unwrap_or_default()
         };
         let mesh = &mut chart.configure_mesh();
-        mesh.disable_x_mesh().x_labels(self.folders.len() * 2 + 1).x_label_formatter(&place);
+        mesh.disable_x_mesh().x_labels(self.x_labels.len() * 2 + 1).x_label_formatter(&place);
         mesh.x_desc(&self.table.columns[0].name).light_line_style(TRANSPARENT).draw()?;
         let mut names: Vec<&str> = Vec::new();
         for curve in &self.curves {
@@ -115,7 +113,7 @@ impl<'a> Picture<'a> {
                 names.len() - 1
             });
             let style = COLORS[nth % COLORS.len()].stroke_width(2);
-            if curve.is_papers {
+            if curve.is_published {
                 chart.draw_series(DashedLineSeries::new(curve.points.iter().copied(), 5, 5, style))?;
                 continue;
             }
@@ -123,7 +121,7 @@ impl<'a> Picture<'a> {
             let sample = move |(x, y)| PathElement::new([(x, y), (x + 18, y)], style);
             chart.draw_series(line)?.label(&curve.name).legend(sample);
         }
-        if self.curves.iter().any(|curve| curve.is_papers) {
+        if self.curves.iter().any(|curve| curve.is_published) {
             let dashes = DashedLineSeries::new([(0.0, 0.0)], 5, 5, BLACK.stroke_width(1));
             let sample = |(x, y)| PathElement::new([(x, y), (x + 5, y)], BLACK.stroke_width(2));
             chart.draw_series(dashes)?.label("dashed: the paper").legend(sample);
@@ -137,18 +135,18 @@ mod tests {
     use super::*;
 
     #[test]
-    fn each_name_is_a_curve_and_the_papers_are_dashed() {
+    fn each_series_is_a_curve_and_published_values_are_dashed() {
         let columns =
             [("links", Unit::Plain), ("policy", Unit::Plain), ("ours", Unit::Number), ("paper", Unit::Number)];
         let mut table = Table::new("Cost <beside>", &columns);
         for (links, name, paper) in [(2, "random", 2.9.into()), (2, "mesh", Cell::Nothing), (3, "random", 2.7.into())] {
             table.row([Cell::from(links), name.into(), 1.5.into(), paper]);
         }
-        let picture = Picture::of(&table);
+        let plot = Plot::of(&table);
         let curves: Vec<_> =
-            picture.curves.iter().map(|curve| (&*curve.name, curve.is_papers, curve.points.len())).collect();
+            plot.curves.iter().map(|curve| (&*curve.name, curve.is_published, curve.points.len())).collect();
         assert_eq!(curves, [("random", false, 2), ("random", true, 2), ("mesh", false, 1)]);
-        assert_eq!(picture.folders, ["2", "3"]);
+        assert_eq!(plot.x_labels, ["2", "3"]);
         let words = Table::new("Nothing to draw", &[("name", Unit::Plain), ("says", Unit::Plain)]);
         let svg = svg(&Findings { tables: vec![table, words], notes: Vec::new() }).unwrap();
         assert!(svg.starts_with("<svg") && svg.trim_end().ends_with("</svg>"));

@@ -169,7 +169,7 @@ mod tests {
     }
 
     #[test]
-    fn only_lww_kv_goes_back_in_time() {
+    fn only_lww_kv_has_non_monotonic_reads() {
         for (service, regresses) in [("seq-kv", false), ("lww-kv", true)] {
             let services = &mut Services::default();
             let mut read_after_write = |value: u64| {

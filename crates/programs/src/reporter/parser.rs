@@ -205,7 +205,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn records_survive_any_chunks(
+        fn records_are_independent_of_chunk_boundaries(
             records in proptest::collection::vec(record(), 0..20),
             cuts in proptest::collection::vec(1..40_usize, 1..100),
         ) {
@@ -224,18 +224,18 @@ mod tests {
         }
 
         #[test]
-        fn no_bytes_break_the_parser(bytes in proptest::collection::vec(any::<u8>(), 0..10_000)) {
+        fn the_parser_survives_arbitrary_bytes(bytes in proptest::collection::vec(any::<u8>(), 0..10_000)) {
             fuzz_reporter(&bytes);
         }
 
         #[test]
-        fn no_almost_records_break_the_parser(text in "\\PC{0,3}(CON|COM|CTM|END|[0-9]{1,30}|,|;|-| |\n){0,60}") {
+        fn the_parser_survives_nearly_valid_records(text in "\\PC{0,3}(CON|COM|CTM|END|[0-9]{1,30}|,|;|-| |\n){0,60}") {
             fuzz_reporter(text.as_bytes());
         }
     }
 
     #[test]
-    fn flaws_are_named_and_passed_over() {
+    fn malformed_records_are_classified_and_skipped() {
         let long = format!("CON1,{}", "x".repeat(RECORD_BYTES_MAX));
         let input = format!("XYZ1;CON1;COM1,2;CTM1,m,ten,10;END;EN;{long};\nEND 7 ;;CTM1,m,-1,10;");
         let found = Parser::default().push(input.as_bytes());

@@ -11,23 +11,23 @@ use crate::PeerCommand;
 use crate::Registry;
 use rumormill_experiment::Gallery;
 
-fn trace_checker() -> Workbench {
+fn workbench() -> Workbench {
     let peer = PeerCommand { binary: "/nonexistent/rumormill".into(), args: vec!["peer".into()] };
     Workbench { gallery: Gallery::new(), registry: Registry::new(), peer }
 }
 
-fn run(trace_checker: &Workbench, resolved: Resolved, folder: &TempDir) -> (RunFile, Vec<Event>) {
+fn run(workbench: &Workbench, resolved: Resolved, folder: &TempDir) -> (RunFile, Vec<Event>) {
     let order = Order { record: Some(folder.path().into()), ..resolved.order };
-    let file = trace_checker.start(Resolved { order, ..resolved }, Box::new(())).unwrap().wait();
+    let file = workbench.start(Resolved { order, ..resolved }, Box::new(())).unwrap().wait();
     let events = Run::open(&file.name, folder.path()).unwrap().events().collect::<Result<_, _>>().unwrap();
     (file, events)
 }
 
 /// Records a run of `flood-faults`.
-fn parent(trace_checker: &Workbench, folder: &TempDir) -> (RunFile, Vec<Event>) {
+fn parent(workbench: &Workbench, folder: &TempDir) -> (RunFile, Vec<Event>) {
     let values = [("peers".to_string(), json!(10)), ("messages".to_string(), json!("2"))].into();
     let order = Order { values, seed: 3, ..Order::new("flood-faults") };
-    run(trace_checker, trace_checker.resolve(order).unwrap(), folder)
+    run(workbench, workbench.resolve(order).unwrap(), folder)
 }
 
 fn millis(millis: u64) -> Duration {
@@ -35,13 +35,13 @@ fn millis(millis: u64) -> Duration {
 }
 
 #[test]
-fn with_nothing_changed_it_has_the_digest_of_its_parent() {
-    let (trace_checker, folder) = (trace_checker(), tempfile::tempdir().unwrap());
-    let (file, events) = parent(&trace_checker, &folder);
+fn an_unchanged_branch_has_the_digest_of_its_parent() {
+    let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
+    let (file, events) = parent(&workbench, &folder);
     for (at, threads) in [(0, 1), (1_000, 1), (1_500, 2), (5_999, 1), (6_100, 2)] {
-        let mut resolved = trace_checker.branch(&file, millis(at), &Change::default()).unwrap();
+        let mut resolved = workbench.branch(&file, millis(at), &Change::default()).unwrap();
         resolved.order.threads = threads;
-        let (branch, again) = run(&trace_checker, resolved, &folder);
+        let (branch, again) = run(&workbench, resolved, &folder);
         assert_eq!((&branch.digest, branch.outcome), (&file.digest, file.outcome), "{at} ms");
         assert_eq!(branch.parent, Some(Parent { run: file.name.clone(), at_s: at as f64 / 1e3 }));
         assert!(again == events, "{at} ms");
@@ -49,9 +49,9 @@ fn with_nothing_changed_it_has_the_digest_of_its_parent() {
 }
 
 #[test]
-fn it_differs_from_where_it_was_asked_to() {
-    let (trace_checker, folder) = (trace_checker(), tempfile::tempdir().unwrap());
-    let (file, events) = parent(&trace_checker, &folder);
+fn a_branch_diverges_at_the_requested_time() {
+    let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
+    let (file, events) = parent(&workbench, &folder);
     let two = || Peers::Numbers(vec![1, 2]);
     let changes = [
         Change { faults: vec![Fault::Crash { peers: two() }], ..Change::default() },
@@ -60,9 +60,9 @@ fn it_differs_from_where_it_was_asked_to() {
         Change { values: [("messages".to_string(), json!("3"))].into(), ..Change::default() },
     ];
     for change in changes {
-        let at = trace_checker.branch_time(&file, millis(2_000)).unwrap();
+        let at = workbench.branch_time(&file, millis(2_000)).unwrap();
         assert_eq!(at, millis(2_000));
-        let (branch, others) = run(&trace_checker, trace_checker.branch(&file, at, &change).unwrap(), &folder);
+        let (branch, others) = run(&workbench, workbench.branch(&file, at, &change).unwrap(), &folder);
         let before = events.iter().take_while(|event| event.time < Instant::ZERO + at).count();
         assert!(events[..before] == others[..before], "{change:?}");
         let first = &others[before];
@@ -73,22 +73,22 @@ fn it_differs_from_where_it_was_asked_to() {
 }
 
 #[test]
-fn an_experiment_that_is_gone_does_not_matter() {
-    let (trace_checker, folder) = (trace_checker(), tempfile::tempdir().unwrap());
-    let (file, _) = parent(&trace_checker, &folder);
+fn branching_does_not_need_the_experiment_file() {
+    let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
+    let (file, _) = parent(&workbench, &folder);
     let file = RunFile { source: "nothing".into(), experiment: "gone".into(), ..file };
     let change = Change { values: [("anti_entropy".to_string(), json!("no"))].into(), ..Change::default() };
-    let resolved = trace_checker.branch(&file, millis(500), &change).unwrap();
+    let resolved = workbench.branch(&file, millis(500), &change).unwrap();
     assert_eq!((resolved.experiment.name.as_str(), resolved.setup.peers), ("gone", 10));
-    let same = trace_checker.branch(&file, millis(500), &Change::default()).unwrap();
-    assert_eq!(run(&trace_checker, same, &folder).0.digest, file.digest);
+    let same = workbench.branch(&file, millis(500), &Change::default()).unwrap();
+    assert_eq!(run(&workbench, same, &folder).0.digest, file.digest);
 }
 
 #[test]
-fn what_cannot_be_is_said_with_its_field() {
-    let (trace_checker, folder) = (trace_checker(), tempfile::tempdir().unwrap());
-    let (file, _) = parent(&trace_checker, &folder);
-    let wrong = |change: Change| trace_checker.branch(&file, millis(500), &change).unwrap_err().to_string();
+fn an_invalid_change_is_reported_with_its_field() {
+    let (workbench, folder) = (workbench(), tempfile::tempdir().unwrap());
+    let (file, _) = parent(&workbench, &folder);
+    let wrong = |change: Change| workbench.branch(&file, millis(500), &change).unwrap_err().to_string();
     let fault = |fault| Change { faults: vec![Fault::Heal, fault], ..Change::default() };
     let value = |name: &str, value| Change { values: [(name.to_string(), value)].into(), ..Change::default() };
     let crash = Fault::Crash { peers: Peers::Numbers(vec![11]) };
@@ -99,18 +99,10 @@ fn what_cannot_be_is_said_with_its_field() {
     assert!(wrong(value("sync_every", json!("1s"))).starts_with("sync_every: the run has no such parameter"));
     assert!(wrong(value("loss", json!("much"))).starts_with("loss: "));
     assert!(
-        trace_checker
-            .branch_time(&file, Duration::from_secs(1_000))
-            .unwrap_err()
-            .to_string()
-            .starts_with("at: the run")
+        workbench.branch_time(&file, Duration::from_secs(1_000)).unwrap_err().to_string().starts_with("at: the run")
     );
     let real = RunFile { mode: rumormill_trace::Mode::Processes, ..file.clone() };
     assert!(
-        trace_checker
-            .branch(&real, millis(500), &Change::default())
-            .unwrap_err()
-            .to_string()
-            .contains("only a simulation")
+        workbench.branch(&real, millis(500), &Change::default()).unwrap_err().to_string().contains("only a simulation")
     );
 }

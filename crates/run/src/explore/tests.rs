@@ -135,7 +135,7 @@ fn a_panic_is_shrunk_and_names_its_peer_and_location() {
 }
 
 #[test]
-fn a_timer_loop_ends_also_an_unchecked_run() {
+fn a_timer_loop_fails_even_an_unchecked_run() {
     let failure = explore("loop", "check = [],").failure.unwrap();
     assert!(failure.error.unwrap().starts_with("peer 2: it set more than 131072 timers"));
 }

@@ -12,7 +12,7 @@ use serde::Serialize;
 use super::{At, Rewind, RewindError, Seen, Tree};
 
 /// The maximum number of checkpoints of one run.
-const CLONES_MAX: usize = 64;
+const CHECKPOINTS_MAX: usize = 64;
 
 /// The limit on the estimated size of all checkpoints of one run. States may share data through an `Arc`, so actual
 /// use is usually lower.
@@ -20,7 +20,7 @@ const BYTES_MAX: u64 = 256 << 20;
 
 /// The initial number of activations between checkpoints. At either limit, every second checkpoint is dropped and the
 /// interval doubles.
-const EVERY: u64 = 2_048;
+const INITIAL_INTERVAL: u64 = 2_048;
 
 /// The number of peers whose encoded states are sampled to estimate a checkpoint's size.
 const SAMPLE: u32 = 32;
@@ -43,17 +43,17 @@ struct Cache {
     /// A state as a tree.
     tree: fn(&dyn Any) -> Option<Tree>,
     /// Checkpoints in time order. The first is the initial state.
-    clones: Vec<Kept>,
-    every: u64,
+    checkpoints: Vec<Checkpoint>,
+    interval: u64,
     /// The run at the furthest point reached.
     front: Run,
     ended: Option<Outcome>,
     peers: u32,
     /// The peer and run of the last query, kept because the next query is usually slightly later.
-    here: Option<(u32, Run)>,
+    cursor: Option<(u32, Run)>,
 }
 
-struct Kept {
+struct Checkpoint {
     run: Run,
     bytes: u64,
 }
@@ -70,12 +70,12 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
             state_bytes: crate::registry::boxed_bytes(size_of::<P>()),
             encoded_bytes: |state| Some(postcard::to_stdvec(state.downcast_ref::<P>()?).ok()?.len()),
             tree: |state| state.downcast_ref::<P>().map(tree),
-            clones: vec![Kept { run: front.clone(), bytes: 0 }],
-            every: EVERY,
+            checkpoints: vec![Checkpoint { run: front.clone(), bytes: 0 }],
+            interval: INITIAL_INTERVAL,
             front,
             ended: None,
             peers,
-            here: None,
+            cursor: None,
         };
         Ok(Self { cache, protocol: PhantomData })
     }
@@ -88,14 +88,14 @@ impl<P: Simulate + Clone + Serialize> Rewinder<P> {
 
     /// The number of checkpoints.
     #[cfg(test)]
-    pub fn clones(&self) -> usize {
-        self.cache.clones.len()
+    pub fn checkpoints(&self) -> usize {
+        self.cache.checkpoints.len()
     }
 
     /// Returns the largest number of activations between consecutive checkpoints, and the total number of activations.
     #[cfg(test)]
     pub fn longest_replay(&self) -> (u64, u64) {
-        let runs = self.cache.clones.iter().map(|clone| &clone.run).chain([&self.cache.front]);
+        let runs = self.cache.checkpoints.iter().map(|clone| &clone.run).chain([&self.cache.front]);
         let events: Vec<u64> = runs.map(Run::events).collect();
         (events.windows(2).map(|pair| pair[1] - pair[0]).max().unwrap_or(0), self.cache.front.events())
     }
@@ -129,10 +129,10 @@ impl Cache {
                 At::Time(time) => time.min(latest),
                 At::Event(_) => latest,
             };
-            self.ended = self.front.run_some(until, self.every);
-            let last = self.clones.last().map_or(0, |clone| clone.run.events());
-            if self.front.events() >= last + self.every {
-                self.clones.push(Kept { bytes: self.bytes(), run: self.front.clone() });
+            self.ended = self.front.run_some(until, self.interval);
+            let last = self.checkpoints.last().map_or(0, |clone| clone.run.events());
+            if self.front.events() >= last + self.interval {
+                self.checkpoints.push(Checkpoint { bytes: self.bytes(), run: self.front.clone() });
                 self.thin_out();
             }
         }
@@ -152,29 +152,30 @@ impl Cache {
     }
 
     fn thin_out(&mut self) {
-        let too_many = |clones: &[Kept]| {
-            clones.len() > CLONES_MAX || clones.iter().map(|clone| clone.bytes).sum::<u64>() > BYTES_MAX
+        let too_many = |checkpoints: &[Checkpoint]| {
+            checkpoints.len() > CHECKPOINTS_MAX || checkpoints.iter().map(|clone| clone.bytes).sum::<u64>() > BYTES_MAX
         };
-        while self.clones.len() > 1 && too_many(&self.clones) {
+        while self.checkpoints.len() > 1 && too_many(&self.checkpoints) {
             let mut place = 0;
-            self.clones.retain(|_| {
+            self.checkpoints.retain(|_| {
                 place += 1;
                 place % 2 == 1
             });
-            self.every *= 2;
+            self.interval *= 2;
         }
     }
 
     /// Returns the run at `at` with `peer` watched, and the event if `at` names one.
-    fn go(&mut self, peer: u32, at: At, latest: Instant) -> Result<(Run, Option<Found>), RewindError> {
+    fn seek(&mut self, peer: u32, at: At, latest: Instant) -> Result<(Run, Option<Found>), RewindError> {
         self.reach(at, latest);
         let lies_before = |run: &Run| match at {
             At::Time(time) => run.now() <= time,
             At::Event(event) => EventId::new(event.peerid(), run.recorded(event.peerid())) < event,
         };
-        let nearest = self.clones.iter().rev().find(|clone| lies_before(&clone.run)).unwrap_or(&self.clones[0]);
+        let nearest =
+            self.checkpoints.iter().rev().find(|clone| lies_before(&clone.run)).unwrap_or(&self.checkpoints[0]);
         let is_nearer = |run: &Run| lies_before(run) && run.events() >= nearest.run.events();
-        let mut run = match self.here.take() {
+        let mut run = match self.cursor.take() {
             Some((watched, run)) if watched == peer && is_nearer(&run) => run,
             _ => {
                 let mut run = nearest.run.clone();
@@ -198,9 +199,9 @@ impl Cache {
             return (self.tree)(before);
         }
         let activations = run.activations(peer);
-        let place = self.clones.iter().rposition(|clone| clone.run.activations(peer) < activations)?;
-        let until = self.clones.get(place + 1).map_or(run.now(), |next| next.run.now().min(run.now()));
-        let mut earlier = self.clones[place].run.clone();
+        let place = self.checkpoints.iter().rposition(|clone| clone.run.activations(peer) < activations)?;
+        let until = self.checkpoints.get(place + 1).map_or(run.now(), |next| next.run.now().min(run.now()));
+        let mut earlier = self.checkpoints[place].run.clone();
         earlier.watch(peer);
         earlier.run_until(until);
         earlier.erased_before().and_then(self.tree)
@@ -220,7 +221,7 @@ impl Cache {
         if peer == 0 || peer > self.peers {
             return Err(missing);
         }
-        let (run, found) = self.go(peer, at, latest)?;
+        let (run, found) = self.seek(peer, at, latest)?;
         let (Some(state), Some(kept)) =
             (run.erased_state(peer).and_then(self.tree), run.inspect(peer, Seen::LISTED_MAX))
         else {
@@ -232,18 +233,18 @@ impl Cache {
             At::Event(_) => run.now(),
         };
         let seen = Seen::new(peer, now, found.map(|found| found.event.id), state, before, kept);
-        self.here = Some((peer, run));
+        self.cursor = Some((peer, run));
         Ok(seen)
     }
 
     fn message(&mut self, event: EventId, latest: Instant) -> Result<(Event, Body), RewindError> {
-        let (_, found) = self.go(0, At::Event(event), latest)?;
+        let (_, found) = self.seek(0, At::Event(event), latest)?;
         let Found { event: reported, message, .. } = found.ok_or(RewindError::Event { event })?;
         Ok((reported, message.ok_or(RewindError::NoMessage { event })?))
     }
 
     fn fault_time(&mut self, at: At, latest: Instant) -> Result<Instant, RewindError> {
-        let (mut run, found) = self.go(0, at, latest)?;
+        let (mut run, found) = self.seek(0, at, latest)?;
         if let Some(found) = found {
             // The fault must follow all other events with the same timestamp.
             run.run_until(found.event.time);

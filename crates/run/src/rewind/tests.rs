@@ -76,7 +76,7 @@ fn the_state_at_any_time_is_that_of_a_fresh_run_stopped_there() {
 }
 
 #[test]
-fn at_an_event_one_sees_what_its_activation_changed() {
+fn the_view_at_an_event_shows_what_its_activation_changed() {
     let run = flood(20, 5, 4);
     let (_, events) = recorded(&run);
     let mut rewinder = rewinder(&run);
@@ -96,7 +96,7 @@ fn at_an_event_one_sees_what_its_activation_changed() {
 }
 
 #[test]
-fn messages_are_made_again() {
+fn message_bodies_are_reconstructed_by_replay() {
     let run = flood(20, 5, 5);
     let (_, events) = recorded(&run);
     let mut rewinder = rewinder(&run);
@@ -110,7 +110,7 @@ fn messages_are_made_again() {
 }
 
 #[test]
-fn what_is_not_there_or_not_yet_is_said() {
+fn unknown_peers_and_unknown_or_future_events_are_errors() {
     let run = flood(20, 5, 5);
     let (_, events) = recorded(&run);
     let mut rewinder = rewinder(&run);
@@ -126,12 +126,12 @@ fn what_is_not_there_or_not_yet_is_said() {
 }
 
 #[test]
-fn a_long_run_is_near_at_every_moment_and_its_clones_are_few() {
+fn checkpoints_are_bounded_in_number_and_distance() {
     let mut run = flood(rumormill_test_kit::scaled(80, 200), 3, 6);
     run.1.plan = Plan::default();
     let mut rewinder = rewinder(&run);
     let end = rewinder.report().virtual_time.as_nanos() as u64;
-    assert!(rewinder.clones() <= 64, "{}", rewinder.clones());
+    assert!(rewinder.checkpoints() <= 64, "{}", rewinder.checkpoints());
     let (longest, all) = rewinder.longest_replay();
     assert!(longest < all / 2, "{longest} of {all} activations lie between two checkpoints");
     let time = Instant::from_nanos(end / 2);
@@ -210,7 +210,7 @@ fn any_state_becomes_a_tree() {
 }
 
 #[test]
-fn a_tree_says_where_it_differs() {
+fn a_tree_diff_lists_the_changed_paths() {
     let before = everything();
     let mut after = before.clone();
     assert!(tree(&after).differs_from(&tree(&before)).is_empty());
@@ -226,7 +226,7 @@ fn a_tree_says_where_it_differs() {
 }
 
 #[test]
-fn a_huge_state_is_cut() {
+fn a_huge_state_is_truncated() {
     let nested: Vec<Vec<Vec<u32>>> = vec![vec![vec![70_000; 200]; 200]; 200];
     let text = serde_json::to_string(&tree(&nested)).unwrap();
     assert!(text.len() < 1 << 20, "{} bytes", text.len());

@@ -200,7 +200,7 @@ fn only_the_last_active_records_are_kept() {
 }
 
 #[test]
-fn what_is_missing_is_requested_from_the_sender() {
+fn missing_dependencies_are_requested_from_the_sender() {
     let mut peers = pair();
     let post = |time, number| numbered(3, time, ORDERED, number, b"");
     let permit = |time, is_granted| grant(1, time, is_granted, 3, ORDERED, 1);
@@ -248,7 +248,7 @@ fn a_crash_after_the_proof_is_written_does_not_revive_the_author() {
 }
 
 #[test]
-fn a_false_proof_blacklists_nobody() {
+fn an_invalid_proof_blacklists_no_member() {
     let mut peer = peer(9);
     let (honest, mut forged) = (signed(3, 5, OPEN), numbered(3, 5, OPEN, 0, b"x"));
     *forged.last_mut().unwrap() ^= 1;
@@ -354,7 +354,7 @@ fn a_restart_keeps_records_and_never_reuses_a_global_time() {
 }
 
 #[test]
-fn wrong_use_is_refused() {
+fn invalid_api_calls_are_rejected() {
     let (errors, _) = act(&mut peer(2), |member| {
         [
             member.publish(77, b""),

@@ -74,7 +74,7 @@ fn one_difference_takes_a_logarithmic_number_of_rounds() {
 }
 
 #[test]
-fn a_bloom_query_fits_a_datagram_and_errs_for_one_key_in_a_hundred() {
+fn a_bloom_query_fits_a_datagram_with_one_percent_false_positives() {
     let query = Query::bloom(&index(0..bloom::CAPACITY as u64), 400, &mut Rng::new(1));
     let Have::Bloom(filter) = &query.have else { panic!() };
     let wrong = (10_000..20_000).filter(|&it| filter.contains(key(it))).count();
