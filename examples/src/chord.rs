@@ -2,7 +2,8 @@
 //! 2017). The bugs are counterexamples that she found in the original papers (CCR 2012).
 //!
 //! Her assumptions apply: failures are detected reliably, so messages are not lost or late, and every member keeps a live
-//! successor, so one peer may fail permanently. A peer's number is its ring position. Every third peer bootstraps the ring.
+//! successor, so one peer may fail permanently. A peer's number is its ring position. The initial ring consists of
+//! every third peer.
 
 use rumormill::core::property::{Peer, World};
 use rumormill::prelude::*;

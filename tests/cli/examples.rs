@@ -1,4 +1,4 @@
-//! The ten examples and the folder-sync simulation: each passes under its nemesis, exposes its bug, and runs as processes.
+//! The ten examples and folder sync: each passes under its nemesis and exposes its bug. The examples run as processes.
 
 use rumormill_test_kit::is_full;
 use serde_json::Value;
