@@ -8,14 +8,13 @@ use crate::PeerKey;
 use crate::capability::{CapabilityChain, CapabilityError, Granted, Right};
 use crate::clock::epoch_ns;
 
-/// Nodes whose chains are remembered, at most: beyond that, those who came first must be looked at again when they come
-/// again.
+/// Maximum number of admitted chains in memory. At the limit all are forgotten, until their nodes connect again.
 const REMEMBERED_MAX: usize = 8_192;
 
-/// Keys that one who invites can revoke, at most.
+/// Maximum number of keys that one issuer can revoke.
 const REVOKED_MAX: usize = 1_024;
 
-/// What a node shows others, and whom it lets in. Clones are the same admission policy.
+/// A node's own capability chain, and the state with which it checks other nodes' chains. Clones share that state.
 #[derive(Clone, Debug)]
 pub struct AdmissionPolicy {
     own: CapabilityChain,
@@ -24,9 +23,9 @@ pub struct AdmissionPolicy {
 
 #[derive(Debug, Default)]
 struct State {
-    /// Who revoked whom.
+    /// Pairs of an issuer and a key that it has revoked.
     revoked: BTreeSet<(PeerKey, PeerKey)>,
-    /// Who was let in, and by which chain.
+    /// The chain that each admitted key presented.
     admitted: BTreeMap<PeerKey, CapabilityChain>,
 }
 
@@ -46,13 +45,13 @@ impl State {
 }
 
 impl AdmissionPolicy {
-    /// The admission policy of a node with this chain.
+    /// Creates the admission policy of a node that holds this chain.
     #[must_use]
     pub fn new(own: CapabilityChain) -> Self {
         Self { own, state: Arc::default() }
     }
 
-    /// What the node shows others.
+    /// Returns the chain that this node presents to others.
     #[must_use]
     pub const fn own(&self) -> &CapabilityChain {
         &self.own
@@ -62,10 +61,10 @@ impl AdmissionPolicy {
         self.state.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// Does this chain of this network give its holder a right, now?
+    /// Checks that `chain` belongs to this network and currently grants `holder` at least the right `needs`.
     ///
     /// # Errors
-    /// When it does not: why.
+    /// When the chain is invalid, expired or revoked, or grants too little.
     pub fn check(&self, chain: &CapabilityChain, holder: &PeerKey, needs: Right) -> Result<Granted, CapabilityError> {
         if chain.network() != self.own.network() {
             return Err(CapabilityError::Network);
@@ -73,10 +72,10 @@ impl AdmissionPolicy {
         self.state().check(chain, holder, needs)
     }
 
-    /// Whether this node's own chain, whose signatures are not verified again, has neither expired nor been revoked.
+    /// Checks that this node's own chain has neither expired nor been revoked, without verifying its signatures again.
     ///
     /// # Errors
-    /// When it has: why.
+    /// When the chain has expired or was revoked.
     pub fn check_own(&self) -> Result<(), CapabilityError> {
         let (state, keys) = (self.state(), self.own.keys().collect::<Vec<_>>());
         let is_revoked = |index: usize| keys[..index].iter().any(|by| state.revoked.contains(&(*by, keys[index])));
@@ -86,7 +85,7 @@ impl AdmissionPolicy {
         if now() >= self.own.until() { Err(CapabilityError::Expired) } else { Ok(()) }
     }
 
-    /// Lets a node in that has proved this key and shows this chain; returns for how long.
+    /// Admits a node that has authenticated as `holder` and presents `chain`. Returns the time until the chain expires.
     pub(crate) fn admit(&self, holder: PeerKey, chain: &[u8]) -> Result<Duration, CapabilityError> {
         let chain = CapabilityChain::decode(chain)?;
         let given = self.check(&chain, &holder, Right::Write)?;
@@ -98,7 +97,7 @@ impl AdmissionPolicy {
         Ok(Duration::from_secs(given.until.saturating_sub(now())))
     }
 
-    /// The issuers whose revocations count: those in the chain of this node or of a node that it has met.
+    /// Returns the issuers whose revocations count: those in the chain of this node or of an admitted node.
     #[must_use]
     pub fn inviters(&self) -> BTreeSet<PeerKey> {
         let state = self.state();
@@ -108,13 +107,13 @@ impl AdmissionPolicy {
         keys
     }
 
-    /// The keys that an issuer has revoked, as far as this admission policy knows.
+    /// Returns the keys that an issuer is known to have revoked.
     #[must_use]
     pub fn revoked_by(&self, who: PeerKey) -> Vec<PeerKey> {
         self.state().revoked_by(who).collect()
     }
 
-    /// An issuer revokes these keys permanently. Returns the admitted keys that lose their access.
+    /// Records that an issuer has permanently revoked these keys. Returns the admitted keys that lose their access.
     pub fn revoke(&self, by: PeerKey, keys: impl IntoIterator<Item = PeerKey>) -> Vec<PeerKey> {
         let mut state = self.state();
         let room = REVOKED_MAX.saturating_sub(state.revoked_by(by).count());
@@ -152,14 +151,14 @@ mod tests {
         assert!(matches!(policy.admit(founder.key(), &guests.encode()), Err(CapabilityError::Holder)));
         assert!(policy.inviters().contains(&admin.key()) && !policy.inviters().contains(&guest.key()));
 
-        // A guest revokes nobody.
+        // A guest's revocations have no effect.
         assert_eq!(policy.revoke(guest.key(), [admin.key(), founder.key()]), []);
         assert_eq!(policy.revoke(admin.key(), [guest.key(), founder.key()]), [guest.key()]);
         assert!(matches!(policy.admit(guest.key(), &guests.encode()), Err(CapabilityError::Revoked)));
         // An issuer that withholds or loses its list does not readmit a revoked key.
         assert_eq!(policy.revoke(admin.key(), []), []);
         assert!(matches!(policy.admit(guest.key(), &guests.encode()), Err(CapabilityError::Revoked)));
-        // Without the admin, there are no guests of the admin's.
+        // Revoking the admin also revokes the keys that the admin invited.
         let friend = Identity::from_seed(&[4; 32]).key();
         policy.admit(friend, &invite(&admins, &admin, Right::Write, friend).encode()).unwrap();
         let out: BTreeSet<PeerKey> = policy.revoke(founder.key(), [admin.key()]).into_iter().collect();

@@ -8,15 +8,15 @@ use tokio::time::{Sleep, sleep_until};
 
 use crate::clock::RunClock;
 
-/// A timer of tokio's that stays set while the same moment is asked for again and again, each time that something else
-/// came first: setting one for every message takes longer than most messages do.
+/// A tokio timer that stays armed when a wait is cancelled and then repeated with the same deadline. Rearming it for
+/// every message would take longer than handling most messages.
 #[derive(Debug, Default)]
 pub(crate) struct Sleeper {
     sleep: Option<(Instant, Pin<Box<Sleep>>)>,
 }
 
 impl Sleeper {
-    /// Waits until a moment that is still to come, or a little longer.
+    /// Waits until at least `at`, which must be in the future.
     pub async fn until(&mut self, clock: RunClock, at: Instant) {
         let (set_for, sleep) = self.sleep.get_or_insert_with(|| (at, Box::pin(sleep_until(clock.deadline(at)))));
         if *set_for != at {
@@ -28,7 +28,7 @@ impl Sleeper {
     }
 }
 
-/// An alarm for one moment at a time.
+/// A precise timer with one deadline at a time.
 #[derive(Debug, Default)]
 pub(crate) struct Alarm {
     #[cfg(target_os = "linux")]
@@ -36,7 +36,7 @@ pub(crate) struct Alarm {
 }
 
 impl Alarm {
-    /// Waits until a moment that is still to come.
+    /// Waits until `at`, which must be in the future.
     pub async fn ring(&mut self, clock: RunClock, at: Instant) {
         #[cfg(target_os = "linux")]
         {
@@ -64,11 +64,11 @@ mod linux {
     };
     use tokio::io::unix::AsyncFd;
 
-    /// A timer of the system.
+    /// A `timerfd`.
     #[derive(Debug)]
     pub(super) struct Timer {
         fd: AsyncFd<OwnedFd>,
-        /// When it rings, on the monotonic clock; 0 when it is not set.
+        /// The deadline in nanoseconds on the monotonic clock, or 0 if the timer is not armed.
         set_for: u64,
     }
 
@@ -83,7 +83,7 @@ mod linux {
         }
 
         pub async fn ring(&mut self, at_ns: u64) -> io::Result<()> {
-            // The same moment is asked for again and again, each time that something else came first.
+            // Waits are often cancelled and repeated with the same deadline, which needs no system call.
             if self.set_for != at_ns {
                 let at = Timespec { tv_sec: (at_ns / 1_000_000_000) as i64, tv_nsec: (at_ns % 1_000_000_000) as _ };
                 let once = Itimerspec { it_interval: Timespec::default(), it_value: at };
@@ -132,7 +132,7 @@ mod tests {
         let clock = RunClock::new(crate::clock::monotonic_ns());
         let mut alarm = Alarm::default();
         let later = |ms| clock.now() + Duration::from_millis(ms);
-        // Something else came first; then it is set for an earlier moment, and for one after that.
+        // The first wait is cancelled, and the following ones have earlier deadlines.
         assert!(tokio::time::timeout(Duration::from_millis(5), alarm.ring(clock, later(60_000))).await.is_err());
         for ms in [3, 1, 2] {
             let at = later(ms);

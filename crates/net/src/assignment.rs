@@ -10,11 +10,11 @@ use serde::{Deserialize, Serialize};
 
 use crate::PeerKey;
 
-/// The most bytes of an encoded assignment.
+/// Maximum size of an encoded assignment, in bytes.
 pub const MAX_ASSIGNMENT_BYTES: usize = 64 << 20;
 
-/// What a peer process is told when it starts. The binary looks at `protocol` and calls
-/// [`crate::peer_main`] with the type of that name.
+/// The startup configuration of a peer process. The binary calls [`crate::peer_main`] with the type that `protocol`
+/// names.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 #[non_exhaustive]
 pub struct Assignment {
@@ -24,56 +24,56 @@ pub struct Assignment {
     pub parameters: Parameters,
     /// The run's seed.
     pub seed: u64,
-    /// Who knows whom.
+    /// The topology, which determines each peer's neighbors.
     pub topology: Topology,
-    /// The network that the link layer makes of the loopback interface.
+    /// The network conditions that the link layer emulates.
     pub network: Network,
     /// The keys of all peers of the run; the first is peer number 1.
     pub members: Vec<PeerKey>,
     /// The peers of this process.
     pub seats: Vec<AssignedSeat>,
-    /// Where sockets are opened; loopback unless the run spans machines.
+    /// The address to bind sockets to: loopback, unless the run spans machines.
     pub listen: IpAddr,
-    /// Where the peers meet.
+    /// The tracker through which the peers discover each other.
     pub tracker: TrackerAddress,
-    /// Where the process reports to.
+    /// The supervisor's control endpoint.
     pub control: ControlAddress,
-    /// Does anybody read the trace?
+    /// Whether the run records a trace.
     pub recording: bool,
-    /// The process that started this one; this one ends when that one is no longer its parent.
+    /// The parent's process id. This process exits when that process is no longer its parent.
     pub parent: u32,
 }
 
 /// One peer of a process.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct AssignedSeat {
-    /// Its number in the experiment, counted from 1.
+    /// The peer's number in the experiment, from 1.
     pub peerid: u32,
-    /// How many times it has booted before.
+    /// The number of times that the peer has booted before.
     pub incarnation: u32,
-    /// Its folder: the key, and the disk.
+    /// The folder with the peer's key and disk.
     pub folder: PathBuf,
 }
 
-/// Where the peers meet, and the key that the tracker must prove.
+/// A tracker's address, and the key with which it must authenticate.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct TrackerAddress {
-    /// UDP address.
+    /// The tracker's UDP address.
     pub address: SocketAddr,
-    /// Its public key.
+    /// The tracker's public key.
     pub key: PeerKey,
 }
 
-/// Where a process reports to, and how it proves that it is the one that was started.
+/// The supervisor's control endpoint, and the credentials with which a process identifies itself there.
 #[derive(Clone, Serialize, Deserialize)]
 pub struct ControlAddress {
-    /// TCP address.
+    /// The supervisor's TCP address.
     pub address: SocketAddr,
-    /// A secret of this run.
+    /// The run's shared secret.
     pub token: [u8; 32],
-    /// Which process of the run this is.
+    /// The index of this process within the run.
     pub unit: u32,
-    /// How many times it has been started before.
+    /// The number of times that this process has been started before.
     pub generation: u32,
 }
 
@@ -87,17 +87,17 @@ impl std::fmt::Debug for ControlAddress {
     }
 }
 
-/// Why there is no assignment.
+/// An error in reading an assignment.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum AssignmentError {
     /// Standard input could not be read.
     #[error("cannot read the assignment: {0}")]
     Read(#[from] std::io::Error),
-    /// Nothing or something else came.
+    /// The input was empty or is not an assignment.
     #[error("no assignment on standard input; peer processes are started by a lab, not by hand")]
     Malformed,
-    /// Longer than [`MAX_ASSIGNMENT_BYTES`].
+    /// The input is longer than [`MAX_ASSIGNMENT_BYTES`].
     #[error("assignment of more than {MAX_ASSIGNMENT_BYTES} bytes")]
     TooLong,
 }
@@ -106,7 +106,7 @@ impl Assignment {
     /// Reads an assignment to the end of `input`, normally standard input.
     ///
     /// # Errors
-    /// When it cannot be read, is too long or no assignment.
+    /// When the input cannot be read, is too long or is malformed.
     pub fn read(input: impl Read) -> Result<Self, AssignmentError> {
         let mut bytes = Vec::new();
         input.take(MAX_ASSIGNMENT_BYTES as u64 + 1).read_to_end(&mut bytes)?;
@@ -116,7 +116,7 @@ impl Assignment {
         postcard::from_bytes(&bytes).map_err(|_| AssignmentError::Malformed)
     }
 
-    /// The bytes that [`Assignment::read`] reads.
+    /// Encodes the assignment for [`Assignment::read`].
     #[must_use]
     pub fn to_bytes(&self) -> Vec<u8> {
         match postcard::to_stdvec(self) {

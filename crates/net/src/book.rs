@@ -9,39 +9,39 @@ use rumormill_core::PeerId;
 
 use crate::{PeerKey, PeerRecord};
 
-/// The most records that a book holds; beyond that, records of unknown peers are refused.
+/// Maximum number of records in an address book. At the limit, records of unknown peers are refused.
 pub const MAX_RECORDS: usize = 65_536;
 
-/// Who told a record.
+/// The source of a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum Origin {
-    /// The tracker, which tells everybody: no need to send it along.
+    /// The tracker. It sends each record to all peers, so the record need not be piggybacked on messages.
     Tracker,
-    /// A peer, with a message that mentioned it: others may lack it.
+    /// A peer that piggybacked it on a message. Other peers may lack the record.
     Peer,
 }
 
 type Entries = BTreeMap<PeerId, (Rc<PeerRecord>, Origin)>;
 
-/// Where somebody may be reached, and the key to be proved there.
+/// A peer's addresses, and the key with which it must authenticate.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct Contact {
-    /// The key.
+    /// The peer's public key.
     pub key: PeerKey,
     /// Addresses, to be tried in this order.
     pub addresses: Vec<SocketAddr>,
 }
 
-/// The newest signed record of each known peer, shared by the parts of one peer.
+/// The newest signed record of each known peer. Clones share their contents.
 #[derive(Clone, Debug, Default)]
 pub struct AddressBook {
     entries: Rc<RefCell<Entries>>,
-    /// What nobody signed. As many as somebody configured.
+    /// Manually configured, unsigned addresses. Only the configuration bounds their number.
     places: Rc<RefCell<BTreeMap<PeerId, Contact>>>,
 }
 
 impl AddressBook {
-    /// Takes a checked record if it is newer than what is known, and says whether it did.
+    /// Stores a verified record if it is newer than the known one. Returns whether it was stored.
     pub fn learn(&self, record: PeerRecord, origin: Origin) -> bool {
         let mut entries = self.entries.borrow_mut();
         let (id, full) = (record.id(), entries.len() >= MAX_RECORDS);
@@ -51,7 +51,7 @@ impl AddressBook {
                 true
             }
             Some((known, by)) => {
-                // The tracker confirms what a peer told: nobody needs to be told again.
+                // The tracker distributes this record too, so it no longer needs to be piggybacked.
                 if record.sequence() == known.sequence() && origin == Origin::Tracker {
                     *by = origin;
                 }
@@ -62,18 +62,18 @@ impl AddressBook {
         }
     }
 
-    /// Takes a person's word for where the owner of a key is, in place of what was said before.
+    /// Sets a peer's manually configured addresses, replacing any earlier ones.
     pub fn place(&self, contact: Contact) {
         self.places.borrow_mut().insert(contact.key.id(), contact);
     }
 
-    /// Forgets all about `id`.
+    /// Removes the record and the configured addresses of `id`.
     pub fn forget(&self, id: PeerId) {
         self.entries.borrow_mut().remove(&id);
         self.places.borrow_mut().remove(&id);
     }
 
-    /// Where to dial `id`: the addresses of its newest record, then those that a person named.
+    /// Returns the addresses at which to dial `id`: those of its newest record, then the configured ones.
     #[must_use]
     pub fn contact(&self, id: PeerId) -> Option<Contact> {
         let (record, places) = (self.record(id), self.places.borrow());
@@ -89,13 +89,13 @@ impl AddressBook {
         (!addresses.is_empty()).then_some(Contact { key, addresses })
     }
 
-    /// The newest record of `id`.
+    /// Returns the newest record of `id`.
     #[must_use]
     pub fn record(&self, id: PeerId) -> Option<Rc<PeerRecord>> {
         self.entries.borrow().get(&id).map(|(record, _)| Rc::clone(record))
     }
 
-    /// The newest record of `id`, if others may lack it.
+    /// Returns the newest record of `id`, if other peers may lack it.
     #[must_use]
     pub fn gossip(&self, id: PeerId) -> Option<Rc<PeerRecord>> {
         let entries = self.entries.borrow();

@@ -16,37 +16,37 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Identity, IdentityError, PeerKey};
 
-/// Grants in a chain, at most.
+/// Maximum number of grants in a chain.
 pub const MAX_GRANTS: usize = 8;
 
-/// Bytes of an encoded chain, at most.
+/// Maximum size of an encoded chain, in bytes.
 pub const MAX_CHAIN_BYTES: usize = 32 + 1 + MAX_GRANTS * (32 + 1 + 10 + 1 + 64);
 
-/// What is signed begins with this, so that a grant's signature means nothing elsewhere.
+/// The domain separation prefix of the signed bytes, so that a grant's signature is valid in no other context.
 const DOMAIN: &[u8] = b"rumormill pass 1\0";
 
 /// A permission in a network. Each one includes those before it.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "lowercase")]
 pub enum Right {
-    /// See what is there.
+    /// Permission to read data.
     Read,
-    /// Change it, and keep it for others with a node of one's own.
+    /// Permission to write data, and to run a node that stores data for others.
     Write,
-    /// Invite others.
+    /// Permission to invite others.
     Admin,
 }
 
-/// The right to do something, given to the owner of a key.
+/// A signed delegation of a right to a key.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 struct Grant {
     to: PeerKey,
     right: Right,
-    /// Seconds since the Unix epoch: it holds before that.
+    /// The expiry time in seconds since the Unix epoch, exclusive.
     until: u64,
-    /// Is it a bearer grant, which the holder of the key's secret may delegate once?
+    /// Whether this is a bearer grant, which the holder of the key's secret may delegate once.
     is_open: bool,
-    /// By whom the grant before was given to.
+    /// Made by the grantee of the previous grant, or by the founder for the first.
     signature: Signature,
 }
 
@@ -57,66 +57,66 @@ pub struct CapabilityChain {
     grants: Vec<Grant>,
 }
 
-/// What a chain gives.
+/// The permission that a chain confers.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Granted {
-    /// What its holder may do.
+    /// The holder's right.
     pub right: Right,
-    /// Seconds since the Unix epoch: until then.
+    /// The expiry time in seconds since the Unix epoch, exclusive.
     pub until: u64,
 }
 
-/// What a key in the chain may hand on.
+/// The grants that a key in a chain may issue.
 #[derive(Clone, Copy, PartialEq, Eq)]
 enum Giver {
-    /// Whatever it has, also as an invitation.
+    /// Any grant up to its own right, including bearer grants.
     Admin,
-    /// What it has, once, and not as an invitation.
+    /// A grant up to its own right, but no bearer grant.
     Guest,
-    /// Nothing.
+    /// No grants.
     Nobody,
 }
 
-/// Why a chain lets nobody in.
+/// The reason that a chain or an invitation is rejected.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum CapabilityError {
     /// Not an encoded chain or invitation.
     #[error("malformed capability chain")]
     Malformed,
-    /// Of another network.
+    /// The chain belongs to another network.
     #[error("the capability chain is for another network")]
     Network,
-    /// Its last grant is not for who shows it.
+    /// The chain's last grant is not for the key that presents it.
     #[error("the capability chain was issued to another key")]
     Holder,
-    /// A grant that nobody could give: not signed, or more than the giver has.
+    /// A grant has an invalid signature, or exceeds its issuer's rights.
     #[error("the capability chain has a grant that its issuer was not allowed to make")]
     Forged,
-    /// Too late.
+    /// The chain has expired.
     #[error("the capability chain has expired; request a new invitation")]
     Expired,
     /// A key in the chain has been revoked.
     #[error("the capability chain was revoked")]
     Revoked,
-    /// It does not give enough.
+    /// The chain grants too little.
     #[error("the capability chain grants {} permission, but this needs {} permission", .has.name(), .needs.name())]
     Right {
-        /// What it gives.
+        /// The right that the chain grants.
         has: Right,
-        /// What is needed.
+        /// The required right.
         needs: Right,
     },
-    /// No room for another grant.
+    /// The chain has no room for another grant.
     #[error("the capability chain has reached its maximum length, so its holder cannot invite others")]
     Long,
-    /// No fresh key.
+    /// A fresh key could not be generated.
     #[error(transparent)]
     Identity(#[from] IdentityError),
 }
 
 impl Right {
-    /// In a word.
+    /// Returns the right's name in lower case.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -128,29 +128,29 @@ impl Right {
 }
 
 impl CapabilityChain {
-    /// The founder's, who may do everything for ever.
+    /// Returns the founder's chain, which is empty and grants all rights without expiry.
     #[must_use]
     pub const fn founder(network: PeerKey) -> Self {
         Self { network, grants: Vec::new() }
     }
 
-    /// The key that names the network.
+    /// Returns the founder's key, which identifies the network.
     #[must_use]
     pub const fn network(&self) -> PeerKey {
         self.network
     }
 
-    /// The keys in the chain, the founder's first and the holder's last.
+    /// Returns the keys in the chain, from the founder's to the holder's.
     pub fn keys(&self) -> impl DoubleEndedIterator<Item = PeerKey> {
         std::iter::once(self.network).chain(self.grants.iter().map(|grant| grant.to))
     }
 
-    /// When it expires, in seconds since the Unix epoch.
+    /// Returns the expiry time in seconds since the Unix epoch.
     pub(crate) fn until(&self) -> u64 {
         self.grants.iter().map(|grant| grant.until).min().unwrap_or(u64::MAX)
     }
 
-    /// The chain with one grant more.
+    /// Returns a copy of the chain with one more grant.
     fn and(&self, by: &Identity, to: PeerKey, given: Granted, is_open: bool) -> Result<Self, CapabilityError> {
         if self.grants.len() >= MAX_GRANTS {
             return Err(CapabilityError::Long);
@@ -162,12 +162,11 @@ impl CapabilityChain {
         Ok(Self { network: self.network, grants })
     }
 
-    /// What the chain gives the owner of `holder` at a time, in seconds since the Unix epoch. `is_revoked` is asked of
-    /// each key
-    /// in the chain, with those before it.
+    /// Verifies the chain and returns what it grants `holder` at `now`, in seconds since the Unix epoch. `is_revoked`
+    /// is called for each grantee, with the keys that precede it in the chain.
     ///
     /// # Errors
-    /// When it gives nothing.
+    /// When the chain is forged, revoked or expired, or ends at another key.
     pub fn check(
         &self,
         holder: &PeerKey,
@@ -203,16 +202,16 @@ impl CapabilityChain {
         }
     }
 
-    /// The chain as bytes.
+    /// Encodes the chain.
     #[must_use]
     pub fn encode(&self) -> Vec<u8> {
         postcard::to_stdvec(self).unwrap_or_default()
     }
 
-    /// The chain in these bytes; whether it holds is not looked at.
+    /// Decodes a chain without verifying it.
     ///
     /// # Errors
-    /// When there is none.
+    /// When the bytes are not an encoded chain.
     pub fn decode(bytes: &[u8]) -> Result<Self, CapabilityError> {
         if bytes.len() > MAX_CHAIN_BYTES {
             return Err(CapabilityError::Malformed);
@@ -246,8 +245,8 @@ impl Invitation {
         Ok(Self { chain: chain.and(by, guest.key(), given, true)?, secret: *guest.seed() })
     }
 
-    /// The chain, which ends with the invitation's own key. Who revokes that key revokes all who came by the
-    /// invitation.
+    /// Returns the chain, which ends at the invitation's own key. Revoking that key revokes every key that the
+    /// invitation admitted.
     #[must_use]
     pub const fn chain(&self) -> &CapabilityChain {
         &self.chain
@@ -260,16 +259,16 @@ impl Invitation {
         self.chain()
     }
 
-    /// The invitation's own key.
+    /// Returns the invitation's own key.
     #[must_use]
     pub fn key(&self) -> PeerKey {
         Identity::from_seed(&self.secret).key()
     }
 
-    /// A chain for the owner of `key`, for as long as the invitation holds.
+    /// Returns a chain for `key` that expires together with the invitation.
     ///
     /// # Errors
-    /// When it is no invitation of anybody's.
+    /// When the invitation is not valid, or its chain has no room for another grant.
     pub fn accept(&self, key: PeerKey) -> Result<CapabilityChain, CapabilityError> {
         let guest = Identity::from_seed(&self.secret);
         let given = self.chain.check(&guest.key(), 0, |_, _| false)?;
@@ -288,10 +287,10 @@ fn signed_bytes(network: &PeerKey, to: &PeerKey, Granted { right, until }: Grant
     [DOMAIN, &network.0, &to.0, &what, &until.to_be_bytes()].concat()
 }
 
-/// For the fuzzer: whatever decodes encodes to the same bytes, and checking it does no harm.
+/// Fuzz target: checks that a decoded chain survives a round trip, and that verifying it does not panic.
 ///
 /// # Panics
-/// When it does.
+/// When either check fails.
 pub(crate) fn fuzz_chain(bytes: &[u8]) {
     if let Ok(chain) = CapabilityChain::decode(bytes) {
         assert_eq!(

@@ -8,67 +8,65 @@ use rumormill_core::Instant;
 use rumormill_core::time::nanos;
 use rustix::time::{ClockId, clock_gettime};
 
-/// Nanoseconds on the machine's monotonic clock: all its processes read the same.
+/// Returns nanoseconds on the monotonic clock, which all processes of a machine share.
 pub(crate) fn monotonic_ns() -> u64 {
     let now = clock_gettime(ClockId::Monotonic);
     now.tv_sec as u64 * 1_000_000_000 + now.tv_nsec as u64
 }
 
-/// Nanoseconds since the Unix epoch on the machine's clock, which somebody may set back.
+/// Returns nanoseconds since the Unix epoch on the wall clock, which can be set back.
 pub(crate) fn epoch_ns() -> u64 {
     let now = clock_gettime(ClockId::Realtime);
     u64::try_from(now.tv_sec).unwrap_or(0) * 1_000_000_000 + now.tv_nsec as u64
 }
 
-/// The run's own clock.
+/// A monotonic clock that counts from the start of the run.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct RunClock {
     start_ns: u64,
 }
 
 impl RunClock {
-    /// The clock of a run that began when [`monotonic_ns`] was `start_ns`.
+    /// Creates the clock of a run that began when [`monotonic_ns`] was `start_ns`.
     pub fn new(start_ns: u64) -> Self {
         Self { start_ns }
     }
 
-    /// The time since the run began.
     pub fn now(self) -> Instant {
         Instant::from_nanos(monotonic_ns().saturating_sub(self.start_ns))
     }
 
-    /// The same moment on the machine's monotonic clock, in nanoseconds.
+    /// Converts a run time to nanoseconds on the machine's monotonic clock.
     #[cfg(target_os = "linux")]
     pub fn monotonic_ns(self, moment: Instant) -> u64 {
         self.start_ns.saturating_add(moment.as_nanos())
     }
 
-    /// The same moment for tokio's timers.
+    /// Converts a run time to a deadline for tokio's timers.
     pub fn deadline(self, moment: Instant) -> tokio::time::Instant {
         tokio::time::Instant::now() + moment.since(self.now())
     }
 }
 
-/// What a protocol reads as its time. Timers run on the [`RunClock`] whatever it shows.
+/// The clock that a protocol reads. Timers always use the [`RunClock`].
 #[derive(Debug)]
 pub(crate) enum Face {
-    /// The run's time, as far as faults let it.
+    /// The run's time, skewed by clock faults.
     Run(Skew),
-    /// Nanoseconds since the Unix epoch. When the machine's clock is set back it stands still, so that it
-    /// never goes backwards while the process lives.
+    /// Nanoseconds since the Unix epoch. It stands still after the wall clock is set back, so it is monotonic within a
+    /// process.
     Epoch {
-        /// The latest time that it showed.
+        /// The latest reading.
         shown: Cell<u64>,
     },
 }
 
 impl Face {
-    /// The time of day.
     pub fn epoch() -> Self {
         Self::Epoch { shown: Cell::new(0) }
     }
 
-    /// What the protocol is shown at `moment` of the run, which is now.
+    /// Reads the clock. `moment` must be the current run time.
     pub fn show(&self, moment: Instant) -> Instant {
         match self {
             Self::Run(skew) => skew.local(moment),
@@ -79,7 +77,7 @@ impl Face {
         }
     }
 
-    /// How long `span` on the peer's clock takes on the run's.
+    /// Converts a duration on the peer's clock to one on the run's clock.
     pub fn real(&self, span: Duration) -> Duration {
         match self {
             Self::Run(skew) => skew.real(span),
@@ -88,7 +86,7 @@ impl Face {
     }
 }
 
-/// How a peer's clock differs from the run's.
+/// The offset and drift of a peer's clock from the run's clock.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub(crate) struct Skew {
     since: Instant,
@@ -97,15 +95,15 @@ pub(crate) struct Skew {
 }
 
 impl Skew {
-    /// From `since` on the clock shows `offset_ns` more and runs `drift_ppm` parts per million faster, in
-    /// place of an earlier skew.
+    /// Creates a skew that replaces any earlier one: from `since` on, the clock is `offset_ns` ahead and runs
+    /// `drift_ppm` parts per million faster.
     pub fn new(since: Instant, offset_ns: i64, drift_ppm: i32) -> Self {
         // A clock cannot show less than zero, so it is set back that far at most.
         let offset_ns = offset_ns.max(-(since.as_nanos() as i64));
         Self { since, offset_ns, drift_ppm: drift_ppm.max(-999_999) }
     }
 
-    /// What the peer's clock shows at `moment` of the run.
+    /// Converts a run time to the peer's time.
     pub fn local(self, moment: Instant) -> Instant {
         let elapsed = i128::from(moment.as_nanos().saturating_sub(self.since.as_nanos()));
         let drifted = elapsed * i128::from(self.drift_ppm) / 1_000_000;
@@ -113,7 +111,7 @@ impl Skew {
         Instant::from_nanos(u64::try_from(local.max(0)).unwrap_or(u64::MAX))
     }
 
-    /// How long `span` on the peer's clock takes on the run's.
+    /// Converts a duration on the peer's clock to one on the run's clock.
     pub fn real(self, span: Duration) -> Duration {
         let scaled = u128::from(nanos(span)) * 1_000_000 / (1_000_000 + i128::from(self.drift_ppm)) as u128;
         Duration::from_nanos(u64::try_from(scaled).unwrap_or(u64::MAX))

@@ -8,18 +8,18 @@ use serde::{Deserialize, Serialize};
 
 use crate::PeerKey;
 
-/// Where a node is, and the key that it proves there: `KEY@HOST:PORT`. What peers know of each other, with all addresses, is in
+/// A node's public key and one address, written `KEY@HOST:PORT`. For a contact with all of a peer's addresses, see
 /// [`book`](crate::book).
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 #[serde(into = "String", try_from = "String")]
 pub struct Contact {
-    /// The key: whoever answers there with another one is not talked to.
+    /// The key with which the node must authenticate.
     pub key: PeerKey,
-    /// The address.
+    /// The node's address.
     pub address: SocketAddr,
 }
 
-/// Text is no contact.
+/// The error for text that is not a valid contact.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("write the KEY@HOST:PORT that the node prints at startup, with 64 hexadecimal digits and a numeric address")]
 pub struct ContactError;

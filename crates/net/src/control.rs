@@ -10,54 +10,54 @@ use serde::de::DeserializeOwned;
 use serde::{Deserialize, Serialize};
 use tokio::io::{AsyncRead, AsyncReadExt as _, AsyncWrite, AsyncWriteExt as _};
 
-/// The most bytes of one document.
+/// Maximum size of a document, in bytes.
 pub(crate) const MAX_DOCUMENT_BYTES: usize = 4 << 20;
 
-/// The most bytes of the first document, before the process has proved who it is.
+/// Maximum size of the first document, which arrives before the process is authenticated.
 pub(crate) const MAX_HELLO_BYTES: usize = 256;
 
-/// From a process to its supervisor.
+/// A message from a process to its supervisor.
 #[derive(Debug, Serialize, Deserialize)]
 pub(crate) enum Up {
-    /// The first document.
+    /// The first document, which authenticates the process.
     Hello { token: [u8; 32], unit: u32, generation: u32 },
-    /// All peers of the process have met the tracker and can boot.
+    /// All peers of the process have registered with the tracker and can boot.
     Ready,
     /// Part of the trace; `dropped` events before these were lost because the supervisor did not keep up.
     Trace { events: Vec<Event>, dropped: u64 },
-    /// How far these peers are. Sent when it changed, at most every [`REPORT_EVERY`].
+    /// The progress of the process's peers. Sent after a change, at most once every [`REPORT_EVERY`].
     Status(Vec<PeerStatus>),
-    /// A peer cannot go on.
+    /// A peer has failed.
     Failed { peerid: u32, error: String },
 }
 
-/// From the supervisor to a process.
+/// A message from the supervisor to a process.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Down {
-    /// The run began when the machine's monotonic clock was `start_ns`; this happened to it so far.
+    /// The run began at `start_ns` on the machine's monotonic clock. `past` holds the faults injected so far.
     Go { start_ns: u64, past: Vec<Happened> },
-    /// A fault that the process carries out: of the network, a slow peer or a skewed clock.
+    /// A fault that the process applies itself: a network fault, a slow peer or a skewed clock.
     Fault(Happened),
-    /// Only for processes of several peers; a lone one gets a signal instead.
+    /// Crashes a peer of a shared process. A dedicated process gets a signal instead.
     Crash { peerid: u32 },
     /// Boots a crashed peer of a shared process again.
     Boot { peerid: u32, incarnation: u32 },
-    /// Freezes a peer of a shared process.
+    /// Pauses or resumes a peer of a shared process.
     Pause { peerid: u32, paused: bool },
-    /// A person's request to a peer's protocol.
+    /// A user's request to a peer's protocol.
     Request { peerid: u32, text: String },
-    /// Stop in good order and exit.
+    /// Shuts the process down gracefully.
     Stop,
 }
 
-/// A fault and when it happened on the run's clock.
+/// A fault and its time on the run's clock.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) struct Happened {
     pub at: Instant,
     pub fault: Fault,
 }
 
-/// How far one life of a peer is.
+/// The progress of one incarnation of a peer.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct PeerStatus {
     pub peerid: u32,
@@ -68,7 +68,7 @@ pub(crate) struct PeerStatus {
     pub counts: Counts,
 }
 
-/// What a life of a peer has counted so far.
+/// The counters of one incarnation of a peer.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub(crate) struct Counts {
     pub activations: u64,
@@ -79,10 +79,9 @@ pub(crate) struct Counts {
     pub bad_frames: u64,
 }
 
-/// How often a process reports, at most.
+/// Minimum interval between a process's periodic reports.
 pub(crate) const REPORT_EVERY: Duration = Duration::from_millis(20);
 
-/// Writes one document.
 pub(crate) async fn write<T: Serialize>(to: &mut (impl AsyncWrite + Unpin), document: &T) -> io::Result<()> {
     let mut bytes = vec![0; 4];
     bytes = postcard::to_extend(document, bytes).map_err(io::Error::other)?;
@@ -94,7 +93,7 @@ pub(crate) async fn write<T: Serialize>(to: &mut (impl AsyncWrite + Unpin), docu
     to.write_all(&bytes).await
 }
 
-/// Reads one document of at most `limit` bytes; `None` at the end of the connection.
+/// Reads one document of at most `limit` bytes. Returns `None` at the end of the connection.
 pub(crate) async fn read<T: DeserializeOwned>(
     from: &mut (impl AsyncRead + Unpin),
     limit: usize,
@@ -109,7 +108,7 @@ pub(crate) async fn read<T: DeserializeOwned>(
     if length > limit {
         return Err(io::Error::new(io::ErrorKind::InvalidData, format!("document of {length} bytes")));
     }
-    // Grows with what really arrives: announcing much costs the announcer as much.
+    // The buffer grows with the bytes received, so that a length prefix alone cannot force a large allocation.
     let mut bytes = Vec::with_capacity(length.min(64 << 10));
     from.take(length as u64).read_to_end(&mut bytes).await?;
     if bytes.len() < length {

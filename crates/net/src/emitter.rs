@@ -14,32 +14,32 @@ use rumormill_core::{Instant, PeerId};
 use crate::control::{Counts, PeerStatus};
 use crate::members::Members;
 
-/// Events that wait to be sent, at most, in one process; newer ones are dropped and counted.
+/// Maximum number of unsent events in one process. Further ones are dropped and counted.
 pub(crate) const MAX_WAITING_EVENTS: usize = 65_536;
 
-/// The most bytes of any text in the trace, which are all that a recording keeps.
+/// Maximum size of an event's text, in bytes. A recording keeps no more than this either.
 const MAX_TEXT_BYTES: usize = 8 << 10;
 
-/// The bytes after which a part of the trace is sent: less than a document of the control connection may have.
+/// The size at which a batch of events is closed. It is well below the control connection's document limit.
 const PART_BYTES: usize = 2 << 20;
 
-/// Bits of an event's count for one life of a peer; the other ten number its lives.
+/// The bits of an event's sequence number that count within an incarnation. The other ten hold the incarnation.
 const INCARNATION_BITS: u32 = 30;
 
-/// The most letters of a message's or an indication's content in the trace.
+/// Maximum size of the `Debug` form of a message or an indication in the trace, in bytes.
 const MAX_TEXT: usize = 160;
 
-/// The id of an event that the supervisor tells of a life of a peer: at the end of that life's range,
-/// where the peer itself never comes.
+/// Returns the id for an event that the supervisor records on behalf of an incarnation. It is the last id of that
+/// incarnation's range, which the peer itself never reaches.
 pub(crate) fn closing_event(peerid: u32, incarnation: u32) -> EventId {
     EventId::new(peerid, (u64::from(incarnation + 1) << INCARNATION_BITS) - 1)
 }
 
-/// What waits to be sent to the supervisor, for all peers of a process.
+/// The unsent events and statuses of all peers of a process.
 #[derive(Debug, Default)]
 pub(crate) struct Outbox {
     recording: bool,
-    /// The protocol's own community, to which events belong unless they say otherwise.
+    /// The default community of events: the protocol's name.
     community: &'static str,
     events: Vec<Event>,
     dropped: u64,
@@ -49,12 +49,12 @@ pub(crate) struct Outbox {
 
 impl Outbox {
     pub fn new(recording: bool, protocol: &str) -> Self {
-        // Once a process: a name that lives as long as it need not be copied into every event.
+        // Leaked once per process, so that events can borrow the name instead of copying it.
         Self { recording, community: Box::leak(protocol.into()), ..Self::default() }
     }
 
-    /// Takes up to `most` events, or as many fewer as fit into a document, and how many were dropped before
-    /// them.
+    /// Takes up to `most` events, or fewer if more would not fit in a document. Also returns the number of events
+    /// dropped since the last call.
     pub fn take_events(&mut self, most: usize) -> Option<(Vec<Event>, u64)> {
         if self.events.is_empty() && self.dropped == 0 {
             return None;
@@ -70,13 +70,13 @@ impl Outbox {
         Some((events, std::mem::take(&mut self.dropped)))
     }
 
-    /// How far all peers are, if that changed.
+    /// Returns the status of all peers, if any has changed since the last call.
     pub fn take_statuses(&mut self) -> Option<Vec<PeerStatus>> {
         self.changed.take().then(|| self.statuses.values().map(|status| status.borrow().clone()).collect())
     }
 }
 
-/// The pen of one life of a peer.
+/// Emits the events and status of one incarnation of a peer.
 #[derive(Clone, Debug)]
 pub(crate) struct TraceEmitter {
     outbox: Rc<RefCell<Outbox>>,
@@ -101,17 +101,16 @@ impl TraceEmitter {
         Self { outbox, recording, status, changed, members, next: Rc::new(Cell::new(first)), peerid }
     }
 
-    /// The number of a peer, as the trace names it.
+    /// Converts a peer's id to its number, by which the trace identifies it.
     pub fn number(&self, peer: PeerId) -> Option<PeerId> {
         self.members.number(peer).map(|number| PeerId(number.into()))
     }
 
-    /// Does anybody read the trace?
     pub fn recording(&self) -> bool {
         self.recording
     }
 
-    /// Writes an event, when anybody reads the trace; `fill` says what is special about it.
+    /// Emits an event if the run is recorded. `fill` sets the fields that are specific to it.
     pub fn event(&self, time: Instant, kind: Kind, fill: impl FnOnce(&mut Event)) -> Option<EventId> {
         if !self.recording {
             return None;
@@ -124,7 +123,7 @@ impl TraceEmitter {
         })
     }
 
-    /// Apart from [`TraceEmitter::event`], which is compiled anew wherever it is called.
+    /// The non-generic part of [`TraceEmitter::event`], which is instantiated at every call site.
     fn write(&self, time: Instant, kind: Kind, fill: &mut dyn FnMut(&mut Event)) -> Option<EventId> {
         let mut outbox = self.outbox.borrow_mut();
         let id = EventId::new(self.peerid, self.next.replace(self.next.get() + 1));
@@ -140,24 +139,23 @@ impl TraceEmitter {
         Some(id)
     }
 
-    /// Counts.
+    /// Updates the counters.
     pub fn count(&self, count: impl FnOnce(&mut Counts)) {
         self.status(|status| count(&mut status.counts));
     }
 
-    /// What was counted so far.
     pub fn counts(&self) -> Counts {
         self.status.borrow().counts
     }
 
-    /// The peer said that it is done; was it news?
+    /// Marks the peer as done. Returns whether that is a change.
     pub fn done(&self) -> bool {
         let mut news = false;
         self.status(|status| news = !std::mem::replace(&mut status.done, true));
         news
     }
 
-    /// A target moved; was it news?
+    /// Records progress towards a target. Returns whether that is a change.
     pub fn target(&self, name: &str, current: u64, goal: u64) -> bool {
         let mut news = true;
         self.status(|status| match status.targets.iter_mut().find(|target| target.0 == name) {
@@ -176,12 +174,12 @@ impl TraceEmitter {
     }
 }
 
-/// About the bytes of an event on its way to the supervisor.
+/// Estimates the encoded size of an event, in bytes.
 fn weight(event: &Event) -> usize {
     64 + event.community.len() + event.name.len() + event.text.len() + event.body.len()
 }
 
-/// The `Debug` form of a value, cut after [`MAX_TEXT`] letters without formatting the rest.
+/// Returns the `Debug` form of a value, truncated to [`MAX_TEXT`] bytes without formatting the rest.
 pub(crate) fn brief(value: &impl fmt::Debug) -> String {
     struct Short(String);
     impl fmt::Write for Short {
@@ -201,7 +199,7 @@ pub(crate) fn brief(value: &impl fmt::Debug) -> String {
     short.0
 }
 
-/// The name at the beginning of a `Debug` form: of `Sync { epoch: 3 }`, `Sync`.
+/// Returns the name at the start of a `Debug` form, such as `Sync` for `Sync { epoch: 3 }`.
 pub(crate) fn name_of(brief: &str) -> Cow<'static, str> {
     let end = brief.find(|letter: char| !letter.is_alphanumeric() && letter != '_').unwrap_or(brief.len());
     Cow::Owned(brief[..end].to_string())
@@ -225,7 +223,7 @@ mod tests {
         let (events, dropped) = outbox.borrow_mut().take_events(1_000).unwrap();
         assert_eq!((events.len(), dropped), (1_000, 5));
         assert_eq!(events[999].id, EventId::new(3, 999));
-        // A part is bounded in bytes too, so the rest takes a few.
+        // Batches are also bounded in bytes, so the rest takes several.
         let mut rest = 0;
         while let Some((events, dropped)) = outbox.borrow_mut().take_events(usize::MAX) {
             rest += events.len();

@@ -22,10 +22,10 @@ use crate::{PeerRecord, RecordError};
 /// The version of the framing.
 pub const VERSION: u8 = 1;
 
-/// The most peer records that travel with one message.
+/// Maximum number of peer records that are piggybacked on one message.
 pub const MAX_RECORDS: usize = 16;
 
-/// The most bytes that a frame has on top of its message's body.
+/// Maximum size of a frame beyond its message's body, in bytes.
 pub const OVERHEAD_BYTES: usize = 4 + 8 + MAX_RECORDS * (2 + MAX_RECORD_BYTES);
 
 const HELLO: u8 = 0;
@@ -40,9 +40,9 @@ pub enum Frame<'a> {
     Hello(Hello),
     /// A message of the protocol.
     Message {
-        /// The event of its sending, when the sender traces.
+        /// The message's `Sent` event, if the sender records a trace.
         cause: Option<EventId>,
-        /// Records of peers that the message mentions; their signatures hold.
+        /// The verified records of peers that the message mentions.
         records: Vec<PeerRecord>,
         /// The encoded message.
         body: &'a [u8],
@@ -53,48 +53,48 @@ pub enum Frame<'a> {
     Pass(&'a [u8]),
 }
 
-/// What the first frame of a stream says.
+/// The contents of a stream's first frame.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub struct Hello {
-    /// Which protocol the sender speaks: see [`protocol_id`].
+    /// The sender's protocol: see [`protocol_id`].
     pub protocol: u32,
-    /// The sequence number of the sender's own record: grows with each boot.
+    /// The sequence number of the sender's own record, which increases with each boot.
     pub boot: u64,
 }
 
-/// Why bytes are no frame. Whoever sends such bytes is disconnected.
+/// An error in decoding a frame. The sender of such a frame is disconnected.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum FrameError {
-    /// Longer than the protocol allows.
+    /// The frame is longer than the protocol allows.
     #[error("frame of {bytes} bytes exceeds the limit of {limit}")]
     TooLong {
-        /// Announced or received.
+        /// The announced or received length.
         bytes: usize,
         /// The limit.
         limit: usize,
     },
-    /// It ends too early.
+    /// The frame is truncated.
     #[error("truncated frame")]
     Truncated,
-    /// Another version of the framing.
+    /// The frame has another version of the framing.
     #[error("frame of version {0}; this is version {VERSION}")]
     Version(u8),
-    /// A kind or a flag that this version does not have.
+    /// The frame has an unknown kind or flag.
     #[error("frame of unknown kind or with unknown flags")]
     Unknown,
-    /// More than [`MAX_RECORDS`] records.
+    /// The frame has more than [`MAX_RECORDS`] records.
     #[error("frame with {0} peer records exceeds the limit of {MAX_RECORDS}")]
     Records(u8),
-    /// A record that is not valid.
+    /// The frame has an invalid record.
     #[error("frame with a {0}")]
     Record(#[from] RecordError),
-    /// Bytes after the end of a hello.
+    /// A hello is followed by further bytes.
     #[error("trailing bytes after a frame")]
     Trailing,
 }
 
-/// The number of the protocol of this name on the wire: the first 4 bytes of the name's BLAKE3 hash.
+/// Returns a protocol's id on the wire: the first 4 bytes of the BLAKE3 hash of its name.
 #[must_use]
 pub fn protocol_id(name: &str) -> u32 {
     let hash = blake3::hash(name.as_bytes());
@@ -105,14 +105,14 @@ pub fn protocol_id(name: &str) -> u32 {
 /// The versions of a protocol that a handshake can tell apart. Version `n` adds `n - 1` to the [`protocol_id`].
 pub(crate) const PROTOCOL_VERSIONS: u32 = 256;
 
-/// The most bytes of a frame whose body has at most `body` bytes.
+/// Returns the maximum size of a frame whose body has at most `body` bytes.
 #[must_use]
 pub const fn limit(body: usize) -> usize {
     body + OVERHEAD_BYTES
 }
 
 impl Hello {
-    /// The encoded frame, with its length.
+    /// Encodes the frame, with its length prefix.
     #[must_use]
     pub fn encode(self) -> Vec<u8> {
         let mut frame = Vec::with_capacity(18);
@@ -130,14 +130,14 @@ pub fn encode_pass(chain: &[u8]) -> Vec<u8> {
     encode_chain(chain)
 }
 
-/// The frame of an encoded capability chain, with its length prefix.
+/// Returns the frame for an encoded capability chain, with its length prefix.
 #[must_use]
 pub fn encode_chain(pass: &[u8]) -> Vec<u8> {
     let length = pass.len() as u32 + 2;
     [&length.to_be_bytes()[..], &[VERSION, PASS], pass].concat()
 }
 
-/// A message's frame, with its length. At most [`MAX_RECORDS`] records are taken.
+/// Encodes a message's frame, with its length prefix. Records beyond [`MAX_RECORDS`] are left out.
 #[must_use]
 pub fn encode_message<'r>(
     cause: Option<EventId>,
@@ -164,10 +164,10 @@ pub fn encode_message<'r>(
 }
 
 impl<'a> Frame<'a> {
-    /// The frame in `bytes` (without its length), whose body may have up to `body_limit` bytes.
+    /// Decodes a frame without its length prefix. The body may have up to `body_limit` bytes.
     ///
     /// # Errors
-    /// When the bytes are no frame, or a record in it is not valid.
+    /// When the frame is malformed or too long, or has an invalid record.
     pub fn decode(bytes: &'a [u8], body_limit: usize) -> Result<Self, FrameError> {
         if bytes.len() > limit(body_limit) {
             return Err(FrameError::TooLong { bytes: bytes.len(), limit: limit(body_limit) });
@@ -221,11 +221,10 @@ fn take<const N: usize>(bytes: &mut &[u8]) -> Result<[u8; N], FrameError> {
     Ok(*head)
 }
 
-/// For the fuzzer: decodes whatever comes, as one frame and as a stream of them; what decodes must encode to
-/// the same bytes.
+/// Fuzz target: decodes `bytes` as a frame and as a stream, and checks that a frame encodes to the same bytes.
 ///
 /// # Panics
-/// When it does not.
+/// When that check fails.
 pub fn fuzz_frame(bytes: &[u8]) {
     crate::link::fuzz_stream(bytes);
     let again = match Frame::decode(bytes, 64 * 1024) {
@@ -237,7 +236,7 @@ pub fn fuzz_frame(bytes: &[u8]) {
         }
         Ok(Frame::Message { cause, records, body }) => encode_message(cause, &records, body),
     };
-    // Records may come in a longer encoding than ours (padded varints), so only frames without any are compared.
+    // A record may have a non-canonical encoding (padded varints), so only frames without records are compared.
     if bytes.get(3) == Some(&0) || bytes.get(1) == Some(&HELLO) {
         assert_eq!(&again[4..], bytes, "a frame that decodes must encode to itself");
     }
@@ -282,7 +281,7 @@ mod tests {
         #[test]
         fn hostile_bytes_are_refused_quietly(mut bytes: Vec<u8>, head in 0_usize..3) {
             let _ = Frame::decode(&bytes, LIMIT);
-            // Most random bytes fail at the version: give them a plausible beginning.
+            // Most random bytes fail the version check, so prepend a valid header.
             bytes.splice(0..0, [VERSION, MESSAGE, 1, 1].into_iter().take(head + 2));
             let _ = Frame::decode(&bytes, LIMIT);
             fuzz_frame(&bytes);

@@ -20,7 +20,7 @@ pub const KEY_FILE: &str = "key";
 pub struct PeerKey(pub [u8; 32]);
 
 impl PeerKey {
-    /// The peer's name: the first 8 bytes of the BLAKE3 hash of its key, big-endian.
+    /// Returns the peer id: the first 8 bytes of the key's BLAKE3 hash, big-endian.
     #[must_use]
     pub fn id(&self) -> PeerId {
         let hash = blake3::hash(&self.0);
@@ -29,7 +29,8 @@ impl PeerKey {
         PeerId::from_bytes(first)
     }
 
-    /// Did the owner of this key sign `bytes`? Strict: no malleable signatures, no keys of small order.
+    /// Whether `signature` is this key's signature of `bytes`. Malleable signatures and keys of small order are
+    /// rejected.
     #[must_use]
     pub fn verify(&self, bytes: &[u8], signature: &Signature) -> bool {
         let signature = ed25519_dalek::Signature::from_bytes(&signature.0);
@@ -37,7 +38,7 @@ impl PeerKey {
     }
 }
 
-/// 64 hexadecimal digits.
+/// Formats the key as 64 hexadecimal digits.
 impl fmt::Display for PeerKey {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         f.write_str(blake3::Hash::from_bytes(self.0).to_hex().as_str())
@@ -52,7 +53,7 @@ impl FromStr for PeerKey {
     }
 }
 
-/// Text is no key.
+/// The error for text that is not a valid key.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("a key is 64 hexadecimal digits")]
 pub struct KeyError;
@@ -70,41 +71,41 @@ pub struct Identity {
     key: PeerKey,
 }
 
-/// Why there is no key pair.
+/// An error in generating or loading a key pair.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum IdentityError {
-    /// The operating system gave no randomness.
+    /// The operating system's random number generator failed.
     #[error("cannot get randomness for a new key: {0}")]
     Randomness(getrandom::Error),
     /// The key file could not be read or written.
     #[error("key file {}: {source}; is its folder writable?", path.display())]
     File {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
     /// The key file does not hold a key.
     #[error("key file {} does not hold 32 bytes; remove it and the peer gets a new key and a new id", path.display())]
     Malformed {
-        /// The file.
+        /// The file's path.
         path: PathBuf,
     },
 }
 
 impl Identity {
-    /// A fresh key pair.
+    /// Generates a key pair.
     ///
     /// # Errors
-    /// When the operating system gives no randomness.
+    /// When the operating system's random number generator fails.
     pub fn random() -> Result<Self, IdentityError> {
         let mut seed = [0; 32];
         getrandom::fill(&mut seed).map_err(IdentityError::Randomness)?;
         Ok(Self::from_seed(&seed))
     }
 
-    /// The key pair of this secret seed (RFC 8032, section 5.1.5).
+    /// Derives the key pair from a secret seed (RFC 8032, section 5.1.5).
     #[must_use]
     pub fn from_seed(seed: &[u8; 32]) -> Self {
         let secret = SigningKey::from_bytes(seed);
@@ -112,8 +113,7 @@ impl Identity {
         Self { secret, key }
     }
 
-    /// As [`Identity::load_or_create`], for a run's temporary peers: a new key is lost when the machine fails
-    /// at once after.
+    /// Like [`Identity::load_or_create`], for the temporary peers of a run: a new key file is not synced.
     pub(crate) fn provision(folder: &Path) -> Result<Self, IdentityError> {
         Self::load_or_write(folder, |path, seed| {
             fs::create_dir_all(folder)?;
@@ -121,11 +121,11 @@ impl Identity {
         })
     }
 
-    /// The key pair in `folder`, so that a peer that restarts keeps its id; a fresh one is written, readable
-    /// by its owner only, when there is none.
+    /// Loads the key pair in `folder`, so that a restarted peer keeps its id. If there is none, generates one and
+    /// writes it to a file that only its owner can read.
     ///
     /// # Errors
-    /// When the file cannot be read or written, or holds something else.
+    /// When the file cannot be read or written, or does not hold a key.
     pub fn load_or_create(folder: &Path) -> Result<Self, IdentityError> {
         Self::load_or_write(folder, |path, seed| {
             rumormill_fs::create_directories(folder)?;
@@ -149,13 +149,13 @@ impl Identity {
         Ok(Self::from_seed(&bytes.try_into().map_err(|_| IdentityError::Malformed { path: path.clone() })?))
     }
 
-    /// The public key.
+    /// Returns the public key.
     #[must_use]
     pub fn key(&self) -> PeerKey {
         self.key
     }
 
-    /// The peer id.
+    /// Returns the peer id.
     #[must_use]
     pub fn id(&self) -> PeerId {
         self.key.id()
@@ -167,7 +167,7 @@ impl Identity {
         Signature(self.secret.sign(bytes).to_bytes())
     }
 
-    /// The secret seed, for the TLS library.
+    /// Returns the secret seed.
     pub(crate) fn seed(&self) -> &[u8; 32] {
         self.secret.as_bytes()
     }

@@ -7,55 +7,51 @@ use std::time::Duration;
 use rumormill_core::plan::{Conditions, Fault, Latency, Network, Peers};
 use rumormill_core::{Instant, Rng};
 
-/// Why a message is lost between peers that are apart.
+/// The drop reason for a message that crosses a partition or a cut.
 const CUT: &str = "partitioned";
 
-/// Why a message is lost by chance.
 const LOST: &str = "random loss";
 
-/// The network's state in one process.
+/// One process's view of the emulated network.
 #[derive(Debug)]
 pub(crate) struct FaultInjector {
     seed: u64,
     peers: u32,
     network: Network,
-    /// The group of each peer.
+    /// The group of each peer, indexed by peer number.
     partition: Option<Vec<u32>>,
     cuts: Vec<(Set, Set)>,
-    /// The last that covers a link holds; nothing is the network's own conditions.
+    /// Overrides for links. The last matching entry applies, and `None` restores the network's conditions.
     links: Vec<(Set, Set, Option<Conditions>)>,
     rng: Rng,
-    /// When each link with a bandwidth has sent what it took; the receiver 0 stands for the sender's line, which all
-    /// its links share.
+    /// The time at which each bandwidth-limited link has transmitted its queue. Receiver 0 stands for the sender's
+    /// uplink, which all its links share.
     busy_until: BTreeMap<(u32, u32), Instant>,
 }
 
-/// What becomes of a message.
+/// The decision about one message.
 #[derive(Debug, PartialEq)]
 pub(crate) enum Fate {
-    /// It is lost; why.
+    /// The message is dropped, for this reason.
     Lost(&'static str),
-    /// It travels.
     Travels(Journey),
 }
 
-/// How a message travels.
+/// The timing of a message that is delivered.
 #[derive(Debug, PartialEq)]
 pub(crate) struct Journey {
-    /// How long it is on its way.
     pub delay: Duration,
-    /// May later messages of the same link overtake it?
+    /// Whether later messages on the same link may overtake it.
     pub overtaken: bool,
-    /// How long its duplicate is on its way.
+    /// The delay of its duplicate, if it is duplicated.
     pub duplicate: Option<Duration>,
 }
 
-/// A set of peers, by number.
+/// A set of peers, indexed by peer number.
 type Set = Vec<bool>;
 
 impl FaultInjector {
-    /// The network of a run of so many peers when nothing is wrong. `salt` makes the draws of each process
-    /// its own.
+    /// Creates an injector without active faults. `salt` gives each process its own random sequence.
     pub fn new(network: Network, seed: u64, peers: u32, salt: u64) -> Self {
         Self {
             seed,
@@ -69,13 +65,13 @@ impl FaultInjector {
         }
     }
 
-    /// Carries out a fault of the network; others are none of the fault injector's business.
+    /// Applies a network fault, and ignores other faults.
     pub fn apply(&mut self, fault: &Fault) {
         match fault {
             Fault::Partition { groups } => {
                 let rest = groups.len() as u32;
                 let mut group_of = vec![rest; self.peers as usize + 1];
-                // Backwards, so that a peer in several groups ends in the first.
+                // In reverse, so that a peer listed in several groups ends up in the first.
                 for (group, peers) in (0..rest).zip(groups).rev() {
                     for peer in peers.resolve(self.seed, self.peers) {
                         group_of[peer as usize] = group;
@@ -111,7 +107,7 @@ impl FaultInjector {
         set
     }
 
-    /// What becomes of a message of this length that peer number `from` sends to number `to` now.
+    /// Decides whether a message of `bytes` bytes from peer number `from` to `to` is delivered, and when.
     pub fn decide(&mut self, from: u32, to: u32, bytes: usize, now: Instant) -> Fate {
         let on_link = |(senders, receivers): (&Set, &Set)| senders[from as usize] && receivers[to as usize];
         if self.partition.as_ref().is_some_and(|group_of| group_of[from as usize] != group_of[to as usize]) {
@@ -140,7 +136,7 @@ impl FaultInjector {
         probability > 0.0 && self.rng.unit() < probability
     }
 
-    /// How long a message waits for those before it on the link and for its own bits.
+    /// Returns a message's queueing delay plus its transmission delay.
     fn queueing(&mut self, from: u32, to: u32, bytes: usize, bandwidth: Option<u64>, now: Instant) -> Duration {
         let Some(bits_per_second) = bandwidth else {
             return Duration::ZERO;
@@ -157,7 +153,7 @@ impl FaultInjector {
             Latency::Constant(span) => *span,
             Latency::Uniform { min, max } => self.rng.between(*min, *max),
             Latency::LogNormal { min, median, sigma } => {
-                // Box and Muller, Annals of Mathematical Statistics 1958.
+                // The Box-Muller transform (Annals of Mathematical Statistics, 1958).
                 let (radius, angle) = (1.0 - self.rng.unit(), self.rng.unit());
                 let normal = (-2.0 * radius.ln()).sqrt() * (std::f64::consts::TAU * angle).cos();
                 let seconds = median.as_secs_f64() * (sigma * normal).exp();
@@ -174,13 +170,13 @@ impl FaultInjector {
                 let jitter = (self.rng.unit() * regions.jitter).max(0.0);
                 span + Duration::try_from_secs_f64(span.as_secs_f64() * jitter).unwrap_or_default()
             }
-            // A latency model that this build does not know: none is better than a wrong one.
+            // For an unknown latency model, no latency is better than a wrong one.
             _ => Duration::ZERO,
         }
     }
 }
 
-/// The place of (site of `from`, site of `to`) in a matrix of `sites` rows.
+/// Returns the index of the two peers' sites in a row-major matrix with `sites` rows.
 fn cell(from: u32, to: u32, sites: u32) -> usize {
     let site = |peer: u32| (peer.saturating_sub(1) % sites.max(1)) as usize;
     site(from) * sites as usize + site(to)

@@ -11,39 +11,39 @@ use tokio::task::spawn_blocking;
 
 use crate::Contact;
 
-/// Where multicast DNS is spoken.
+/// The multicast DNS group and port.
 const GROUP: (Ipv4Addr, u16) = (Ipv4Addr::new(224, 0, 0, 251), 5353);
 
-/// The property with the contact of a node.
+/// The TXT property that holds a node's contact.
 const CONTACT: &str = "contact";
 
-/// Services that are found, at most.
+/// Maximum number of results.
 const FOUND_MAX: usize = 16;
 
-/// Others answer within a second, or are asked once more.
+/// The browse timeout. Responders answer within a second, and this leaves time for one more query.
 const LISTEN_FOR: Duration = Duration::from_millis(2_500);
 
-/// When one has answered, the others do soon.
+/// How long to keep listening after the first response.
 const LISTEN_ON: Duration = Duration::from_millis(300);
 
-/// A network takes no multicast, so that nobody can be asked there.
+/// The error for a network that does not support multicast.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("cannot browse the local network of {at}: {why}; specify an address instead")]
 pub struct NoMulticast {
-    /// This machine's address there.
+    /// This machine's address on that network.
     pub at: IpAddr,
-    /// What the system said.
+    /// The underlying error.
     pub why: String,
 }
 
-/// A node says that it is there, for as long as this lives.
+/// A node's announcement, which lasts until this value is dropped.
 pub struct Presence(ServiceDaemon);
 
 impl Presence {
-    /// Says so on the network of the contact's address. A kind of service looks like `_name._udp.local.`
+    /// Announces a node on the network of its contact's address. `service` is a type such as `_name._udp.local.`
     ///
     /// # Errors
-    /// When the network takes no multicast.
+    /// When the network does not support multicast.
     pub fn announce(service: &str, contact: &Contact) -> Result<Self, NoMulticast> {
         let (name, at) = (contact.key.to_string(), contact.address);
         let failed = failed(at.ip());
@@ -63,19 +63,19 @@ impl Drop for Presence {
     }
 }
 
-/// Nodes that say on the network of an address that they are there, at most 16. It takes a second or two.
+/// Returns up to 16 nodes that announce themselves on the network of the address `at`. Takes a second or two.
 ///
 /// # Errors
-/// When the network takes no multicast.
+/// When the network does not support multicast.
 pub async fn nodes(service: &'static str, at: IpAddr) -> Result<Vec<Contact>, NoMulticast> {
     let contact = |service: &ResolvedService| service.txt_properties.get_property_val_str(CONTACT)?.parse().ok();
     listen(service, at, move |service| contact(service).into_iter().collect()).await
 }
 
-/// Where anybody's services of this kind are, by the same rules.
+/// Returns the addresses of up to 16 instances of any service of this type on the network of the address `at`.
 ///
 /// # Errors
-/// When the network takes no multicast.
+/// When the network does not support multicast.
 pub async fn services(service: &'static str, at: IpAddr) -> Result<Vec<SocketAddr>, NoMulticast> {
     let address = |service: &ResolvedService| {
         service.addresses.iter().map(|address| SocketAddr::new(address.to_ip_addr(), service.port)).collect()
@@ -110,7 +110,7 @@ async fn listen<T: PartialEq + Send + 'static>(
 }
 
 fn on_network_of(at: IpAddr) -> Result<ServiceDaemon, NoMulticast> {
-    // The daemon itself would wait for ever where nothing can be sent.
+    // The daemon would wait indefinitely on an interface that cannot send.
     try_sending(at).map_err(failed(at))?;
     let failed = failed(at);
     let daemon = ServiceDaemon::new().map_err(&failed)?;
@@ -119,7 +119,7 @@ fn on_network_of(at: IpAddr) -> Result<ServiceDaemon, NoMulticast> {
     Ok(daemon)
 }
 
-/// Sends a message in which nothing is asked.
+/// Sends an empty DNS query.
 fn try_sending(at: IpAddr) -> io::Result<()> {
     if at.is_ipv4() {
         UdpSocket::bind((at, 0))?.send_to(&[0; 12], GROUP)?;
@@ -144,7 +144,7 @@ mod tests {
         let (nodes, services) = tokio::join!(nodes(service, here), services(service, here));
         assert_eq!((nodes.unwrap(), services.unwrap()), (vec![contact], vec![contact.address]));
 
-        // An address for documentation: no machine has it.
+        // An address reserved for documentation, which no machine has.
         let error = super::nodes(service, [192, 0, 2, 1].into()).await.unwrap_err().to_string();
         assert!(
             error.contains("local network of 192.0.2.1") && error.ends_with("specify an address instead"),

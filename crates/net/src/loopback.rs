@@ -11,20 +11,20 @@ use rumormill_core::{PeerId, Protocol};
 use crate::link::MAX_INBOX;
 use crate::queue::Queue;
 
-/// Nodes of one thread that hand each other their messages as they are. All else is as between nodes of different
-/// machines: a message leaves when the writes before it are durable, and is dropped when too many wait for the receiver.
-/// The nodes keep their link, for when one of them is no longer there.
+/// A group of nodes on one thread that pass messages to each other unencoded. The semantics are those of a link: a
+/// message is sent once the preceding writes are durable, and is dropped if the receiver's inbox is full. The nodes
+/// keep their links as a fallback for when one of them leaves the group.
 pub struct Loopback<P: Protocol>(Rc<RefCell<BTreeMap<PeerId, Queue<Handed<P>>>>>);
 
-/// A message that was handed over.
+/// A message delivered in memory.
 pub(crate) struct Handed<P: Protocol> {
     pub from: PeerId,
-    /// The event of its sending.
+    /// Its `Sent` event.
     pub cause: Option<EventId>,
     pub message: P::Message,
 }
 
-/// One node's place among the nodes of its thread, until it is dropped.
+/// A node's registration in a `Loopback`, which ends when this is dropped.
 pub(crate) struct Port<P: Protocol> {
     me: PeerId,
     all: Loopback<P>,
@@ -38,7 +38,7 @@ impl<P: Protocol> Default for Loopback<P> {
 }
 
 impl<P: Protocol> Loopback<P> {
-    /// Is there no node yet, or none any more?
+    /// Whether the group has no nodes.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.0.borrow().is_empty()
@@ -58,19 +58,18 @@ impl<P: Protocol> fmt::Debug for Loopback<P> {
 }
 
 impl<P: Protocol> Port<P> {
-    /// From now on the others may hand messages to this node.
+    /// Registers a node, so that the others can send to it.
     pub fn open(me: PeerId, all: Loopback<P>) -> Self {
         let inbox = Queue::new(MAX_INBOX);
         all.0.borrow_mut().insert(me, inbox.clone());
         Self { me, all, inbox }
     }
 
-    /// Where messages for `peer` are put, if that is another node of this thread.
+    /// Returns the inbox of `peer`, if that is another node of the group.
     pub fn to(&self, peer: PeerId) -> Option<Queue<Handed<P>>> {
         if peer == self.me { None } else { self.all.0.borrow().get(&peer).cloned() }
     }
 
-    /// What others have put in for this node.
     pub fn inbox(&self) -> &Queue<Handed<P>> {
         &self.inbox
     }

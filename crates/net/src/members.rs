@@ -7,8 +7,8 @@ use rumormill_core::PeerId;
 
 use crate::{AdmissionPolicy, PeerKey};
 
-/// The peers of a run or of a system, by number and by id. In a run the lab hands all keys out before it
-/// begins, so every peer knows the ids also of those that join later; a node's members may change.
+/// The peers of a run or a system, indexed by number and by id. In a run all keys are generated in advance, so every
+/// peer also knows the ids of those that join later. A node's members may change.
 #[derive(Debug, Default)]
 pub struct Members(RwLock<Table>);
 
@@ -19,7 +19,7 @@ struct Table {
 }
 
 impl Members {
-    /// The members with these keys; the first is peer number 1.
+    /// Creates a table with these keys, numbered from 1.
     #[must_use]
     pub fn new(keys: Vec<PeerKey>) -> Self {
         let members = Self::default();
@@ -29,8 +29,7 @@ impl Members {
         members
     }
 
-    /// Makes the owner of `key` member number `number`. Whoever had that number is no member any more, and
-    /// is returned.
+    /// Adds `key` as member `number`. If another key had that number, removes and returns it.
     pub fn admit(&self, number: u32, key: PeerKey) -> Option<PeerKey> {
         let mut table = self.0.write().unwrap_or_else(PoisonError::into_inner);
         let id = key.id();
@@ -42,7 +41,7 @@ impl Members {
         Some(former_key)
     }
 
-    /// Removes a member; says whether it was one.
+    /// Removes a member, and returns whether it was one.
     pub fn expel(&self, key: &PeerKey) -> bool {
         let mut table = self.0.write().unwrap_or_else(PoisonError::into_inner);
         let number = table.numbers.remove(&key.id());
@@ -53,37 +52,37 @@ impl Members {
         self.0.read().unwrap_or_else(PoisonError::into_inner)
     }
 
-    /// How many there are.
+    /// Returns the number of members.
     #[must_use]
     pub fn count(&self) -> u32 {
         self.table().keys.len() as u32
     }
 
-    /// The highest number that is taken; 0 without members.
+    /// Returns the highest member number, or 0 if there are no members.
     #[must_use]
     pub fn highest(&self) -> u32 {
         self.table().keys.keys().next_back().copied().unwrap_or(0)
     }
 
-    /// The ids of all members, in the order of their numbers.
+    /// Returns the ids of all members, ordered by number.
     #[must_use]
     pub fn ids(&self) -> Vec<PeerId> {
         self.table().keys.values().map(|&(id, _)| id).collect()
     }
 
-    /// The id of peer number `peerid`, counted from 1.
+    /// Returns the id of peer number `peerid`, counted from 1.
     #[must_use]
     pub fn id(&self, peerid: u32) -> Option<PeerId> {
         self.table().keys.get(&peerid).map(|&(id, _)| id)
     }
 
-    /// The number of the peer with this id, counted from 1.
+    /// Returns the number of the peer with this id, counted from 1.
     #[must_use]
     pub fn number(&self, id: PeerId) -> Option<u32> {
         self.table().numbers.get(&id).copied()
     }
 
-    /// The key of the peer with this id.
+    /// Returns the key of the peer with this id.
     #[must_use]
     pub fn key(&self, id: PeerId) -> Option<PeerKey> {
         let table = self.table();
@@ -92,27 +91,27 @@ impl Members {
     }
 }
 
-/// Whom a peer talks to; all others are refused in the handshake.
+/// The keys with which a peer accepts connections. All others are refused in the handshake.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub enum Trust {
-    /// Whoever proves any key.
+    /// Any key.
     Anyone,
-    /// Whoever proves one of these keys.
+    /// The keys on an allow list.
     Listed(Arc<BTreeSet<PeerKey>>),
-    /// Whoever proves a key and shows a pass for it.
+    /// Any key with a valid capability chain.
     Invited(AdmissionPolicy),
-    /// The members, and the tracker by which they meet.
+    /// The members and their tracker.
     Members {
-        /// The members.
+        /// The membership table.
         members: Arc<Members>,
-        /// The key of their tracker, if they meet by one.
+        /// The tracker's key, if there is a tracker.
         tracker: Option<PeerKey>,
     },
 }
 
 impl Trust {
-    /// The admission policy, if the network is closed.
+    /// Returns the admission policy, if the network is closed.
     #[must_use]
     pub const fn admission_policy(&self) -> Option<&AdmissionPolicy> {
         if let Self::Invited(gate) = self { Some(gate) } else { None }
@@ -125,12 +124,12 @@ impl Trust {
         self.admission_policy()
     }
 
-    /// May the owner of `key` connect?
+    /// Whether `key` may complete the TLS handshake.
     #[must_use]
     pub fn allows(&self, key: &PeerKey) -> bool {
         match self {
             Self::Listed(keys) => keys.contains(key),
-            // Passes are shown once it is known who shows them.
+            // The capability chain is checked after the handshake has authenticated the key.
             Self::Anyone | Self::Invited(_) => true,
             Self::Members { members, tracker } => Some(*key) == *tracker || members.key(key.id()) == Some(*key),
         }

@@ -27,36 +27,37 @@ use crate::injector::FaultInjector;
 use crate::members::Members;
 use crate::peer::{Command, Handle, Peer, Shared, World};
 
-/// Events in one document to the supervisor, at most: far below [`MAX_DOCUMENT_BYTES`].
+/// Maximum number of events in one document to the supervisor, normally far below [`MAX_DOCUMENT_BYTES`].
 const MAX_BATCH: usize = 4_096;
 
-/// How often the queues of links are looked at.
+/// The sampling interval of link queue lengths.
 const MEASURE_EVERY: Duration = Duration::from_millis(250);
 
-/// Documents that wait for the reporter, at most.
+/// Maximum number of documents queued for the reporter.
 const MAX_REPORTS: usize = 64;
 
-/// Dials of one process that are under way at once, at most: where all dial all, more would only time out.
+/// Maximum number of concurrent dials in one process. When all peers dial each other, more would only time out.
 const MAX_DIALS: usize = 16;
 
-/// Peers of one process that meet the tracker at once, at most: when hundreds come together, its socket
-/// overflows and they wait for what was lost.
+/// Maximum number of concurrent tracker registrations from one process. Hundreds at once would overflow the tracker's
+/// socket buffer, and wait for retransmissions.
 const MAX_MEETINGS: usize = 4;
 
 /// How long a process may take to exit after it is told to stop.
 pub(crate) const EXIT_TIMEOUT: Duration = LEAVING.saturating_add(FLUSH_TIMEOUT);
 
-/// How long the peers have to stop in good order.
+/// How long the peers may take to stop gracefully.
 const LEAVING: Duration = Duration::from_secs(1);
 
-/// How long the rest of the trace may take to reach the supervisor, which can be busy with that of many other processes.
+/// How long the rest of the trace may take to reach the supervisor, which can be busy with that of many other
+/// processes.
 const FLUSH_TIMEOUT: Duration = Duration::from_secs(20);
 
-/// Why a peer process ends early.
+/// An error that ends a peer process.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum PeerError {
-    /// The process that started this one is gone.
+    /// The parent process has exited.
     #[error("the parent process has exited")]
     Orphaned,
     /// The protocol does not accept the parameters.
@@ -68,15 +69,15 @@ pub enum PeerError {
     /// A peer cannot be set up.
     #[error("peer {peerid}: {error}")]
     Setup {
-        /// Its number.
+        /// The peer's number.
         peerid: u32,
-        /// Why.
+        /// The cause.
         error: String,
     },
 }
 
-/// Runs the peers of `assignment` until the supervisor says stop, and is the body of a peer process: it
-/// ties the process's life to its parent's.
+/// The main function of a peer process: runs the peers of `assignment` until the supervisor stops them. The process
+/// does not outlive its parent.
 ///
 /// # Errors
 /// When the peers cannot be set up, or the supervisor is lost.
@@ -108,8 +109,7 @@ fn run_process(assignment: Assignment, configure: Configure<'_>) -> Result<(), P
     result
 }
 
-/// Has the system kill this process when its parent dies, also while it is stopped, and makes sure that
-/// the parent has not died before.
+/// Has the kernel kill this process, even if stopped, when its parent dies. Fails if the parent is already dead.
 fn tie_to_parent(parent: u32) -> Result<(), PeerError> {
     #[cfg(target_os = "linux")]
     rustix::process::set_parent_process_death_signal(Some(rustix::process::Signal::KILL)).map_err(io::Error::from)?;
@@ -117,7 +117,6 @@ fn tie_to_parent(parent: u32) -> Result<(), PeerError> {
     if now == i32::try_from(parent).ok() { Ok(()) } else { Err(PeerError::Orphaned) }
 }
 
-/// A peer process.
 struct Process {
     shared: Rc<Shared<Dynamic<Local>>>,
     peers: Rc<RefCell<BTreeMap<u32, Running>>>,
@@ -126,7 +125,7 @@ struct Process {
     past: Vec<Happened>,
 }
 
-/// One of its peers.
+/// A running peer of the process.
 struct Running {
     handle: Handle,
     task: JoinHandle<()>,
@@ -147,7 +146,7 @@ impl Process {
         let mut process = Self::new(assignment, configure, outbox, reports)?;
         tokio::select! {
             prepared = process.prepare_all() => prepared?,
-            // Nothing is said before the peers are ready: this is the end of the connection.
+            // The supervisor sends nothing before the peers are ready, so this read ends only when the connection does.
             _ = read::<Down>(&mut orders, MAX_DOCUMENT_BYTES) => return Err(PeerError::Orphaned),
         }
         process.report(Up::Ready).await;
@@ -155,7 +154,7 @@ impl Process {
             match read::<Down>(&mut orders, MAX_DOCUMENT_BYTES).await? {
                 Some(Down::Stop) => break,
                 Some(order) => process.obey(order),
-                // Nobody is left to report to.
+                // The supervisor has closed the connection.
                 None => return Err(PeerError::Orphaned),
             }
         }
@@ -199,7 +198,7 @@ impl Process {
         let _ = self.reports.send(up).await;
     }
 
-    /// Sets all peers up; they wait for the start of the run.
+    /// Sets up all peers, which then wait for the start of the run.
     async fn prepare_all(&self) -> Result<(), PeerError> {
         let seats = self.shared.assignment.seats.clone();
         let setups = seats.into_iter().map(|seat| {
@@ -229,14 +228,14 @@ impl Process {
         }
     }
 
-    /// Tells one of the peers something; one with a full queue has more to do than it can.
+    /// Sends a command to one of the peers. It is dropped if that peer is so overloaded that its queue is full.
     fn command(&self, peerid: u32, command: Command) {
         if let Some(peer) = self.peers.borrow().get(&peerid) {
             let _ = peer.handle.commands.try_send(command);
         }
     }
 
-    /// The run begins, or has begun and this process joins it.
+    /// Applies the faults so far and boots the peers. The run may already be in progress.
     fn go(&mut self, clock: RunClock, past: Vec<Happened>) {
         self.clock = clock;
         for happened in past {
@@ -264,7 +263,7 @@ impl Process {
         Command::of_fault(&happened.fault, happened.at, peerid, seed, peers)
     }
 
-    /// Boots a peer while the run goes on.
+    /// Boots a peer in the middle of the run.
     fn boot(&self, peerid: u32, incarnation: u32) {
         let Some(folder) = self.folder(peerid) else { return };
         let mut commands: Vec<Command> =
@@ -286,13 +285,13 @@ impl Process {
         });
     }
 
-    /// The folder of a peer of this process: beside that of the others.
+    /// Returns a peer's folder, which is a sibling of the other peers' folders.
     fn folder(&self, peerid: u32) -> Option<std::path::PathBuf> {
         let seat = self.shared.assignment.seats.first()?;
         Some(seat.folder.parent()?.join(peerid.to_string()))
     }
 
-    /// Stops all peers in good order.
+    /// Stops all peers gracefully.
     async fn leave(&self) {
         let peers = std::mem::take(&mut *self.peers.borrow_mut());
         let leaving = peers.into_values().map(|peer| async move {
@@ -305,7 +304,7 @@ impl Process {
     }
 }
 
-/// Traces how many messages wait for the links of each peer, as long as the process lives.
+/// Periodically traces the length of each peer's link queues, until the process exits.
 async fn measure(peers: Rc<RefCell<BTreeMap<u32, Running>>>) {
     let mut ticks = interval(MEASURE_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -315,7 +314,7 @@ async fn measure(peers: Rc<RefCell<BTreeMap<u32, Running>>>) {
     }
 }
 
-/// What it takes to start a peer.
+/// The shared state that is needed to start a peer.
 struct Starting {
     shared: Rc<Shared<Dynamic<Local>>>,
     peers: Rc<RefCell<BTreeMap<u32, Running>>>,
@@ -327,7 +326,7 @@ impl Starting {
         Self { shared: Rc::clone(&process.shared), peers: Rc::clone(&process.peers), reports: process.reports.clone() }
     }
 
-    /// Sets the peer up and lets it wait for the start of the run.
+    /// Sets up the peer and spawns its task, which waits for the start of the run.
     async fn start(self, seat: &AssignedSeat) -> Result<(), String> {
         let Self { shared, peers, reports } = self;
         let (peer, handle) = Peer::prepare(shared, seat).await.map_err(|error| error.to_string())?;
@@ -336,7 +335,7 @@ impl Starting {
             let error = match AssertUnwindSafe(peer.run()).catch_unwind().await {
                 Ok(Ok(())) => return,
                 Ok(Err(error)) => error.to_string(),
-                // Its state may be half changed: nobody looks at it again.
+                // The protocol's state may be inconsistent, but it is never used again.
                 Err(panic) => format!("its protocol panicked: {}", words_of(&*panic)),
             };
             let _ = reports.send(Up::Failed { peerid, error }).await;
@@ -349,13 +348,13 @@ impl Starting {
     }
 }
 
-/// What a panic said.
+/// Returns a panic's message.
 pub(crate) fn words_of(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }
 
-/// Writes reports as they come, and trace and statuses every [`REPORT_EVERY`], until all is said.
+/// Writes reports as they arrive, and events and statuses every [`REPORT_EVERY`], until `reports` is closed.
 async fn report(mut control: OwnedWriteHalf, outbox: Rc<RefCell<Outbox>>, mut reports: mpsc::Receiver<Up>) {
     let mut ticks = interval(REPORT_EVERY);
     ticks.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -377,7 +376,7 @@ async fn report(mut control: OwnedWriteHalf, outbox: Rc<RefCell<Outbox>>, mut re
                 None => Ok(()),
             }
         };
-        // The other half of the connection notices, too, and ends the process.
+        // The read half sees the failure too, and ends the process.
         if written.await.is_err() {
             return;
         }

@@ -9,15 +9,15 @@ use std::task::{Poll, Waker};
 
 use tokio::sync::Notify;
 
-/// Both ends of a queue. Any number of tasks may put in; one takes out.
+/// A handle to a queue with any number of producers and one consumer.
 pub(crate) struct Queue<T>(Rc<Inner<T>>);
 
 struct Inner<T> {
     things: RefCell<VecDeque<T>>,
     limit: usize,
-    /// Who waits for something to take out.
+    /// The consumer's waker.
     taker: RefCell<Option<Waker>>,
-    /// Told when there is room again.
+    /// Notified when there is room again.
     room: Notify,
     full: Cell<bool>,
     closed: Cell<bool>,
@@ -36,7 +36,6 @@ impl<T> fmt::Debug for Queue<T> {
 }
 
 impl<T> Queue<T> {
-    /// A queue for `limit` things.
     pub fn new(limit: usize) -> Self {
         Self(Rc::new(Inner {
             things: RefCell::default(),
@@ -48,12 +47,11 @@ impl<T> Queue<T> {
         }))
     }
 
-    /// How many wait.
     pub fn len(&self) -> usize {
         self.0.things.borrow().len()
     }
 
-    /// Puts a thing in; gives it back when there is no room.
+    /// Appends an item, or returns it if the queue is full.
     pub fn try_put(&self, thing: T) -> Result<(), T> {
         let mut things = self.0.things.borrow_mut();
         if things.len() >= self.0.limit {
@@ -68,37 +66,36 @@ impl<T> Queue<T> {
         Ok(())
     }
 
-    /// Puts a thing in when there is room; drops it when the queue is closed.
+    /// Appends an item, waiting for room. Drops the item if the queue is full and closed.
     pub async fn put(&self, mut thing: T) {
         while let Err(back) = self.try_put(thing) {
             if self.0.closed.get() {
                 return;
             }
             thing = back;
-            // Nothing else runs between the check and this, for all is on one thread.
+            // No wake-up can be lost between the check and the wait, because all tasks run on one thread.
             self.0.full.set(true);
             self.0.room.notified().await;
         }
     }
 
-    /// Nobody takes anything out any more: who waits for room goes on.
+    /// Marks the consumer as gone, and wakes the producers that wait for room.
     pub fn close(&self) {
         self.0.closed.set(true);
         self.0.room.notify_waiters();
     }
 
-    /// Puts things back before all others, though there be no room: they were in it before.
+    /// Returns items that were taken to the front of the queue, even if that exceeds the limit.
     pub fn put_back(&self, back: VecDeque<T>) {
         let mut things = self.0.things.borrow_mut();
         let rest = std::mem::replace(&mut *things, back);
         things.extend(rest);
     }
 
-    /// Takes the first thing out, if there is one.
     pub fn take(&self) -> Option<T> {
         let mut things = self.0.things.borrow_mut();
         let thing = things.pop_front();
-        // Half empty, so that who fills it does so in one go, and not once for each that is taken out.
+        // Producers are woken only at half capacity, so that they refill in batches.
         if self.0.full.get() && things.len() <= self.0.limit / 2 {
             self.0.full.set(false);
             self.0.room.notify_waiters();
@@ -106,13 +103,13 @@ impl<T> Queue<T> {
         thing
     }
 
-    /// Takes the first thing out, if `wanted` says so of it.
+    /// Removes the first item if it satisfies `wanted`.
     pub fn take_if(&self, wanted: impl FnOnce(&T) -> bool) -> Option<T> {
         let wants = self.0.things.borrow().front().is_some_and(wanted);
         if wants { self.take() } else { None }
     }
 
-    /// Waits until there is something to take out. Safe to cancel.
+    /// Waits until the queue is not empty. It is cancel safe.
     pub async fn filled(&self) {
         poll_fn(|cx| {
             if !self.0.things.borrow().is_empty() {
@@ -127,7 +124,7 @@ impl<T> Queue<T> {
         .await;
     }
 
-    /// Takes the first thing out as soon as there is one. Safe to cancel.
+    /// Waits for the first item and removes it. It is cancel safe.
     #[cfg(test)]
     pub async fn next(&self) -> T {
         loop {
@@ -139,8 +136,7 @@ impl<T> Queue<T> {
     }
 }
 
-/// Lets every other task of this thread that can go on do so first. Unlike tokio's own, it does not ask the
-/// system for news.
+/// Yields to the other runnable tasks on this thread. Unlike tokio's `yield_now`, it does not poll the I/O driver.
 pub(crate) async fn give_way() {
     let mut given = false;
     poll_fn(|cx| {

@@ -9,19 +9,19 @@ use serde::{Deserialize, Serialize};
 
 use crate::{Identity, PeerKey};
 
-/// The most addresses in one record.
+/// Maximum number of addresses in a record.
 pub const MAX_ADDRESSES: usize = 8;
 
-/// The most bytes of an encoded record: key, sequence number, eight IPv6 addresses, signature.
+/// Maximum size of an encoded record: key, sequence number, eight IPv6 addresses and signature.
 pub const MAX_RECORD_BYTES: usize = 32 + 10 + 1 + MAX_ADDRESSES * 20 + 64;
 
-/// Records that a [`RecordVerifier`] remembers; beyond that it forgets them all.
+/// Maximum number of records that a [`RecordVerifier`] caches. At the limit it clears the cache.
 const MAX_CHECKED: usize = 65_536;
 
-/// What is signed begins with this, so that a record's signature means nothing elsewhere.
+/// The domain separation prefix of the signed bytes, so that a record's signature is valid in no other context.
 const DOMAIN: &[u8] = b"rumormill peer record 1\0";
 
-/// Where a peer can be reached. Of two records of one peer, that with the higher sequence number holds.
+/// A peer's addresses, signed by that peer. A record supersedes those with lower sequence numbers.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct PeerRecord {
     key: PeerKey,
@@ -30,33 +30,33 @@ pub struct PeerRecord {
     signature: Signature,
 }
 
-/// Why bytes are no valid record.
+/// An error in decoding or verifying a record.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordError {
-    /// Longer than [`MAX_RECORD_BYTES`].
+    /// The record is longer than [`MAX_RECORD_BYTES`].
     #[error("peer record of {bytes} bytes exceeds the limit of {MAX_RECORD_BYTES}")]
     TooLong {
         /// Its length.
         bytes: usize,
     },
-    /// Not an encoded record.
+    /// The bytes are not an encoded record.
     #[error("malformed peer record")]
     Malformed,
-    /// None or more than [`MAX_ADDRESSES`].
+    /// The record has no addresses, or more than [`MAX_ADDRESSES`].
     #[error("peer record with {count} addresses; it must have 1 to {MAX_ADDRESSES}")]
     Addresses {
-        /// How many.
+        /// The number of addresses.
         count: usize,
     },
-    /// The peer did not sign it.
+    /// The signature is invalid.
     #[error("peer record with an invalid signature")]
     Signature,
 }
 
 impl PeerRecord {
-    /// Signs a record. `sequence` grows each time that the peer boots. Addresses beyond
-    /// [`MAX_ADDRESSES`] are left out.
+    /// Creates and signs a record. `sequence` must increase with each boot. Addresses beyond [`MAX_ADDRESSES`] are left
+    /// out.
     #[must_use]
     pub fn new(identity: &Identity, sequence: u64, addresses: &[SocketAddr]) -> Self {
         let addresses = addresses[..addresses.len().min(MAX_ADDRESSES)].to_vec();
@@ -64,17 +64,16 @@ impl PeerRecord {
         Self { key: identity.key(), sequence, addresses, signature }
     }
 
-    /// The record in `bytes`, if it is whole, within bounds and signed by its peer.
+    /// Decodes and verifies a record.
     ///
     /// # Errors
-    /// When it is not.
+    /// When the record is malformed, exceeds a limit or has an invalid signature.
     pub fn decode(bytes: &[u8]) -> Result<Self, RecordError> {
         let record = Self::decode_unchecked(bytes)?;
         record.check()?;
         Ok(record)
     }
 
-    /// The record in `bytes`, whoever signed it.
     fn decode_unchecked(bytes: &[u8]) -> Result<Self, RecordError> {
         if bytes.len() > MAX_RECORD_BYTES {
             return Err(RecordError::TooLong { bytes: bytes.len() });
@@ -94,10 +93,10 @@ impl PeerRecord {
         }
     }
 
-    /// Is it within bounds and signed by its peer?
+    /// Checks the number of addresses and the signature.
     ///
     /// # Errors
-    /// When it is not.
+    /// When either is invalid.
     pub fn check(&self) -> Result<(), RecordError> {
         let count = self.addresses.len();
         if !(1..=MAX_ADDRESSES).contains(&count) {
@@ -107,39 +106,39 @@ impl PeerRecord {
         if self.key.verify(&signed, &self.signature) { Ok(()) } else { Err(RecordError::Signature) }
     }
 
-    /// The peer's id.
+    /// Returns the peer's id.
     #[must_use]
     pub fn id(&self) -> PeerId {
         self.key.id()
     }
 
-    /// The peer's key.
+    /// Returns the peer's key.
     #[must_use]
     pub fn key(&self) -> PeerKey {
         self.key
     }
 
-    /// How many records the peer has issued; grows with each boot.
+    /// Returns the sequence number, which increases with each boot.
     #[must_use]
     pub fn sequence(&self) -> u64 {
         self.sequence
     }
 
-    /// Where it can be reached, best first.
+    /// Returns the peer's addresses, in order of preference.
     #[must_use]
     pub fn addresses(&self) -> &[SocketAddr] {
         &self.addresses
     }
 }
 
-/// Checks records, and each only once: the peers of a process all hear the same ones from the tracker.
+/// Caches verified records, because all peers of a process receive the same ones from the tracker.
 #[derive(Debug, Default)]
 pub(crate) struct RecordVerifier {
     checked: RefCell<BTreeMap<PeerId, PeerRecord>>,
 }
 
 impl RecordVerifier {
-    /// The record in `bytes`, if it is whole, within bounds and signed by its peer.
+    /// Decodes a record, and verifies it unless it is cached.
     pub fn decode(&self, bytes: &[u8]) -> Result<PeerRecord, RecordError> {
         let record = PeerRecord::decode_unchecked(bytes)?;
         let mut checked = self.checked.borrow_mut();
@@ -175,7 +174,7 @@ mod tests {
 
     fn addresses() -> impl Strategy<Value = Vec<SocketAddr>> {
         proptest::collection::vec(any::<SocketAddr>(), 1..=MAX_ADDRESSES).prop_map(|mut addresses| {
-            // Flow label and scope are local to a host and do not travel.
+            // The flow label and the scope are local to a host and are not encoded.
             for address in &mut addresses {
                 address.set_ip(address.ip());
                 if let SocketAddr::V6(v6) = address {

@@ -1,4 +1,4 @@
-//! TLS 1.3 without certificates: both sides prove an Ed25519 key (raw public keys, RFC 7250).
+//! TLS 1.3 without certificates: both sides authenticate with raw Ed25519 public keys (RFC 7250).
 //!
 //! The client puts the expected key in the server name, which is never sent on the wire, and its verifier checks the
 //! server's key against it. The server's verifier consults its [`Trust`].
@@ -16,24 +16,23 @@ use rustls::{CertificateError, DigitallySignedStruct, DistinguishedName, Error, 
 use crate::members::Trust;
 use crate::{Identity, PeerKey};
 
-/// The protocol name in the handshake (ALPN, RFC 7301): another version of the framing gets another name.
+/// The ALPN protocol name (RFC 7301). A new version of the framing needs a new name.
 const ALPN: &[u8] = b"rumormill/1";
 
-/// What stands before the 32 bytes of the key in its SubjectPublicKeyInfo (RFC 8410, section 4).
+/// The DER bytes that precede the 32-byte key in a SubjectPublicKeyInfo (RFC 8410, section 4).
 const PUBLIC_PREFIX: [u8; 12] = [0x30, 0x2a, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x03, 0x21, 0x00];
 
-/// What stands before the 32 bytes of the seed in its PKCS #8 form (RFC 8410, section 7).
+/// The DER bytes that precede the 32-byte seed in its PKCS #8 form (RFC 8410, section 7).
 const SECRET_PREFIX: [u8; 16] =
     [0x30, 0x2e, 0x02, 0x01, 0x00, 0x30, 0x05, 0x06, 0x03, 0x2b, 0x65, 0x70, 0x04, 0x22, 0x04, 0x20];
 
-/// The configurations of one peer, for dialling and for accepting.
+/// A peer's client and server TLS configurations.
 pub(crate) struct Handshakes {
     pub client: Arc<QuicClientConfig>,
     pub server: Arc<QuicServerConfig>,
 }
 
 impl Handshakes {
-    /// For a peer with this identity that talks to those whom it trusts.
     pub fn new(identity: &Identity, trust: &Trust) -> Result<Self, Error> {
         let provider = Arc::new(rustls::crypto::ring::default_provider());
         let certified = certified(identity)?;
@@ -48,7 +47,7 @@ impl Handshakes {
             ))));
         client.alpn_protocols = vec![ALPN.to_vec()];
         client.enable_sni = false;
-        // A resumed session would skip the proof of the key.
+        // A resumed session would skip the key's authentication.
         client.resumption = rustls::client::Resumption::disabled();
 
         let mut server = rustls::ServerConfig::builder_with_provider(provider)
@@ -73,20 +72,19 @@ fn certified(identity: &Identity) -> Result<Arc<CertifiedKey>, Error> {
     Ok(Arc::new(CertifiedKey::new(vec![CertificateDer::from(public)], signer)))
 }
 
-/// The server name under which a key is dialled: its hexadecimal digits, in two labels (one may have at
-/// most 63 characters).
+/// Returns the server name for a key: its hexadecimal digits in two labels, as a label has at most 63 characters.
 pub(crate) fn server_name(key: &PeerKey) -> String {
     let digits = blake3::Hash::from_bytes(key.0).to_hex();
     let (high, low) = digits.split_at(32);
     format!("{high}.{low}")
 }
 
-/// The key in a SubjectPublicKeyInfo, if it is Ed25519's.
+/// Returns the key in a SubjectPublicKeyInfo, if it is an Ed25519 key.
 pub(crate) fn key_of(info: &CertificateDer<'_>) -> Option<PeerKey> {
     info.strip_prefix(&PUBLIC_PREFIX)?.try_into().ok().map(PeerKey)
 }
 
-/// The key that the other side of a connection proved.
+/// Returns the key with which the other side of a connection authenticated.
 pub(crate) fn remote_key(connection: &quinn::Connection) -> Option<PeerKey> {
     let identity = connection.peer_identity()?.downcast::<Vec<CertificateDer<'static>>>().ok()?;
     identity.first().and_then(key_of)

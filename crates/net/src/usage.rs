@@ -2,27 +2,26 @@
 
 use std::time::Duration;
 
-/// Linux tells programs of processor time in hundredths of a second, whatever its own clock is
-/// (`man 5 proc`, `USER_HZ`).
+/// Linux reports CPU time in hundredths of a second, regardless of the kernel's tick rate (`man 5 proc`, `USER_HZ`).
 const TICKS_PER_SECOND: u64 = 100;
 
-/// What a process takes of the machine.
+/// The resource usage of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq)]
 pub struct Usage {
-    /// Processor time that it has used since it started, its own and the system's for it.
+    /// The user and system CPU time since the process started.
     pub cpu: Duration,
-    /// Memory that it holds now, in bytes.
+    /// The resident set size, in bytes.
     pub memory_bytes: u64,
 }
 
-/// What the process of this id takes. `None` when it is gone, and on systems without `/proc`.
+/// Returns a process's resource usage, or `None` if the process has exited or the system has no `/proc`.
 #[must_use]
 pub fn usage(pid: u32) -> Option<Usage> {
     let read = |file: &str| std::fs::read_to_string(format!("/proc/{pid}/{file}")).ok();
     Some(Usage { cpu: cpu(&read("stat")?)?, memory_bytes: memory(&read("status")?)? })
 }
 
-/// From `/proc/PID/stat`: the 14th and 15th of its fields, of which the second may hold anything.
+/// Sums fields 14 and 15 of `/proc/PID/stat`. Field 2, the command name, may contain spaces and parentheses.
 fn cpu(stat: &str) -> Option<Duration> {
     let (_, after_name) = stat.rsplit_once(')')?;
     let mut fields = after_name.split_ascii_whitespace().skip(11).map(str::parse::<u64>);
@@ -30,7 +29,7 @@ fn cpu(stat: &str) -> Option<Duration> {
     Some(Duration::from_millis(ticks.checked_mul(1000 / TICKS_PER_SECOND)?))
 }
 
-/// From `/proc/PID/status`. A process that has ended but was not waited for holds none.
+/// Parses the resident set size in `/proc/PID/status`. A zombie process has none.
 fn memory(status: &str) -> Option<u64> {
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:"))?;
     line.trim().strip_suffix(" kB")?.parse::<u64>().ok()?.checked_mul(1024)

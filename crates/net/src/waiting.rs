@@ -5,10 +5,10 @@ use std::collections::BinaryHeap;
 
 use rumormill_core::Instant;
 
-/// Things that wait, at most, in one queue.
+/// Maximum number of items in one queue.
 pub(crate) const MAX_WAITING: usize = 1 << 18;
 
-/// Things that wait for a moment; those of one moment come out as they went in.
+/// A queue ordered by deadline. Items with the same deadline are FIFO.
 #[derive(Debug)]
 pub(crate) struct Waiting<T> {
     heap: BinaryHeap<Reverse<Entry<T>>>,
@@ -28,7 +28,7 @@ impl<T> Default for Waiting<T> {
 }
 
 impl<T> Waiting<T> {
-    /// Lets `thing` wait until `at`; gives it back when too many wait.
+    /// Schedules `thing` for `at`, or returns it if the queue is full.
     pub fn push(&mut self, at: Instant, thing: T) -> Option<T> {
         if self.heap.len() >= MAX_WAITING {
             return Some(thing);
@@ -38,17 +38,17 @@ impl<T> Waiting<T> {
         None
     }
 
-    /// When the next is due.
+    /// Returns the earliest deadline.
     pub fn next(&self) -> Option<Instant> {
         self.heap.peek().map(|Reverse(entry)| entry.at.0)
     }
 
-    /// All that wait, in no order.
+    /// Iterates over all items, in arbitrary order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
         self.heap.iter().map(|Reverse(entry)| &entry.thing)
     }
 
-    /// The next that is due at `now`.
+    /// Removes the first item if it is due at `now`.
     pub fn due(&mut self, now: Instant) -> Option<T> {
         if self.next()? > now {
             return None;

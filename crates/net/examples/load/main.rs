@@ -17,13 +17,13 @@ use rumormill_core::PeerId;
 use rumormill_net::{Identity, Indications, Member, Node, NodeHandle, NodeSettings, Usage, usage};
 use tokio::task::LocalSet;
 
-/// What the child finds in its environment: the folder of both.
+/// The environment variable that passes the two nodes' parent folder to the child process.
 const RECEIVER: &str = "RUMORMILL_LOAD_RECEIVER";
 
-/// Where the child listens.
+/// The environment variable that passes the child process its listen address.
 const ADDRESS: &str = "RUMORMILL_LOAD_ADDRESS";
 
-/// Calls of the layer above that are not answered yet, at most.
+/// Maximum number of application requests in flight.
 const CALLS: u64 = 64;
 
 fn main() {
@@ -47,7 +47,7 @@ async fn start(folder: &Path, number: u32, listen: SocketAddr, other: Member) ->
     Node::start(settings, ()).await.unwrap()
 }
 
-/// The receiver: says when it listens, and lives until its input ends.
+/// Runs the receiver: prints a line once it listens, and exits when its standard input closes.
 async fn receive(folder: &Path) {
     let address = std::env::var(ADDRESS).unwrap().parse().unwrap();
     let (node, _) = start(folder, 2, address, member(folder, 1)).await;
@@ -57,7 +57,7 @@ async fn receive(folder: &Path) {
     node.stop().await.unwrap();
 }
 
-/// Starts a receiver and waits until it listens.
+/// Spawns the receiver and waits until it listens.
 fn receiver(folder: &Path, address: SocketAddr) -> Child {
     let mut child = Command::new(std::env::current_exe().unwrap())
         .env(RECEIVER, folder)
@@ -70,9 +70,9 @@ fn receiver(folder: &Path, address: SocketAddr) -> Child {
     child
 }
 
-/// Starts the receiver and measures row after row.
+/// Spawns the receiver and runs each selected benchmark.
 async fn send(wanted: String) {
-    // Not in memory: what is written is to reach a disk.
+    // The system's temporary directory may be in memory, and the writes must reach a real disk.
     let folder = tempfile::tempdir_in(".").unwrap();
     let address = std::net::UdpSocket::bind("127.0.0.1:0").unwrap().local_addr().unwrap();
     let mut child = receiver(folder.path(), address);
@@ -110,7 +110,7 @@ async fn send(wanted: String) {
     child.wait().unwrap();
 }
 
-/// The layer above asks, and hears the answers.
+/// Measures round trips that the application requests one by one.
 async fn call(count: u64, to: PeerId, child: &Child, node: &NodeHandle<Load>, said: &mut Indications<Load>) {
     let meter = Meter::new(child);
     let mut begun = vec![Instant::now(); CALLS as usize];
@@ -131,7 +131,7 @@ async fn call(count: u64, to: PeerId, child: &Child, node: &NodeHandle<Load>, sa
     meter.print("local requests 100 B, 64 at a time", count, &latencies_ns);
 }
 
-/// kill -9, a new start on the same port, and calls until one is answered.
+/// Kills the receiver, restarts it on the same port, and measures the time until it answers a request.
 async fn kill(
     mut child: Child,
     to: PeerId,
@@ -156,7 +156,7 @@ async fn kill(
     child
 }
 
-/// Measures work of both processes.
+/// Measures wall time and the CPU time of both processes.
 struct Meter<'a> {
     child: &'a Child,
     before: [Usage; 2],
@@ -186,7 +186,7 @@ impl<'a> Meter<'a> {
     }
 }
 
-/// The protocol sends by itself.
+/// Measures a workload that the protocol drives by itself.
 async fn measure(name: &str, work: &Work, child: &Child, node: &NodeHandle<Load>, said: &mut Indications<Load>) {
     let meter = Meter::new(child);
     node.request(Ask::Work(work.clone())).await.unwrap();

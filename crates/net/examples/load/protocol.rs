@@ -5,26 +5,26 @@ use std::time::Instant;
 use rumormill_core::{Context, Launch, Link, ParameterError, Parameters, PeerId, Protocol, Seat, Wire};
 use serde::{Deserialize, Serialize};
 
-/// One-way messages that are acknowledged at once.
+/// Number of one-way messages that one acknowledgement covers.
 const ACKNOWLEDGED_AT_ONCE: u64 = 64;
 
-/// What is measured.
+/// A workload.
 #[derive(Clone, Debug)]
 pub struct Work {
     pub to: PeerId,
-    /// Messages in all.
+    /// Total number of messages.
     pub count: u64,
-    /// Messages that are not answered or acknowledged yet, at most.
+    /// Maximum number of messages in flight.
     pub window: u64,
-    /// Bytes of each message beside a few.
+    /// Payload size of each message.
     pub bytes: usize,
-    /// The receiver writes each to its disk before it answers.
+    /// Whether the receiver persists each message before it responds.
     pub durable: bool,
-    /// The receiver answers each; otherwise it acknowledges some.
+    /// Whether the receiver replies to each message, rather than acknowledging batches.
     pub answered: bool,
 }
 
-/// Either side.
+/// The state of the sender or the receiver.
 #[derive(Debug, Default)]
 pub struct Load {
     work: Option<Work>,
@@ -35,18 +35,17 @@ pub struct Load {
     latencies_ns: Vec<u64>,
 }
 
-/// What the sides send.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
-    /// Work: its number and ballast.
+    /// One numbered message of the workload.
     One { number: u64, durable: bool, answered: bool, last: bool, ballast: Ballast },
-    /// The answer to one.
+    /// The reply to the message with this number.
     Answer(u64),
-    /// So many have come.
+    /// A cumulative acknowledgement: the number of messages received.
     Come(u64),
 }
 
-/// Bytes that are written and read at once.
+/// A payload that is serialized as one byte string, not byte by byte.
 #[derive(Clone, Debug)]
 pub struct Ballast(pub Vec<u8>);
 
@@ -64,26 +63,26 @@ impl<'de> Deserialize<'de> for Ballast {
 
 impl Wire for Message {}
 
-/// What the layer above asks for.
+/// A request from the application.
 #[derive(Debug)]
 pub enum Ask {
-    /// All of this, driven by the protocol.
+    /// Runs a whole workload.
     Work(Work),
-    /// One answer from this node.
+    /// Sends one message to this node, which replies.
     Call(PeerId, u64),
 }
 
-/// What the layer above hears.
+/// An indication to the application.
 #[derive(Debug)]
 pub enum Said {
-    /// The work is done.
+    /// The workload has finished.
     Done {
-        /// Of each message that was answered, in nanoseconds and in order of their length.
+        /// The round-trip time of each answered message, sorted.
         latencies_ns: Vec<u64>,
     },
     /// A call was answered.
     Answered(u64),
-    /// The link to the other is up.
+    /// The link to the other node is up.
     Up,
 }
 

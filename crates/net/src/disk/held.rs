@@ -2,13 +2,13 @@
 
 use std::collections::VecDeque;
 
-/// Things that leave only when writes before them are durable, in order.
+/// A FIFO queue whose items are released only once all earlier writes are durable.
 #[derive(Debug)]
 pub(crate) struct Held<T> {
     waiting: VecDeque<(u64, T)>,
 }
 
-/// Held things, at most; a peer takes no input while there are more.
+/// A peer takes no input while more items than this are held.
 pub(crate) const MAX_HELD: usize = 16_384;
 
 impl<T> Default for Held<T> {
@@ -18,8 +18,8 @@ impl<T> Default for Held<T> {
 }
 
 impl<T> Held<T> {
-    /// Holds `thing` until `ticket` is durable or, without one, until all before it have left. Gives it back
-    /// when nothing holds it.
+    /// Holds `thing` until `ticket` is durable or, without a ticket, until all earlier items are released. Returns it
+    /// if it need not wait.
     pub fn hold(&mut self, ticket: Option<u64>, thing: T) -> Option<T> {
         match ticket.or(self.waiting.back().map(|&(ticket, _)| ticket)) {
             Some(ticket) => {
@@ -30,17 +30,15 @@ impl<T> Held<T> {
         }
     }
 
-    /// The next thing that may leave now that `durable` is.
+    /// Returns the next item, if its ticket is at most `durable`.
     pub fn release(&mut self, durable: u64) -> Option<T> {
         self.waiting.pop_front_if(|(ticket, _)| *ticket <= durable).map(|(_, thing)| thing)
     }
 
-    /// Is nothing held?
     pub fn is_empty(&self) -> bool {
         self.waiting.is_empty()
     }
 
-    /// Is so much held that the peer should pause?
     pub fn full(&self) -> bool {
         self.waiting.len() > MAX_HELD
     }

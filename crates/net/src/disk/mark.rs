@@ -1,9 +1,9 @@
-//! The commit mark: evidence, kept outside the database, of how far the database once was.
+//! The commit mark: a record, kept outside the database, of the number of durable commits.
 //!
 //! The storage engine treats a damaged journal record as the end of the journal, and cannot know that it was restored
-//! from a copy. `disk.mark` therefore holds the number of commits, written after each commit is durable and never synced:
-//! it can lag, but never lead. It also holds the inode and change time of the empty file `disk.origin`, which no copy of
-//! the folder preserves.
+//! from a copy. `disk.mark` therefore holds the number of commits, written after each commit is durable and never
+//! synced: it can lag, but never lead. It also holds the inode and change time of the empty file `disk.origin`, which
+//! no copy of the folder preserves.
 
 use std::fs::{self, File};
 use std::io;
@@ -16,17 +16,17 @@ const ORIGIN: &str = "disk.origin";
 /// The open mark file.
 pub(super) struct Mark(File);
 
-/// What a folder's mark says.
+/// The information in a folder's mark.
 #[derive(Default)]
 pub(super) struct Evidence {
-    /// At least so many commits were durable.
+    /// A lower bound on the number of commits that were durable.
     pub commits: u64,
     /// Whether the folder is a copy of the one in which the mark was written.
     pub is_copy: bool,
 }
 
 impl Mark {
-    /// Reads the mark in `folder`. A missing one says nothing.
+    /// Reads the mark in `folder`. A missing mark yields the default.
     pub fn read(folder: &Path) -> io::Result<Evidence> {
         let bytes = match fs::read(folder.join(MARK)) {
             Err(error) if error.kind() == io::ErrorKind::NotFound => return Ok(Evidence::default()),
@@ -52,7 +52,7 @@ impl Mark {
         File::options().write(true).open(path).map(Self)
     }
 
-    /// Records that so many commits are durable.
+    /// Records the number of durable commits.
     pub fn record(&self, commits: u64) -> io::Result<()> {
         self.0.write_all_at([commits.to_be_bytes(); 2].as_flattened(), 0)
     }

@@ -24,21 +24,20 @@ use pace::Pace;
 pub(crate) use recovery::set_aside;
 pub(crate) use storage::{StorageEngine, wipe};
 
-/// The database's own cache, per peer of a run: small, because the system caches the files anyway.
+/// The size of the database's cache for each peer of a run. It is small because the operating system caches the files.
 pub(crate) const CACHE_BYTES: usize = 1 << 20;
 
-/// Writes that wait for a commit, at most, in bytes; a peer takes no input while there are more.
+/// A peer takes no input while more bytes than this wait for a commit.
 pub(crate) const MAX_WAITING_BYTES: usize = 8 << 20;
 
-/// A write: a key, and its new value or none.
+/// A key and its new value, or `None` to remove the key.
 pub(crate) type Write = (Vec<u8>, Option<Vec<u8>>);
 
-/// The bytes of a key and its value.
 fn length((key, value): &Write) -> usize {
     key.len() + value.as_ref().map_or(0, Vec::len)
 }
 
-/// Why the disk failed. The peer cannot continue.
+/// A disk failure, after which the peer cannot continue.
 #[derive(Debug, thiserror::Error)]
 #[error("disk {}: {why}", path.display())]
 pub(crate) struct DiskError {
@@ -56,7 +55,7 @@ pub(crate) enum ErrorKind {
     BadJournal,
     /// The files do not hold what was written.
     Damaged,
-    /// The data may be intact: the disk is full, say.
+    /// The data may be intact, for example when the disk is full.
     Other,
 }
 
@@ -82,7 +81,6 @@ impl DiskError {
         Self { path: path.to_path_buf(), why, kind }
     }
 
-    /// Does another handle to the same database exist?
     pub fn in_use(&self) -> bool {
         self.kind == ErrorKind::InUse
     }
@@ -94,19 +92,19 @@ pub(crate) struct Disk {
     storage: StorageEngine,
     waiting: Vec<Write>,
     waiting_bytes: usize,
-    /// The ticket of the newest write.
+    /// The ticket of the newest awaited write.
     newest: u64,
-    /// Does anybody wait for some of what waits?
+    /// Whether effects are held for any of the waiting writes.
     is_awaited: bool,
     running: Option<Running>,
-    /// How long commits take, where quick ones are for the peer's own thread.
+    /// Recent commit latency. Present only if fast commits may run inline.
     pace: Option<Pace>,
     commits: u64,
-    /// Writes that were given to commits.
+    /// The number of writes in all commits so far.
     writes: u64,
 }
 
-/// A commit on a thread of its own.
+/// A commit in progress on a blocking thread.
 #[derive(Debug)]
 struct Running {
     ticket: u64,
@@ -115,7 +113,7 @@ struct Running {
 }
 
 impl Disk {
-    /// The disk in `folder`, with what an earlier life wrote.
+    /// Opens the disk in `folder`, with the data of earlier incarnations.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, DiskError> {
         StorageEngine::open(folder, cache_bytes).map(Self::of)
     }
@@ -131,7 +129,7 @@ impl Disk {
         Self { storage, waiting, waiting_bytes, newest, is_awaited, running, pace, commits: 0, writes: 0 }
     }
 
-    /// The peer shares its thread with few others: it may wait for a quick commit.
+    /// Lets fast commits run inline. Only for a peer that shares its thread with few others.
     pub fn among_few(self) -> Self {
         Self { pace: Some(Pace::default()), ..self }
     }
@@ -142,12 +140,11 @@ impl Disk {
         self
     }
 
-    /// For reading.
     pub fn storage(&self) -> &StorageEngine {
         &self.storage
     }
 
-    /// Takes writes; they are durable once [`Disk::committed`] has returned this ticket or a later one.
+    /// Queues writes and returns a ticket. They are durable once [`Disk::committed`] returns it or a later one.
     pub fn write(&mut self, writes: impl IntoIterator<Item = Write>) -> u64 {
         self.newest += 1;
         self.is_awaited = true;
@@ -155,33 +152,33 @@ impl Disk {
         self.newest
     }
 
-    /// Takes writes that nobody waits for.
+    /// Queues writes for which no effect waits.
     pub fn write_behind(&mut self, writes: impl IntoIterator<Item = Write>) {
         let waiting_bytes = &mut self.waiting_bytes;
         self.waiting.extend(writes.into_iter().inspect(|write| *waiting_bytes += length(write)));
     }
 
-    /// Is so much waiting that the peer should pause?
+    /// Whether so much data waits that the peer must stop taking input.
     pub fn full(&self) -> bool {
         self.waiting_bytes > MAX_WAITING_BYTES
     }
 
-    /// Commits, and the writes in them.
+    /// Returns the number of commits and the number of writes in them.
     pub fn counts(&self) -> (u64, u64) {
         (self.commits, self.writes)
     }
 
-    /// Is there anything that is not durable yet?
+    /// Whether any write is not durable yet.
     pub fn busy(&self) -> bool {
         self.running.is_some() || !self.waiting.is_empty()
     }
 
-    /// May the peer wait for a commit of all that waits? Not for what nobody else waits for.
+    /// Whether to commit the waiting writes inline. Write-behind data alone never blocks the peer.
     fn is_quick(&self) -> bool {
         self.is_awaited && self.pace.as_ref().is_some_and(|pace| pace.is_quick(self.waiting_bytes))
     }
 
-    /// What commits all that waits, and says how long that took.
+    /// Takes the waiting writes, and returns a closure that commits them and measures its own duration.
     fn commit(&mut self) -> impl FnOnce() -> (Result<(), DiskError>, Duration) + use<> {
         let (storage, writes) = (self.storage.clone(), std::mem::take(&mut self.waiting));
         (self.waiting_bytes, self.is_awaited) = (0, false);
@@ -193,8 +190,8 @@ impl Disk {
         }
     }
 
-    /// Begins a commit of all that waits, unless one runs. Waits for the one that runs, and returns its last ticket; for
-    /// ever when there is nothing to commit. Safe to cancel.
+    /// Starts a commit of the waiting writes unless one is in progress, waits for it, and returns its last ticket.
+    /// Never returns if there is nothing to commit. It is cancel safe.
     pub async fn committed(&mut self) -> Result<u64, DiskError> {
         if self.running.is_none() && !self.waiting.is_empty() {
             let (ticket, bytes, is_quick) = (self.newest, self.waiting_bytes, self.is_quick());
@@ -211,7 +208,7 @@ impl Disk {
         self.ended(ticket, bytes, done)
     }
 
-    /// A commit has ended, after this time.
+    /// Records the latency of a finished commit and returns its ticket.
     fn ended(&mut self, ticket: u64, bytes: usize, done: (Result<(), DiskError>, Duration)) -> Result<u64, DiskError> {
         let (result, took) = done;
         if let Some(pace) = &mut self.pace {
@@ -231,7 +228,7 @@ mod tests {
         (key.to_vec(), Some(value.to_vec()))
     }
 
-    /// The last ticket of a commit that has begun, and may have ended at once.
+    /// Returns the last ticket of a commit that was polled once and may have finished already.
     async fn first(disk: &mut Disk, begun: Option<Result<u64, DiskError>>) -> u64 {
         match begun {
             Some(ended) => ended.unwrap(),

@@ -2,20 +2,20 @@
 
 use std::time::Duration;
 
-/// A commit that takes less is quick.
+/// Commits that take less than this may run inline.
 const QUICK: Duration = Duration::from_millis(1);
 
-/// The most bytes of a commit of which the others tell how long it takes.
+/// Larger commits are neither sampled nor expected to be fast.
 const MAX_BYTES: usize = 256 << 10;
 
-/// How long small commits take, as those before took.
+/// An estimate of the latency of small commits.
 #[derive(Debug)]
 pub(super) struct Pace {
     usual: Duration,
 }
 
 impl Default for Pace {
-    /// Not quick, until some have been.
+    /// Assumes a slow disk until several commits have been fast.
     fn default() -> Self {
         Self { usual: 10 * QUICK }
     }
@@ -27,12 +27,12 @@ impl Pace {
         Self { usual: Duration::ZERO }
     }
 
-    /// Will a commit of so many bytes be quick?
+    /// Whether a commit of this size is expected to be fast.
     pub fn is_quick(&self, bytes: usize) -> bool {
         bytes <= MAX_BYTES && self.usual < QUICK
     }
 
-    /// One of so many bytes took so long. One that was slow counts at once, and is forgotten after some dozens.
+    /// Records a commit. A slow one raises the estimate at once, and its effect decays over dozens of commits.
     pub fn note(&mut self, bytes: usize, took: Duration) {
         if bytes <= MAX_BYTES {
             self.usual = took.max((7 * self.usual + took) / 8);

@@ -1,7 +1,7 @@
 //! Opens a node's database without losing anything silently.
 //!
-//! Opening can truncate a damaged journal, so the database's top-level files are saved first. Then the database's commit
-//! count is compared with the [mark](super::mark):
+//! Opening can truncate a damaged journal, so the database's top-level files are saved first. Then the database's
+//! commit count is compared with the [mark](super::mark):
 //!
 //! | Finding | Result |
 //! |-|-|
@@ -18,10 +18,10 @@ use super::mark::{MARK, Mark};
 use super::storage::{FOLDER, absent_is_fine, remove};
 use super::{DiskError, ErrorKind, StorageEngine};
 
-/// The folder of the saved files, while the database is being opened.
+/// The folder that holds the saved files while the database is being opened.
 const SAVED: &str = "disk.saved";
 
-/// The same, until the copy is complete.
+/// That folder's name until the copy is complete.
 const SAVING: &str = "disk.saving";
 
 /// Opens the database in `folder`, which the caller has locked.
@@ -83,7 +83,7 @@ pub(super) fn open(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Res
     Ok(storage)
 }
 
-/// Moves the database of a node that is not running out of the way, and returns where it is now.
+/// Moves the database of a stopped node out of the way, and returns its new path.
 pub(crate) fn set_aside(folder: &Path) -> io::Result<PathBuf> {
     let kept = keep(folder, &folder.join(FOLDER))?;
     absent_is_fine(fs::remove_file(folder.join(MARK)))?;
@@ -99,13 +99,13 @@ fn keep(folder: &Path, damaged: &Path) -> io::Result<PathBuf> {
     Ok(kept)
 }
 
-/// The regular files directly in a directory.
+/// Returns the regular files directly in a directory.
 fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
     let paths = fs::read_dir(directory)?.map(|entry| entry.map(|entry| entry.path()));
     Ok(paths.collect::<io::Result<Vec<_>>>()?.into_iter().filter(|path| path.is_file()).collect())
 }
 
-/// The file of the same name in another directory.
+/// Returns the path with the same file name in another directory.
 fn twin(file: &Path, directory: &Path) -> PathBuf {
     directory.join(file.file_name().unwrap_or_default())
 }
@@ -122,7 +122,7 @@ fn save(folder: &Path) -> io::Result<()> {
     copied.and_then(|()| fs::rename(&saving, folder.join(SAVED))).inspect_err(|_| drop(remove(&saving)))
 }
 
-/// Returns the saved files to the database.
+/// Moves the saved files back into the database.
 fn put_back(saved: &Path, database: &Path) -> io::Result<()> {
     for file in files(saved)? {
         File::open(&file)?.sync_all()?;
@@ -159,7 +159,7 @@ mod tests {
 
     const COMMITS: u8 = 6;
 
-    /// A folder whose database has one key for each commit, with the journal's path and contents.
+    /// Returns a folder whose database has one key for each commit, and the journal's path and contents.
     fn written() -> (tempfile::TempDir, PathBuf, Vec<u8>) {
         let folder = tempfile::tempdir().unwrap();
         let storage = open(folder.path(), 1 << 20, false).unwrap();

@@ -14,25 +14,26 @@ use super::{DiskError, Write};
 /// The name of the database's folder in a peer's folder.
 pub(super) const FOLDER: &str = "disk";
 
-/// What has this name beside it is half removed: nobody needs it.
+/// The name of the database's folder while it is being removed. Its contents are garbage.
 const SCRAP: &str = "disk.scrap";
 
-/// An empty file of this name beside it says that it is half made.
+/// An empty marker file that exists while the database is being created.
 const HALF: &str = "disk.half";
 
-/// The least that the database may keep in memory before it writes a table, in bytes.
+/// Minimum size of the memtable, in bytes.
 const MEMTABLE_BYTES_MIN: usize = 4 << 20;
 
-/// The database's log of commits takes at most so many bytes of the disk: the least that can be asked for.
+/// Maximum size of the journal on disk. The database accepts no lower limit.
 const JOURNAL_BYTES: u64 = 64 << 20;
 
-/// The most table files that the database keeps open.
+/// Maximum number of table files that the database keeps open.
 const OPEN_FILES: usize = 48;
 
-/// The prefix of the commit counter. Each commit replaces the key of the one before, so a gap in the journal leaves two.
+/// The prefix of the commit counter. Each commit replaces the key of the one before, so a gap in the journal leaves
+/// two.
 const COUNTER: &[u8] = b"c";
 
-/// A peer's database, which is made at the first write.
+/// A peer's database, which is created at the first write.
 #[derive(Clone)]
 pub(crate) struct StorageEngine {
     path: Arc<Path>,
@@ -42,7 +43,7 @@ pub(crate) struct StorageEngine {
     cache_bytes: usize,
     /// Present if the database has large values.
     pub(super) garbage: Option<Arc<Garbage>>,
-    /// Whether the database was found to be older than it once was.
+    /// Whether the database has lost commits or was restored from a copy.
     pub is_rolled_back: bool,
 }
 
@@ -53,7 +54,7 @@ struct Open {
 }
 
 impl StorageEngine {
-    /// The database in `folder`, with what an earlier life wrote.
+    /// Opens the database in `folder`, if an earlier incarnation created one.
     pub fn open(folder: &Path, cache_bytes: usize) -> Result<Self, DiskError> {
         let path: PathBuf = folder.join(FOLDER);
         let (open, commits) = (Arc::default(), Arc::default());
@@ -68,7 +69,7 @@ impl StorageEngine {
         Ok(storage)
     }
 
-    /// The commit counters in the database, ascending. An intact one has at most one.
+    /// Returns the commit counters in ascending order. An intact database has at most one.
     pub(super) fn counters(&self) -> Result<Vec<u64>, DiskError> {
         let entries = self.keys().into_iter().flat_map(|keys| keys.prefix(COUNTER));
         let number = |key: &[u8]| key.last_chunk().map_or(0, |bytes| u64::from_be_bytes(*bytes));
@@ -80,7 +81,7 @@ impl StorageEngine {
         self.commits.lock().unwrap_or_else(PoisonError::into_inner).1 = Some(mark);
     }
 
-    /// An error of this disk.
+    /// Converts an error into a `DiskError` with this database's path.
     pub fn failed(&self, source: impl Into<fjall::Error>) -> DiskError {
         DiskError::new(&self.path, &source.into())
     }
@@ -95,8 +96,8 @@ impl StorageEngine {
         Ok(slot.insert(open.map_err(|error| self.failed(error))?).clone())
     }
 
-    /// Makes an empty database. Until it is whole, a file beside it says so: one that a kill left half made cannot be
-    /// opened.
+    /// Creates an empty database. A marker file exists meanwhile, because a database whose creation was interrupted
+    /// cannot be opened.
     fn make(&self) -> Result<Open, fjall::Error> {
         let half = self.path.with_file_name(HALF);
         let folder = self.path.parent().unwrap_or(&self.path);
@@ -106,7 +107,7 @@ impl StorageEngine {
         sync_directory(folder)?;
         let open = self.open_at(&self.path)?;
         std::fs::remove_file(&half)?;
-        // What is written from now on must not be taken for half made after a power cut.
+        // If the marker reappeared after a power failure, later commits would be wiped.
         sync_directory(folder)?;
         Ok(open)
     }
@@ -121,7 +122,7 @@ impl StorageEngine {
         Ok(Open { database, keys })
     }
 
-    /// Makes writes durable, all of them or none: one sync of the log of commits.
+    /// Commits writes atomically and durably, with one sync of the journal.
     pub fn commit(&self, writes: Vec<Write>) -> Result<(), DiskError> {
         let Open { database, keys } = self.opened()?;
         let mut commits = self.commits.lock().unwrap_or_else(PoisonError::into_inner);
@@ -148,14 +149,14 @@ impl StorageEngine {
         mark.as_ref().map_or(Ok(()), |mark| mark.record(*count)).map_err(|error| self.failed(error))
     }
 
-    /// What the disk durably holds under `key`.
+    /// Returns the durable value of `key`.
     pub fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
         let Some(keys) = self.keys() else { return Ok(None) };
         let value = keys.get(marked(key)).map_err(|error| self.failed(error))?;
         Ok(value.map(|value| value.to_vec()))
     }
 
-    /// All keys that begin with `prefix`, in byte order, with their values.
+    /// Visits all keys that begin with `prefix`, in byte order, with their values.
     pub fn scan(&self, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<(), DiskError> {
         let Some(keys) = self.keys() else { return Ok(()) };
         for entry in keys.prefix(marked(prefix)) {
@@ -165,7 +166,7 @@ impl StorageEngine {
         Ok(())
     }
 
-    /// What is there, if anything was ever written.
+    /// Returns the keyspace, or `None` if nothing was ever written.
     fn keys(&self) -> Option<Keyspace> {
         let open = self.open.lock().unwrap_or_else(PoisonError::into_inner);
         open.as_ref().map(|open| open.keys.clone())
@@ -178,25 +179,25 @@ impl std::fmt::Debug for StorageEngine {
     }
 }
 
-/// The database knows no empty key.
+/// Prefixes a key: the database allows no empty keys, and the commit counter needs a key range of its own.
 fn marked(key: &[u8]) -> Vec<u8> {
     [b"k", key].concat()
 }
 
-/// Of several writes to one key in a commit the last holds.
+/// Keeps only the last write to each key.
 fn last_of_each(mut writes: Vec<Write>) -> impl Iterator<Item = Write> {
     writes.sort_by(|(left, _), (right, _)| left.cmp(right));
     writes.reverse();
-    // The sort is stable: of equal keys, the last one now comes first.
+    // The sort is stable, so after the reversal the last write to each key comes first.
     writes.dedup_by(|(later, _), (kept, _)| later == kept);
     writes.into_iter()
 }
 
-/// Removes everything that a disk in `folder` holds, if anything. Nobody may have it open.
+/// Removes the database in `folder`, if there is one. It must not be open.
 pub(crate) fn wipe(folder: &Path) -> io::Result<()> {
     let scrap = folder.join(SCRAP);
     remove(&scrap)?;
-    // At once: nobody finds half a database after a kill.
+    // The rename is atomic, so a crash cannot leave a partly removed database.
     absent_is_fine(std::fs::rename(folder.join(FOLDER), &scrap))?;
     remove(&scrap)?;
     absent_is_fine(std::fs::remove_file(folder.join(HALF)))
@@ -223,7 +224,7 @@ mod tests {
 
     type Content = BTreeMap<Vec<u8>, Vec<u8>>;
 
-    /// All that a storage engine holds, and what single reads say of it.
+    /// Returns all keys and values, after checking that point reads agree with the scan.
     fn content(storage: &StorageEngine) -> Content {
         let mut content = Content::new();
         storage.scan(b"", &mut |key, value| assert!(content.insert(key.to_vec(), value.to_vec()).is_none())).unwrap();
@@ -274,7 +275,7 @@ mod tests {
                         storage = open(folder.path());
                     }
                     _ => {
-                        // As after a kill: its files as they are, and nobody has closed them.
+                        // Simulates a kill by copying the files while they are open.
                         let killed = tempfile::tempdir().unwrap();
                         copy(folder.path(), killed.path());
                         prop_assert_eq!(&content(&open(killed.path())), &expected);
@@ -295,7 +296,7 @@ mod tests {
         copy(folder.path(), killed.path());
         let journals = std::fs::read_dir(killed.path().join(FOLDER)).unwrap().map(|file| file.unwrap().path());
         let journal = journals.filter(|path| path.extension().is_some_and(|it| it == "jnl")).max().unwrap();
-        // The rest of the file is taken in advance: the last commit ends where something other than zeros does.
+        // The journal is preallocated with zeros, so the last commit ends at the last non-zero byte.
         let bytes = std::fs::read(&journal).unwrap();
         let end = bytes.iter().rposition(|&byte| byte != 0).unwrap();
         std::fs::write(&journal, &bytes[..end - 100]).unwrap();
@@ -307,7 +308,7 @@ mod tests {
         assert!(StorageEngine::open(killed.path(), 1 << 20).unwrap().get(&[9]).unwrap().is_some());
     }
 
-    /// Each file of a new database in turn is the last that a kill let through, when it was made and when it was wiped.
+    /// Simulates a kill during creation and during a wipe, with each of the database's files missing in turn.
     #[test]
     fn a_disk_that_was_half_made_or_half_wiped_is_made_anew() {
         let made = tempfile::tempdir().unwrap();

@@ -15,32 +15,30 @@ use super::socket::LinkSocket;
 use crate::Identity;
 use crate::tls::Handshakes;
 
-/// Bytes of one stream that may be on their way without being read.
+/// The flow control window of a stream, and the size of each datagram buffer, in bytes.
 const STREAM_WINDOW: u32 = 256 << 10;
 
-/// Bytes of one connection that may be on their way without being read, and unread datagrams.
+/// The flow control window of a connection, in bytes.
 const CONNECTION_WINDOW: u32 = 512 << 10;
 
-/// The round trip that is assumed before one is measured: a lost first packet is sent again after three.
+/// The initial RTT estimate. A lost first packet is retransmitted after three times this.
 const FIRST_ROUND_TRIP: Duration = Duration::from_millis(100);
 
-/// A connection whose other side is silent for so long is dead.
+/// The QUIC idle timeout.
 const SILENCE: Duration = Duration::from_secs(15);
 
-/// How often an unused connection shows that it lives.
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
-/// Bytes of a packet between peers of one machine, at most. A long one costs hardly more than a short one.
+/// Maximum packet size over loopback, where a large packet costs hardly more than a small one.
 pub(super) const NEAR_PACKET: u16 = 16 << 10;
 
-/// How a peer dials and accepts.
+/// A peer's QUIC configurations, for loopback and for remote addresses.
 #[derive(Clone)]
 pub(crate) struct Transport {
     near: Ends,
     far: Ends,
 }
 
-/// The two ends of a connection.
 #[derive(Clone)]
 struct Ends {
     client: ClientConfig,
@@ -48,13 +46,12 @@ struct Ends {
 }
 
 impl Transport {
-    /// For connections between peers that prove these keys.
     pub fn new(handshakes: &Handshakes) -> Self {
         let mut packets = MtuDiscoveryConfig::default();
-        // A single long packet finds out whether such ones arrive: to try many would take short runs long.
+        // MTU discovery sends a single large probe, because a full search would slow down short runs.
         packets.upper_bound(NEAR_PACKET).minimum_change(NEAR_PACKET / 2);
         let mut near = limits();
-        // Several long packets are more than the system takes at once.
+        // A batch of several large packets would exceed the operating system's limit for one send.
         near.mtu_discovery_config(Some(packets)).enable_segmentation_offload(false);
         Self { near: Ends::new(handshakes, near), far: Ends::new(handshakes, limits()) }
     }
@@ -63,12 +60,12 @@ impl Transport {
         if other.ip().is_loopback() { &self.near } else { &self.far }
     }
 
-    /// For dialling an address.
+    /// Returns the configuration for dialling `to`.
     pub fn client(&self, to: SocketAddr) -> ClientConfig {
         self.with(to).client.clone()
     }
 
-    /// For accepting who comes from an address.
+    /// Returns the configuration for accepting a connection from `from`.
     pub fn server(&self, from: SocketAddr) -> Arc<ServerConfig> {
         Arc::clone(&self.with(from).server)
     }
@@ -85,7 +82,6 @@ impl Ends {
     }
 }
 
-/// The limits of a connection.
 fn limits() -> TransportConfig {
     let mut limits = TransportConfig::default();
     limits
@@ -102,10 +98,10 @@ fn limits() -> TransportConfig {
     limits
 }
 
-/// The socket of an endpoint, which is closed when nothing holds it any more.
+/// A weak reference to an endpoint's socket, which is closed when its last strong reference is dropped.
 pub(crate) type Socket = Weak<dyn AsyncUdpSocket>;
 
-/// An endpoint on this socket.
+/// Opens an endpoint on `socket`.
 pub(crate) fn open(socket: UdpSocket, identity: &Identity, transport: &Transport) -> io::Result<(Endpoint, Socket)> {
     let mut config = EndpointConfig::new(Arc::new(ResetKey::of(identity)));
     config.cid_generator(|| Box::new(ConnectionIds));
@@ -116,9 +112,8 @@ pub(crate) fn open(socket: UdpSocket, identity: &Identity, transport: &Transport
     Ok((Endpoint::new_with_abstract_socket(config, Some(server), socket, Arc::new(quinn::TokioRuntime))?, weak))
 }
 
-/// What stateless resets (RFC 9000, section 10.3) are made with. It is the same in every life of a peer, so
-/// that one which was killed and is back on its port tells others at their first packet that their
-/// connection is gone, rather than let them wait for an answer.
+/// The key for stateless resets (RFC 9000, section 10.3). All incarnations of a peer have the same one, so a peer that
+/// restarts on its old port resets stale connections at their first packet, instead of letting them time out.
 struct ResetKey([u8; 32]);
 
 impl ResetKey {
@@ -127,17 +122,16 @@ impl ResetKey {
     }
 }
 
-/// Random connection ids. Those that quinn makes by itself can be told from those of an earlier life, and
-/// packets with such an id are dropped without a reset.
+/// Generates random connection ids. With its default generator, quinn recognizes the ids of an earlier incarnation as
+/// invalid, and drops their packets without a reset.
 struct ConnectionIds;
 
-/// Bytes of a connection id.
 const ID_BYTES: usize = 8;
 
 impl ConnectionIdGenerator for ConnectionIds {
     fn generate_cid(&mut self) -> ConnectionId {
         let mut id = [0; ID_BYTES];
-        // Without randomness there would be no key of this peer, and no handshake.
+        // Unlikely: without randomness, key generation and the handshake would fail too.
         if let Err(error) = getrandom::fill(&mut id) {
             tracing::error!(%error, "no randomness for a connection id");
         }
@@ -164,7 +158,7 @@ impl HmacKey for ResetKey {
     }
 
     fn verify(&self, data: &[u8], signature: &[u8]) -> Result<(), CryptoError> {
-        // Comparing hashes takes as long whatever they are.
+        // Hashes compare in constant time.
         let claimed = <[u8; blake3::OUT_LEN]>::try_from(signature).map_err(|_| CryptoError)?;
         if blake3::keyed_hash(&self.0, data) == claimed { Ok(()) } else { Err(CryptoError) }
     }

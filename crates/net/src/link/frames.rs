@@ -4,32 +4,30 @@ use bytes::{Buf as _, Bytes, BytesMut};
 
 use crate::frame::FrameError;
 
-/// Bytes of a frame's length.
+/// The size of a frame's length prefix.
 const PREFIX: usize = 4;
 
-/// What has arrived of a stream and is not taken yet: less than one frame, beside what was pushed last.
+/// The received bytes of a stream that have not been consumed: less than one frame, plus the chunks pushed last.
 pub(super) struct Frames {
     rest: BytesMut,
-    /// The most bytes of a frame.
+    /// Maximum frame size, in bytes.
     limit: usize,
 }
 
 impl Frames {
-    /// Nothing has arrived; no frame may have more than `limit` bytes.
     pub fn new(limit: usize) -> Self {
         Self { rest: BytesMut::new(), limit }
     }
 
-    /// Is everything taken?
     pub fn is_empty(&self) -> bool {
         self.rest.is_empty()
     }
 
-    /// More has arrived. Takes as much memory as that: announcing much costs the announcer as much.
+    /// Appends received chunks. Memory grows with the bytes received, never with an announced length.
     pub fn push(&mut self, chunks: &mut [Bytes]) {
         let more = chunks.iter().map(Bytes::len).sum();
         if self.rest.is_empty() {
-            // Idle streams are many, and hold nothing.
+            // Allocates only as much as needed, because there are many idle streams.
             self.rest = BytesMut::with_capacity(more);
         } else {
             self.rest.reserve(more);
@@ -37,7 +35,7 @@ impl Frames {
         chunks.iter_mut().for_each(|chunk| self.rest.extend_from_slice(&std::mem::take(chunk)));
     }
 
-    /// The next whole frame, without its length.
+    /// Returns the next complete frame, without its length prefix.
     pub fn next(&mut self) -> Result<Option<Bytes>, FrameError> {
         let Some(prefix) = self.rest.first_chunk::<PREFIX>() else { return Ok(None) };
         let bytes = u32::from_be_bytes(*prefix) as usize;
@@ -52,10 +50,10 @@ impl Frames {
     }
 }
 
-/// For the fuzzer: cuts whatever comes into frames, in two pieces, and keeps no more than came.
+/// Fuzz target: splits `bytes` into frames, fed in two chunks.
 ///
 /// # Panics
-/// When bytes vanish or appear.
+/// When the frames and the remainder do not add up to the input's length.
 pub(crate) fn fuzz_stream(bytes: &[u8]) {
     let mut frames = Frames::new(1_024);
     let cut = bytes.first().map_or(0, |&first| usize::from(first).min(bytes.len()));

@@ -2,9 +2,8 @@
 //! closed when idle, and reopened after a failure.
 //!
 //! Each side has one stream, which starts with a hello, and sends datagrams for messages that may be lost. At most
-//! [`MAX_QUEUED`] messages are queued for a link; newer ones are dropped (tail drop, traced as "too much waits before
-//! the link"). A reader stops reading while the peer's inbox is full, so that the sender's queue fills: this is the
-//! back-pressure.
+//! [`MAX_QUEUED`] messages are queued for a link; newer ones are dropped (tail drop, traced as "link queue full"). A
+//! reader stops reading while the peer's inbox is full, so that the sender's queue fills: this is the back-pressure.
 
 mod endpoint;
 mod frames;
@@ -44,47 +43,47 @@ pub(crate) use frames::fuzz_stream;
 use refusal::{Refusal, RefusalLog};
 use slot::Slot;
 
-/// Messages that wait for one link, at most.
+/// Maximum number of messages queued for one link.
 pub const MAX_QUEUED: usize = 1_024;
 
-/// Messages that wait for one peer's protocol, at most.
+/// Maximum number of messages queued for one peer's protocol.
 pub const MAX_INBOX: usize = 1_024;
 
-/// Why a message is dropped for which its link has no room.
+/// The drop reason when a link's queue is full.
 pub(crate) const QUEUE_FULL: &str = "link queue full";
 
-/// Why a message is dropped for which the receiver has no room.
+/// The drop reason when the receiver's inbox is full.
 pub(crate) const INBOX_FULL: &str = "receiver queue full";
 
-/// Links of one peer, at most.
+/// Maximum number of links of one peer.
 pub const MAX_LINKS: usize = 4_096;
 
-/// How long a message waits for a link that cannot be made before it is dropped.
+/// How long a message waits for an unreachable peer before it is dropped.
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 
-/// A connection over which nothing went for so long is closed.
+/// A connection that has carried no message for this long is closed.
 pub(crate) const REST: Duration = Duration::from_secs(20);
 
-/// How long a handshake or a dial may take.
+/// The timeout of a handshake or a dial.
 pub(crate) const HANDSHAKE: Duration = Duration::from_secs(3);
 
-/// Records that this side remembers to have sent over one link; beyond that it forgets them all.
+/// Maximum number of records that a link remembers having sent. At the limit it forgets them all.
 const MAX_TOLD: usize = 4_096;
 
-/// Why a connection is closed, as the other side sees it. [`Refusal`] has further codes.
+/// The application error code with which a connection is closed. [`Refusal`] has further codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(crate) enum Goodbye {
-    /// The peer stops.
+    /// The peer is stopping.
     Leaving = 0,
-    /// Nothing went over it for [`REST`].
+    /// The connection was idle for [`REST`].
     Resting = 1,
-    /// Another connection between the two took its place.
+    /// Another connection between the same peers replaced it.
     Replaced = 2,
-    /// The other side sent bytes that are no frame, or no message.
+    /// The other side sent an invalid frame or message.
     Misbehaved = 3,
-    /// The other side speaks another protocol.
+    /// The other side runs another protocol.
     OtherProtocol = 4,
-    /// The other side is no member any more.
+    /// The other side is no longer a member.
     Expelled = 5,
 }
 
@@ -98,34 +97,33 @@ impl Goodbye {
 #[derive(Debug)]
 pub(crate) struct Outgoing {
     pub to: PeerId,
-    /// The whole frame, with its length.
+    /// The whole frame, with its length prefix.
     pub frame: Bytes,
-    /// It may travel as a datagram.
+    /// Whether it may be sent as a datagram.
     pub may_be_lost: bool,
-    /// The event of its sending.
+    /// Its `Sent` event.
     pub sent: Option<EventId>,
     /// The kind of message.
     pub name: &'static str,
-    /// Length of its body.
+    /// The length of its body.
     pub bytes: usize,
-    /// When it was sent.
+    /// The time at which the protocol sent it.
     pub at: Instant,
 }
 
-/// What the links tell the peer.
+/// An input from the links to the peer.
 #[derive(Debug)]
 pub(crate) enum Input {
-    /// A message arrived.
     Message { from: PeerId, cause: Option<EventId>, body: Bytes },
     /// A link came up or went down.
     Link { peer: PeerId, link: Link },
 }
 
-/// The links of one life of a peer.
+/// The links of one incarnation of a peer.
 #[derive(Clone)]
 pub(crate) struct Links(Rc<Inner>);
 
-/// What all parts of the links share.
+/// The state that the readers and writers of all links share.
 struct Inner {
     me: PeerId,
     endpoint: quinn::Endpoint,
@@ -137,35 +135,34 @@ struct Inner {
     body_limit: usize,
     inbox: Queue<Input>,
     emitter: TraceEmitter,
-    /// Dials of this process that may be under way at once.
+    /// Limits the number of concurrent dials in this process.
     dials: Arc<Semaphore>,
     clock: RefCell<RunClock>,
     links: RefCell<BTreeMap<PeerId, Entry>>,
     closed: Cell<bool>,
-    /// Does this peer tell others its own record, with the first message of each connection?
+    /// Whether this peer piggybacks its own record on the first message of each connection.
     introduces: Cell<bool>,
-    /// Messages that waited when somebody looked last.
+    /// The number of queued messages at the last measurement.
     waiting: Cell<usize>,
     /// When a peer of another version was last reported.
     warned_at: Cell<Option<tokio::time::Instant>>,
     refused: RefusalLog,
-    /// Where calls go, if the application takes any.
+    /// The channel for incoming calls, if the application accepts any.
     calls: RefCell<Option<mpsc::Sender<Call>>>,
 }
 
-/// One link.
+/// The state of one link.
 struct Entry {
-    /// Messages that wait for it.
     queue: Queue<Outgoing>,
     slot: Rc<Slot>,
     writer: AbortHandle,
-    /// The records (peer, sequence number) that went over it.
+    /// The records already sent over this link, by peer and sequence number.
     told: BTreeSet<(PeerId, u64)>,
-    /// Has this peer told its own record over it?
+    /// Whether this peer has sent its own record over this link.
     introduced: bool,
 }
 
-/// What links are made of.
+/// The arguments of `Links::bind`.
 pub(crate) struct Setup {
     pub identity: Identity,
     pub trust: Trust,
@@ -178,7 +175,6 @@ pub(crate) struct Setup {
     pub dials: Arc<Semaphore>,
 }
 
-/// Why there are no links.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum LinkError {
     #[error("cannot open a UDP socket on {listen}: {source}")]
@@ -188,8 +184,7 @@ pub(crate) enum LinkError {
 }
 
 impl Links {
-    /// Opens the peer's socket. Must run within a `LocalSet`. Nothing is accepted before
-    /// [`Links::open`].
+    /// Opens the peer's socket. Must run within a `LocalSet`. No connection is accepted before [`Links::open`].
     pub fn bind(setup: Setup) -> Result<Self, LinkError> {
         let Setup { identity, trust, book, hello, body_limit, listen, inbox, emitter, dials } = setup;
         let transport = Transport::new(&Handshakes::new(&identity, &trust)?);
@@ -219,29 +214,28 @@ impl Links {
         })))
     }
 
-    /// Where the peer can be reached.
     pub fn address(&self) -> std::io::Result<SocketAddr> {
         self.0.endpoint.local_addr()
     }
 
-    /// For dialling the tracker from the peer's own socket.
+    /// Returns the endpoint and its configuration, for dialling the tracker from the peer's own socket.
     pub fn endpoint(&self) -> (&quinn::Endpoint, &Transport) {
         (&self.0.endpoint, &self.0.transport)
     }
 
-    /// Begins to accept connections, in the run of this clock.
+    /// Sets the run's clock and starts accepting connections.
     pub fn open(&self, clock: RunClock) {
         *self.0.clock.borrow_mut() = clock;
         tokio::task::spawn_local(reader::accept(Rc::clone(&self.0)));
     }
 
-    /// From now on this peer tells others its record itself, as no tracker does.
+    /// Makes this peer send its own record to other peers, because there is no tracker to do so.
     pub fn introduce(&self, record: PeerRecord) {
         self.0.book.learn(record, Origin::Peer);
         self.0.introduces.set(true);
     }
 
-    /// Dials `peer` at once and whenever there is no connection to it, and never lets one rest.
+    /// Keeps a connection to `peer` open: dials at once, redials after a loss, and never closes it as idle.
     pub fn keep(&self, peer: PeerId) {
         if let Some(slot) = Inner::slot_or_new(&self.0, peer) {
             slot.kept.set(true);
@@ -249,7 +243,6 @@ impl Links {
         }
     }
 
-    /// The connection to `peer`, if there is one.
     pub fn connection(&self, peer: PeerId) -> Option<quinn::Connection> {
         Some(self.0.slot(peer)?.current()?.connection.clone())
     }
@@ -266,7 +259,7 @@ impl Links {
         }
     }
 
-    /// Ends the link to a peer that is no member any more; what waits for it is dropped.
+    /// Closes the link to a peer that is no longer a member, and drops its queued messages.
     pub fn expel(&self, peer: PeerId) {
         self.0.book.forget(peer);
         let Some(entry) = self.0.links.borrow_mut().remove(&peer) else { return };
@@ -278,17 +271,17 @@ impl Links {
         }
     }
 
-    /// Why the last connection with `peer` was refused, if no message has come from it since.
+    /// Returns why the last connection with `peer` was refused, if no message has come from it since.
     pub fn refusal(&self, peer: PeerId) -> Option<Refusal> {
         self.0.slot(peer)?.refusal.get()
     }
 
-    /// The refused connection attempts of other peers, by reason.
+    /// Returns the number of refused incoming connections, by reason.
     pub fn refused(&self) -> BTreeMap<Refusal, u64> {
         self.0.refused.counts()
     }
 
-    /// The frame of a message to `to`, with the records of those whom it mentions that `to` may lack.
+    /// Encodes the frame of a message to `to`, with those records of the mentioned peers that `to` may lack.
     pub fn frame(&self, to: PeerId, cause: Option<EventId>, mentions: &[PeerId], body: &[u8]) -> Bytes {
         let mut links = self.0.links.borrow_mut();
         let mut entry = links.get_mut(&to);
@@ -307,7 +300,7 @@ impl Links {
         encode_message(cause, records.iter().map(Rc::as_ref), body).into()
     }
 
-    /// Puts a message into its link's queue, or drops it.
+    /// Queues a message on its link, or drops it if there is no room.
     pub fn send(&self, message: Outgoing) {
         let to = message.to;
         let mut links = self.0.links.borrow_mut();
@@ -325,7 +318,7 @@ impl Links {
         }
     }
 
-    /// Traces how many messages wait for all links together, when that has changed.
+    /// Traces the total length of all link queues, if it has changed.
     pub fn measure(&self) {
         let links = self.0.links.borrow();
         let waiting = links.values().map(|entry| entry.queue.len()).sum();
@@ -337,7 +330,7 @@ impl Links {
         }
     }
 
-    /// The peer sent a body that is no message: disconnects it.
+    /// Disconnects a peer that sent an undecodable message.
     pub fn misbehaved(&self, peer: PeerId, why: &str) {
         let connection = self.0.slot(peer).and_then(|slot| slot.current());
         if let Some(current) = connection {
@@ -345,7 +338,7 @@ impl Links {
         }
     }
 
-    /// Closes all connections and the socket, and says goodbye.
+    /// Closes all connections, notifying their peers, and the endpoint.
     pub fn close(&self) {
         self.0.closed.set(true);
         self.0.inbox.close();
@@ -355,18 +348,18 @@ impl Links {
         self.0.endpoint.close((Goodbye::Leaving as u32).into(), b"leaving");
     }
 
-    /// Has [`Links::close`] been called?
+    /// Whether [`Links::close`] has been called.
     pub fn are_closed(&self) -> bool {
         self.0.closed.get()
     }
 
-    /// Waits until the goodbyes are sent.
+    /// Waits briefly until the close notifications have been sent.
     pub async fn closed(&self) {
         let _ = tokio::time::timeout(Duration::from_millis(200), self.0.endpoint.wait_idle()).await;
     }
 
-    /// Says goodbye and waits until the socket is closed, so that another can be opened on its port; not for
-    /// ever, as connections to those who do not answer linger.
+    /// Closes the links and waits until the socket's port is free again. The wait is bounded, because connections to
+    /// unresponsive peers linger.
     pub async fn gone(self) {
         self.close();
         self.closed().await;
@@ -380,7 +373,7 @@ impl Links {
         }
     }
 
-    /// Of each link: to whom, is there a connection, and how many messages wait.
+    /// Returns each link's peer, whether it is connected, and its queue length.
     pub fn states(&self) -> Vec<(PeerId, bool, usize)> {
         let links = self.0.links.borrow();
         links.iter().map(|(&peer, entry)| (peer, entry.slot.current().is_some(), entry.queue.len())).collect()
@@ -388,7 +381,7 @@ impl Links {
 }
 
 impl Inner {
-    /// A new link with its writer.
+    /// Creates a link and spawns its writer.
     fn entry(inner: &Rc<Self>, remote: PeerId) -> Entry {
         let (queue, slot) = (Queue::new(MAX_QUEUED), Rc::new(Slot::default()));
         let writer = writer::run(Rc::clone(inner), remote, queue.clone(), Rc::clone(&slot));
@@ -396,12 +389,11 @@ impl Inner {
         Entry { queue, slot, writer, told: BTreeSet::new(), introduced: false }
     }
 
-    /// The slot of the link to `remote`, if there is one.
     fn slot(&self, remote: PeerId) -> Option<Rc<Slot>> {
         self.links.borrow().get(&remote).map(|entry| Rc::clone(&entry.slot))
     }
 
-    /// The slot of the link to `remote`, made if need be; none when there are too many.
+    /// Returns the slot of the link to `remote`, creating the link if necessary. Returns `None` if there are too many.
     fn slot_or_new(inner: &Rc<Self>, remote: PeerId) -> Option<Rc<Slot>> {
         let mut links = inner.links.borrow_mut();
         if !links.contains_key(&remote) && links.len() < MAX_LINKS {
@@ -410,14 +402,14 @@ impl Inner {
         links.get(&remote).map(|entry| Rc::clone(&entry.slot))
     }
 
-    /// Notes that a connection with `remote` was refused, and logs it unless that is known.
+    /// Records that a connection with `remote` was refused, and logs it if the reason is new.
     fn note_refusal(&self, remote: PeerId, address: SocketAddr, refusal: Refusal) {
         if self.slot(remote).is_some_and(|slot| slot.refusal.replace(Some(refusal)) != Some(refusal)) {
             tracing::info!("cannot connect to {address}: {refusal}");
         }
     }
 
-    /// A new connection: what it was told before may be lost with the one before.
+    /// Forgets which records `remote` was sent, because they may have been lost with the previous connection.
     fn forget_told(&self, remote: PeerId) {
         if let Some(entry) = self.links.borrow_mut().get_mut(&remote) {
             entry.told.clear();
@@ -425,7 +417,7 @@ impl Inner {
         }
     }
 
-    /// Takes records that came with a message.
+    /// Stores the records that were piggybacked on a message.
     fn learn(&self, records: Vec<PeerRecord>) {
         for record in records {
             if record.id() != self.me && self.trust.allows(&record.key()) {
@@ -434,12 +426,11 @@ impl Inner {
         }
     }
 
-    /// Counts and traces a message that is not delivered.
     fn dropped(&self, message: &Outgoing, why: &str) {
         drop_message(&self.emitter, *self.clock.borrow(), message, why);
     }
 
-    /// Counts and traces bytes that no correct peer sends, and disconnects who sent them.
+    /// Counts and traces a protocol violation, and disconnects the sender.
     fn bad_frame(&self, from: PeerId, connection: &quinn::Connection, why: &str) {
         self.emitter.count(|counts| counts.bad_frames += 1);
         let now = self.clock.borrow().now();
@@ -452,7 +443,7 @@ impl Inner {
     }
 }
 
-/// Counts and traces a message that is not delivered.
+/// Counts and traces a dropped message.
 pub(crate) fn drop_message(emitter: &TraceEmitter, clock: RunClock, message: &Outgoing, why: &str) {
     emitter.count(|counts| counts.dropped += 1);
     emitter.event(clock.now(), Kind::Dropped, |event| {

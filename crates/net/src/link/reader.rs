@@ -18,19 +18,18 @@ use crate::frame::{Frame, FrameError, Hello, PROTOCOL_VERSIONS, VERSION, encode_
 use crate::tls::remote_key;
 use crate::{Call, PeerKey};
 
-/// How long a connection that another has replaced stays open for what is on its way.
+/// How long a replaced connection stays open for data in flight.
 const GRACE: Duration = Duration::from_millis(500);
 
-/// A connection whose pass holds for longer is looked at again after so long.
+/// A connection whose capability chain lasts longer than this is closed after this time, so that it is checked again.
 const LONGEST_SLEEP: Duration = Duration::from_secs(30 * 24 * 60 * 60);
 
-/// The least time between two warnings about peers of other versions.
+/// Minimum interval between two warnings about peers of other versions.
 const WARN_EVERY: Duration = Duration::from_secs(60);
 
-/// Pieces of a stream that are read at once.
+/// Number of stream chunks that are read at once.
 const CHUNKS: usize = 64;
 
-/// Why a connection does not come about.
 #[derive(Debug, thiserror::Error)]
 pub(super) enum EstablishError {
     #[error("cannot dial: {0}")]
@@ -54,12 +53,12 @@ pub(super) enum EstablishError {
 }
 
 impl EstablishError {
-    /// The refusal that the TLS handshake or the other side ended the connection with.
+    /// Returns the refusal with which the TLS handshake or the other side ended the connection.
     pub(super) fn refusal(&self) -> Option<Refusal> {
         if let Self::Lost(error) = self { Refusal::of(error) } else { None }
     }
 
-    /// This side's refusal of the other's capability chain.
+    /// Returns this side's refusal of the other side's capability chain.
     fn own_refusal(&self) -> Option<Refusal> {
         match self {
             Self::Pass(error) => Some(error.into()),
@@ -69,15 +68,15 @@ impl EstablishError {
     }
 }
 
-/// Why reading a stream ended.
+/// The reason that reading a connection ended.
 enum End {
-    /// The other side finished it, in order.
+    /// The other side finished its stream cleanly.
     Finished,
-    /// The connection is gone.
+    /// The connection was closed or lost.
     Lost,
     /// The other side is in a closed network, and this one has no capability chain.
     NotInvited,
-    /// What came is no frame.
+    /// An invalid frame arrived.
     Bad(FrameError),
 }
 
@@ -91,7 +90,7 @@ pub(super) async fn accept(inner: Rc<Inner>) {
         let from = incoming.remote_address();
         let (inner, limits) = (Rc::clone(&inner), inner.transport.server(from));
         tokio::task::spawn_local(async move {
-            // Who fails here has proved nothing: no more than a note for whoever looks for it.
+            // A remote that fails here is unauthenticated, so most failures are only logged at debug level.
             let connected = async { Ok::<_, EstablishError>(incoming.accept_with(limits)?.await?) };
             let established = match timeout(HANDSHAKE, connected).await {
                 Ok(Ok(connection)) => establish(&inner, connection, None).await,
@@ -108,8 +107,8 @@ pub(super) async fn accept(inner: Rc<Inner>) {
     }
 }
 
-/// Exchanges hellos on a new connection, offers it to its link, and begins to read. `dialled` says whom
-/// this side dialled; without, the other side dialled.
+/// Exchanges hellos on a new connection, offers it to its link, and starts reading. `dialled` is the peer that this
+/// side dialled, or `None` for an incoming connection.
 pub(super) async fn establish(
     inner: &Rc<Inner>,
     connection: Connection,
@@ -166,8 +165,8 @@ pub(super) async fn establish(
     let before = slot.current();
     if slot.offer(&established, inner.me, remote) {
         inner.forget_told(remote);
-        // What the other side sent before its reboot is no longer wanted; a connection that lost against
-        // a simultaneous one is read to its end instead.
+        // Messages from before the other side's reboot are stale. In contrast, a connection that lost to a
+        // simultaneous one is read to its end.
         if let Some(before) = before.filter(|before| before.boot < hello.boot) {
             Goodbye::Replaced.close(&before.connection, "rebooted");
         }
@@ -178,7 +177,8 @@ pub(super) async fn establish(
     Ok(())
 }
 
-/// Says hello and hears one, and in a closed network passes are shown: the last value says for how long the other's holds.
+/// Exchanges hellos and, in a closed network, capability chains. The last result is the time until the remote's chain
+/// expires.
 async fn exchange(
     inner: &Inner,
     connection: &Connection,
@@ -213,7 +213,7 @@ async fn exchange(
     Ok((sender, receiver, hello, Some(stay)))
 }
 
-/// Ends a connection when the other side's pass does.
+/// Closes a connection when the other side's capability chain expires.
 async fn expire(link: &Established, stay: Option<Duration>) -> End {
     match stay {
         Some(stay) => sleep(stay.min(LONGEST_SLEEP)).await,
@@ -241,7 +241,7 @@ async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: R
     };
     match end {
         End::Bad(error) => inner.bad_frame(remote, &link.connection, &error.to_string()),
-        // The other side uses another connection. What is still on its way to it may arrive.
+        // The other side has switched to another connection. Data still in flight to it may yet arrive.
         End::Finished => {
             slot.lose(&link);
             let _ = timeout(GRACE, link.connection.closed()).await;
@@ -290,7 +290,7 @@ async fn read_stream(inner: &Inner, remote: PeerId, slot: &Slot, link: &Establis
                 Err(error) => Err(error),
             };
             match message {
-                // Waiting here is the back-pressure: what is not read, the other side may not send.
+                // Waiting here applies back-pressure: flow control stops the sender while the stream is not read.
                 Ok(message) => {
                     slot.refusal.set(None);
                     inner.inbox.put(message).await;
@@ -324,7 +324,7 @@ async fn read_datagrams(inner: &Inner, remote: PeerId, slot: &Slot, link: &Estab
     }
 }
 
-/// Passes the other side's [calls](crate::Call) to the application. One that it has no room for is dropped.
+/// Passes the other side's [calls](crate::Call) to the application, and drops those for which it has no room.
 async fn accept_calls(inner: &Inner, remote: PeerId, link: &Established) -> End {
     while let Ok((response, mut request)) = link.connection.accept_bi().await {
         let request = timeout(HANDSHAKE, request.read_to_end(Call::MAX_REQUEST_BYTES)).await;
@@ -335,7 +335,7 @@ async fn accept_calls(inner: &Inner, remote: PeerId, link: &Established) -> End 
     End::Lost
 }
 
-/// Takes a message's frame apart and learns the records in it.
+/// Decodes a message frame and stores its piggybacked records.
 fn open_frame(inner: &Inner, remote: PeerId, bytes: &Bytes) -> Result<Input, FrameError> {
     match Frame::decode(bytes, inner.body_limit)? {
         Frame::Message { cause, records, body } => {
@@ -346,7 +346,7 @@ fn open_frame(inner: &Inner, remote: PeerId, bytes: &Bytes) -> Result<Input, Fra
     }
 }
 
-/// Reads a frame without its length; `None` at the stream's end. Never allocates more than `limit`.
+/// Reads a frame and strips its length prefix. Returns `None` at the stream's end. Never allocates more than `limit`.
 async fn read_frame(stream: &mut RecvStream, limit: usize) -> Result<Option<Vec<u8>>, End> {
     let mut length = [0; 4];
     match stream.read_exact(&mut length).await {

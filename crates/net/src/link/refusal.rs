@@ -11,7 +11,7 @@ use tokio::time::Instant;
 
 use crate::{CapabilityError, PeerKey};
 
-/// The least time between two log entries for one reason: refused peers dial again and again.
+/// Minimum interval between two log entries for one reason, because refused peers keep redialling.
 const LOG_EVERY: Duration = Duration::from_secs(60);
 
 /// Why one peer refuses a connection with another. The values are QUIC application error codes.
@@ -52,7 +52,7 @@ impl Refusal {
         (Self::WrongKey, "wrong_key"),
     ];
 
-    /// Its name in JSON and metrics.
+    /// Returns the name used in JSON and metrics.
     #[must_use]
     pub fn name(self) -> &'static str {
         Self::NAMES.iter().find(|(refusal, _)| *refusal == self).map_or("", |(_, name)| name)
@@ -62,7 +62,7 @@ impl Refusal {
         connection.close((self as u32).into(), self.name().as_bytes());
     }
 
-    /// The refusal that ended a connection or a TLS handshake, whichever side ended it.
+    /// Returns the refusal that ended a connection or a TLS handshake, whichever side ended it.
     pub(super) fn of(error: &ConnectionError) -> Option<Self> {
         let code = match error {
             ConnectionError::ApplicationClosed(closed) => {
@@ -90,7 +90,7 @@ impl From<&CapabilityError> for Refusal {
     }
 }
 
-/// The connection attempts of other peers that failed here: for each reason their number, and its last log entry.
+/// For each reason, the number of refused incoming connections and the time of the last log entry.
 #[derive(Default)]
 pub(super) struct RefusalLog(RefCell<BTreeMap<Refusal, (u64, Option<Instant>)>>);
 

@@ -9,32 +9,31 @@ use tokio::sync::Notify;
 /// A connection whose two hellos have been exchanged.
 pub(super) struct Established {
     pub connection: quinn::Connection,
-    /// Which of the two peers dialled.
     pub dialler: PeerId,
-    /// The other side's boot: see [`crate::frame::Hello::boot`].
+    /// The other side's boot number: see [`crate::frame::Hello::boot`].
     pub boot: u64,
     /// This side's stream, until the writer takes it.
     pub stream: RefCell<Option<quinn::SendStream>>,
-    /// When something last went over it.
+    /// The time of the last message in either direction.
     pub used: Cell<tokio::time::Instant>,
     /// The number of UDP datagrams received, as of the last check for idleness.
     pub received: Cell<u64>,
 }
 
 impl Established {
-    /// Something goes over it now.
+    /// Marks the connection as used now.
     pub fn touch(&self) {
         self.used.set(tokio::time::Instant::now());
     }
 }
 
-/// The place of a link's connection.
+/// Holds a link's current connection.
 #[derive(Default)]
 pub(super) struct Slot {
     current: RefCell<Option<Rc<Established>>>,
-    /// Told when another connection takes the place, or none.
+    /// Notified when the connection is replaced or lost.
     pub changed: Notify,
-    /// Shall there always be a connection?
+    /// Whether the link must always have a connection.
     pub kept: Cell<bool>,
     /// Why the last connection was refused, if no message has come since.
     pub refusal: Cell<Option<super::Refusal>>,
@@ -42,18 +41,17 @@ pub(super) struct Slot {
 }
 
 impl Slot {
-    /// The connection in use, unless it is closed.
+    /// Returns the current connection, unless it is closed.
     pub fn current(&self) -> Option<Rc<Established>> {
         self.current.borrow().as_ref().filter(|current| current.connection.close_reason().is_none()).cloned()
     }
 
-    /// Is this the connection in use?
+    /// Whether `candidate` is the current connection.
     pub fn uses(&self, candidate: &Rc<Established>) -> bool {
         self.current.borrow().as_ref().is_some_and(|current| Rc::ptr_eq(current, candidate))
     }
 
-    /// Offers a connection; says whether it is now the one in use. Both sides of two connections decide
-    /// alike.
+    /// Offers a connection and returns whether it became the current one. Both peers make the same choice.
     pub fn offer(&self, offered: &Rc<Established>, me: PeerId, remote: PeerId) -> bool {
         let keeps = self.current().is_some_and(|current| {
             let boots = (current.boot, offered.boot);
@@ -66,7 +64,7 @@ impl Slot {
         !keeps
     }
 
-    /// Gives a connection up; says whether it was the one in use.
+    /// Gives up a connection and returns whether it was the current one.
     pub fn lose(&self, lost: &Rc<Established>) -> bool {
         let uses = self.uses(lost);
         if uses {
@@ -76,15 +74,15 @@ impl Slot {
         uses
     }
 
-    /// Is this state of the link news to the protocol?
+    /// Records the link's state and returns whether it differs from the one last reported to the protocol.
     pub fn hint(&self, link: Link) -> bool {
         self.hinted.replace(Some(link)) != Some(link)
     }
 }
 
-/// Does a new connection replace one that seems to work? Yes if the other side has rebooted since; if the
-/// same side dialled both, for then it has given up the first; and of two dialled at once, that of the
-/// peer with the smaller id is kept.
+/// Whether a new connection replaces one that seems to work. Each pair is (current, new). It does if the other side has
+/// rebooted since, or if the same side dialled both and so has abandoned the first. After a simultaneous open, the
+/// connection dialled by the peer with the smaller id wins.
 fn replaces(boots: (u64, u64), diallers: (PeerId, PeerId), smaller: PeerId) -> bool {
     if boots.0 != boots.1 {
         return boots.1 > boots.0;
@@ -101,7 +99,7 @@ mod tests {
 
     #[test]
     fn of_two_simultaneous_connections_both_sides_keep_the_same() {
-        // Whichever of the two a side sees first, it ends with that of the smaller id.
+        // In either order of arrival, the connection dialled by the smaller id wins.
         assert!(replaces((5, 5), (LARGE, SMALL), SMALL));
         assert!(!replaces((5, 5), (SMALL, LARGE), SMALL));
     }

@@ -19,15 +19,14 @@ use tokio::io::unix::AsyncFd;
 
 use super::endpoint::NEAR_PACKET;
 
-/// No UDP packet is as long.
+/// An upper bound on the size of a UDP packet.
 const MAX_PACKET: usize = 64 << 10;
 
-/// The UDP socket under the links.
 #[derive(Debug)]
 pub(super) struct LinkSocket {
     io: AsyncFd<UdpSocket>,
     state: UdpSocketState,
-    /// The last packet found no room.
+    /// Whether the last send found the send buffer full.
     is_full: AtomicBool,
 }
 
@@ -38,7 +37,7 @@ impl LinkSocket {
     }
 }
 
-/// A socket whose task is woken when it is ready for this, and for nothing else.
+/// Registers a socket with the reactor for `interest` only.
 #[expect(deprecated, reason = "what takes its place is unsafe, for handles that change; this one stays the same")]
 fn watched(socket: UdpSocket, interest: Interest) -> io::Result<AsyncFd<UdpSocket>> {
     AsyncFd::with_interest(socket, interest)
@@ -91,16 +90,16 @@ impl AsyncUdpSocket for LinkSocket {
     }
 
     fn max_receive_segments(&self) -> usize {
-        // Packets that come as one are together no longer than one can be.
+        // Packets coalesced by GRO are together no larger than one UDP packet.
         self.state.gro_segments().min((MAX_PACKET / NEAR_PACKET as usize).max(1))
     }
 }
 
-/// Waits for room in the socket, when it is full.
+/// Waits for writability after the send buffer was found full.
 #[derive(Debug)]
 struct Room {
     socket: Arc<LinkSocket>,
-    /// The socket once more, while room is waited for.
+    /// A duplicate of the socket, which is registered for writability only while waiting.
     awaited: Option<AsyncFd<UdpSocket>>,
 }
 

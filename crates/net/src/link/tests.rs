@@ -23,7 +23,7 @@ use crate::{Identity, PeerRecord};
 
 const BODY_LIMIT: usize = 100_000;
 
-/// One peer with links and nothing else.
+/// A peer that has only a link layer.
 struct Side {
     identity: Identity,
     links: Links,
@@ -36,7 +36,7 @@ fn identity(seed: u8) -> Identity {
     Identity::from_seed(&[seed; 32])
 }
 
-/// Whom the peers of these tests trust: 1 to 4; the tracker is 9.
+/// Trusts the identities with seeds 1 to 4, and 9 as the tracker.
 fn trust() -> (Trust, Arc<Members>) {
     let members = Arc::new(Members::new((1..=4).map(|seed| identity(seed).key()).collect()));
     (Trust::Members { members: Arc::clone(&members), tracker: Some(identity(9).key()) }, members)
@@ -93,7 +93,7 @@ impl Side {
         });
     }
 
-    /// The next message, without hints.
+    /// Returns the next message, skipping link events.
     async fn message(&mut self) -> Option<(PeerId, Vec<u8>)> {
         loop {
             match timeout(Duration::from_secs(3), self.inputs.next()).await.ok()? {
@@ -103,13 +103,13 @@ impl Side {
         }
     }
 
-    /// (dropped, bad frames)
+    /// Returns the numbers of dropped messages and of bad frames.
     fn counts(&self) -> (u64, u64) {
         let mut outbox = self.outbox.borrow_mut();
         outbox.take_statuses().map_or((0, 0), |all| (all[0].counts.dropped, all[0].counts.bad_frames))
     }
 
-    /// Dials another side by hand, with this side's key.
+    /// Dials `to` directly, bypassing the link layer.
     async fn dial(&self, name: &str, to: &Side) -> Result<quinn::Connection, quinn::ConnectionError> {
         let (endpoint, transport) = self.links.endpoint();
         let address = to.links.address().unwrap();
@@ -117,7 +117,7 @@ impl Side {
     }
 }
 
-/// Dials by hand, says hello and then `bytes`; returns how the other side ends the connection.
+/// Dials directly, sends a hello and then `bytes`, and returns the other side's close reason.
 async fn say(from: &Side, to: &Side, protocol: &str, bytes: &[u8]) -> quinn::ConnectionError {
     let connection = from.dial(&server_name(&to.identity.key()), to).await.unwrap();
     let mut stream = connection.open_uni().await.unwrap();
@@ -133,7 +133,7 @@ fn code(error: &quinn::ConnectionError) -> u64 {
     }
 }
 
-/// Runs a test whose tasks stay on one thread.
+/// Runs a test on a `LocalSet`.
 fn local(test: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     LocalSet::new().block_on(&runtime, test);
@@ -150,7 +150,7 @@ fn messages_arrive_in_order_and_both_ways() {
         for number in 0..100 {
             assert_eq!(two.message().await, Some((one.id(), vec![number])));
         }
-        // The way back needs no record: the connection is there.
+        // The reply needs no record, because it reuses the connection.
         two.send(&one, b"back");
         assert_eq!(one.message().await, Some((two.id(), b"back".to_vec())));
     });
@@ -205,7 +205,7 @@ fn two_that_dial_at_once_end_with_one_connection_and_lose_nothing() {
 fn who_does_not_have_the_wanted_key_is_not_talked_to() {
     local(async {
         let (one, two, three) = (side(1), side(2), side(3));
-        // The address of 3 under the name of 2, by hand and by a forged record, which does not even verify.
+        // Dials 3's address expecting 2's key: first directly, then through a record of 2 with that address.
         let error = one.dial(&server_name(&two.identity.key()), &three).await.unwrap_err();
         assert!(matches!(error, quinn::ConnectionError::TransportError(_)), "{error}");
         let misled = PeerRecord::new(&two.identity, 1, &[three.links.address().unwrap()]);
@@ -220,7 +220,7 @@ fn who_does_not_have_the_wanted_key_is_not_talked_to() {
 fn strangers_are_refused_in_the_handshake() {
     local(async {
         let (one, stranger) = (side(1), side_with(7, 1, Trust::Anyone));
-        // In TLS 1.3 the dialler is done before the acceptor has seen its key; the refusal comes at once after.
+        // In TLS 1.3 the client finishes before the server has seen its key, so the refusal comes afterwards.
         let refused = async {
             let connection = stranger.dial(&server_name(&one.identity.key()), &one).await?;
             Err::<(), _>(connection.closed().await)
@@ -261,7 +261,7 @@ fn a_slow_reader_slows_the_sender_and_then_the_newest_are_dropped() {
         let total = (MAX_INBOX + 2 * MAX_QUEUED) as u32;
         for number in 1..total {
             one.send(&two, &body(number));
-            // Lets the writer fill the window without emptying the queue of a reader that does not read.
+            // Lets the writer fill the flow control window while the receiver does not read.
             if number.is_multiple_of(256) {
                 sleep(Duration::from_millis(20)).await;
             }

@@ -18,18 +18,18 @@ use crate::book::Contact;
 use crate::queue::Queue;
 use crate::tls::server_name;
 
-/// The first pause after a failed dial; each further one is twice as long, up to [`BACK_OFF_MAX`], and
-/// all are drawn between half and one and a half of that, so that peers do not dial in step.
+/// The delay after the first failed dial. It doubles with each failure up to [`BACK_OFF_MAX`], with a jitter of ±50 %
+/// so that peers do not dial in lockstep.
 const BACK_OFF_MIN: Duration = Duration::from_millis(50);
 const BACK_OFF_MAX: Duration = Duration::from_secs(1);
 
-/// Bytes that are written at once, and one frame more.
+/// The size of one write, which its last frame may exceed.
 const BATCH_BYTES: usize = 64 << 10;
 
-/// Shorter frames are put together before they are written.
+/// Shorter frames are copied into one buffer before they are written.
 const LONG_FRAME: usize = 4 << 10;
 
-/// Writes a link's queue until the links close.
+/// Drains a link's queue until the task is aborted.
 pub(super) async fn run(inner: Rc<Inner>, remote: PeerId, queue: Queue<Outgoing>, slot: Rc<Slot>) {
     let mut writer = Writer { inner, remote, queue, slot, using: None, dialling: None, failures: 0 };
     loop {
@@ -49,21 +49,21 @@ struct Writer {
     remote: PeerId,
     queue: Queue<Outgoing>,
     slot: Rc<Slot>,
-    /// The connection that is written to, and this side's stream on it.
+    /// The connection being written to, and this side's stream on it.
     using: Option<(Rc<Established>, SendStream)>,
-    /// The dial under way.
+    /// The dial in progress.
     dialling: Option<JoinHandle<()>>,
-    /// Failed dials in a row.
+    /// The number of consecutive failed dials.
     failures: u32,
 }
 
 impl Writer {
-    /// Sends what waits, or drops what has waited for [`TIMEOUT`] because the peer cannot be reached.
+    /// Sends the queued messages. While the peer is unreachable, drops those that have waited for [`TIMEOUT`].
     async fn deliver(&mut self) {
         if self.connected() {
             return self.write().await;
         }
-        // Only messages that are still fresh are worth a dial.
+        // Only messages that have not expired justify another dial.
         let now = self.inner.clock.borrow().now();
         let stale = |message: &Outgoing| now.since(message.at) >= TIMEOUT;
         while self.failures > 0
@@ -76,7 +76,7 @@ impl Writer {
         }
     }
 
-    /// Writes as much of the queue as goes at once.
+    /// Writes one batch from the queue.
     async fn write(&mut self) {
         let Some((link, stream)) = &mut self.using else { return };
         link.touch();
@@ -86,7 +86,7 @@ impl Writer {
         while left < BATCH_BYTES
             && let Some(message) = self.queue.take()
         {
-            // Without its length a frame fits a datagram or not; those that do not go by stream.
+            // A datagram has no length prefix. Frames that are too large for one go on the stream.
             if message.may_be_lost && message.frame.len() - 4 <= largest {
                 let _ = link.connection.send_datagram(message.frame.slice(4..));
                 continue;
@@ -106,7 +106,7 @@ impl Writer {
                 Ok(more) => (written, done, left) = (written + more.bytes, done + more.chunks, left - more.bytes),
                 Err(_) => {
                     self.using = None;
-                    // A frame that was not written whole was not read whole: it may be sent again.
+                    // The receiver cannot have read a frame that was not written completely, so it is safe to resend.
                     while let Some(message) = batch.pop_front_if(|message| message.frame.len() <= written) {
                         written -= message.frame.len();
                     }
@@ -116,8 +116,8 @@ impl Writer {
         }
     }
 
-    /// Is there a connection to write to? Takes over the link's current one, and gives up one to a life of
-    /// the other peer that its newer record says is over.
+    /// Switches to the link's current connection and returns whether there is one. Closes it if a newer record shows
+    /// that the other peer has rebooted since.
     fn connected(&mut self) -> bool {
         self.follow();
         let newest = self.inner.book.record(self.remote).map_or(0, |record| record.sequence());
@@ -127,7 +127,7 @@ impl Writer {
         self.using.is_some()
     }
 
-    /// Writes to the link's current connection from now on.
+    /// Switches to the link's current connection.
     fn follow(&mut self) {
         let current = self.slot.current();
         let same = match (&self.using, &current) {
@@ -150,7 +150,7 @@ impl Writer {
         }
     }
 
-    /// Dials once; true when there is a connection then, whoever dialled it.
+    /// Dials once, and returns whether there is a connection afterwards, dialled by either side.
     async fn connect(&mut self) -> bool {
         let dial = match self.dialling.take() {
             Some(dial) => dial,
@@ -159,8 +159,8 @@ impl Writer {
                 None => return false,
             },
         };
-        // The other side may dial at the same time and be first. The dial goes on then, for over there it
-        // may already be in use; and there is never more than one.
+        // The other side's simultaneous dial may finish first. This dial then continues, because the other side may
+        // already be using it. At most one dial is in progress.
         let dial = self.dialling.insert(dial);
         tokio::select! {
             _ = dial => self.dialling = None,
@@ -169,14 +169,14 @@ impl Writer {
         self.connected()
     }
 
-    /// Sees to it that there is a connection, or waits until it is time to try again.
+    /// Connects, or backs off if that fails.
     async fn reach(&mut self) {
         if !self.connected() && !self.connect().await {
             self.back_off().await;
         }
     }
 
-    /// Waits after a failed dial, unless the other side connects.
+    /// Waits after a failed dial, or until the other side connects.
     async fn back_off(&mut self) {
         let full = BACK_OFF_MIN.saturating_mul(1 << self.failures.min(10)).min(BACK_OFF_MAX);
         self.failures += 1;
@@ -185,7 +185,7 @@ impl Writer {
         let _ = timeout(pause, self.slot.changed.notified()).await;
     }
 
-    /// Closes the connection if nothing has gone over it for long.
+    /// Closes the connection if it is idle.
     fn rest(&mut self) {
         let rests = |link: &Established| self.inner.rests(link);
         if self.using.as_ref().is_some_and(|(link, _)| rests(link))
@@ -196,7 +196,7 @@ impl Writer {
     }
 }
 
-/// Dials the addresses of a peer until one answers, when it is this dial's turn.
+/// Waits for a dial permit, then tries the peer's addresses in order until one connects.
 async fn dial(inner: Rc<Inner>, contact: Contact) {
     // A refusal arrives after the handshake has succeeded, so it does not count as a failed dial.
     if inner.slot(contact.key.id()).is_some_and(|slot| slot.refusal.get().is_some()) {
@@ -220,5 +220,5 @@ async fn dial(inner: Rc<Inner>, contact: Contact) {
     }
 }
 
-/// So that a dial that is given up is not mistaken for one that hangs.
+/// A dial must time out before the messages that wait for it expire.
 const _: () = assert!(HANDSHAKE.as_millis() < TIMEOUT.as_millis());

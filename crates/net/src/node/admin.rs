@@ -10,7 +10,7 @@ use super::{NodeError, NodeHandle, Stopped};
 use crate::disk::StorageEngine;
 use crate::peer::{Command, Handler, Inspected, Inspection};
 
-/// Calls that wait for the application, at most. Further ones get an empty response.
+/// Maximum number of calls queued for the application. Further ones get an empty response.
 const MAX_CALLS: usize = 16;
 
 /// A request from another node's application, on its own stream of the authenticated link.
@@ -18,14 +18,14 @@ const MAX_CALLS: usize = 16;
 pub struct Call {
     /// The caller.
     pub from: PeerId,
-    /// What it sent.
+    /// The request's bytes.
     pub request: Vec<u8>,
     /// The response, of any length. It ends when this is dropped.
     pub response: Box<dyn AsyncWrite + Send + Unpin>,
 }
 
 impl Call {
-    /// The most bytes of a request.
+    /// Maximum size of a request, in bytes.
     pub const MAX_REQUEST_BYTES: usize = 64 << 10;
 }
 

@@ -1,7 +1,8 @@
 //! A node on a plain UDP socket, for protocols that have a wire format of their own or that traverse NATs.
 //!
-//! A peer's id is its IPv4 address and port ([`peer_id`]). Nothing is encrypted, and any sender can claim any address, so
-//! the [`Codec`] or the protocol must authenticate. The folder, the key and the disk are those of a [`Node`](super::Node).
+//! A peer's id is its IPv4 address and port ([`peer_id`]). Nothing is encrypted, and any sender can claim any address,
+//! so the [`Codec`] or the protocol must authenticate. The folder, the key and the disk are those of a
+//! [`Node`](super::Node).
 
 use std::net::{Ipv4Addr, SocketAddr, SocketAddrV4};
 use std::panic::AssertUnwindSafe;
@@ -25,7 +26,7 @@ use crate::process::words_of;
 use crate::waiting::Waiting;
 use crate::{Identity, PeerKey};
 
-/// The most datagrams and calls that share one commit.
+/// Maximum number of datagrams, and of calls, that share one commit.
 const BATCH: usize = 64;
 
 /// Returns the id of the peer at this address.
@@ -57,7 +58,7 @@ pub trait Codec<P: Protocol>: Send + 'static {
     }
 }
 
-/// Where a [`DatagramNode`] keeps its data and listens.
+/// The folder and address of a [`DatagramNode`].
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct DatagramSettings {
@@ -70,7 +71,7 @@ pub struct DatagramSettings {
 }
 
 impl DatagramSettings {
-    /// The settings for format 1.
+    /// Creates settings with format 1.
     pub fn new(folder: impl Into<PathBuf>, listen: SocketAddrV4) -> Self {
         Self { folder: folder.into(), listen, format: 1 }
     }
@@ -154,13 +155,13 @@ impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<
         }
     }
 
-    /// The node's public key.
+    /// Returns the node's public key.
     #[must_use]
     pub fn key(&self) -> PeerKey {
         self.key
     }
 
-    /// The address of its socket.
+    /// Returns the address of the node's socket.
     #[must_use]
     pub fn address(&self) -> SocketAddrV4 {
         self.address

@@ -8,25 +8,25 @@ use std::path::{Path, PathBuf};
 use super::NodeError;
 use crate::clock::epoch_ns;
 
-/// The file that is locked while a node uses the folder; it names the process.
+/// The file that is locked while a node uses the folder. It holds the process id.
 const LOCK_FILE: &str = "lock";
 
-/// The file with the number of the newest boot.
+/// The file with the latest boot number.
 const BOOT_FILE: &str = "boot";
 
 /// The file with the version of the folder's format. A folder without one has format 1.
 const FORMAT_FILE: &str = "format";
 
-/// A folder that no other node uses while this lives.
+/// A folder that is locked against other nodes until this is dropped.
 #[derive(Debug)]
 pub(super) struct Folder {
     path: PathBuf,
-    /// The system frees it with the process, however that ends.
+    /// The operating system releases the lock when the process ends, even if it is killed.
     _lock: File,
 }
 
 impl Folder {
-    /// Makes the folder if need be, and locks it.
+    /// Creates the folder if necessary, and locks it.
     pub fn open(path: &Path) -> Result<Self, NodeError> {
         let lock_path = path.join(LOCK_FILE);
         let failed = |source| NodeError::Folder { path: lock_path.clone(), source };
@@ -64,13 +64,13 @@ impl Folder {
         }
     }
 
-    /// A number above that of every boot before, also when a disk was lost but not the key: seconds since the
-    /// epoch, or one more than the last. Durable when this returns.
+    /// Durably allocates a boot number above all earlier ones: the greater of the last one plus 1 and the Unix time in
+    /// seconds. The latter keeps it increasing when the data was lost but the key was not.
     pub fn boot(&self) -> Result<u64, NodeError> {
         let path = self.path.join(BOOT_FILE);
         let failed = |source| NodeError::Folder { path: path.clone(), source };
         let last = match fs::read_to_string(&path) {
-            // Written whole or not at all, so that anything else was written by somebody else.
+            // The file is replaced atomically, so invalid contents were not written by a node.
             Ok(text) => text
                 .trim()
                 .parse()

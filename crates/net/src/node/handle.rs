@@ -13,20 +13,19 @@ use crate::book::Contact;
 use crate::members::Members;
 use crate::peer::Command;
 
-/// Requests that wait for the protocol, at most; [`NodeHandle::request`] waits when there are as many.
+/// Maximum number of requests queued for the protocol. At the limit, [`NodeHandle::request`] waits.
 pub const MAX_REQUESTS: usize = 4_096;
 
-/// Indications that wait for the layer above, unless the settings say otherwise: see
-/// [`NodeSettings::indications`](super::NodeSettings::indications).
+/// The default for [`NodeSettings::indications`](super::NodeSettings::indications).
 pub const MAX_INDICATIONS: usize = 4_096;
 
-/// What the protocol tells the layer above. When it is dropped, indications are too.
+/// The receiver of a protocol's indications. After it is dropped, indications are discarded.
 pub type Indications<P> = mpsc::Receiver<<P as Protocol>::Indication>;
 
-/// How a node ended; none while it lives.
+/// A node's result, or `None` while it runs.
 pub(super) type End = Option<Result<(), Arc<NodeError>>>;
 
-/// A node's ends of channels: can be cloned, and used from other threads where requests can be sent there.
+/// A cloneable handle to a running node. It can be used from other threads if the protocol's requests are `Send`.
 pub struct NodeHandle<P: Protocol> {
     key: PeerKey,
     address: SocketAddr,
@@ -49,7 +48,7 @@ impl<P: Protocol> Clone for NodeHandle<P> {
     }
 }
 
-/// The node has stopped.
+/// The error for an operation on a node that has stopped.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("the node has stopped")]
 pub struct Stopped;
@@ -60,14 +59,14 @@ impl From<Stopped> for NodeError {
     }
 }
 
-/// Why a request is not taken.
+/// The reason that a request was not accepted. Each variant returns the request.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RequestError<R> {
-    /// [`MAX_REQUESTS`] wait; the request comes back.
+    /// [`MAX_REQUESTS`] requests are already queued.
     #[error("the node has {MAX_REQUESTS} pending requests; try again later")]
     Full(R),
-    /// The node has stopped; the request comes back.
+    /// The node has stopped.
     #[error("the node has stopped")]
     Stopped(R),
 }
@@ -84,37 +83,37 @@ impl<P: Protocol> NodeHandle<P> {
         Self { key, address, requests, commands, members, ended }
     }
 
-    /// The node's own id.
+    /// Returns the node's id.
     #[must_use]
     pub fn me(&self) -> PeerId {
         self.key.id()
     }
 
-    /// The node's own key.
+    /// Returns the node's public key.
     #[must_use]
     pub fn key(&self) -> PeerKey {
         self.key
     }
 
-    /// Where the node listens.
+    /// Returns the address on which the node listens.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address
     }
 
-    /// The id of the member with this number, the node itself included.
+    /// Returns the id of the member with this number, which may be the node itself.
     #[must_use]
     pub fn id_of(&self, number: u32) -> Option<PeerId> {
         self.members.id(number)
     }
 
-    /// The number of the member with this id, the node itself included.
+    /// Returns the number of the member with this id, which may be the node itself.
     #[must_use]
     pub fn number_of(&self, id: PeerId) -> Option<u32> {
         self.members.number(id)
     }
 
-    /// Asks the protocol for something; waits while [`MAX_REQUESTS`] are before it.
+    /// Submits a request to the protocol. Waits while [`MAX_REQUESTS`] requests are queued.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -122,10 +121,10 @@ impl<P: Protocol> NodeHandle<P> {
         self.requests.send(request).await.map_err(|_| Stopped)
     }
 
-    /// Asks the protocol for something, if there is room for it.
+    /// Submits a request to the protocol without waiting.
     ///
     /// # Errors
-    /// When there is none, or the node has stopped; either way the request comes back.
+    /// When the queue is full or the node has stopped. The error contains the request.
     pub fn try_request(&self, request: P::Request) -> Result<(), RequestError<P::Request>> {
         self.requests.try_send(request).map_err(|error| match error {
             TrySendError::Full(request) => RequestError::Full(request),
@@ -133,8 +132,8 @@ impl<P: Protocol> NodeHandle<P> {
         })
     }
 
-    /// Talks to `member` from now on, in place of whoever had its number. For one that is already a
-    /// member, its number and addresses change.
+    /// Adds `member`, replacing any other member with its number. If it is already a member, updates its number and
+    /// addresses.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -145,8 +144,8 @@ impl<P: Protocol> NodeHandle<P> {
         answered.await.map_err(|_| Stopped)
     }
 
-    /// Talks no more to the owner of `key`, and ends the connection to it; says whether it was a member. An
-    /// open node only stops dialling it.
+    /// Removes the member with `key` and closes the connection to it. Returns whether it was a member. An open node
+    /// only stops dialling it.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -156,7 +155,7 @@ impl<P: Protocol> NodeHandle<P> {
         answered.await.map_err(|_| Stopped)
     }
 
-    /// How the node is.
+    /// Returns the node's status.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -166,8 +165,8 @@ impl<P: Protocol> NodeHandle<P> {
         answered.await.map_err(|_| Stopped)
     }
 
-    /// Where each of these peers can be dialled and which key it proves there, in the same order, as far as the node
-    /// knows. Its own id stands for what it tells others.
+    /// Returns the known key and addresses of each of these peers, in the same order. For the node's own id, it returns
+    /// the addresses that the node advertises.
     ///
     /// # Errors
     /// When the node has stopped.
@@ -177,7 +176,7 @@ impl<P: Protocol> NodeHandle<P> {
         answered.await.map_err(|_| Stopped)
     }
 
-    /// Stops the node and waits until it has: its writes are on disk, its folder and its socket are free.
+    /// Stops the node, and waits until its writes are durable and its folder and socket are free.
     ///
     /// # Errors
     /// As [`NodeHandle::ended`].
@@ -186,18 +185,18 @@ impl<P: Protocol> NodeHandle<P> {
         self.ended().await
     }
 
-    /// Waits until the node has stopped, whyever.
+    /// Waits until the node has stopped, for any reason.
     ///
     /// # Errors
-    /// What made it stop, when nobody asked it to.
+    /// When it stopped because of a failure.
     pub async fn ended(&self) -> Result<(), Arc<NodeError>> {
         let mut ended = self.ended.clone();
         let end = ended.wait_for(Option::is_some).await.map(|end| end.clone());
-        // Without an end its thread is gone.
+        // Without a result, the node's thread has exited.
         end.ok().flatten().unwrap_or_else(|| Err(Arc::new(NodeError::Stopped)))
     }
 
-    /// For whoever waits for the end without keeping the node alive.
+    /// Returns a receiver of the node's result that does not keep the node alive.
     pub(super) fn watch(&self) -> watch::Receiver<End> {
         self.ended.clone()
     }

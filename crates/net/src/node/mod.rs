@@ -61,22 +61,21 @@ pub use offline::OfflineDisk;
 pub use settings::{MAX_MEMBERS, Member, NodeError, NodeSettings};
 pub use status::{LinkStatus, NodeStatus};
 
-/// Dials of a node that are under way at once, at most.
+/// Maximum number of concurrent dials of a node.
 const MAX_DIALS: usize = 64;
 
 /// Starts nodes of a protocol.
 pub struct Node<P>(PhantomData<P>);
 
 impl<P: Launch + 'static> Node<P> {
-    /// Starts a node on this thread and returns when its socket is open. Must run within a
-    /// [`LocalSet`] of a runtime with I/O and timers. `config` is [`Launch::config`]'s of parameters, or made
-    /// otherwise.
+    /// Starts a node on this thread and returns when its socket is open. Must run within a [`LocalSet`] of a runtime
+    /// with I/O and timers. `config` can come from [`Launch::config`] or be built directly.
     ///
-    /// The node stops by [`NodeHandle::stop`] or when its last handle is dropped.
+    /// The node stops on [`NodeHandle::stop`] or when its last handle is dropped.
     ///
     /// # Errors
-    /// When the folder cannot be used or another process uses it, when the members contradict who the node
-    /// is, or when no socket can be opened. Never because of a member that cannot be reached.
+    /// When the folder cannot be used or is in use, the member list contradicts the node's number or key, or the socket
+    /// cannot be opened. An unreachable member is not an error.
     pub async fn start(
         settings: NodeSettings,
         config: P::Config,
@@ -84,8 +83,8 @@ impl<P: Launch + 'static> Node<P> {
         Self::start_beside(&Loopback::default(), settings, config).await
     }
 
-    /// As [`Node::start`], beside other nodes of this thread: those of them that are its members, and whose member it
-    /// is, it talks to without a link. A node that is open keeps to links, for they also tell who is where.
+    /// Like [`Node::start`], but the node exchanges messages in memory with the nodes in `loopback`, where each is a
+    /// member of the other. An open node always uses links, because they also carry peer records.
     ///
     /// # Errors
     /// As [`Node::start`].
@@ -152,10 +151,10 @@ impl<P: Launch + 'static> Node<P> {
         Ok((handle, told))
     }
 
-    /// As [`Node::start`], on a thread of the node's own, with its own runtime.
+    /// Like [`Node::start`], on a dedicated thread with its own runtime.
     ///
     /// # Errors
-    /// As [`Node::start`], and when the thread cannot be made.
+    /// As [`Node::start`], and when the thread cannot be started.
     pub async fn start_on_thread(
         settings: NodeSettings,
         config: P::Config,
@@ -171,7 +170,7 @@ impl<P: Launch + 'static> Node<P> {
         let body = move || {
             LocalSet::new().block_on(&runtime, async move {
                 let result = Self::start(settings, config).await;
-                // The handle that waits here must not be what keeps the node alive.
+                // Waits without holding a handle, which would keep the node alive.
                 let ended = result.as_ref().ok().map(|(handle, _)| handle.watch());
                 let _ = answer.send(result);
                 if let Some(mut ended) = ended {
@@ -184,7 +183,7 @@ impl<P: Launch + 'static> Node<P> {
     }
 }
 
-/// Lives until told to stop, and leaves in good order.
+/// Runs the node until it stops, then frees its socket and folder and publishes the result.
 async fn live<P: Launch + 'static>(peer: Peer<P>, inner: Handle, folder: Folder, end: watch::Sender<handle::End>) {
     let Handle { commands, links } = inner;
     let _ = commands.try_send(Command::Go { clock: RunClock::new(monotonic_ns()) });
@@ -192,7 +191,7 @@ async fn live<P: Launch + 'static>(peer: Peer<P>, inner: Handle, folder: Folder,
     drop(commands);
     let result = match AssertUnwindSafe(peer.run()).catch_unwind().await {
         Ok(result) => result.map_err(NodeError::from),
-        // Its state may be half changed: nobody looks at it again.
+        // The protocol's state may be inconsistent, but it is never used again.
         Err(panic) => Err(NodeError::Panicked(words_of(&*panic).to_string())),
     };
     links.gone().await;
@@ -200,7 +199,7 @@ async fn live<P: Launch + 'static>(peer: Peer<P>, inner: Handle, folder: Folder,
     let _ = end.send(Some(result.map_err(Arc::new)));
 }
 
-/// The members that the settings name, and the node itself.
+/// Builds the membership table from the settings and the node itself.
 fn members(settings: &NodeSettings, key: PeerKey) -> Result<Members, NodeError> {
     if settings.members.len() > MAX_MEMBERS {
         return Err(NodeError::TooManyMembers(settings.members.len()));

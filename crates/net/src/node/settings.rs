@@ -14,17 +14,17 @@ use crate::link::LinkError;
 use crate::peer::PeerFailure;
 use crate::{AdmissionPolicy, IdentityError, PeerKey};
 
-/// The most members that a node starts with.
+/// Maximum number of members with which a node can start.
 pub const MAX_MEMBERS: usize = 4_096;
 
-/// Somebody whom a node talks to.
+/// A member of the node's system.
 #[derive(Clone, Debug, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Member {
-    /// Its number in the system.
+    /// The member's number in the system.
     pub number: u32,
-    /// The key that it proves.
+    /// The key with which the member must authenticate.
     pub key: PeerKey,
-    /// Where to dial it, in this order; empty when it dials and is not dialled.
+    /// The addresses to dial, in order. If empty, the node waits for the member to connect.
     pub addresses: Vec<SocketAddr>,
 }
 
@@ -34,35 +34,35 @@ impl Member {
     }
 }
 
-/// What a node is started with.
+/// The configuration of a node.
 #[derive(Clone, Debug)]
 #[non_exhaustive]
 pub struct NodeSettings {
-    /// The protocol's name; members with another are not talked to.
+    /// The protocol's name. Peers with another name are refused.
     pub protocol: String,
-    /// The node's folder: its key, its disk, and how often it has booted. Made if need be, and used by one
-    /// process at a time.
+    /// The folder with the node's key, disk and boot number. It is created if necessary, and only one process at a time
+    /// can use it.
     pub folder: PathBuf,
     /// The node's own number.
     pub number: u32,
-    /// Where it listens; port 0 for any.
+    /// The address to listen on. Port 0 selects a free port.
     pub listen: SocketAddr,
-    /// Where others shall dial it, when that is not where it listens. Empty: where it listens.
+    /// The addresses at which other nodes should dial this one. If empty, the listen address is advertised.
     pub advertise: Vec<SocketAddr>,
-    /// Whom it talks to, at most [`MAX_MEMBERS`]; all others are refused unless it is open. The node itself may
-    /// be among them.
+    /// At most [`MAX_MEMBERS`] members, which may include the node itself. Other peers are refused unless the node is
+    /// open.
     pub members: Vec<Member>,
-    /// Talks to whoever proves a key; the members are then only those whom it dials by itself.
+    /// Whether the node accepts any authenticated peer. The members are then only the peers that it keeps dialling.
     pub open: bool,
-    /// Of an open node: talks only to the owners of these keys.
+    /// The allow list of an open node: it accepts only peers with these keys.
     pub allow: Option<BTreeSet<PeerKey>>,
     /// Admission policy of an open node: it accepts only peers with a capability chain of its network.
     #[doc(alias = "admission_policy")]
     pub gate: Option<AdmissionPolicy>,
-    /// Of its random numbers; without, the system's randomness.
+    /// The seed of the protocol's random numbers. If `None`, the operating system provides one.
     pub seed: Option<u64>,
-    /// Indications that wait for the layer above, at most. When there are as many, the node takes no more messages, timers and
-    /// requests until some are read: whoever sends requests must also read.
+    /// Maximum number of indications queued for the application. At the limit the node handles no messages, timers or
+    /// requests until some are read, so an application that sends requests must also read indications.
     pub indications: usize,
     /// The version of the protocol's messages, from 1. Peers of another version are refused, with a warning.
     pub version: u8,
@@ -72,15 +72,15 @@ pub struct NodeSettings {
     /// Whether the node starts when its disk has lost durable commits. Set this only if other nodes hold copies and the
     /// protocol handles [`Context::is_rolled_back`](rumormill_core::Context::is_rolled_back).
     pub accepts_lost_commits: bool,
-    /// The bytes of the database's read cache, and of its write buffer.
+    /// The size of the database's read cache, and of its write buffer, in bytes.
     pub cache_bytes: usize,
-    /// Whether the protocol stores many values of several kilobytes. A new database then keeps them apart from its index,
-    /// and the node compacts its database when much of it was overwritten or removed.
+    /// Whether the protocol stores many values of several kilobytes. A new database then keeps them apart from its
+    /// index, and the node compacts its database when much of it was overwritten or removed.
     pub has_large_values: bool,
 }
 
 impl NodeSettings {
-    /// A node without members.
+    /// Creates settings without members.
     #[must_use]
     pub fn new(protocol: impl Into<String>, folder: impl Into<PathBuf>, number: u32, listen: SocketAddr) -> Self {
         let (protocol, folder) = (protocol.into(), folder.into());
@@ -104,13 +104,13 @@ impl NodeSettings {
         }
     }
 
-    /// The addresses of the node's record when its socket is bound to `bound`.
+    /// Returns the addresses for the node's record, given that its socket is bound to `bound`.
     pub(super) fn advertised(&self, bound: SocketAddr) -> Vec<SocketAddr> {
         if self.advertise.is_empty() { vec![bound] } else { self.advertise.clone() }
     }
 }
 
-/// Why a node does not start, or cannot go on.
+/// An error that prevents a node from starting or continuing.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum NodeError {
@@ -119,7 +119,7 @@ pub enum NodeError {
     InUse {
         /// The folder.
         folder: PathBuf,
-        /// Which process says that it uses it.
+        /// The process id in the folder's lock file.
         process: String,
     },
     /// A file in the folder cannot be read or written.
@@ -127,13 +127,13 @@ pub enum NodeError {
     Folder {
         /// The file.
         path: PathBuf,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
-    /// The key cannot be read or made.
+    /// The key cannot be loaded or generated.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// The disk failed. What was acknowledged is safe; the node cannot go on.
+    /// The disk failed. Acknowledged writes are safe, but the node cannot continue.
     #[error("{0}")]
     Disk(String),
     /// The database does not hold what was written. It is left as it was found.
@@ -141,7 +141,7 @@ pub enum NodeError {
     Damaged {
         /// The database.
         path: PathBuf,
-        /// What is wrong.
+        /// A description of the damage.
         why: String,
     },
     /// A newer program wrote the folder.
@@ -157,10 +157,10 @@ pub enum NodeError {
     /// The protocol [halted](rumormill_core::Context::halt), for this reason.
     #[error("{0}")]
     Halted(String),
-    /// No socket, or no encryption.
+    /// The socket cannot be opened, or encryption cannot be set up.
     #[error("{0}")]
     Socket(String),
-    /// The members say that this node's key or its number is another's.
+    /// The member list gives this node's key another number, or its number another key.
     #[error("the member list does not give this folder's key, {key}, the number {number}")]
     OtherNumber {
         /// The node's number.
@@ -171,21 +171,21 @@ pub enum NodeError {
     /// Two members share a number or a key.
     #[error("member {number} ({key}) has the number or the key of another; both must be unique")]
     Twice {
-        /// The number of the second.
+        /// The second member's number.
         number: u32,
         /// Its key.
         key: PeerKey,
     },
-    /// More than [`MAX_MEMBERS`] members.
+    /// There are more than [`MAX_MEMBERS`] members.
     #[error("{0} members exceed the limit of {MAX_MEMBERS}")]
     TooManyMembers(usize),
     /// The protocol panicked.
     #[error("the protocol panicked: {0}")]
     Panicked(String),
-    /// It has stopped already.
+    /// The node has already stopped.
     #[error("the node has stopped")]
     Stopped,
-    /// No thread or no runtime for the node.
+    /// The node's thread or runtime cannot be started.
     #[error("cannot start a thread: {0}")]
     Thread(io::Error),
 }

@@ -6,7 +6,7 @@ use rumormill_core::PeerId;
 
 use crate::Refusal;
 
-/// How a node is. All counts are since it started.
+/// The status of a node. All counters begin at its start.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct NodeStatus {
@@ -16,13 +16,13 @@ pub struct NodeStatus {
     pub sent_bytes: u64,
     /// Messages that the protocol received.
     pub delivered: u64,
-    /// Messages that were not sent or not taken because a queue was full or a member could not be reached.
+    /// Messages dropped because a queue was full or a member was unreachable.
     pub dropped: u64,
-    /// Connections ended because what came over them was no message.
+    /// Connections closed because of an invalid frame or message.
     pub misbehaved: u64,
-    /// Times that the protocol was called.
+    /// Calls of the protocol's handlers.
     pub activations: u64,
-    /// Commits to the disk: each makes all writes durable that came while the one before ran.
+    /// Commits to the disk. Each includes all writes that arrived during the previous one.
     pub commits: u64,
     /// Writes in these commits.
     pub writes: u64,
@@ -32,17 +32,17 @@ pub struct NodeStatus {
     pub links: Vec<LinkStatus>,
 }
 
-/// How a link is.
+/// The status of a link.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LinkStatus {
-    /// To whom.
+    /// The remote peer.
     pub peer: PeerId,
-    /// Its number, while it is a member.
+    /// The peer's number, if it is a member.
     pub number: Option<u32>,
-    /// Is there a connection? One to a machine that fell silent is noticed after some seconds.
+    /// Whether there is a connection. A silent machine is detected only after several seconds.
     pub connected: bool,
-    /// Messages that wait for it.
+    /// The number of messages queued for the link.
     pub waiting: usize,
     /// Why the last connection was refused, if no message has come from the peer since.
     pub refusal: Option<Refusal>,

@@ -7,7 +7,7 @@ use rumormill_core::{Effects, Observation, PeerId, Protocol};
 
 use crate::disk::Write;
 
-/// One thing that leaves the peer.
+/// An externally visible effect.
 #[derive(Debug)]
 pub(crate) enum Effect<P: Protocol> {
     Send { to: PeerId, message: P::Message },
@@ -17,7 +17,7 @@ pub(crate) enum Effect<P: Protocol> {
     Observed(Observed),
 }
 
-/// An observation that outlives its activation.
+/// An owned `Observation`, which can outlive its activation.
 #[derive(Debug)]
 pub(crate) enum Observed {
     Joined(&'static str),
@@ -35,12 +35,12 @@ pub(crate) enum Observed {
     Note(&'static str, u64, String),
 }
 
-/// All that one activation asked for.
+/// The effects of one activation.
 #[derive(Debug)]
 pub(crate) struct EffectBuffer<P: Protocol> {
     pub timers: Vec<(Duration, P::Timer)>,
     pub writes: Vec<Write>,
-    /// Does the rest wait for the writes? Not when all were written behind.
+    /// Whether the other effects wait for the writes. It is false if all writes were write-behind.
     pub is_awaited: bool,
     pub rest: Vec<Effect<P>>,
     /// Why the protocol halts, if it does.

@@ -32,7 +32,7 @@ use crate::node::{LinkStatus, NodeStatus};
 use crate::queue::{Queue, give_way};
 use crate::waiting::Waiting;
 
-/// What a driver is made of.
+/// The components of a driver.
 pub(super) struct Parts<P: Hosted> {
     pub state: P,
     pub me: PeerId,
@@ -52,41 +52,41 @@ pub(super) struct Parts<P: Hosted> {
     pub channel: Option<RequestChannel<P>>,
 }
 
-/// Messages or requests that are handled before the links have their turn, at most: far fewer than wait for a
-/// link. What they ask for goes to each link in one write.
+/// Maximum number of messages or requests that are handled before yielding to the links, which then send the resulting
+/// messages in one write each. It is far below the capacity of a link's queue.
 pub(super) const AT_ONCE: usize = 256;
 
-/// One peer and all that it waits for.
+/// The event loop's state.
 pub(super) struct Driver<P: Hosted> {
     pub(super) parts: Parts<P>,
     pub(super) clock: RunClock,
     activations: u64,
     timers: Waiting<(P::Timer, Option<EventId>)>,
-    /// Wakes when the next of them is due.
+    /// Fires when the next protocol timer is due.
     sleeper: Sleeper,
-    /// Messages that the fault injector holds back.
+    /// Messages that the fault injector delays.
     pub(super) travelling: Waiting<Outgoing>,
-    /// Rings when the next of them leaves.
+    /// Fires when the next delayed message is due.
     departures: Alarm,
-    /// When the last message to each peer leaves, so that none overtakes it.
+    /// The latest departure time of a message to each peer, which keeps links FIFO.
     pub(super) last_departure: BTreeMap<PeerId, Instant>,
     pub(super) held: Held<(Option<EventId>, Vec<Effect<P>>)>,
-    /// Indications for which the layer above has no room yet; at most those of the activations that were
-    /// granted at once.
+    /// Indications for which the application has no room yet. No input is taken meanwhile, so they all come from
+    /// activations that have already run.
     pub(super) undelivered: VecDeque<P::Indication>,
     slow_by: Duration,
-    /// What a slow peer works on until then.
+    /// The input that a slow peer is processing, and the time at which it finishes.
     working: Option<(Instant, Work<P>)>,
     paused: bool,
-    /// If there are messages, is it their turn?
+    /// Whether the next wake-up checks the inbox before polling anything else.
     inbox_is_next: bool,
-    /// Buffers that are empty between two uses.
+    /// Reusable buffers, which are empty between uses.
     effects: EffectBuffer<P>,
     pub(super) body: Vec<u8>,
     pub(super) mentions: Vec<PeerId>,
 }
 
-/// What activates a protocol after its boot.
+/// An input that activates the protocol after its boot.
 enum Work<P: Hosted> {
     Input(Input),
     Handed(Handed<P>),
@@ -94,25 +94,25 @@ enum Work<P: Hosted> {
     Request(P::Request),
 }
 
-/// What the loop woke up for.
+/// The reason that the event loop woke up.
 enum Wake<P: Hosted> {
     Order(Option<Command>),
     Durable(u64),
     Departure,
     Worked,
-    /// The layer above has room for an indication, or is gone.
+    /// The application has room for an indication, or has dropped its receiver.
     Room,
-    /// There are messages or hints.
+    /// There are messages or link events.
     Inbox,
     Work(Work<P>),
     Again,
 }
 
-/// Waits until a moment; for ever without one.
+/// Waits until `until`, or forever if that is `None`.
 async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &mut Sleeper) {
     match until {
-        // What is due is due now: tokio's timers come a millisecond later, so that as long as there are messages it
-        // would never be its turn.
+        // Returns at once if the deadline has passed. A tokio timer would fire a millisecond later, so a steady stream
+        // of messages would starve it.
         Some(moment) if moment <= now => {}
         Some(moment) => sleeper.until(clock, moment).await,
         None => pending().await,
@@ -183,7 +183,7 @@ impl<P: Hosted + 'static> Driver<P> {
                 }
                 Wake::Inbox => {
                     self.take_inputs()?;
-                    // The links' turn, so that there is room for what the next messages ask for.
+                    // Lets the links drain their queues before the next batch adds to them.
                     give_way().await;
                 }
                 Wake::Again => {}
@@ -199,10 +199,10 @@ impl<P: Hosted + 'static> Driver<P> {
         Ok(())
     }
 
-    /// Waits for the next thing to do; of several, any may come first, so that none is starved.
+    /// Waits for the next event. Ready sources are chosen at random, so that none is starved.
     async fn wake(&mut self) -> Result<Wake<P>, PeerFailure> {
-        // Most often it is a message, and to ask all others takes as long as to handle one: every other time that the peer
-        // takes input, nobody else is asked.
+        // Most events are messages, and polling all sources costs as much as handling one. So every other wake-up
+        // checks only the inbox, if that has messages.
         let idle = self.idle();
         if idle && std::mem::replace(&mut self.inbox_is_next, true) {
             let has_some = self.parts.inbox.len() + self.parts.port.inbox().len() > 0;
@@ -249,20 +249,20 @@ impl<P: Hosted + 'static> Driver<P> {
                 Some((timer, set_by)) => Wake::Work(Work::Timer(timer, set_by)),
                 None => Wake::Again,
             },
-            // The last handle is gone, and with it all orders.
+            // A closed request channel means that the last handle was dropped, so the peer stops.
             request = request, if idle => request.map_or(Wake::Order(None), |request| Wake::Work(Work::Request(request))),
             () = inbox.filled(), if idle => Wake::Inbox,
             () = port.inbox().filled(), if idle => Wake::Inbox,
         })
     }
 
-    /// Does the peer take input?
+    /// Whether the peer can take input.
     fn idle(&self) -> bool {
         let awake = !self.paused && self.working.is_none();
         awake && self.undelivered.is_empty() && !self.held.full() && !self.parts.disk.full()
     }
 
-    /// Handles what is in the inbox.
+    /// Handles a batch of inputs from the inboxes.
     fn take_inputs(&mut self) -> Result<(), PeerFailure> {
         for turn in 0..AT_ONCE {
             match self.idle().then(|| self.next_input(turn)).flatten() {
@@ -273,14 +273,14 @@ impl<P: Hosted + 'static> Driver<P> {
         Ok(())
     }
 
-    /// The next message or hint. What came over links and what was handed over take turns.
+    /// Returns the next message or link event, alternating between the links' inbox and the in-memory one.
     fn next_input(&self, turn: usize) -> Option<Work<P>> {
         let linked = || self.parts.inbox.take().map(Work::Input);
         let handed = || self.parts.port.inbox().take().map(Work::Handed);
         if turn.is_multiple_of(2) { linked().or_else(handed) } else { handed().or_else(linked) }
     }
 
-    /// Handles the requests that wait.
+    /// Handles a batch of queued requests.
     fn take_requests(&mut self) -> Result<(), PeerFailure> {
         for _ in 0..AT_ONCE {
             if !self.idle() {
@@ -295,7 +295,7 @@ impl<P: Hosted + 'static> Driver<P> {
         Ok(())
     }
 
-    /// Handles something now, or when a slow peer comes to it.
+    /// Handles an input now or, on a slow peer, after its delay.
     fn begin(&mut self, work: Work<P>) -> Result<(), PeerFailure> {
         if self.slow_by.is_zero() {
             return self.handle(work);
@@ -328,7 +328,7 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Takes a member in, or takes note that it moved. Links to those whom somebody admits are kept.
+    /// Adds a member or updates its addresses. If it has any, its link is kept connected.
     fn admit(&mut self, number: u32, contact: Contact) {
         let (parts, id) = (&mut self.parts, contact.key.id());
         if let Some(former) = parts.world.members.admit(number, contact.key) {
@@ -349,7 +349,7 @@ impl<P: Hosted + 'static> Driver<P> {
         was_member
     }
 
-    /// A node knows all members.
+    /// Sets the node's neighbors to all other members.
     fn know_members(&mut self) {
         let (me, ids) = (self.parts.me, self.parts.world.members.ids());
         self.parts.neighbors = ids.into_iter().filter(|&id| id != me).collect();
@@ -421,7 +421,7 @@ impl<P: Hosted + 'static> Driver<P> {
                     }
                 }
             }
-            // As over links, only members are heard.
+            // As on links, messages from non-members are ignored.
             Work::Handed(Handed { from, .. }) if self.parts.world.members.number(from).is_none() => Ok(()),
             Work::Handed(Handed { from, cause, message }) => self.deliver(from, cause, message, 0),
         }
@@ -448,7 +448,7 @@ impl<P: Hosted + 'static> Driver<P> {
         self.activate(delivered, |state, cx| state.on_message(cx, from, message))
     }
 
-    /// Calls the protocol, and lets what it asked for leave or wait.
+    /// Runs a handler, and applies its effects or holds them until the preceding writes are durable.
     fn activate(
         &mut self,
         cause: Option<EventId>,

@@ -15,12 +15,12 @@ use crate::link::{INBOX_FULL, Input, Outgoing, QUEUE_FULL, drop_message};
 use crate::loopback::Handed;
 use crate::queue::{Queue, give_way};
 
-/// What the buffer for encoding messages may hold on to.
+/// Maximum capacity that the encoding buffer retains between messages.
 const KEPT_BYTES: usize = 64 << 10;
 
 impl<P: Hosted + 'static> Driver<P> {
-    /// Lets leave what waited for this write, not all at once: links that have room for it one after the other
-    /// would have none for all of it.
+    /// Applies the effects that waited for tickets up to `durable`. Yields between batches, because applying them all
+    /// at once could overflow the link queues.
     pub(super) async fn release(&mut self, durable: u64) {
         let now = self.clock.now();
         for count in 1.. {
@@ -32,7 +32,7 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Carries out what an activation asked for.
+    /// Applies the effects of one activation.
     pub(super) fn grant(&mut self, now: Instant, cause: Option<EventId>, effects: impl IntoIterator<Item = Effect<P>>) {
         for effect in effects {
             let emitter = &self.parts.emitter;
@@ -71,14 +71,14 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Tells the layer above what it has room for.
+    /// Passes as many indications to the application as it has room for.
     pub(super) fn tell(&mut self) {
         let Some(channel) = &self.parts.channel else { return };
         while let Some(indication) = self.undelivered.pop_front() {
             match channel.indications.try_send(indication) {
                 Ok(()) => {}
                 Err(TrySendError::Full(indication)) => return self.undelivered.push_front(indication),
-                // Nobody listens any more.
+                // The application has dropped its receiver.
                 Err(TrySendError::Closed(_)) => self.undelivered.clear(),
             }
         }
@@ -112,12 +112,12 @@ impl<P: Hosted + 'static> Driver<P> {
         });
     }
 
-    /// Where messages for a peer are put that is another node of this thread, and a member.
+    /// Returns the in-memory inbox of `peer`, if it is a member and another node on this thread.
     fn beside(&self, peer: PeerId) -> Option<Queue<Handed<P>>> {
         self.parts.port.to(peer).filter(|_| self.parts.world.members.number(peer).is_some())
     }
 
-    /// Hands a message to another node of this thread.
+    /// Delivers a message in memory to another node on this thread.
     fn hand_over(
         &self,
         now: Instant,
@@ -134,7 +134,7 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Encodes a message and sends it on its way.
+    /// Encodes and sends a message.
     fn send(&mut self, now: Instant, cause: Option<EventId>, to: PeerId, message: &P::Message) {
         let (mut body, mut mentions) = (std::mem::take(&mut self.body), std::mem::take(&mut self.mentions));
         message.encode(&mut body);
@@ -146,7 +146,7 @@ impl<P: Hosted + 'static> Driver<P> {
         (self.body, self.mentions) = (body, mentions);
     }
 
-    /// Gives a message to the fault injector, and to its link when it is time.
+    /// Passes a message through the fault injector, and to its link after any injected delay.
     fn dispatch(
         &mut self,
         now: Instant,
@@ -199,7 +199,7 @@ impl<P: Hosted + 'static> Driver<P> {
         if departure <= now { self.parts.links.send(outgoing) } else { self.travel(departure, outgoing) }
     }
 
-    /// Counts and traces that a message is sent.
+    /// Counts and traces a sent message.
     fn sent(
         &self,
         now: Instant,
@@ -232,7 +232,7 @@ impl<P: Hosted + 'static> Driver<P> {
         }
     }
 
-    /// Sends what the fault injector holds back no longer.
+    /// Sends the delayed messages that are due.
     pub(super) fn depart(&mut self) {
         let now = self.clock.now();
         while let Some(message) = self.travelling.due(now) {

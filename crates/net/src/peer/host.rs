@@ -12,13 +12,13 @@ use crate::disk::{DiskError, StorageEngine};
 use crate::members::Members;
 use crate::{Identity, PeerKey};
 
-/// What an activation of a real peer may ask for.
+/// The `Host` implementation of a real peer.
 pub(crate) struct NodeHost {
     identity: Identity,
     members: Arc<Members>,
     book: AddressBook,
     storage: StorageEngine,
-    /// A handler cannot be told that a read failed: the driver looks here after each activation.
+    /// A failed read. It cannot be reported to the handler, so the driver checks this after each activation.
     failure: RefCell<Option<DiskError>>,
     /// The signatures of the last batch, if all were valid.
     verified: Vec<(PeerKey, Vec<u8>, Signature)>,
@@ -46,7 +46,7 @@ impl NodeHost {
         }
     }
 
-    /// What went wrong since the last time.
+    /// Takes the read error since the last call, if there was one.
     pub fn failure(&self) -> Option<DiskError> {
         self.failure.borrow_mut().take()
     }

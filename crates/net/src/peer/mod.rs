@@ -34,58 +34,57 @@ use crate::{Identity, IdentityError, PeerKey, PeerRecord};
 
 use driver::Driver;
 
-/// Commands that wait for one peer, at most. They are few: faults, a person's requests, members.
+/// Maximum number of commands queued for one peer. They are rare: faults, user requests and membership changes.
 const MAX_COMMANDS: usize = 256;
 
-/// What the peers of a process share while they run.
+/// The state that the peers of a process share. A node has its own.
 pub(crate) struct World<P: Hosted> {
-    /// Of the random numbers of all its peers.
+    /// The seed of all peers' random numbers.
     pub seed: u64,
     pub config: P::Config,
     pub members: Arc<Members>,
-    /// The network that the link layer makes; without, it is as it is.
+    /// If `None`, the network is used as it is.
     pub injector: Option<Rc<RefCell<FaultInjector>>>,
     pub outbox: Rc<RefCell<Outbox>>,
-    /// Dials that may be under way at once.
+    /// Limits the number of concurrent dials.
     pub dials: Arc<Semaphore>,
 }
 
-/// What all peers of a run's process share.
+/// The state that the peers of a supervised process share.
 pub(crate) struct Shared<P: Hosted> {
     pub assignment: Assignment,
     pub world: Rc<World<P>>,
     pub injector: Rc<RefCell<FaultInjector>>,
     pub verifier: Rc<RecordVerifier>,
-    /// Peers that may be meeting the tracker at once.
+    /// Limits the number of concurrent registrations with the tracker.
     pub meetings: Semaphore,
 }
 
-/// What a process tells one of its peers.
+/// A command to one peer.
 #[derive(Debug)]
 pub(crate) enum Command {
-    /// The run is under way: boot.
+    /// The run has started, so the peer boots.
     Go { clock: RunClock },
     /// From now on every message and timer takes `by` longer.
     Slow { by: Duration },
-    /// The clock jumps and drifts.
+    /// Skews the peer's clock.
     Clock { skew: Skew },
-    /// Freeze, or go on.
+    /// Pauses or resumes the peer.
     Pause(bool),
-    /// A person's request.
+    /// A user's request.
     Request(String),
-    /// A new member, or one that moved; answered when it holds.
+    /// Adds or updates a member, and replies once that has taken effect.
     Admit { number: u32, contact: Contact, answer: oneshot::Sender<()> },
-    /// A member less; answered, with whether it was one, when it holds.
+    /// Removes a member, and then replies whether it was one.
     Expel { key: PeerKey, answer: oneshot::Sender<bool> },
-    /// How is it?
     Status { answer: oneshot::Sender<NodeStatus> },
-    /// Where are these?
+    /// Looks up these peers in the address book.
     Contacts { peers: Vec<PeerId>, answer: oneshot::Sender<Vec<Option<Contact>>> },
     /// Runs a function between two activations.
     Inspect(Inspection),
     /// Runs a boxed [`Handler`] of the peer's protocol as an activation.
     Activate(Box<dyn std::any::Any + Send>),
-    /// Stop in good order.
+    /// Stops the peer gracefully.
     Stop,
 }
 
@@ -95,7 +94,7 @@ pub(crate) type Handler<P> = Box<dyn FnOnce(&mut P, &mut rumormill_core::Context
 /// A function that reads a running peer.
 pub(crate) struct Inspection(pub Box<dyn FnOnce(&Inspected<'_>) + Send>);
 
-/// What an [`Inspection`] can read.
+/// The parts of a peer that an [`Inspection`] can read.
 pub(crate) struct Inspected<'a> {
     /// The protocol's state.
     pub state: &'a dyn std::any::Any,
@@ -109,7 +108,7 @@ impl std::fmt::Debug for Inspection {
     }
 }
 
-/// Why a peer cannot go on.
+/// An error that stops a peer.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum PeerFailure {
     #[error(transparent)]
@@ -131,25 +130,25 @@ pub(crate) struct Peer<P: Hosted> {
     driver: Driver<P>,
 }
 
-/// A peer's ends of channels.
+/// A handle for controlling a peer.
 #[derive(Clone)]
 pub(crate) struct Handle {
     pub commands: mpsc::Sender<Command>,
     pub links: Links,
 }
 
-/// The layer above a peer: where requests come from and indications go.
+/// The channels between a peer and its application.
 pub(crate) struct RequestChannel<P: Protocol> {
     pub requests: mpsc::Receiver<P::Request>,
     pub indications: mpsc::Sender<P::Indication>,
 }
 
-/// What a peer starts with, in a run or by itself.
+/// The setup of a peer, either in a run or as a standalone node.
 pub(crate) struct PeerSetup<P: Hosted> {
     pub world: Rc<World<P>>,
     pub identity: Identity,
     pub seat: Seat,
-    /// How many times it has booted before; of a node, only that it grows.
+    /// The number of earlier boots. For a node it only increases with each boot.
     pub incarnation: u64,
     pub disk: Disk,
     pub hello: Hello,
@@ -159,12 +158,12 @@ pub(crate) struct PeerSetup<P: Hosted> {
     pub neighbors: Vec<PeerId>,
     pub face: Face,
     pub channel: Option<RequestChannel<P>>,
-    /// Those of its thread to whom it need not send messages over links.
+    /// The nodes on this thread that it reaches without links.
     pub loopback: Loopback<P>,
 }
 
 impl<P: Hosted + 'static> Peer<P> {
-    /// Opens the folder and the socket of a run's peer and meets the tracker.
+    /// Opens the folder and the socket of a run's peer, and registers it with the tracker.
     pub async fn prepare(shared: Rc<Shared<P>>, seat: &AssignedSeat) -> Result<(Self, Handle), PeerFailure> {
         let (world, tracker) = (&shared.world, &shared.assignment.tracker);
         let identity = Identity::load_or_create(&seat.folder)?;
@@ -196,11 +195,11 @@ impl<P: Hosted + 'static> Peer<P> {
         Ok((peer, handle))
     }
 
-    /// Opens the socket and puts all parts together.
+    /// Opens the socket and builds the driver.
     pub fn assemble(setup: PeerSetup<P>) -> Result<(Self, Handle), PeerFailure> {
         let PeerSetup { world, identity, seat, incarnation, disk, hello, trust, book, listen, neighbors, .. } = setup;
         let (face, channel, port) = (setup.face, setup.channel, Port::open(identity.id(), setup.loopback));
-        // Of a node's count only the lowest bits: they tell its lives apart in a trace.
+        // A node's boot number is truncated: its low bits suffice to distinguish incarnations in a trace.
         let emitter =
             TraceEmitter::new(Rc::clone(&world.outbox), Arc::clone(&world.members), seat.peerid, incarnation as u32);
         let inbox = Queue::new(MAX_INBOX);
@@ -243,7 +242,7 @@ impl<P: Hosted + 'static> Peer<P> {
     }
 }
 
-/// The disk of an earlier life in the same process may still be finishing its last commit.
+/// Opens a disk, retrying while it is in use: an earlier incarnation in this process may be finishing its last commit.
 pub(crate) async fn open_disk(open: impl Fn() -> Result<Disk, DiskError>) -> Result<Disk, DiskError> {
     for _ in 0..100 {
         match open() {
@@ -262,7 +261,7 @@ fn neighbors<P: Hosted>(shared: &Shared<P>, peerid: u32) -> Vec<PeerId> {
 }
 
 impl Command {
-    /// What a fault asks of peer number `peerid`, if anything.
+    /// Returns the command for a fault, if the fault affects peer number `peerid`.
     pub fn of_fault(fault: &Fault, at: Instant, peerid: u32, seed: u64, peers: u32) -> Option<Self> {
         let concerns = |chosen: &rumormill_core::plan::Peers| chosen.resolve(seed, peers).contains(&peerid);
         match fault {

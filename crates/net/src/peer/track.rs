@@ -13,11 +13,11 @@ use crate::record::RecordVerifier;
 use crate::tls::server_name;
 use crate::tracker::{self, TalkError};
 
-/// The pause before the tracker is dialled again.
+/// The delay before the tracker is dialled again.
 const RETRY: Duration = Duration::from_millis(200);
 
-/// Registers with the tracker and returns once it has answered; goes on learning in the background for as
-/// long as the peer's endpoint is open.
+/// Registers with the tracker and returns after its first response. A background task keeps receiving records until the
+/// peer's links are closed.
 pub(super) async fn meet(
     links: &Links,
     tracker: TrackerAddress,
@@ -39,7 +39,7 @@ pub(super) async fn meet(
     let _ = has_met.wait_for(|met| *met).await;
 }
 
-/// Registers, and learns until the tracker is lost.
+/// Registers, and receives records until the connection to the tracker is lost.
 async fn follow(
     links: &Links,
     tracker: &TrackerAddress,

@@ -25,7 +25,7 @@ use crate::cluster::{Channel, Receiver, Sender};
 use crate::control::{Down, Up};
 use crate::{PeerKey, PeerRecord};
 
-/// The reports that wait for the channel. Beyond, processes keep their events, and finally drop and count them.
+/// Maximum number of reports queued for the channel. At the limit, processes buffer events and finally drop them.
 const MAX_WAITING: usize = 32;
 
 /// From the coordinator to an agent.
@@ -60,7 +60,7 @@ pub(super) enum FromAgent {
     Record(Vec<u8>),
     /// The time of a ping, and the agent's clock.
     Pong(u64, u64),
-    /// It cannot continue.
+    /// The agent cannot continue, for this reason.
     Failed(String),
 }
 

@@ -13,21 +13,21 @@ use tokio::process::{Child, Command};
 use tokio::sync::{mpsc, oneshot};
 use tokio::time::timeout;
 
-/// Lines of a child's standard error that are kept: the last ones.
+/// Number of trailing lines of a child's standard error that are kept.
 const MAX_LINES: usize = 20;
 
-/// Bytes of one such line that are kept.
+/// Each line is truncated to this length.
 const MAX_LINE_BYTES: usize = 400;
 
-/// Signals that wait for a guardian, at most.
+/// Maximum number of signals queued for one child.
 const MAX_SIGNALS: usize = 16;
 
-/// How a child ended.
+/// The exit status of a child.
 #[derive(Debug, serde::Serialize, serde::Deserialize)]
 pub(super) struct Exit {
-    /// For a person: exit code or signal.
+    /// The exit code or signal, in readable form.
     pub how: String,
-    /// Was it killed by a signal?
+    /// Whether a signal killed it.
     pub signalled: bool,
     /// Whether its exit code is 0.
     pub is_success: bool,
@@ -42,31 +42,31 @@ pub(super) struct Running {
     pub signals: mpsc::Sender<Signal>,
 }
 
-/// Starts children. The system kills them when the *thread* that started them ends, so that is a thread
-/// which lives as long as the run, not one of the runtime's.
+/// Spawns children on a dedicated thread that lasts as long as the run. The kernel kills a child when the *thread* that
+/// spawned it exits, which a thread of the runtime may do earlier.
 #[derive(Debug)]
 pub(super) struct Spawner {
     births: mpsc::Sender<(Command, oneshot::Sender<io::Result<Child>>)>,
 }
 
 impl Spawner {
-    /// Starts the thread.
+    /// Starts the spawning thread.
     pub fn open() -> io::Result<Self> {
         let (births, mut waiting) = mpsc::channel::<(Command, oneshot::Sender<io::Result<Child>>)>(1);
         let runtime = tokio::runtime::Handle::current();
         std::thread::Builder::new().name("rumormill-nursery".into()).spawn(move || {
             let _within = runtime.enter();
             while let Some((mut command, born)) = waiting.blocking_recv() {
-                // Dropping the child when nobody waits for it any more kills it.
+                // If the requester is gone, the child is dropped, which kills it.
                 let _ = born.send(command.spawn());
             }
         })?;
         Ok(Self { births })
     }
 
-    /// Starts a process in a group of its own (Ctrl-C in a terminal is for the lab alone), writes `input`
-    /// to its standard input, and calls `ended` when it has ended. Its guardian is `guard`: dropping that
-    /// future kills it.
+    /// Spawns a process in its own process group, so that Ctrl-C in a terminal reaches only the supervisor. The
+    /// returned future writes `input` to its standard input and resolves when it exits. Dropping that future kills the
+    /// process.
     pub async fn start(
         &self,
         binary: &Path,
@@ -91,7 +91,7 @@ impl Spawner {
         let guard = async move {
             let feed = async {
                 if let Some(mut stdin) = stdin {
-                    // A child that ends before it has read everything says why on standard error.
+                    // A child that exits before it has read everything reports why on standard error.
                     let _ = stdin.write_all(&input).await;
                 }
             };
@@ -102,8 +102,8 @@ impl Spawner {
     }
 }
 
-/// Passes signals on and waits for the end. Only here is the process reaped, so a signal never meets
-/// another process that got its number.
+/// Forwards signals to a child until it exits. The child is reaped only here, so a signal cannot hit another process
+/// that has reused its id.
 async fn guard(mut child: Child, mut wanted: mpsc::Receiver<Signal>) -> Exit {
     let stderr = child.stderr.take();
     let (last_lines, lines) = oneshot::channel();
@@ -121,7 +121,7 @@ async fn guard(mut child: Child, mut wanted: mpsc::Receiver<Signal>) -> Exit {
             }
         }
     };
-    // A grandchild may hold the pipe open: do not wait for it.
+    // A grandchild may hold the pipe open, so the wait is bounded.
     let stderr = timeout(Duration::from_millis(200), lines).await.ok().and_then(Result::ok).unwrap_or_default();
     let is_success = status.as_ref().is_ok_and(ExitStatus::success);
     let (how, signalled) = match status {
@@ -139,7 +139,7 @@ fn describe(status: ExitStatus) -> String {
     }
 }
 
-/// The last lines that come. `on_line` sees each.
+/// Reads to the end of the input and returns its last lines. Calls `on_line` with each line.
 pub(crate) async fn tail_with(from: impl AsyncRead + Unpin, mut on_line: impl FnMut(&str)) -> String {
     let mut lines = VecDeque::new();
     let mut from = BufReader::new(from);
@@ -162,7 +162,7 @@ pub(crate) async fn tail_with(from: impl AsyncRead + Unpin, mut on_line: impl Fn
     }
 }
 
-/// Reads a line and keeps its first [`MAX_LINE_BYTES`]; false at the end.
+/// Reads a line and keeps its first [`MAX_LINE_BYTES`]. Returns false at the end of the input.
 pub(crate) async fn read_line(from: &mut (impl tokio::io::AsyncBufRead + Unpin), line: &mut Vec<u8>) -> bool {
     loop {
         let Ok(bytes) = from.fill_buf().await else { return false };

@@ -17,32 +17,32 @@ use super::meter::Sample;
 use crate::IdentityError;
 use crate::control::{Down, MAX_DOCUMENT_BYTES, MAX_HELLO_BYTES, Up, read, write};
 
-/// How long a connection may take to say who it is.
+/// How long a connection may take to authenticate.
 const HELLO: Duration = Duration::from_secs(2);
 
-/// Connections that have not said who they are, at most.
+/// Maximum number of unauthenticated connections.
 const MAX_STRANGERS: usize = 256;
 
-/// Commands that wait for one process, at most.
+/// Maximum number of commands queued for one process.
 pub(super) const MAX_COMMANDS: usize = 1_024;
 
-/// Which life of which process.
+/// Identifies one incarnation of a process.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, PartialOrd, Ord, Serialize, Deserialize)]
 pub(super) struct ProcessIncarnation {
     pub unit: u32,
     pub generation: u32,
 }
 
-/// What the coordinator hears from a process or an agent.
+/// A notification to the coordinator about a process or an agent.
 #[derive(Debug)]
 pub(super) enum News {
-    /// It has proved who it is; commands go here.
+    /// The process has authenticated, and takes commands on this channel.
     Connected(mpsc::Sender<Down>),
-    /// It has sent this.
+    /// The process has sent a report.
     Report(Up),
-    /// It has no more to say.
+    /// The process's control connection has closed.
     Closed,
-    /// It has ended.
+    /// The process has exited.
     Exited(super::child::Exit),
     /// An agent has measured its processes.
     Measured(Vec<Sample>),
@@ -58,7 +58,7 @@ pub(super) struct TraceSink {
 }
 
 impl TraceSink {
-    /// Hands events out, or drops and counts them when nobody takes them.
+    /// Passes events to the consumer, or drops and counts them if its queue is full or closed.
     pub fn send(&self, events: Vec<Event>, dropped: u64) {
         let count = events.len() as u64;
         let lost = if events.is_empty() || self.events.try_send(events).is_ok() { 0 } else { count };
@@ -66,17 +66,17 @@ impl TraceSink {
     }
 }
 
-/// Where what comes in goes to.
+/// Routes the messages of control connections to the coordinator and the trace.
 #[derive(Clone, Debug)]
 pub(super) struct Router {
     pub token: [u8; 32],
     pub news: mpsc::Sender<(ProcessIncarnation, News)>,
-    /// Without it, events are news too, and a process is not read while there is no room for them.
+    /// If `None`, events go to `news` too, and a process is not read while that channel is full.
     pub trace: Option<TraceSink>,
 }
 
 impl Router {
-    /// A router with a new token.
+    /// Creates a router with a random token.
     pub fn new(
         news: mpsc::Sender<(ProcessIncarnation, News)>,
         trace: Option<TraceSink>,
@@ -86,12 +86,12 @@ impl Router {
         Ok(Self { token, news, trace })
     }
 
-    /// Accepts connections for ever.
+    /// Accepts connections until the task is aborted.
     pub async fn serve(self, listener: TcpListener) {
         let strangers = Arc::new(Semaphore::new(MAX_STRANGERS));
         loop {
             let Ok((stream, _)) = listener.accept().await else {
-                // Out of file descriptors, most likely: some will be free again.
+                // Most likely the process is out of file descriptors, and some will be freed.
                 tokio::time::sleep(Duration::from_millis(50)).await;
                 continue;
             };
@@ -107,7 +107,7 @@ impl Router {
         }
     }
 
-    /// Waits for the hello; `None` when it is not from one of ours.
+    /// Waits for the hello. Returns `None` unless it carries this run's token.
     async fn greet(
         &self,
         stream: TcpStream,
@@ -121,7 +121,7 @@ impl Router {
         Ok(ours.then_some((ProcessIncarnation { unit, generation }, from, to)))
     }
 
-    /// Passes on what a process says until it says no more.
+    /// Forwards reports and commands until the process closes its connection.
     async fn attend(&self, life: ProcessIncarnation, mut from: OwnedReadHalf, mut to: OwnedWriteHalf) {
         let (commands, mut waiting) = mpsc::channel::<Down>(MAX_COMMANDS);
         if self.news.send((life, News::Connected(commands))).await.is_err() {
@@ -133,7 +133,7 @@ impl Router {
                     break;
                 }
             }
-            // The coordinator has no more to say; the process ends when it sees that.
+            // The coordinator has no more commands. Reports are still read until the connection closes.
             std::future::pending::<()>().await;
         };
         let listen = async {

@@ -25,24 +25,24 @@ use crate::control::{Down, Happened, Up};
 use crate::emitter::closing_event;
 use crate::waiting::Waiting;
 
-/// Commands that a process that starts will get, at most.
+/// Maximum number of commands buffered for a process that is not ready yet.
 const MAX_BACKLOG: usize = 1_024;
 
-/// How often the board is brought up to date.
+/// The interval between updates of the shared status.
 const REFRESH: Duration = Duration::from_millis(100);
 
-/// A run.
+/// The state of a run.
 pub(super) struct Coordinator {
     pub(super) launch: LaunchConfig,
     pub(super) board: Arc<SharedStatus>,
     pub(super) units: Vec<Unit>,
-    /// Peer 1 first.
+    /// Indexed by peer number minus 1.
     pub(super) peers: Vec<PeerState>,
     pub(super) tally: Tally,
     pub(super) timeline: Waiting<Action>,
     pub(super) clock: RunClock,
     pub(super) start_ns: u64,
-    /// What the processes that start later have to be told.
+    /// The faults to replay to processes that start later.
     pub(super) past: Vec<Happened>,
     pub(super) placement: Placement,
     pub(super) failure: Option<String>,
@@ -51,11 +51,11 @@ pub(super) struct Coordinator {
     pub(super) orders: mpsc::Receiver<Order>,
     pub(super) events: u64,
     pub(super) meter: Meter,
-    /// Processes that may still have something to say.
+    /// The number of open control connections.
     pub(super) connections: usize,
 }
 
-/// Where the processes are. Dropping it ends all of them.
+/// The machine or hosts on which the processes run. Dropping it ends all processes.
 pub(super) enum Placement {
     Local(Box<Machine>),
     Cluster(Hosts),
@@ -67,53 +67,53 @@ impl Placement {
     }
 }
 
-/// A process, or the place of one.
+/// A slot for one process, which persists across its restarts.
 #[derive(Debug, Default)]
 pub(super) struct Unit {
     pub peers: Vec<u32>,
     pub host: usize,
     pub generation: u32,
     pub running: Option<Running>,
-    /// Where commands go, once it has connected.
+    /// The channel to the process, once it has connected.
     pub commands: Option<mpsc::Sender<Down>>,
-    /// It may still have something to say.
+    /// Whether its control connection is open.
     pub connected: bool,
-    /// How it ended, while it is not known what it had to say until then.
+    /// The exit status, held back until the control connection has been read to its end.
     pub exit: Option<Exit>,
-    /// Its peers can boot, or have booted.
+    /// Whether its peers are ready to boot, or have booted.
     pub ready: bool,
     pub backlog: Vec<Down>,
     pub respawns: u32,
 }
 
-/// What is known of a peer.
+/// The coordinator's view of a peer.
 #[derive(Debug)]
 pub(super) struct PeerState {
     pub unit: usize,
     pub incarnation: u32,
     pub condition: Condition,
     pub paused: bool,
-    /// It is to boot again as soon as it has ended.
+    /// A restart that waits for the peer's process to exit.
     pub again: Option<DiskFate>,
-    /// Somebody killed its process: it boots again when that is started again.
+    /// Whether its process was killed externally and is due to be restarted.
     pub killed: bool,
 }
 
-/// Whether a peer lives.
+/// The lifecycle state of a peer.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Condition {
     /// It has never booted.
     Unborn,
-    /// It boots or has booted.
+    /// It is booting or running.
     Up,
-    /// Its process has been killed but has not ended yet.
+    /// Its process has been killed but has not exited yet.
     Dying,
-    /// It crashed.
+    /// It has crashed.
     Down,
 }
 
 impl Coordinator {
-    /// Conducts the run to its end. No process is left then.
+    /// Drives the run to its end, after which no process is left.
     pub async fn run(mut self) -> NetReport {
         let mut refresh = interval(REFRESH);
         refresh.set_missed_tick_behavior(MissedTickBehavior::Delay);
@@ -128,7 +128,7 @@ impl Coordinator {
                 Some((life, news)) = self.news.recv() => self.hear(life, news).await,
                 order = self.orders.recv() => match order {
                     Some(Order::Inject(fault, answer)) => {
-                        // Told before it is carried out: whoever asked knows of it before its events come.
+                        // Replies first, so that the caller learns the fault's time before its events arrive.
                         let now = self.clock.now();
                         let _ = answer.send(now);
                         self.carry_out(fault, now).await;
@@ -156,7 +156,7 @@ impl Coordinator {
         report
     }
 
-    /// Is the run over, and how?
+    /// Returns the outcome and an error message, if the run is over.
     fn verdict(&self, limit: Instant) -> Option<(Outcome, Option<String>)> {
         if let Some(failure) = &self.failure {
             return Some((Outcome::Failed, Some(failure.clone())));
@@ -197,7 +197,7 @@ impl Coordinator {
         let Some(unit) = self.units.get_mut(index) else { return };
         let present = unit.generation == life.generation;
         match news {
-            // What a process that was killed has said before is as true as ever.
+            // A status report stays valid even if its process has been killed since.
             News::Report(Up::Status(statuses)) => statuses.into_iter().for_each(|status| self.tally.update(status)),
             News::Measured(samples) => self.measured(samples),
             News::HostLost { host, why } => self.lose_host(host, &why),
@@ -224,13 +224,13 @@ impl Coordinator {
             }
             News::Report(Up::Failed { peerid, error }) => self.failure = Some(format!("peer {peerid}: {error}")),
             News::Report(Up::Hello { .. } | Up::Trace { .. }) => {}
-            // Its last words are still on their way: what it traced comes before its crash.
+            // Reports are still in flight, and the process's events must precede its crash in the trace.
             News::Exited(exit) if unit.connected => unit.exit = Some(exit),
             News::Exited(exit) => self.exited(index, exit).await,
         }
     }
 
-    /// Tells a process that the run has begun, and what it has missed since.
+    /// Tells a ready process that the run has begun, and sends it the faults and commands that it missed.
     pub(super) fn go(&mut self, index: usize) {
         let (start_ns, past) = (self.start_ns, self.past.clone());
         let unit = &mut self.units[index];
@@ -275,7 +275,6 @@ impl Coordinator {
         Ok(())
     }
 
-    /// Sends a signal to the process of a unit.
     pub(super) fn signal(&self, index: usize, signal: Signal) {
         if let Some(running) = &self.units[index].running {
             let _ = running.signals.try_send(signal);
@@ -290,7 +289,7 @@ impl Coordinator {
         self.trace(vec![event]);
     }
 
-    /// Traces something of the network as a whole.
+    /// Traces a fault, as an event of the network as a whole.
     pub(super) fn fault(&mut self, at: Instant, name: &'static str, text: String) {
         self.events += 1;
         let mut event = Event::new(EventId::new(0, self.events), at, PeerId(0), Kind::Fault);
@@ -305,7 +304,7 @@ impl Coordinator {
         }
     }
 
-    /// Brings the board up to date.
+    /// Updates the shared status.
     fn refresh(&self, outcome: Option<Outcome>, error: Option<String>) {
         let mut report = lock(&self.board.report);
         self.tally.fill(&mut report);
@@ -318,7 +317,7 @@ impl Coordinator {
 }
 
 impl Unit {
-    /// Sends a command, or keeps it until the process is ready.
+    /// Sends a command, or buffers it until the process is ready.
     pub fn tell(&mut self, command: Down) {
         match &self.commands {
             Some(commands) if self.ready => drop(commands.try_send(command)),
@@ -327,13 +326,13 @@ impl Unit {
         }
     }
 
-    /// Does one peer have the process for itself?
+    /// Whether the process is dedicated to one peer.
     pub fn lone(&self) -> bool {
         self.peers.len() == 1
     }
 }
 
-/// Peers for a person to read.
+/// Describes a set of peers for a message to the user.
 pub(super) fn named(peers: &[u32]) -> String {
     match peers {
         [one] => format!("peer {one}"),

@@ -8,11 +8,11 @@ use super::coordinator::{Condition, Coordinator};
 use super::timeline::Action;
 use crate::control::{Down, Happened};
 
-/// Faults that later processes are told, at most; the oldest of the network's own are forgotten after a heal.
+/// Maximum number of faults that are replayed to later processes. A heal removes the link faults from them.
 const MAX_PAST: usize = 4_096;
 
 impl Coordinator {
-    /// Does what the timeline has in store for now.
+    /// Executes an action of the timeline.
     pub(super) async fn act(&mut self, action: Action) {
         match action {
             Action::Fault(fault) => self.carry_out(fault, self.clock.now()).await,
@@ -26,7 +26,7 @@ impl Coordinator {
         }
     }
 
-    /// Before the run begins: makes the network's faults at time zero part of the past, so that no message outruns them.
+    /// Adds the link faults at time zero to the history before the run begins, so that no message precedes them.
     pub(super) fn apply_initial_faults(&mut self) {
         for action in std::iter::from_fn(|| self.timeline.due(Instant::ZERO)).collect::<Vec<_>>() {
             match action {
@@ -39,7 +39,7 @@ impl Coordinator {
         }
     }
 
-    /// Carries out a fault, of the plan or by hand, now.
+    /// Applies a planned or manually injected fault.
     pub(super) async fn carry_out(&mut self, fault: Fault, now: Instant) {
         self.fault(now, fault.name(), fault.to_string());
         match &fault {
@@ -63,7 +63,7 @@ impl Coordinator {
             Fault::Request { peers, text } => {
                 self.resolve(peers).into_iter().for_each(|peerid| self.request(peerid, text.clone()));
             }
-            // Refused before it comes here: a process has its parameters from its start to its end.
+            // Rejected earlier, because a process's parameters are fixed at its start.
             Fault::Set { .. } => {}
             _ => self.broadcast(fault),
         }
@@ -73,7 +73,7 @@ impl Coordinator {
         peers.resolve(self.launch.seed, self.launch.peers)
     }
 
-    /// A fault that the processes carry out themselves, also those that start later.
+    /// Sends a fault to the processes, which apply it themselves, and remembers it for those that start later.
     fn broadcast(&mut self, fault: Fault) {
         let happened = Happened { at: self.clock.now(), fault };
         self.units.iter_mut().for_each(|unit| unit.tell_running(&happened));
@@ -88,7 +88,7 @@ impl Coordinator {
         }
     }
 
-    /// Kills a peer, with its process if it has one of its own.
+    /// Crashes a peer, by killing its process if that is dedicated to it.
     fn crash(&mut self, peerid: u32) {
         let index = self.peer(peerid).unit;
         if self.peer(peerid).condition != Condition::Up {
@@ -106,7 +106,7 @@ impl Coordinator {
         }
     }
 
-    /// Boots a crashed peer again, as soon as its process has ended.
+    /// Restarts a crashed peer, as soon as its process has exited.
     async fn restart(&mut self, peerid: u32, disk: DiskFate) {
         match self.peer(peerid).condition {
             Condition::Dying => self.peer_mut(peerid).again = Some(disk),
@@ -115,7 +115,7 @@ impl Coordinator {
         }
     }
 
-    /// Freezes a peer or lets it go on.
+    /// Pauses or resumes a peer.
     fn pause(&mut self, peerid: u32, paused: bool) {
         let index = self.peer(peerid).unit;
         if self.peer(peerid).condition != Condition::Up || self.peer(peerid).paused == paused {
@@ -130,13 +130,13 @@ impl Coordinator {
     }
 }
 
-/// Whether a heal undoes it.
+/// Whether a fault affects links, so that a heal undoes it.
 fn is_of_links(fault: &Fault) -> bool {
     matches!(fault, Fault::Partition { .. } | Fault::Cut { .. } | Fault::Link { .. })
 }
 
 impl super::coordinator::Unit {
-    /// Tells a process that has heard of the past; the others will hear of all of it.
+    /// Sends a fault to a ready process. Other processes get it with the history once they are ready.
     fn tell_running(&mut self, happened: &Happened) {
         if self.ready {
             self.tell(Down::Fault(happened.clone()));

@@ -14,25 +14,25 @@ use super::StartError;
 use crate::disk;
 use crate::{Identity, PeerKey};
 
-/// How the names of temporary folders begin.
+/// The name prefix of temporary folders.
 const PREFIX: &str = "rumormill-";
 
-/// The file in a temporary folder that its supervisor keeps locked for as long as it lives.
+/// The file in a temporary folder that its supervisor keeps locked while it runs.
 const LOCK_FILE: &str = "lock";
 
-/// Younger folders are not swept: their supervisor may be about to lock them.
+/// Younger folders are not swept, because their supervisor may be about to lock them.
 const SWEPT_AFTER: Duration = Duration::from_secs(60);
 
-/// The folder of all peers of a run; a temporary one goes when this is dropped.
+/// The parent of all peers' folders. A temporary one is removed when this is dropped.
 #[derive(Debug)]
 pub(super) struct PeersFolder {
     path: PathBuf,
-    /// The folder, and its lock.
+    /// The temporary folder and its lock.
     _temporary: Option<(TempDir, File)>,
 }
 
 impl PeersFolder {
-    /// Makes `peers/` in the run's folder, or a temporary folder.
+    /// Creates `peers/` in the run's folder, or a temporary folder if the run has none.
     pub fn create(run: Option<&Path>) -> Result<Self, StartError> {
         let failed = |path: &Path, source| StartError::Folder { path: path.to_path_buf(), source };
         let (path, temporary) = match run {
@@ -45,22 +45,22 @@ impl PeersFolder {
             }
         };
         fs::create_dir_all(&path).map_err(|source| failed(&path, source))?;
-        // Children get these paths and may have another working folder.
+        // Child processes get these paths and may have another working directory.
         let path = path.canonicalize().map_err(|source| failed(&path, source))?;
         Ok(Self { path, _temporary: temporary })
     }
 
-    /// The folder of one peer.
+    /// Returns the folder of one peer.
     pub fn of(&self, peerid: u32) -> PathBuf {
         self.path.join(peerid.to_string())
     }
 
-    /// Makes the keys of these peers, or finds them.
+    /// Loads or generates the keys of these peers.
     pub fn keys(&self, peers: impl IntoIterator<Item = u32>) -> Result<Vec<PeerKey>, StartError> {
         peers.into_iter().map(|peerid| Ok(Identity::provision(&self.of(peerid))?.key())).collect()
     }
 
-    /// Empties a peer's disk; its key stays, for it is still the same peer.
+    /// Erases a peer's disk. It keeps its key, and thus its identity.
     pub fn wipe(&self, peerid: u32) -> io::Result<()> {
         disk::wipe(&self.of(peerid))
     }
@@ -71,7 +71,7 @@ impl PeersFolder {
 pub struct ScratchFolder(PeersFolder);
 
 impl ScratchFolder {
-    /// Creates one.
+    /// Creates the folder.
     ///
     /// # Errors
     /// When the temporary directory is not writable.
@@ -79,14 +79,14 @@ impl ScratchFolder {
         PeersFolder::create(None).map(Self).map_err(io::Error::other)
     }
 
-    /// Its path.
+    /// Returns the folder's path.
     #[must_use]
     pub fn path(&self) -> &Path {
         &self.0.path
     }
 }
 
-/// Makes a temporary folder that only this user reads, and locks it.
+/// Creates and locks a temporary folder that only this user can read.
 fn temporary(parent: &Path) -> io::Result<(TempDir, File)> {
     let private = Permissions::from_mode(0o700);
     let folder = tempfile::Builder::new().prefix(PREFIX).permissions(private).tempdir_in(parent)?;
@@ -95,8 +95,8 @@ fn temporary(parent: &Path) -> io::Result<(TempDir, File)> {
     Ok((folder, lock))
 }
 
-/// Removes temporary folders whose supervisors were killed: those that nobody has locked. What cannot be
-/// removed is none of ours, or for the next time.
+/// Removes the unlocked temporary folders that killed supervisors left behind. Failures are ignored: such a folder
+/// belongs to another user, or a later sweep removes it.
 fn sweep(parent: &Path) {
     let Ok(entries) = fs::read_dir(parent) else { return };
     for entry in entries.flatten() {

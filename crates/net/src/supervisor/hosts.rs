@@ -29,7 +29,7 @@ const PING_EVERY: Duration = Duration::from_millis(500);
 /// coordinator's own events.
 const BACK_PRESSURE_BATCHES: usize = 64;
 
-/// What is sent to one agent. The coordinator never waits for it.
+/// The queue of messages to one agent. It is unbounded, so the coordinator never waits.
 type Outbox = mpsc::UnboundedSender<ToAgent>;
 
 pub(super) struct Host {
@@ -132,7 +132,7 @@ async fn ask(agent: &mut Agent, message: &ToAgent) -> Result<FromAgent, StartErr
     }
 }
 
-/// A channel whose items go to an agent, for as long as its sender lives.
+/// Returns a sender whose items are forwarded to an agent.
 fn forward<T: Send + 'static>(outbox: &Outbox, wrap: impl Fn(T) -> ToAgent + Send + 'static) -> mpsc::Sender<T> {
     let (outbox, (sender, mut items)) = (outbox.clone(), mpsc::channel(MAX_COMMANDS));
     tokio::spawn(async move {
@@ -216,7 +216,7 @@ impl Coordinator {
         matches!(&self.placement, Placement::Cluster(hosts) if hosts.all[self.units[unit].host].is_lost)
     }
 
-    /// Traces which peers each host has.
+    /// Traces the assignment of peers to hosts.
     pub(super) fn note_placement(&mut self) {
         let Placement::Cluster(hosts) = &self.placement else { return };
         let note = |(index, host): (usize, &Host)| {
@@ -231,7 +231,7 @@ impl Coordinator {
         self.events += hosts.all.len() as u64;
     }
 
-    /// Treats all peers of a host as crashed for good.
+    /// Treats all peers of a host as permanently crashed.
     pub(super) fn lose_host(&mut self, host: usize, why: &str) {
         let Placement::Cluster(hosts) = &mut self.placement else { return };
         hosts.all[host].is_lost = true;

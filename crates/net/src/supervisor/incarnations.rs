@@ -10,17 +10,17 @@ use super::lock;
 use super::timeline::Action;
 use crate::control::Down;
 
-/// How long after somebody killed a process it is started again.
+/// The delay before an externally killed process is restarted.
 const RESPAWN: Duration = Duration::from_secs(1);
 
-/// How many times that is done with one process.
+/// Maximum number of such restarts of one process.
 const MAX_RESPAWNS: u32 = 10;
 
-/// Lives of one peer, at most: their events' ids have room for no more.
+/// Maximum number of incarnations of one peer. Event ids have room for no more.
 const MAX_INCARNATIONS: u32 = 1_000;
 
 impl Coordinator {
-    /// A process has ended: as planned, or because somebody killed it, or because it failed.
+    /// Handles the exit of a process, whether planned, caused by an external kill, or due to a failure.
     pub(super) async fn exited(&mut self, index: usize, exit: Exit) {
         self.forget_process(index);
         let peers = self.units[index].peers.clone();
@@ -45,7 +45,7 @@ impl Coordinator {
         }
     }
 
-    /// A process has ended that the plan did not end.
+    /// Handles an unplanned exit: fails the run or, if a signal killed the process, may schedule a restart.
     fn surprise(&mut self, index: usize, peers: &[u32], exit: &Exit) {
         let unit = &mut self.units[index];
         if !exit.signalled {
@@ -72,7 +72,7 @@ impl Coordinator {
         unit.generation += 1;
     }
 
-    /// Boots peers of one process that are down, or boot for the first time.
+    /// Boots peers that are down or have never booted. They must all belong to one process.
     pub(super) async fn boot(&mut self, peers: &[u32], fate: DiskFate) {
         let mut booted = Vec::new();
         for &peerid in peers {

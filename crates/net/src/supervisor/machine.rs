@@ -21,7 +21,7 @@ use crate::members::{Members, Trust};
 use crate::tracker::Tracker;
 use crate::{Identity, PeerKey};
 
-/// What all processes of a run are told.
+/// The configuration that all processes of a run share.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(super) struct RunSpec {
     pub args: Vec<String>,
@@ -44,7 +44,7 @@ impl RunSpec {
 
 /// Dropping it kills every process.
 pub(super) struct Machine {
-    /// The children's guards and the control server.
+    /// The tasks that wait for the children, and the control server.
     tasks: JoinSet<()>,
     binary: PathBuf,
     run: RunSpec,
@@ -80,7 +80,7 @@ impl Machine {
         Ok(Self { tasks, binary, run, listen, router, control, tracker_address, spawner, tracker, folder })
     }
 
-    /// Starts a process with these peers, each with its incarnation. Its end comes as news.
+    /// Starts a process with these peers, each with its incarnation. Its exit is reported as `News::Exited`.
     pub async fn spawn(&mut self, life: ProcessIncarnation, peers: &[(u32, u32)]) -> io::Result<Running> {
         let RunSpec { args, protocol, parameters, seed, topology, network, recording, members } = self.run.clone();
         let seat =

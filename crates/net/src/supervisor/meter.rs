@@ -11,18 +11,18 @@ use tokio::time::Instant;
 use super::coordinator::{Coordinator, Placement, named};
 use crate::usage::{Usage, usage};
 
-/// How often.
+/// The sampling interval.
 pub(super) const EVERY: Duration = Duration::from_secs(1);
 
-/// What was read last.
+/// The previous sample.
 #[derive(Debug, Default)]
 pub(super) struct Meter {
     last: Option<Instant>,
-    /// By process: its first peer, and what it had used.
+    /// The first peer and the usage of each process, by process id.
     processes: BTreeMap<u32, (u32, Usage)>,
 }
 
-/// One reading of a process, which its first peer stands for.
+/// One reading of a process, attributed to its first peer.
 #[derive(Debug, Serialize, Deserialize)]
 pub(super) struct Sample {
     name: String,
@@ -32,7 +32,7 @@ pub(super) struct Sample {
 }
 
 impl Meter {
-    /// Reads these processes, each with its peers, if it is time.
+    /// Samples these processes, given as ids with their peers, if a sample is due.
     pub fn sample<'a>(&mut self, running: impl Iterator<Item = (u32, &'a [u32])>) -> Vec<Sample> {
         let (now, mut samples) = (Instant::now(), Vec::new());
         let since = self.last.map(|last| now - last);
@@ -52,7 +52,7 @@ impl Meter {
             add("memory", first, now.memory_bytes, text);
             self.processes.insert(pid, (first, now));
         }
-        // A process that is gone uses nothing, unless another runs in its place.
+        // An exited process is reported as using nothing, unless another has replaced it.
         let taken: Vec<u32> = self.processes.values().map(|&(first, _)| first).collect();
         for (pid, (first, _)) in gone.into_iter().filter(|(_, (first, _))| !taken.contains(first)) {
             for name in ["cpu", "memory"] {
@@ -64,7 +64,7 @@ impl Meter {
 }
 
 impl Coordinator {
-    /// Reads the local processes, if it is time.
+    /// Samples the local processes, if a sample is due.
     pub(super) fn measure(&mut self) {
         if self.launch.recording && matches!(self.placement, Placement::Local(_)) {
             let running = self.units.iter().filter_map(|unit| Some((unit.running.as_ref()?.pid, &unit.peers[..])));

@@ -47,11 +47,10 @@ pub use agent::serve_peers;
 pub use folder::ScratchFolder;
 pub use seats::{MAX_LONE, MAX_PROCESSES};
 
-/// Batches of events that wait for [`Supervisor::next_events`], at most; what comes then is dropped and
-/// counted.
+/// Maximum number of event batches queued for [`Supervisor::next_events`]. Further ones are dropped and counted.
 const MAX_BATCHES: usize = 4_096;
 
-/// Orders from outside that wait, at most.
+/// Maximum number of external commands queued for the coordinator.
 const MAX_ORDERS: usize = 64;
 
 /// The former name of [`LaunchConfig`].
@@ -72,32 +71,32 @@ pub struct LaunchConfig {
     pub parameters: Parameters,
     /// The run's seed.
     pub seed: u64,
-    /// How many peers take part.
+    /// The number of peers.
     pub peers: u32,
-    /// How many peers share a process.
+    /// The number of peers that share a process.
     pub peers_per_process: u32,
-    /// Who knows whom.
+    /// The topology, which determines each peer's neighbors.
     pub topology: Topology,
-    /// Network and faults.
+    /// The network conditions and faults.
     pub plan: Plan,
-    /// The run's folder: keys and disks of the peers are kept in `peers/` under it. Without, they live in a
+    /// The run's folder, whose subfolder `peers/` holds the peers' keys and disks. If `None`, they are kept in a
     /// temporary folder that is removed at the end.
     pub folder: Option<PathBuf>,
     /// How long the run may take, once all peers have started.
     pub time_limit: Duration,
-    /// The run goes on until its time limit even when everybody is done; it is complete then.
+    /// Whether the run continues to its time limit even if all peers are done. Reaching the limit then completes it.
     pub until_time_limit: bool,
-    /// Send the trace to [`Supervisor::next_events`].
+    /// Whether to send the trace to [`Supervisor::next_events`].
     pub recording: bool,
-    /// Start a process again, from its disk, one second after somebody else has killed it.
+    /// Whether to restart an externally killed process from its disk, after one second.
     pub restart_killed: bool,
-    /// Where sockets are opened. Loopback keeps everything on this machine.
+    /// The address to bind sockets to. Loopback keeps all traffic on this machine.
     pub listen: IpAddr,
 }
 
 impl LaunchConfig {
-    /// A run of this protocol with all else as usual: `peer` as the only argument, one peer a process,
-    /// everybody knows everybody, nothing goes wrong, a minute.
+    /// Creates a configuration with the defaults: `peer` as the only argument, one peer per process, a full mesh, no
+    /// faults, and a time limit of one minute.
     #[must_use]
     pub fn new(binary: PathBuf, protocol: &str, parameters: Parameters, peers: u32) -> Self {
         Self {
@@ -120,49 +119,49 @@ impl LaunchConfig {
     }
 }
 
-/// Why a run does not start.
+/// An error that prevents a run from starting.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum StartError {
-    /// There is nobody to run.
+    /// The run has no peers.
     #[error("0 peers: a run needs at least 1")]
     NoPeers,
-    /// More processes than one machine should have.
+    /// The run needs too many processes for one machine.
     #[error(
         "{peers} peers with {peers_per_process} in each process make {processes} processes, and at most {MAX_PROCESSES} \
          are allowed; put more peers in each process, or run this in the simulator"
     )]
     TooMany {
-        /// Peers asked for.
+        /// The requested number of peers.
         peers: u32,
-        /// Peers in each process.
+        /// The number of peers in each process.
         peers_per_process: u32,
-        /// Processes that this makes.
+        /// The resulting number of processes.
         processes: usize,
     },
-    /// The peers' folder cannot be made.
+    /// The peers' folder cannot be created.
     #[error("cannot write to {}: {source}; choose another folder for runs", path.display())]
     Folder {
         /// The folder.
         path: PathBuf,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
-    /// A peer's key cannot be made.
+    /// A peer's key cannot be generated.
     #[error(transparent)]
     Identity(#[from] IdentityError),
-    /// No socket can be opened.
+    /// A socket cannot be opened.
     #[error("cannot open a socket on {listen}: {source}")]
     Bind {
-        /// The address asked for.
+        /// The requested address.
         listen: IpAddr,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
     /// The tracker cannot be started.
     #[error(transparent)]
     Tracker(#[from] TrackerError),
-    /// No thread can be started to start the processes from.
+    /// The thread that spawns the processes cannot be started.
     #[error("cannot start a thread: {0}; are there too many processes on this machine?")]
     Thread(io::Error),
     /// The program cannot be started.
@@ -170,27 +169,27 @@ pub enum StartError {
     Spawn {
         /// The program.
         binary: PathBuf,
-        /// What went wrong.
+        /// The underlying error.
         source: io::Error,
     },
-    /// A process ended before all peers had started.
+    /// A process exited before all peers had started.
     #[error("the process of {peers} exited during startup ({how}){}", last_words(stderr))]
     Died {
-        /// Its peers.
+        /// A description of its peers.
         peers: String,
-        /// Exit code or signal.
+        /// Its exit code or signal.
         how: String,
         /// The last lines of its standard error.
         stderr: String,
     },
-    /// Not all peers had started in time.
+    /// The startup timed out.
     #[error("only {ready} of {processes} processes were ready after {seconds} s; use fewer peers, or more per process")]
     Slow {
-        /// Processes whose peers were ready.
+        /// The number of processes whose peers were ready.
         ready: usize,
-        /// All processes.
+        /// The total number of processes.
         processes: usize,
-        /// How long was waited.
+        /// The time waited.
         seconds: u64,
     },
     /// A host's agent has failed or was lost.
@@ -201,7 +200,7 @@ pub enum StartError {
         /// The cause.
         why: String,
     },
-    /// It was stopped before all peers had started.
+    /// The run was stopped before all peers had started.
     #[error("stopped before all peers had started")]
     Stopped,
 }
@@ -210,56 +209,56 @@ fn last_words(stderr: &str) -> String {
     if stderr.is_empty() { String::new() } else { format!("; its last output:\n{stderr}") }
 }
 
-/// What a run's peers have sent and received, all lives of all peers together. A life that was killed
-/// counts as far as it had reported, which is at most 20 ms before.
+/// Message counters, summed over all incarnations of all peers. A killed incarnation counts up to its last report, at
+/// most 20 ms before the kill.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct Messages {
-    /// Messages that protocols asked to be sent.
+    /// Messages that protocols sent.
     pub sent: u64,
-    /// Messages that protocols were given.
+    /// Messages delivered to protocols.
     pub delivered: u64,
     /// Messages known to be lost.
     pub dropped: u64,
-    /// Bytes of the bodies of those sent.
+    /// The total size of the sent messages' bodies.
     pub bytes: u64,
 }
 
-/// How far a target is.
+/// The progress towards a target.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 pub struct TargetReport {
-    /// Peers that have met it.
+    /// The number of peers that have met the target.
     pub met: u32,
-    /// Peers that have it.
+    /// The number of peers that have the target.
     pub peers: u32,
 }
 
-/// How a run went, or goes.
+/// The state of a running or finished run.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct NetReport {
-    /// How it ended; `None` while it goes on.
+    /// The outcome, or `None` while the run is in progress.
     pub outcome: Option<Outcome>,
-    /// Why it failed.
+    /// The cause of a failure.
     pub error: Option<String>,
-    /// From the moment when all peers had started.
+    /// The wall time since all peers had started.
     pub wall: Duration,
-    /// Messages, timers, boots and requests that protocols worked off.
+    /// The number of messages, timers, boots and requests that protocols handled.
     pub events: u64,
-    /// Messages.
+    /// The message counters.
     pub messages: Messages,
     /// Targets by name.
     pub targets: BTreeMap<String, TargetReport>,
-    /// Peers that live, or lived when the run ended: they boot or have booted, and have not crashed since.
+    /// The number of peers that are booting or running, or were when the run ended.
     pub up: u32,
-    /// Peers that are done.
+    /// The number of peers that are done.
     pub done: u32,
-    /// Events that were dropped because somebody did not keep up with the trace.
+    /// The number of events dropped because the supervisor or the trace's consumer did not keep up.
     pub trace_dropped: u64,
-    /// Times that a peer was disconnected because it sent what no correct peer sends.
+    /// The number of times that a peer was disconnected for sending an invalid frame or message.
     pub bad_frames: u64,
-    /// All processes there were.
+    /// The ids of all processes that were started.
     pub pids: Vec<u32>,
-    /// Processes that were started again because somebody had killed them.
+    /// The number of restarts of externally killed processes.
     pub restarts: u32,
     /// A sentence for each host that was lost.
     pub lost_hosts: Vec<String>,
@@ -274,26 +273,26 @@ pub struct Supervisor {
     report: watch::Receiver<Option<NetReport>>,
 }
 
-/// For asking about a run and meddling with it, from anywhere.
+/// A cloneable handle for observing and controlling a run.
 #[derive(Clone, Debug)]
 pub struct Remote {
     orders: mpsc::Sender<Order>,
     board: Arc<SharedStatus>,
 }
 
-/// What anybody may read about a run.
+/// The status that the coordinator publishes to all handles.
 #[derive(Debug)]
 struct SharedStatus {
-    /// Living processes: (process id, its peers).
+    /// The id and the peers of each running process.
     processes: Mutex<Vec<(u32, Vec<u32>)>>,
     report: Mutex<NetReport>,
     trace_dropped: AtomicU64,
 }
 
-/// What is asked from outside.
+/// An external command to the coordinator.
 #[derive(Debug)]
 enum Order {
-    /// With whom to tell when it was carried out.
+    /// Injects a fault and replies with its time.
     Inject(Fault, oneshot::Sender<Instant>),
     Request {
         peerid: u32,
@@ -303,19 +302,19 @@ enum Order {
 }
 
 impl Supervisor {
-    /// Starts the processes and returns when all peers that boot at the start have met and the run's clock
-    /// runs. When this future is dropped, all processes are killed. Must run within a tokio runtime.
+    /// Starts the processes, and returns once all initial peers have registered and the run's clock has started.
+    /// Dropping this future kills all processes. Must run within a tokio runtime.
     ///
     /// # Errors
-    /// When something cannot be made or opened, a process ends at once, or they take too long.
+    /// When a folder, key, socket or process cannot be created, or a process exits early or starts too slowly.
     pub async fn start(launch: LaunchConfig) -> Result<Self, StartError> {
         Self::start_on(launch, Vec::new()).await
     }
 
     /// Like [`Supervisor::start`], but on the hosts of these agents, which must call [`serve_peers`]; without any, on
-    /// this machine. Each host gets a block of consecutive peers, and the configuration's `binary`, `folder` and `listen`
-    /// are not used. Agents wait while the events are not read. Event times are corrected by an estimate of each host's
-    /// clock, so that across hosts an event may still seem to precede its cause.
+    /// this machine. Each host gets a block of consecutive peers, and the configuration's `binary`, `folder` and
+    /// `listen` are not used. Agents wait while the events are not read. Event times are corrected by an estimate of
+    /// each host's clock, so that across hosts an event may still seem to precede its cause.
     ///
     /// # Errors
     /// As [`Supervisor::start`], and when a host is lost.
@@ -333,35 +332,35 @@ impl Supervisor {
         Ok(Self { remote, events, coordinator, report })
     }
 
-    /// The next events of the run, some at a time: in order within each peer, peers already as numbers.
-    /// `None` when the run is over and all have been handed out.
+    /// Returns the next batch of events. Each peer's events are in order, and peers are identified by number. Returns
+    /// `None` once the run is over and all events have been returned.
     pub async fn next_events(&mut self) -> Option<Vec<Event>> {
         self.events.recv().await
     }
 
-    /// For asking and meddling while somebody else waits for events.
+    /// Returns a handle that can be used while another task waits for events.
     #[must_use]
     pub fn remote(&self) -> Remote {
         self.remote.clone()
     }
 
-    /// The process ids of the living processes.
+    /// Returns the ids of the running processes.
     #[must_use]
     pub fn pids(&self) -> Vec<u32> {
         self.remote.pids()
     }
 
-    /// Does something to the run by hand, now: see [`Remote::inject`].
+    /// Injects a fault now: see [`Remote::inject`].
     pub async fn inject(&self, fault: Fault) -> Option<Instant> {
         self.remote.inject(fault).await
     }
 
-    /// Stops the run; [`Supervisor::wait`] says when it is over.
+    /// Asks the run to stop. [`Supervisor::wait`] returns once it has.
     pub async fn stop(&self) {
         self.remote.stop().await;
     }
 
-    /// Waits for the end of the run. No process is left then. May be asked again.
+    /// Waits for the end of the run, after which no process is left. It can be called repeatedly.
     pub async fn wait(&mut self) -> NetReport {
         if let Ok(report) = self.report.wait_for(Option::is_some).await
             && let Some(report) = report.clone()
@@ -384,15 +383,14 @@ impl Drop for Supervisor {
 }
 
 impl Remote {
-    /// Does something to the run by hand, now. Returns when that was, as its event in the trace says; `None`
-    /// when the run is over.
+    /// Injects a fault now. Returns the time of its event in the trace, or `None` if the run is over.
     pub async fn inject(&self, fault: Fault) -> Option<Instant> {
         let (answer, happened) = oneshot::channel();
         self.orders.send(Order::Inject(fault, answer)).await.ok()?;
         happened.await.ok()
     }
 
-    /// Makes a person's request of one peer's protocol: see [`rumormill_core::Launch::request`].
+    /// Sends a user's request to one peer's protocol: see [`rumormill_core::Launch::request`].
     pub async fn request(&self, peerid: u32, text: String) {
         let _ = self.orders.send(Order::Request { peerid, text }).await;
     }
@@ -402,19 +400,19 @@ impl Remote {
         let _ = self.orders.send(Order::Stop).await;
     }
 
-    /// The process ids of the living processes.
+    /// Returns the ids of the running processes.
     #[must_use]
     pub fn pids(&self) -> Vec<u32> {
         self.processes().into_iter().map(|(pid, _)| pid).collect()
     }
 
-    /// The living processes: process id, and the peers in it.
+    /// Returns the id and the peers of each running process.
     #[must_use]
     pub fn processes(&self) -> Vec<(u32, Vec<u32>)> {
         lock(&self.board.processes).clone()
     }
 
-    /// How the run goes, as of at most 100 ms ago.
+    /// Returns the state of the run, which is at most 100 ms old.
     #[must_use]
     pub fn report(&self) -> NetReport {
         lock(&self.board.report).clone()
@@ -442,7 +440,7 @@ impl Default for SharedStatus {
     }
 }
 
-/// A panic elsewhere does not make plain numbers wrong.
+/// Locks a mutex and ignores poisoning, because a panic cannot leave this plain data inconsistent.
 fn lock<T>(mutex: &Mutex<T>) -> std::sync::MutexGuard<'_, T> {
     mutex.lock().unwrap_or_else(PoisonError::into_inner)
 }

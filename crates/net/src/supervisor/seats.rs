@@ -7,19 +7,19 @@ use rumormill_core::plan::{Churn, Fault, Plan};
 
 use super::{LaunchConfig, StartError};
 
-/// Processes of one run on one host, at most.
+/// Maximum number of processes of one run on one host.
 pub const MAX_PROCESSES: usize = 1_024;
 
-/// Processes that hold one peer only because of what the plan does to it, at most.
+/// Maximum number of processes that are dedicated to one peer because the plan's faults affect it.
 pub const MAX_LONE: usize = 128;
 
-/// The peers on a host, which is numbered from 0. Each host has a block of consecutive numbers.
+/// Returns the block of consecutive peer numbers on a host. Hosts are numbered from 0.
 pub(super) fn of_host(peers: u32, host: usize, hosts: usize) -> RangeInclusive<u32> {
     let [before, last] = [host, host + 1].map(|host| (u64::from(peers) * host as u64).div_ceil(hosts as u64) as u32);
     before + 1..=last
 }
 
-/// The peers of each process that holds some of `share`.
+/// Distributes the peers in `share` over processes, and returns each process's peers.
 pub(super) fn assign(launch: &LaunchConfig, share: RangeInclusive<u32>) -> Result<Vec<Vec<u32>>, StartError> {
     let (peers, each) = (launch.peers, launch.peers_per_process.max(1));
     if peers == 0 {
@@ -40,7 +40,7 @@ pub(super) fn assign(launch: &LaunchConfig, share: RangeInclusive<u32>) -> Resul
     Ok(shared.chain(lone.iter().map(|&peer| vec![peer])).collect())
 }
 
-/// The peers to which something happens that happens to a process.
+/// Returns the peers that the plan crashes, restarts, pauses, starts late or churns.
 fn lone(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
     let mut lone = BTreeSet::new();
     for timed in &plan.faults {

@@ -11,10 +11,11 @@ use super::coordinator::{Condition, Coordinator, Placement, named};
 use crate::control::{Down, Up};
 use crate::process::EXIT_TIMEOUT;
 
-/// How long a killed process may take to end.
+/// How long a killed process may take to exit.
 const KILL_TIMEOUT: Duration = Duration::from_secs(2);
 
-/// The same on a cluster, where the rest of the trace may still be queued. It exceeds the time until a silent host is lost.
+/// The same on a cluster, where the rest of the trace may still be queued. It exceeds the time until a silent host is
+/// lost.
 const KILL_TIMEOUT_CLUSTER: Duration = Duration::from_secs(20);
 
 impl Coordinator {
@@ -58,7 +59,7 @@ impl Coordinator {
         }
     }
 
-    /// Reads news until all processes have ended, or none has for `timeout`.
+    /// Handles notifications until all processes have exited, or none has for `timeout`.
     async fn drain(&mut self, timeout: Duration, unclean: &mut Vec<(usize, String)>) {
         let mut deadline = Instant::now() + timeout;
         while self.connections > 0 || self.units.iter().any(|unit| unit.running.is_some()) {

@@ -19,11 +19,11 @@ use crate::clock::{RunClock, monotonic_ns};
 use crate::cluster::Agent;
 use crate::control::Up;
 
-/// News that waits for the coordinator, at most; processes wait then.
+/// Maximum number of notifications queued for the coordinator. At the limit, processes wait.
 const MAX_NEWS: usize = 1_024;
 
 impl Coordinator {
-    /// Starts all processes and returns when all peers have met and the run's clock runs.
+    /// Starts all processes, and returns once all peers have registered and the run's clock has started.
     pub async fn start(
         launch: LaunchConfig,
         agents: Vec<Agent>,
@@ -70,7 +70,7 @@ impl Coordinator {
         Ok(coordinator)
     }
 
-    /// Starts the processes of all peers that boot at the start, and the run when all are ready.
+    /// Spawns the processes of the initial peers, and starts the run when all are ready.
     async fn gather(&mut self) -> Result<(), StartError> {
         let time_limit = Duration::from_secs(15) + Duration::from_millis(200) * self.launch.peers.min(1_000);
         let started = tokio::time::Instant::now();
@@ -116,7 +116,7 @@ impl Coordinator {
         Ok(())
     }
 
-    /// News before the run has begun.
+    /// Handles a notification that arrives before the run has begun.
     fn greet(&mut self, life: ProcessIncarnation, news: News) -> Result<(), StartError> {
         let Some(unit) = self.units.get_mut(life.unit as usize) else { return Ok(()) };
         match news {

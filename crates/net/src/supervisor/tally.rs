@@ -5,18 +5,18 @@ use std::collections::BTreeMap;
 use super::{Messages, NetReport, TargetReport};
 use crate::control::{Counts, PeerStatus};
 
-/// What all peers have reported.
+/// The latest reports of all peers.
 #[derive(Debug)]
 pub(super) struct Tally {
-    /// Peer 1 first.
+    /// Indexed by peer number minus 1.
     peers: Vec<Reported>,
 }
 
 #[derive(Clone, Debug, Default)]
 struct Reported {
-    /// Of the present or last life.
+    /// The status of the current or last incarnation.
     status: PeerStatus,
-    /// Of the lives before.
+    /// The summed counters of all earlier incarnations.
     past: Counts,
 }
 
@@ -29,7 +29,7 @@ impl Tally {
         self.peers.get_mut((peerid as usize).checked_sub(1)?)
     }
 
-    /// A new life begins: nothing is done or met in it.
+    /// Begins a new incarnation, which is not done and has no targets yet.
     pub fn begin(&mut self, peerid: u32, incarnation: u32) {
         if let Some(reported) = self.of(peerid) {
             add(&mut reported.past, &reported.status.counts);
@@ -37,7 +37,7 @@ impl Tally {
         }
     }
 
-    /// Takes what a peer reports of its present life; what comes late of an earlier one is of no interest.
+    /// Stores a peer's status. Late reports of earlier incarnations are ignored.
     pub fn update(&mut self, status: PeerStatus) {
         if let Some(reported) = self.of(status.peerid)
             && reported.status.incarnation == status.incarnation
@@ -46,7 +46,7 @@ impl Tally {
         }
     }
 
-    /// Has the peer said, in its present life, that it is done, and met all its targets?
+    /// Whether the peer's current incarnation is done and has met all its targets.
     pub fn complete(&self, peerid: u32) -> bool {
         self.is_done(peerid) && self.meets_targets(peerid)
     }
@@ -59,7 +59,7 @@ impl Tally {
         self.peers.get(peerid as usize - 1).is_some_and(|reported| reported.status.targets.iter().all(met))
     }
 
-    /// Writes the sums into a report.
+    /// Writes the totals into a report.
     pub fn fill(&self, report: &mut NetReport) {
         let mut counts = Counts::default();
         let mut targets: BTreeMap<String, TargetReport> = BTreeMap::new();

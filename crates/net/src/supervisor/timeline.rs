@@ -8,10 +8,10 @@ use rumormill_core::{Instant, Rng};
 
 use crate::waiting::Waiting;
 
-/// Lives of one churning peer, at most.
+/// Maximum number of incarnations of one churning peer.
 const MAX_INCARNATIONS: usize = 1_000;
 
-/// What is going to happen.
+/// A scheduled action.
 #[derive(Clone, Debug, PartialEq)]
 pub(super) enum Action {
     /// A fault of the plan.
@@ -20,12 +20,12 @@ pub(super) enum Action {
     Leave(u32),
     /// A churning peer returns.
     Return(u32, DiskFate),
-    /// A process that somebody killed is started again.
+    /// An externally killed process is restarted.
     Respawn(usize),
 }
 
 impl Action {
-    /// Does it let peer number `peerid` boot?
+    /// Whether this action boots peer number `peerid`.
     pub fn boots(&self, peerid: u32, seed: u64, peers: u32) -> bool {
         match self {
             Self::Fault(Fault::Restart { peers: some, .. } | Fault::Join { peers: some }) => {
@@ -37,7 +37,7 @@ impl Action {
     }
 }
 
-/// All that the plan has in store.
+/// Returns the schedule of a plan's faults and churn.
 pub(super) fn of(plan: &Plan, seed: u64, peers: u32) -> Waiting<Action> {
     let mut timeline = Waiting::default();
     let mut add = |at: Duration, action| drop(timeline.push(Instant::ZERO + at, action));
@@ -71,13 +71,13 @@ pub(super) fn of(plan: &Plan, seed: u64, peers: u32) -> Waiting<Action> {
     timeline
 }
 
-/// A span of exponential length.
+/// Draws an exponentially distributed duration.
 fn exponential(rng: &mut Rng, mean: Duration) -> Duration {
     let factor = -(1.0 - rng.unit()).ln();
     Duration::try_from_secs_f64(mean.as_secs_f64() * factor).unwrap_or(Duration::MAX)
 }
 
-/// The peers that boot later than the run.
+/// Returns the peers that join after the start of the run, in ascending order.
 pub(super) fn joiners(plan: &Plan, seed: u64, peers: u32) -> Vec<u32> {
     let mut joiners: Vec<u32> = plan
         .faults

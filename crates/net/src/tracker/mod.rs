@@ -41,16 +41,16 @@ pub struct Tracker {
     shared: Arc<Shared>,
 }
 
-/// Why there is no tracker.
+/// An error that prevents a tracker from starting.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum TrackerError {
     /// The socket cannot be opened.
     #[error("the tracker cannot open a UDP socket on {listen}: {source}")]
     Bind {
-        /// Where.
+        /// The requested address.
         listen: IpAddr,
-        /// Why.
+        /// The underlying error.
         source: io::Error,
     },
     /// Encryption cannot be set up.
@@ -59,7 +59,7 @@ pub enum TrackerError {
 }
 
 impl Tracker {
-    /// Starts a tracker that talks to those whom it trusts. Must run within a tokio runtime.
+    /// Starts a tracker that accepts the peers that `trust` allows. Must run within a tokio runtime.
     ///
     /// # Errors
     /// When no socket can be opened or encryption cannot be set up.
@@ -74,7 +74,7 @@ impl Tracker {
         Ok(Self { endpoint, task, shared })
     }
 
-    /// The records of the peers that register from now on. Only the first call gets them.
+    /// Subscribes to the records of the peers that register from now on. Only the first subscriber gets them.
     pub(crate) fn subscribe(&self) -> mpsc::UnboundedReceiver<PeerRecord> {
         let (subscriber, records) = mpsc::unbounded_channel();
         let _ = self.shared.subscriber.set(subscriber);
@@ -88,10 +88,10 @@ impl Tracker {
         self.shared.grew.send_modify(|count| *count += 1);
     }
 
-    /// Where it can be reached.
+    /// Returns the tracker's address.
     ///
     /// # Errors
-    /// When the socket does not say.
+    /// When the socket's local address cannot be read.
     pub fn address(&self) -> io::Result<SocketAddr> {
         self.endpoint.local_addr()
     }
@@ -104,11 +104,11 @@ impl Drop for Tracker {
     }
 }
 
-/// What all connections share.
+/// The state that all connections share.
 #[derive(Debug)]
 struct Shared {
     registry: Mutex<Registry>,
-    /// Counts registrations: each follower is woken by the next one.
+    /// The number of registrations. Each change wakes the tasks that send records to peers.
     grew: watch::Sender<u64>,
     began: tokio::time::Instant,
     subscriber: OnceLock<mpsc::UnboundedSender<PeerRecord>>,
@@ -149,7 +149,7 @@ async fn serve(endpoint: Endpoint, shared: Arc<Shared>) {
     }
 }
 
-/// Registers one peer and tells it all records until it leaves.
+/// Registers one peer, and sends it all records until it disconnects.
 async fn attend(incoming: quinn::Incoming, shared: &Shared) -> Result<(), TalkError> {
     let registration = async {
         let connection = incoming.await?;
@@ -176,7 +176,7 @@ async fn attend(incoming: quinn::Incoming, shared: &Shared) -> Result<(), TalkEr
     left
 }
 
-/// Tells a peer all records, as they come, for as long as its connection lasts.
+/// Streams all current and future records to a peer until its connection closes.
 async fn tell(connection: &Connection, mut sender: SendStream, shared: &Shared) -> Result<(), TalkError> {
     let mut growth = shared.grew.subscribe();
     let mut told = None;
@@ -185,7 +185,7 @@ async fn tell(connection: &Connection, mut sender: SendStream, shared: &Shared) 
         let (batch, last) = shared.registry().after(told.unwrap_or(0));
         if batch.is_empty() && told.is_some() {
             tokio::select! {
-                // The sender lives as long as the tracker: there is always a next change.
+                // This cannot fail, because the sender lives as long as the tracker.
                 _ = growth.changed() => {}
                 error = connection.closed() => return Err(error.into()),
             }

@@ -8,13 +8,13 @@ use rumormill_core::{Instant, PeerId};
 
 use crate::PeerRecord;
 
-/// Peers that can be registered, at most.
+/// Maximum number of registered peers.
 pub const MAX_REGISTERED: usize = 65_536;
 
-/// Records in one batch, at most.
+/// Maximum number of records in one batch.
 pub(super) const MAX_BATCH: usize = 256;
 
-/// A peer lives while its connection lasts. One whose connection broke may come back within this time.
+/// A peer counts as alive while it is connected. After losing its connection, it has this long to reconnect.
 const SILENCE: Duration = Duration::from_secs(5);
 
 const RULES: Rules = Rules {
@@ -24,22 +24,22 @@ const RULES: Rules = Rules {
     members_max: MAX_REGISTERED,
 };
 
-/// How often it looks for peers that have gone.
+/// The interval between sweeps for dead peers.
 pub(super) const SWEEP_EVERY: Duration = Duration::from_secs(2);
 
-/// Who says that a peer may be gone: nobody else is asked.
+/// The source of every suspicion: the tracker takes no reports from peers.
 const REPORTER: &str = "the tracker, because its connection broke";
 
-/// What there is of a member.
+/// The tracker's data about a member.
 #[derive(Clone, Debug, Default)]
 struct Seat {
-    /// Its record's place among all.
+    /// The key of its record in `Registry::records`.
     place: u64,
-    /// The connection by which it shows that it lives, while that lasts.
+    /// The id of its open connection, which shows that it is alive.
     connection: Option<usize>,
 }
 
-/// Who is there, and their records by when they were registered, the latest of each only.
+/// The members, and the latest record of each in order of registration.
 #[derive(Debug)]
 pub(super) struct Registry {
     table: MembershipTable<PeerId, Seat>,
@@ -54,8 +54,8 @@ impl Default for Registry {
 }
 
 impl Registry {
-    /// A peer registers over a connection on which it has proved its key. An earlier life of one that is there changes
-    /// nothing. False when there are too many peers.
+    /// Registers a peer that has authenticated on `connection`. A record older than the known one changes nothing.
+    /// Returns false if there are too many peers.
     pub fn register(&mut self, record: PeerRecord, connection: usize, now: Instant) -> bool {
         let id = record.id();
         let before = self.table.members().get(&id).map(|member| member.about.place);
@@ -77,7 +77,7 @@ impl Registry {
         true
     }
 
-    /// A connection broke: if it was the one by which its peer showed that it lives, the peer may be gone.
+    /// Handles a lost connection. If it was the peer's current one, the peer becomes suspect.
     pub fn lost(&mut self, id: PeerId, connection: usize, now: Instant) {
         let Some(member) = self.table.member_mut(&id) else { return };
         if member.about.connection == Some(connection) {
@@ -87,7 +87,7 @@ impl Registry {
         }
     }
 
-    /// Forgets peers that have not come back: newcomers are not sent to them.
+    /// Removes the peers that have not reconnected in time, so that new peers do not get their records.
     pub fn sweep(&mut self, now: Instant) {
         self.table
             .members_mut()
@@ -100,7 +100,7 @@ impl Registry {
         }
     }
 
-    /// Up to a batch of the records registered after `place`, and the place of the last of them.
+    /// Returns up to one batch of the records registered after position `place`, and the position of the last one.
     pub fn after(&self, place: u64) -> (Vec<PeerRecord>, u64) {
         let mut last = place;
         let batch = self.records.range(place + 1..).take(MAX_BATCH);
@@ -127,7 +127,7 @@ mod tests {
         Instant::ZERO + Duration::from_secs(seconds)
     }
 
-    /// Sweeps as often as the tracker does.
+    /// Advances time, sweeping at the tracker's interval.
     fn pass(registry: &mut Registry, seconds: std::ops::Range<u64>) {
         seconds.step_by(SWEEP_EVERY.as_secs() as usize).for_each(|second| registry.sweep(at(second)));
     }
@@ -171,7 +171,7 @@ mod tests {
         let mut registry = Registry::default();
         let id = record(1, 1).id();
         registry.register(record(1, 1), 1, at(0));
-        // It was killed, and is back before anybody noticed.
+        // The peer is killed and restarts before its old connection times out.
         registry.register(record(1, 2), 2, at(1));
         registry.lost(id, 1, at(15));
         assert!(registry.register(record(1, 1), 3, at(16)));

@@ -6,7 +6,7 @@ use super::registry::{MAX_BATCH, MAX_REGISTERED};
 use crate::record::MAX_RECORD_BYTES;
 use crate::{PeerRecord, RecordError};
 
-/// What goes wrong between peer and tracker.
+/// An error on a connection between a peer and the tracker.
 #[derive(Debug, thiserror::Error)]
 pub(crate) enum TalkError {
     #[error("the tracker's stream ended: {0}")]
@@ -43,7 +43,7 @@ pub(crate) async fn write_records(to: &mut SendStream, records: &[PeerRecord]) -
     to.write_all(&bytes).await
 }
 
-/// Reads one batch of records that `check` decodes and finds valid.
+/// Reads one batch of records, decoding and verifying each with `check`.
 pub(crate) async fn read_records(
     from: &mut RecvStream,
     check: impl Fn(&[u8]) -> Result<PeerRecord, RecordError>,

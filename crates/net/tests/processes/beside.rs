@@ -23,7 +23,7 @@ fn nodes_of_one_thread_need_no_link_and_no_answer_outruns_its_write() {
         let _two = beside(&loopback, system.settings(2)).await;
         for number in 1..=5 {
             assert_eq!(one.ping(system.id(2), number).await, Some(number));
-            // What a crash at this moment would leave.
+            // A copy of the folder is what a crash at this moment would leave.
             let copy = system.folder.path().join(format!("copy-{number}"));
             let copied = Command::new("cp").arg("-r").arg(system.folder.path().join("2")).arg(&copy).status();
             assert!(copied.unwrap().success());

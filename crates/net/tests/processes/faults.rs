@@ -1,4 +1,4 @@
-//! Faults on real processes and real traffic.
+//! Fault injection into real processes and real traffic.
 
 use std::time::Duration;
 
@@ -12,7 +12,7 @@ use crate::harness::{assert_completed, finish, finish_after, flood, launch, of, 
 
 const SECOND: Duration = Duration::from_secs(1);
 
-/// Three probes that each want so many pongs.
+/// Configures three probes, each with a target of `pongs` pongs.
 fn probes(pongs: u64, adjust: impl FnOnce(&mut LaunchConfig)) -> LaunchConfig {
     let parameters = [
         ("pongs", Value::Count(pongs)),
@@ -42,7 +42,7 @@ fn by(trace: &[Event], number: u64) -> impl Iterator<Item = &Event> {
     trace.iter().filter(move |event| event.peer == PeerId(number))
 }
 
-/// The notes of a peer that begin like this, in order, without that beginning.
+/// Returns a peer's notes that start with `prefix`, in order and without the prefix.
 fn notes<'t>(trace: &'t [Event], number: u64, prefix: &str) -> Vec<&'t str> {
     by(trace, number)
         .filter(|event| event.kind == Kind::Note)
@@ -50,7 +50,7 @@ fn notes<'t>(trace: &'t [Event], number: u64, prefix: &str) -> Vec<&'t str> {
         .collect()
 }
 
-/// Is an event the note of a peer's first boot?
+/// Returns a predicate that matches the note of a peer's first boot.
 fn booted(number: u64) -> impl Fn(&Event) -> bool {
     move |event| event.peer == PeerId(number) && event.text == "boot 1"
 }
@@ -76,7 +76,7 @@ async fn nothing_crosses_a_partition_until_it_heals() {
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
 async fn crashed_peers_come_back_with_the_disk_that_the_plan_leaves_them() {
     let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
-    // A note of a boot leaves when the boot's write is durable.
+    // The boot note is emitted only once the boot's write is durable.
     let trace = until(&mut supervisor, &[&booted(2), &booted(3)]).await;
     supervisor.inject(Fault::Crash { peers: Peers::Numbers(vec![2, 3]) }).await;
     supervisor.inject(Fault::Restart { peers: peer(2), disk: DiskFate::Kept }).await;
@@ -118,7 +118,7 @@ async fn a_run_survives_the_kill_of_a_peer_and_completes() {
     assert_eq!(crashed[0].text, "signal 9");
     let restarted = of(&trace, Kind::Restarted);
     assert!(restarted[0].time >= crashed[0].time + SECOND);
-    // What it told of was durable.
+    // The progress that it reported before the kill was durable.
     let again =
         by(&trace, number.0).find(|event| event.kind == Kind::Progress && event.time >= restarted[0].time).unwrap();
     assert!(again.value >= 20, "after the restart it holds {} of {}", again.value, again.goal);
@@ -251,7 +251,7 @@ async fn peers_of_a_shared_process_crash_freeze_and_boot_by_hand() {
     let faults = of(&trace, Kind::Fault);
     let fault = |name: &str| faults.iter().find(|event| event.name == name).unwrap().time;
     let (from, to) = (fault("pause"), fault("resume"));
-    // On a busy machine the process hears of it a little later, and its clock may be slightly behind.
+    // On a busy machine the command reaches the process a little later, and its clock may be slightly behind.
     let frozen = |event: &&Event| (from + to.since(from) / 2..from + to.since(from) * 7 / 8).contains(&event.time);
     assert_eq!(by(&trace, 3).filter(frozen).count(), 0);
     assert_eq!(notes(&trace, 1, "asked for "), ["tea"]);

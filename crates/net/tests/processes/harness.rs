@@ -22,7 +22,7 @@ pub fn launch(protocol: &str, parameters: Parameters, peers: u32) -> LaunchConfi
     launch
 }
 
-/// A flood in which peer 1 creates `messages` and the others none.
+/// Configures a flood in which peer 1 creates all `messages`.
 pub fn flood(peers: u32, messages: u64, adjust: impl FnOnce(&mut LaunchConfig)) -> LaunchConfig {
     let shares: Arc<[u64]> = (1..=peers).map(|peer| if peer == 1 { messages } else { 0 }).collect();
     let parameters =
@@ -32,12 +32,12 @@ pub fn flood(peers: u32, messages: u64, adjust: impl FnOnce(&mut LaunchConfig)) 
     launch
 }
 
-/// Runs to the end and returns how it went, and the whole trace.
+/// Runs to the end, and returns the report and the whole trace.
 pub async fn run(launch: LaunchConfig) -> (NetReport, Vec<Event>) {
     finish(Supervisor::start(launch).await.unwrap()).await
 }
 
-/// Waits until events that fulfil all these conditions have come, and returns the trace up to then.
+/// Reads events until each condition has matched one, and returns them all.
 pub async fn until(supervisor: &mut Supervisor, conditions: &[&dyn Fn(&Event) -> bool]) -> Vec<Event> {
     let mut trace = Vec::new();
     while !conditions.iter().all(|holds| trace.iter().any(holds)) {
@@ -51,7 +51,7 @@ pub async fn finish(supervisor: Supervisor) -> (NetReport, Vec<Event>) {
     finish_after(Vec::new(), supervisor).await
 }
 
-/// Runs a started supervisor, of which this trace has been read, to its end.
+/// Like `finish`, for a run of which `trace` has already been read.
 pub async fn finish_after(mut trace: Vec<Event>, mut supervisor: Supervisor) -> (NetReport, Vec<Event>) {
     while let Some(events) = supervisor.next_events().await {
         trace.extend(events);
@@ -63,18 +63,17 @@ pub async fn finish_after(mut trace: Vec<Event>, mut supervisor: Supervisor) -> 
     (report, trace)
 }
 
-/// Asserts that the run completed, and says what happened when not.
 pub fn assert_completed(report: &NetReport) {
     assert_eq!(report.outcome, Some(Outcome::Completed), "{report:#?}");
 }
 
-/// Does this process exist? One that has ended but is not reaped does not count.
+/// Whether a process exists and is not a zombie.
 pub fn alive(pid: u32) -> bool {
     std::fs::read_to_string(format!("/proc/{pid}/stat"))
         .is_ok_and(|stat| !stat.rsplit(')').next().unwrap_or("").trim_start().starts_with('Z'))
 }
 
-/// The events of this kind.
+/// Returns the events of this kind.
 pub fn of(trace: &[Event], kind: Kind) -> Vec<&Event> {
     trace.iter().filter(|event| event.kind == kind).collect()
 }

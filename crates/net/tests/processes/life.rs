@@ -111,7 +111,7 @@ async fn what_prevents_a_start_is_said() {
     let StartError::Died { stderr, .. } = &error else { panic!("{error}") };
     assert!(stderr.contains("messages"), "{error}");
 
-    // A disk that cannot be opened: a file is where its folder should be.
+    // The disk cannot be opened, because a file has its folder's name.
     let folder = tempfile::tempdir().unwrap();
     std::fs::create_dir_all(folder.path().join("peers/2")).unwrap();
     std::fs::write(folder.path().join("peers/2/disk"), "").unwrap();
@@ -162,7 +162,6 @@ async fn a_message_each(peers: u32, peers_per_process: u32) {
     println!("{messages:?}, {} in the trace", trace.len());
 }
 
-/// Memory of a process that is resident, in kB.
 fn resident_kb(pid: u32) -> u64 {
     let status = std::fs::read_to_string(format!("/proc/{pid}/status")).unwrap();
     let line = status.lines().find_map(|line| line.strip_prefix("VmRSS:")).unwrap();

@@ -1,5 +1,4 @@
-//! Real processes over real sockets. Each test starts a supervisor, whose peer processes are this very
-//! test binary: [`peer_process`] is what they run.
+//! Tests with real processes and sockets. The peer processes run this test binary's [`peer_process`].
 #![allow(clippy::unwrap_used)]
 
 mod beside;
@@ -20,7 +19,7 @@ use rumormill_net::{Assignment, Supervisor, peer_main};
 use harness::{flood, peer_args};
 use probe::Probe;
 
-/// The body of a peer process. Run by hand it finds no assignment, and there is nothing to do.
+/// The main function of a peer process. Without an assignment on standard input, it does nothing.
 #[test]
 #[ignore = "the other tests start this as their peer processes"]
 fn peer_process() {
@@ -36,7 +35,7 @@ fn peer_process() {
     std::process::exit(0);
 }
 
-/// A supervisor process, for being killed. It prints its peers' process ids and runs for a minute.
+/// A supervisor process for a test to kill. It prints its peers' process ids and runs for a minute.
 #[test]
 #[ignore = "another test starts this, and kills it"]
 fn supervisor_process() {

@@ -80,7 +80,7 @@ fn who_is_not_there_yet_is_dialled_until_it_is() {
     });
 }
 
-/// A node in a process of its own, for being killed. It answers pings until then.
+/// A node in its own process, which answers pings until a test kills it.
 #[test]
 #[ignore = "other tests start this, and kill it"]
 fn node_process() {
@@ -114,7 +114,7 @@ fn who_is_killed_keeps_what_it_answered_and_is_reachable_again() {
         let mut two = Process::start(&system).0;
         for round in 1..=4 {
             let answered = one.reach(system.id(2), 1_000 * round).await;
-            // Those that were not waited for may be answered, too.
+            // Pings that timed out may have been answered too, so the count is only a lower bound.
             for number in 500..504 {
                 assert!(one.ping(system.id(2), 1_000 * round + number).await > Some(answered), "round {round}");
             }
@@ -131,13 +131,13 @@ fn who_is_killed_is_found_again_though_it_dials_nobody() {
     local(async {
         let mut system = System::new(2);
         let mut one = system.start(1).await;
-        // The child does not know where node 1 is: only node 1 can dial.
+        // The child has a wrong address for node 1, so only node 1 can connect.
         system.members[0].addresses = vec!["127.0.0.1:1".parse().unwrap()];
         let (mut two, _) = Process::start(&system);
         let before = one.reach(system.id(2), 1).await;
         two.kill();
         let (_again, _) = Process::start(&system);
-        // The first packet goes to the connection that is no more, and comes back as a reset.
+        // The first packet goes to the dead connection and triggers a stateless reset.
         let after = one.reach(system.id(2), 1_000).await;
         assert!(after > before, "{after} pings were answered after the restart, {before} before it");
     });
@@ -147,7 +147,7 @@ fn who_is_killed_is_found_again_though_it_dials_nobody() {
 fn another_key_at_the_address_of_a_member_is_not_talked_to() {
     local(async {
         let mut system = System::new(3);
-        // Node 3 listens where node 2 should be.
+        // Node 3 listens at node 2's address.
         system.members[1].addresses = system.members[2].addresses.clone();
         let mut one = system.start(1).await;
         let mut three = system.start(3).await;
@@ -213,7 +213,7 @@ fn a_burst_of_requests_and_answers_overflows_no_link() {
         let mut one = system.start(1).await;
         let two = system.start(2).await;
         assert!(one.link(system.id(2), Link::Up).await);
-        // All at once, and all answers of a commit at once: more than wait for a link.
+        // The burst of requests, and of the replies that one commit releases, exceeds a link's queue capacity.
         let count = rumormill_net::node::MAX_REQUESTS as u64;
         for number in 1..=count {
             one.node.try_request(Ask::Ping(system.id(2), number)).unwrap();
@@ -295,7 +295,7 @@ fn a_layer_above_that_does_not_listen_stops_the_node_and_nothing_is_lost() {
             one.node.request(Ask::Chatter(3_000)).await.unwrap();
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
-        // Two of three were taken, and the third waits; requests have a bound of their own.
+        // The node has handled two requests and the third is queued. The request queue has its own bound.
         let mut waiting = 0;
         while one.node.try_request(Ask::Chatter(0)).is_ok() {
             waiting += 1;
@@ -315,7 +315,7 @@ fn a_node_stops_though_messages_wait_for_it_and_frees_its_port() {
         let one = system.start(1).await;
         let mut two = system.start(2).await;
         assert!(two.link(system.id(1), Link::Up).await);
-        // Node 1 cannot say more, so it takes no messages, and its inbox fills.
+        // Node 1's indication queue is full, so it takes no messages and its inbox fills.
         one.node.request(Ask::Chatter(10_000)).await.unwrap();
         for number in 0..4_000 {
             two.node.request(Ask::Ping(system.id(1), number)).await.unwrap();
@@ -342,7 +342,7 @@ fn a_node_stops_when_asked_when_nobody_holds_it_and_when_it_panics() {
         while said.recv().await.is_some() {}
 
         let one = loop {
-            // The last one may still be closing its folder.
+            // The previous node may still be releasing its folder.
             match Node::<Ping>::start(system.settings(1), ()).await {
                 Ok((node, said)) => break Side { node, said },
                 Err(error) => assert!(matches!(error, NodeError::InUse { .. }), "{error}"),

@@ -6,19 +6,16 @@ use serde::{Deserialize, Serialize};
 /// The key under which a node counts the pings that it answered.
 const ANSWERED: &[u8] = b"answered";
 
-/// A node.
 #[derive(Debug)]
 pub struct Ping {
     number: u32,
     answered: u64,
 }
 
-/// What nodes send.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
-    /// Asks for a pong.
     Ping(u64),
-    /// Answers, when the ping is counted on disk.
+    /// The reply, sent once the ping's count is durable.
     Pong { number: u64, answered: u64 },
 }
 
@@ -31,31 +28,29 @@ impl Wire for Message {
     }
 }
 
-/// What the layer above asks for.
+/// A request from the application.
 #[derive(Debug)]
 pub enum Ask {
-    /// A pong from this node.
+    /// Pings this node.
     Ping(PeerId, u64),
-    /// So many indications at once.
+    /// Emits this many indications at once.
     Chatter(u64),
-    /// Whom the node knows.
+    /// Reports the node's neighbors.
     Neighbors,
-    /// An end.
+    /// Makes the protocol panic.
     Panic,
 }
 
-/// What the layer above hears.
+/// An indication to the application.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub enum Said {
-    /// The node booted: its number, how many pings its disk says that it answered, and when.
+    /// The node has booted, with the count of answered pings that it found on its disk.
     Booted { number: u32, answered: u64, at: Instant },
-    /// A pong came, from a node that has answered so many.
+    /// A pong arrived from a node that has answered `answered` pings in total.
     Pong { from: PeerId, number: u64, answered: u64 },
-    /// A link came up or went down.
     Link(PeerId, Link),
-    /// One of many.
+    /// One indication of a burst.
     Chatter(u64),
-    /// Whom the node knows.
     Neighbors(Vec<PeerId>),
 }
 

@@ -8,38 +8,33 @@ use serde::{Deserialize, Serialize};
 /// How often a peer pings each neighbor.
 pub const EVERY: Duration = Duration::from_millis(20);
 
-/// The number of pings to each neighbor that carry ballast. An endless stream of them would saturate a busy machine, and
-/// the pongs would be dropped from full link queues.
+/// The number of pings to each neighbor that carry ballast. An endless stream of them would saturate a busy machine,
+/// and the pongs would be dropped from full link queues.
 const BALLAST_PINGS: u64 = 10;
 
 /// The key under which a peer counts its boots.
 const BOOTS: &[u8] = b"boots";
 
-/// What all probes share.
 pub struct Config {
-    /// The target of each peer: so many pongs since its boot.
+    /// Each peer's target: the number of pongs since its boot.
     pub pongs: u64,
     /// Bytes that each of the first [`BALLAST_PINGS`] pings carries.
     pub ballast: usize,
-    /// Pings and pongs may be lost.
+    /// Whether pings and pongs may be lost.
     pub lossy: bool,
-    /// Peer 1 also sends one message of more bytes than are allowed.
+    /// Whether peer 1 also sends a message that exceeds the size limit.
     pub oversized: bool,
 }
 
-/// A peer.
 #[derive(Debug)]
 pub struct Probe {
     peerid: u32,
     pongs: u64,
 }
 
-/// What probes send.
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
-    /// Asks for a pong.
     Ping { number: u64, ballast: Vec<u8>, lossy: bool },
-    /// Answers.
     Pong { lossy: bool },
 }
 
@@ -86,7 +81,7 @@ impl Protocol for Probe {
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         let boots = cx.stored(BOOTS).map_or(0, |value| value[0]) + 1;
-        // Of two writes the later one counts, though nobody waits for it.
+        // The later of two writes wins, even if it is write-behind.
         cx.forget(BOOTS);
         cx.write_behind(BOOTS.to_vec(), Some(vec![boots]));
         cx.note(format_args!("boot {boots}"));

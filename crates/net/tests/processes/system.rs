@@ -13,10 +13,10 @@ use tokio::time::timeout;
 
 use crate::ping::{Ask, Ping, Said};
 
-/// What a child process reads: its folder.
+/// The environment variable that passes a child process its folder.
 pub const FOLDER: &str = "RUMORMILL_TEST_NODE";
 
-/// A node and what it says.
+/// A node's handle and its indications.
 pub struct Side {
     pub node: NodeHandle<Ping>,
     pub said: Indications<Ping>,
@@ -65,7 +65,7 @@ impl Side {
         Self { node, said }
     }
 
-    /// The next thing said for which `choose` finds something.
+    /// Waits for the next indication that `choose` maps to `Some`.
     pub async fn hear<T>(&mut self, mut choose: impl FnMut(Said) -> Option<T>) -> Option<T> {
         let search = async {
             loop {
@@ -85,7 +85,7 @@ impl Side {
         self.hear(booted).await.unwrap()
     }
 
-    /// Pings, and returns how many pings the other has answered.
+    /// Pings a node, and returns the number of pings that it has answered.
     pub async fn ping(&mut self, to: PeerId, wanted: u64) -> Option<u64> {
         self.node.request(Ask::Ping(to, wanted)).await.unwrap();
         let pong = |said| match said {
@@ -95,15 +95,15 @@ impl Side {
         self.hear(pong).await
     }
 
-    /// Pings until an answer comes, as a protocol would: what goes to a connection that is no more is lost.
-    /// `first` is above every number before. Returns how many pings the other has answered.
+    /// Pings until a pong arrives, because messages on a dead connection are lost. `first` must exceed all earlier ping
+    /// numbers. Returns the number of pings that the other node has answered.
     ///
     /// It gives up after 100 pings, before the 15 s idle timeout would replace a dead connection anyway.
     pub async fn reach(&mut self, to: PeerId, first: u64) -> u64 {
         for number in first..first + 100 {
             self.node.request(Ask::Ping(to, number)).await.unwrap();
             let pong = self.hear(|said| match said {
-                // To whichever of them.
+                // A pong to any of these pings counts.
                 Said::Pong { from, number, answered } if from == to && number >= first => Some(answered),
                 _ => None,
             });
@@ -119,17 +119,17 @@ impl Side {
     }
 }
 
-/// Runs a test whose nodes live on this thread.
+/// Runs a test on a `LocalSet`.
 pub fn local(test: impl Future<Output = ()>) {
     let runtime = tokio::runtime::Builder::new_current_thread().enable_all().build().unwrap();
     LocalSet::new().block_on(&runtime, test);
 }
 
-/// A child process with node 2 of a system; killed when dropped.
+/// A child process that runs node 2 of a system, and is killed on drop.
 pub struct Process(pub Child);
 
 impl Process {
-    /// Starts it, and waits until it has booted; returns how many pings its disk remembers.
+    /// Starts the process and waits until it has booted. Also returns the count of answered pings on its disk.
     pub fn start(system: &System) -> (Self, u64) {
         let folder = system.folder.path().join("2");
         let line = |member: &Member| format!("{} {} {}\n", member.number, member.key, member.addresses[0]);
@@ -146,7 +146,7 @@ impl Process {
         (Self(child), answered.expect("the child ended before it booted"))
     }
 
-    /// kill -9.
+    /// Kills the process with SIGKILL.
     pub fn kill(&mut self) {
         self.0.kill().unwrap();
         self.0.wait().unwrap();
