@@ -11,7 +11,7 @@ use rumormill_trace::{Recorder, Run, RunFile};
 
 const PEERS: u64 = 1000;
 
-/// A flood as the simulator records it: each message sent and delivered, with its text.
+/// Records and reads a synthetic flood that resembles the simulator's: sends with their text, and deliveries.
 fn main() {
     let events: u64 = std::env::args().nth(1).map_or(4_000_000, |count| count.parse().unwrap());
     let runs = tempfile::tempdir().unwrap();

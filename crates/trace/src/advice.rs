@@ -2,7 +2,7 @@
 
 use std::io::{Error, ErrorKind};
 
-/// The next step for a person whose file or folder gave this error.
+/// Returns the remedy to suggest for an I/O error.
 pub(crate) fn next_step(error: &Error) -> &'static str {
     match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge => {

@@ -6,10 +6,10 @@ use std::collections::HashMap;
 use rumormill_core::trace::{BODY_BYTES_MAX, Event, EventId, Kind};
 use rumormill_core::{Instant, PeerId};
 
-/// Bytes of a text or name that are kept; what is longer is cut.
+/// Longer texts and names are truncated to this many bytes.
 pub(crate) const TEXT_MAX: usize = 8 << 10;
 
-/// Bytes of names that a reader remembers from one batch to the next.
+/// Maximum total size of the names that a reader keeps from one batch to the next.
 const NAMES_BYTES_MAX: usize = 256 << 10;
 
 /// An event that borrows its names and text.
@@ -31,10 +31,9 @@ pub(crate) struct EventRef<'a> {
 }
 
 impl EventRef<'_> {
-    /// Sender and receiver of the message that this event is about.
+    /// Returns the sender and receiver of the event's message.
     ///
-    /// A lost message happens to whoever was about to send or to receive it: when the event that it follows
-    /// from is the peer's own sending, the peer is the sender.
+    /// A drop can be recorded at either end. It was recorded at the sender if its cause is an event of the same peer.
     pub(crate) fn link(&self) -> Option<(PeerId, PeerId)> {
         let (peer, other) = (self.peer, self.other?);
         match self.kind {
@@ -66,7 +65,7 @@ impl EventRef<'_> {
 }
 
 impl EventRef<'_> {
-    /// The same in place of another event, whose memory is used again.
+    /// Overwrites `event`, reusing its allocations.
     pub(crate) fn copy_to(self, event: &mut Event) {
         (event.id, event.time, event.peer, event.kind) = (self.id, self.time, self.peer, self.kind);
         (event.other, event.cause) = (self.other, self.cause);
@@ -102,14 +101,13 @@ pub(crate) struct Row {
     pub(crate) bytes: u64,
     pub(crate) community: u32,
     pub(crate) name: u32,
-    /// Where the text lies in the batch's text.
+    /// The range of the text in `Batch::text`.
     pub(crate) text: (u32, u32),
-    /// Where the body lies among the batch's bodies; empty when nobody kept it.
+    /// The range of the body in `Batch::bodies`. It is empty if the body was not recorded.
     pub(crate) body: (u32, u32),
     pub(crate) kind: Kind,
 }
 
-/// Events, their names, their texts and their bodies.
 #[derive(Default)]
 pub(crate) struct Batch {
     pub(crate) rows: Vec<Row>,
@@ -139,7 +137,7 @@ impl Batch {
         });
     }
 
-    /// Keeps a text; says where.
+    /// Stores a text and returns its range.
     pub(crate) fn keep(&mut self, text: &str) -> (u32, u32) {
         let start = self.text.len();
         self.text.push_str(cut(text));
@@ -147,7 +145,7 @@ impl Batch {
         (start as u32, self.text.len() as u32)
     }
 
-    /// Keeps the beginning of a body; says where.
+    /// Stores the start of a body and returns its range.
     pub(crate) fn keep_body(&mut self, body: &[u8]) -> (u32, u32) {
         let start = self.bodies.len();
         self.bodies.extend_from_slice(&body[..body.len().min(BODY_BYTES_MAX)]);
@@ -181,7 +179,7 @@ impl Batch {
         }
     }
 
-    /// Puts the events in the order of their times; those of one moment stay as they came.
+    /// Sorts the events by time. The sort is stable.
     pub(crate) fn sort(&mut self) {
         if !self.rows.is_sorted_by_key(|row| row.time) {
             self.rows.sort_by_key(|row| row.time);
@@ -196,12 +194,12 @@ impl Batch {
         self.rows.is_empty()
     }
 
-    /// Bytes of names, texts and bodies.
+    /// Returns the total size of names, texts and bodies.
     pub(crate) fn text_bytes(&self) -> usize {
         self.text.len() + self.bodies.len() + self.names.bytes
     }
 
-    /// Empties the batch of events; names keep their numbers, unless they have become many.
+    /// Removes the events. Interned names keep their numbers, unless they have grown too large.
     pub(crate) fn clear_for_more(&mut self) {
         self.rows.clear();
         self.text.clear();
@@ -211,7 +209,7 @@ impl Batch {
         }
     }
 
-    /// Empties the batch and keeps its memory.
+    /// Empties the batch and keeps its allocations.
     pub(crate) fn clear(&mut self) {
         self.rows.clear();
         self.names.clear();
@@ -220,28 +218,27 @@ impl Batch {
     }
 }
 
-/// The first [`TEXT_MAX`] bytes, or as many fewer as make whole characters.
+/// Truncates a text to at most [`TEXT_MAX`] bytes, at a character boundary.
 fn cut(text: &str) -> &str {
     &text[..text.floor_char_boundary(TEXT_MAX)]
 }
 
-/// Names by number. There are few, and they come again and again.
+/// An interner for names, which are few and repeat often.
 #[derive(Default)]
 pub(crate) struct Names {
     all: Vec<Box<str>>,
     numbers: HashMap<Box<str>, u32>,
-    /// Static names by where they lie: (address, length, number). A static name stays where it is, so that
-    /// it need not be compared.
+    /// A cache of (address, length, number) for static names. They never move, so their contents need no comparison.
     places: Vec<(usize, usize, u32)>,
     bytes: usize,
     epoch: u64,
 }
 
 impl Names {
-    /// Places to remember; programs have some tens of static names, and the search is linear.
+    /// The size of the address cache. Programs have a few dozen static names, and the search is linear.
     const PLACES_MAX: usize = 24;
 
-    /// The number of no name.
+    /// The number that stands for a missing name.
     pub(crate) const NONE: u32 = u32::MAX;
 
     #[expect(clippy::ptr_arg, reason = "whether the name is static is the question")]
@@ -279,7 +276,7 @@ impl Names {
         &self.all
     }
 
-    /// Changes when names lose their numbers.
+    /// Returns a counter that changes whenever the names' numbers are invalidated.
     pub(crate) fn epoch(&self) -> u64 {
         self.epoch
     }

@@ -1,8 +1,8 @@
-//! The rule by which a peer counts as done, as the simulator has it.
+//! The simulator's rule for when a peer counts as done.
 
 use rumormill_core::trace::Kind;
 
-/// What decides whether a peer is done: it has declared so since it last started, and all its targets are met.
+/// A peer is done if it has declared so since it last started, and all its targets are met.
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
 pub(crate) struct Done {
     is_declared: bool,
@@ -22,7 +22,7 @@ impl Done {
         }
     }
 
-    /// After one of its targets has changed. A target that is new was not unmet.
+    /// Returns the state after a change of one target. For a new target, `was_unmet` is false.
     pub(crate) fn with_target(self, was_unmet: bool, is_unmet: bool) -> Self {
         Self { unmet: self.unmet.saturating_add(is_unmet.into()).saturating_sub(was_unmet.into()), ..self }
     }

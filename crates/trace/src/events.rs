@@ -10,24 +10,24 @@ use crate::batch::{Batch, EventRef};
 use crate::run::Segment;
 use crate::segment::{Need, ReadError, SegmentReader};
 
-/// Segments that are read side by side, at most. Those of a live run overlap by a second; if more than
-/// these overlap, events come in the order of their segments.
+/// Maximum number of segments that are merged at once. Those of a live run overlap by a second; if more than this many
+/// overlap, events come in the order of their segments.
 const OPEN_MAX: usize = 16;
 
-/// The events of a run: see [`Run::events`](crate::Run::events). A segment that turns out to be broken gives
-/// one error, and reading goes on with the others.
+/// An iterator over a run's events: see [`Run::events`](crate::Run::events). A corrupt segment yields one error, and
+/// reading continues with the others.
 pub struct Events {
     segments: Arc<[Segment]>,
     need: Need,
-    /// What happened earlier is passed over.
+    /// Earlier events are skipped.
     since: Instant,
     /// The first segment that has not been opened yet.
     waiting: usize,
-    /// Being read. Few, so that the earliest is found by looking at each.
+    /// The segments being merged. They are few, so a linear search finds the earliest event.
     open: Vec<Cursor>,
-    /// Events handed out since the beginning of the run.
+    /// The number of events returned since the start of the run.
     count: u64,
-    /// What went wrong when a place was looked for.
+    /// An error from seeking to a saved position, which the next read returns.
     error: Option<ReadError>,
 }
 
@@ -35,15 +35,14 @@ pub struct Events {
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct EventPosition {
     count: u64,
-    /// The last segment that had been opened.
+    /// The sort key of the last segment that had been opened.
     opened: Option<(Instant, u32)>,
-    /// Segments that had been read in part: their numbers, and how many of their events. At most
-    /// [`OPEN_MAX`].
+    /// The partly read segments, at most [`OPEN_MAX`]: each one's number and the count of events read from it.
     open: Vec<(u32, u64)>,
 }
 
 impl EventPosition {
-    /// How many events lie before it.
+    /// Returns the number of events before this position.
     #[must_use]
     pub const fn count(&self) -> u64 {
         self.count
@@ -55,7 +54,7 @@ impl Events {
         Self::since(segments, Need::ALL, Instant::ZERO)
     }
 
-    /// The events from this moment on, with nothing but what is needed of each.
+    /// Reads the events from `since` on, decoding only the needed columns.
     pub(crate) fn since(segments: Arc<[Segment]>, need: Need, since: Instant) -> Self {
         Self { segments, need, since, waiting: 0, open: Vec::new(), count: 0, error: None }
     }
@@ -74,8 +73,8 @@ impl Events {
         Self { waiting, open, count: place.count, error, ..Self::new(segments) }
     }
 
-    /// Where reading stands. Reading on from here gives the same events in the same order, as long as no
-    /// segment is added that begins earlier.
+    /// Returns the current position. Resuming from it yields the same events in the same order, unless a segment that
+    /// begins earlier is added.
     #[must_use]
     pub fn place(&self) -> EventPosition {
         let last = self.waiting.checked_sub(1).and_then(|last| self.segments.get(last));
@@ -83,13 +82,13 @@ impl Events {
         EventPosition { count: self.count, opened: last.map(Segment::key), open: open.collect() }
     }
 
-    /// How many events lie before the next one, since the beginning of the run.
+    /// Returns the number of events before the next one, counted from the start of the run.
     #[must_use]
     pub const fn passed(&self) -> u64 {
         self.count
     }
 
-    /// The time of the next event that can be read; `None` at the end.
+    /// Returns the time of the next readable event, or `None` at the end.
     #[must_use]
     pub fn peek_time(&mut self) -> Option<Instant> {
         loop {
@@ -99,10 +98,10 @@ impl Events {
         }
     }
 
-    /// Puts the next event in place of `event`, whose memory is used again; `None` at the end.
+    /// Reads the next event into `event`, reusing its allocations. Returns `None` at the end.
     ///
     /// # Errors
-    /// When a segment cannot be read; its events are passed over.
+    /// When a segment cannot be read. Its events are skipped.
     pub fn next_into(&mut self, event: &mut Event) -> Option<Result<(), ReadError>> {
         match self.earliest()? {
             Ok(place) => self.pick(place).map(|found| {
@@ -113,7 +112,7 @@ impl Events {
         }
     }
 
-    /// Finds the next event: gives the place of the segment that has it, for [`Events::pick`].
+    /// Returns the index of the cursor that has the next event, for [`Events::pick`].
     pub(crate) fn earliest(&mut self) -> Option<Result<usize, ReadError>> {
         if let Some(error) = self.error.take() {
             return Some(Err(error));
@@ -144,7 +143,7 @@ impl Events {
         }
     }
 
-    /// The event that [`Events::earliest`] found, without a copy of its texts.
+    /// Takes the event that [`Events::earliest`] found, without copying its strings.
     pub(crate) fn pick(&mut self, place: usize) -> Option<EventRef<'_>> {
         self.count += 1;
         self.open.get_mut(place)?.take()
@@ -162,19 +161,19 @@ impl Iterator for Events {
     }
 }
 
-/// A place in a segment.
+/// A read position in a segment.
 struct Cursor {
     number: u32,
     path: PathBuf,
     reader: SegmentReader,
-    /// Events of the segment before those of the batch.
+    /// The number of the segment's events before the current batch.
     before: u64,
     batch: Batch,
     next: usize,
 }
 
 impl Cursor {
-    /// At the first event of the segment that is not before this moment; `None` when there is none.
+    /// Opens a cursor at the segment's first event at or after `since`. Returns `None` if there is none.
     fn open_at(segment: &Segment, since: Instant, need: Need) -> Result<Option<Self>, ReadError> {
         if segment.stamp.last < since {
             return Ok(None);
@@ -183,7 +182,7 @@ impl Cursor {
         Self::open(segment, rows, need)
     }
 
-    /// Behind so many events of the segment; `None` when no more follow.
+    /// Opens a cursor after the segment's first `rows` events. Returns `None` if there are no more.
     fn open(segment: &Segment, rows: u64, need: Need) -> Result<Option<Self>, ReadError> {
         let path: &Path = &segment.path;
         let mut reader = SegmentReader::open(path, need)?;
@@ -193,7 +192,7 @@ impl Cursor {
         Ok(cursor.refill()?.then_some(cursor))
     }
 
-    /// Reads the next events; says whether there are any.
+    /// Reads the next batch, and returns whether it has any events.
     fn refill(&mut self) -> Result<bool, ReadError> {
         self.before += std::mem::take(&mut self.next) as u64;
         self.reader.read(&mut self.batch).map_err(|why| ReadError { path: self.path.clone(), why })?;
@@ -214,7 +213,7 @@ impl Cursor {
     }
 }
 
-/// Events of the segment before this moment: its first ones, as it is in the order of time.
+/// Returns the number of events before `moment`. They form a prefix, because a segment is sorted by time.
 fn rows_before(segment: &Segment, moment: Instant) -> Result<u64, ReadError> {
     let times = SegmentReader::open(&segment.path, Need::TIMES)?;
     times.rows_before(moment).map_err(|why| ReadError { path: segment.path.clone(), why })

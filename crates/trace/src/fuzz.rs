@@ -6,8 +6,7 @@ use crate::batch::Batch;
 use crate::segment::{Need, SegmentReader};
 use crate::{PATTERN_BYTES_MAX, Pattern, RunFile};
 
-/// Reads bytes as a `run.json` and as a segment. Whatever they are, this ends, in bounded memory, without a
-/// panic.
+/// Parses `bytes` as a `run.json` and as a segment, which must terminate in bounded memory and never panic.
 pub fn fuzz_read(bytes: &[u8]) {
     let _ = RunFile::parse(bytes);
     let Ok(mut reader) = SegmentReader::new(Bytes::copy_from_slice(bytes), Need::ALL) else { return };
@@ -22,10 +21,10 @@ pub fn fuzz_read(bytes: &[u8]) {
     }
 }
 
-/// Reads bytes as a search. What can be read comes back from its own text.
+/// Parses `bytes` as a search pattern, and checks that a valid one survives formatting and parsing again.
 ///
 /// # Panics
-/// When it does not.
+/// When that check fails.
 pub fn fuzz_pattern(bytes: &[u8]) {
     let Ok(text) = std::str::from_utf8(bytes) else { return };
     if let Ok(pattern) = Pattern::parse(text) {

@@ -3,11 +3,11 @@
 use std::collections::HashMap;
 use std::hash::{BuildHasher, Hasher, RandomState};
 
-/// A map from peers or events. Its keys come from files that may be made to collide, so that the hash
-/// depends on a random number that nobody else knows.
+/// A map keyed by peer or event ids. The ids come from untrusted files, so the hash has a random key against collision
+/// attacks.
 pub(crate) type FastMap<K, V> = HashMap<K, V, Keyed>;
 
-/// Where the random number is.
+/// Builds hashers with one random key.
 #[derive(Clone, Debug)]
 pub(crate) struct Keyed(u64);
 
@@ -25,7 +25,7 @@ impl BuildHasher for Keyed {
     }
 }
 
-/// Folds a multiplication by the key: each bit of a number reaches each bit of its hash.
+/// A keyed folded-multiply hash, in which each input bit affects each output bit.
 #[derive(Debug)]
 pub(crate) struct Folding {
     key: u64,

@@ -8,39 +8,39 @@ use crate::batch::EventRef;
 use crate::hash::FastMap;
 use crate::peer_table::PeerTable;
 
-/// Messages from one peer to another.
+/// The message counts from one peer to another.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct Link {
-    /// Number of the sender.
+    /// The sender's number.
     pub from: u64,
-    /// Number of the receiver.
+    /// The receiver's number.
     pub to: u64,
-    /// Messages that left.
+    /// The number of messages sent.
     pub sent: u64,
-    /// Messages that arrived.
+    /// The number of messages delivered.
     pub delivered: u64,
-    /// Messages that were lost.
+    /// The number of messages dropped.
     pub dropped: u64,
-    /// Bytes of the bodies of those that left.
+    /// The total size of the sent messages' bodies.
     pub bytes: u64,
 }
 
 impl Link {
-    /// Messages, however they are known: a run may tell of arrivals only.
+    /// Returns the number of messages. It also works for runs that record only deliveries.
     #[must_use]
     pub fn messages(&self) -> u64 {
         self.sent.max(self.delivered + self.dropped)
     }
 }
 
-/// Counts messages by link, up to a number of links.
+/// Counts messages by link, for a bounded number of links.
 pub(crate) struct Links {
     links: FastMap<(PeerId, PeerId), Link>,
     links_max: usize,
     /// The peers that send on a counted link. In a very large run few do, and this saves the lookup for the others.
     senders: PeerTable<bool>,
-    /// Messages on links beyond those that are counted.
+    /// The number of messages sent on links beyond the limit.
     pub(crate) uncounted: u64,
 }
 
@@ -72,14 +72,14 @@ impl Links {
         self.links.len()
     }
 
-    /// All links, by sender and receiver.
+    /// Returns all links, sorted by sender and receiver.
     pub(crate) fn in_order(&self) -> Vec<Link> {
         let mut links: Vec<Link> = self.links.values().copied().collect();
         links.sort_unstable_by_key(|link| (link.from, link.to));
         links
     }
 
-    /// The links with the most messages.
+    /// Returns the links with the most messages.
     pub(crate) fn top(&self, count: usize) -> Vec<Link> {
         let mut links = self.in_order();
         links.sort_by_key(|link| std::cmp::Reverse(link.messages()));

@@ -8,19 +8,19 @@ use std::time::SystemTime;
 use crate::run::read_file;
 use crate::{RunFile, lock, name};
 
-/// A run in a folder of runs.
+/// An entry in a listing of runs.
 #[derive(Clone, Debug)]
 pub struct Listed {
-    /// Its name, which opens it: see [`Run::open`](crate::Run::open).
+    /// The run's name, by which [`Run::open`](crate::Run::open) finds it.
     pub name: String,
-    /// Where it lies.
+    /// The run's folder.
     pub folder: PathBuf,
-    /// What it is, or a sentence saying why its `run.json` tells nothing.
+    /// The contents of its `run.json`, or the reason that it cannot be read.
     pub run: Result<RunFile, String>,
 }
 
 impl Listed {
-    /// The run of this name in this folder of its own.
+    /// Reads the entry for the run in `folder`.
     #[must_use]
     pub fn read(name: String, folder: PathBuf) -> Self {
         let run = read_file(&folder).map_err(|error| error.to_string());
@@ -28,13 +28,13 @@ impl Listed {
     }
 }
 
-/// The runs in a folder, newest first. A folder that is not there has none.
+/// Lists the runs in a folder, newest first. A missing folder has none.
 #[must_use]
 pub fn list(runs: &Path) -> Vec<Listed> {
     folders(runs).into_iter().map(|(name, folder)| Listed::read(name, folder)).collect()
 }
 
-/// The names and folders of the runs in a folder, newest first, without a look at what they are.
+/// Lists the names and folders of the runs in a folder, newest first, without reading their `run.json`.
 #[must_use]
 pub fn folders(runs: &Path) -> Vec<(String, PathBuf)> {
     let entries = fs::read_dir(runs).into_iter().flatten().flatten();
@@ -45,43 +45,43 @@ pub fn folders(runs: &Path) -> Vec<(String, PathBuf)> {
     folders
 }
 
-/// Orders runs by the second with which their names begin, then by the creation time of their folders, if the file system
-/// records it, and then by the number that sets equal names apart.
+/// Orders runs by the second with which their names begin, then by the creation time of their folders, if the file
+/// system records it, and then by the number that sets equal names apart.
 fn by_age(name: &str, folder: &Path) -> (String, Option<SystemTime>, usize, String) {
     let created = folder.metadata().and_then(|about| about.created()).ok();
     (name.get(..20).unwrap_or(name).into(), created, name.len(), name.into())
 }
 
-/// Why a run cannot be deleted.
+/// An error in deleting a run.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum DeleteError {
     /// There is no run of this name.
     #[error("{name}: no such run")]
     NotFound {
-        /// The name.
+        /// The run's name.
         name: String,
     },
-    /// Somebody is recording it.
+    /// The run is still being recorded.
     #[error("{name}: still running; stop it first")]
     Running {
-        /// The name.
+        /// The run's name.
         name: String,
     },
-    /// The system did not let it.
+    /// The folder could not be removed.
     #[error("{}: cannot delete: {source}", folder.display())]
     Delete {
         /// The folder.
         folder: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: io::Error,
     },
 }
 
-/// Deletes the folder of the run of this name in the folder `runs`; only if it is one.
+/// Deletes the named run from the folder `runs`. A folder that is not a run is never deleted.
 ///
 /// # Errors
-/// When there is no such run, it is being recorded, or the system does not let it.
+/// When there is no such run, it is being recorded, or its folder cannot be removed.
 pub fn delete(run: &str, runs: &Path) -> Result<(), DeleteError> {
     let folder = runs.join(run);
     if !name::is_plain(run) || !is_run(&folder) {
@@ -93,7 +93,7 @@ pub fn delete(run: &str, runs: &Path) -> Result<(), DeleteError> {
     fs::remove_dir_all(&folder).map_err(|source| DeleteError::Delete { folder, source })
 }
 
-/// Whether this is the folder of a run: no link to one elsewhere, and with a `run.json`.
+/// Whether this is a run's folder: a directory with a `run.json`, and not a symbolic link.
 fn is_run(folder: &Path) -> bool {
     fs::symlink_metadata(folder).is_ok_and(|metadata| metadata.is_dir()) && folder.join("run.json").is_file()
 }

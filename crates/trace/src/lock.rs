@@ -5,10 +5,10 @@ use std::fs::{File, TryLockError};
 use std::io;
 use std::path::{Path, PathBuf};
 
-/// Held while a run is recorded.
+/// The lock that is held while a run is recorded.
 #[derive(Debug)]
 pub(crate) struct Lock {
-    // Open, and thereby locked.
+    // The lock lasts as long as the file is open.
     _file: File,
     path: PathBuf,
 }
@@ -18,7 +18,7 @@ impl Lock {
         let path = path(folder);
         let file = File::create(&path)?;
         match file.try_lock() {
-            // Where the file system has no locks, nobody can tell; then a run that says so is running.
+            // On a file system without locks a crash cannot be detected, so readers trust the state in `run.json`.
             Ok(()) | Err(TryLockError::Error(_)) => Ok(Self { _file: file, path }),
             Err(TryLockError::WouldBlock) => {
                 Err(io::Error::new(io::ErrorKind::ResourceBusy, "another process is recording in this folder"))
@@ -29,12 +29,12 @@ impl Lock {
 
 impl Drop for Lock {
     fn drop(&mut self) {
-        // The folder may be gone; then so is the file.
+        // The folder may have been removed already.
         let _ = std::fs::remove_file(&self.path);
     }
 }
 
-/// Whether somebody records the run in this folder.
+/// Whether the run in this folder is being recorded.
 pub(crate) fn is_held(folder: &Path) -> bool {
     let Ok(file) = File::open(path(folder)) else { return false };
     !matches!(file.try_lock_shared(), Ok(()))

@@ -5,30 +5,29 @@ use std::io;
 use std::path::{Component, Path, PathBuf};
 use std::time::SystemTime;
 
-/// How many runs of one experiment and seed may start within one second.
+/// Maximum number of runs with the same experiment and seed that can start within one second.
 const SAME_MAX: u32 = 1000;
 
-/// A moment as RFC 3339 in UTC, to the second.
+/// Formats a time as RFC 3339 in UTC, to the second.
 pub(crate) fn rfc3339(time: SystemTime) -> String {
     humantime::format_rfc3339_seconds(time).to_string()
 }
 
-/// The name of a run, for example `2026-11-20T03-31-07Z-flood-42`: no character that a file system, an
-/// address or a shell minds.
+/// Returns a run's name, such as `2026-11-20T03-31-07Z-flood-42`. It is safe in file names, URLs and shells.
 pub(crate) fn name(started: &str, experiment: &str, seed: u64) -> String {
     let plain = |c: char| if c.is_ascii_alphanumeric() || "-_".contains(c) { c } else { '-' };
     let experiment: String = experiment.chars().map(plain).take(40).collect();
     format!("{}-{experiment}-{seed}", started.replace(':', "-"))
 }
 
-/// Whether this could be the name of a run: one plain component of a path, not hidden.
+/// Whether `name` can name a run: a single normal path component that is not hidden.
 pub(crate) fn is_plain(name: &str) -> bool {
     let mut components = Path::new(name).components();
     let first = components.next();
     components.next().is_none() && first == Some(Component::Normal(name.as_ref())) && !name.starts_with('.')
 }
 
-/// Makes the folder for a run of this name, or of the name with a number behind it when it is taken.
+/// Creates the folder for a run, and appends a number to the name if it is taken.
 pub(crate) fn make_folder(runs: &Path, name: &str) -> io::Result<(PathBuf, String)> {
     for count in 1..=SAME_MAX {
         let name = if count == 1 { name.to_string() } else { format!("{name}-{count}") };

@@ -20,7 +20,7 @@ pub struct Operation {
     pub peer: u64,
     /// Its id at that peer.
     pub id: u64,
-    /// What was asked.
+    /// A description of the request.
     pub text: String,
     /// Its key's position on the ring, from 0 to 1.
     pub key: Option<f32>,
@@ -39,7 +39,7 @@ pub struct Operation {
 /// The most recent operations of a trace.
 #[derive(Clone, Debug)]
 pub struct Operations {
-    /// In order of invocation, each with the number of its last change.
+    /// In order of invocation, each with the sequence number of its last change.
     recent: VecDeque<(u64, Arc<Operation>)>,
     limit: usize,
     invoked: u64,
@@ -47,7 +47,7 @@ pub struct Operations {
 }
 
 impl Operations {
-    /// Keeps the last `limit` operations.
+    /// Creates a collection that keeps the last `limit` operations.
     #[must_use]
     pub const fn new(limit: usize) -> Self {
         Self { recent: VecDeque::new(), limit, invoked: 0, changes: 0 }
@@ -102,26 +102,26 @@ impl Operations {
         operation.has_failed = event.name == FAILED || is_call && operation.result == "fail";
     }
 
-    /// The number of operations so far, including those that are no longer kept.
+    /// Returns the number of operations so far, including those that are no longer kept.
     #[must_use]
     pub const fn invoked(&self) -> u64 {
         self.invoked
     }
 
-    /// The number of invocations and completions so far.
+    /// Returns the number of invocations and completions so far.
     #[must_use]
     pub const fn changes(&self) -> u64 {
         self.changes
     }
 
-    /// The kept operations in order of invocation: each one's position among all, the number of its last change, and itself.
+    /// Iterates over the kept operations in order of invocation, as (overall index, last change, operation).
     pub fn iter(&self) -> impl Iterator<Item = (u64, u64, &Operation)> {
         let first = self.invoked - self.recent.len() as u64;
         (first..).zip(&self.recent).map(|(position, (change, operation))| (position, *change, &**operation))
     }
 }
 
-/// The peer, id and operation of a client's call, in the text of a request.
+/// Parses the peer, id and operation of a client's call from the text of a request.
 fn call(text: &str) -> Option<(u64, u64, &str)> {
     let (peers, request) = text.split_once(REQUEST)?;
     let (id, operation) = request.strip_prefix('#')?.split_once(' ')?;
@@ -129,7 +129,7 @@ fn call(text: &str) -> Option<(u64, u64, &str)> {
     Some((peer.unwrap_or(0), id.parse().ok()?, operation))
 }
 
-/// The JSON of a call or a reply as a person would write it: `write 7`.
+/// Formats the JSON of a call or a reply in a short form, such as `write 7`.
 fn words(json: &str) -> String {
     let plain = |value: &Value| value.as_str().map_or_else(|| value.to_string(), String::from);
     match serde_json::from_str(json) {

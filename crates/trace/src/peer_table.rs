@@ -14,7 +14,7 @@ pub(crate) struct PeerTable<T> {
 }
 
 impl<T: Default> PeerTable<T> {
-    /// The peer's value, which begins as the default.
+    /// Returns the peer's value, which starts as the default.
     #[inline]
     pub(crate) fn entry(&mut self, peer: PeerId) -> &mut T {
         self.uses += 1;
@@ -41,7 +41,7 @@ impl<T: Default> PeerTable<T> {
         usize::try_from(peer.0).ok().and_then(|index| self.dense.get(index)).or_else(|| self.sparse.get(&peer))
     }
 
-    /// Reads a value that will be needed soon. Touching several in a row lets their cache misses overlap.
+    /// Prefetches a value. Touching several in a row lets their cache misses overlap.
     #[inline]
     pub(crate) fn touch(&self, peer: PeerId)
     where
@@ -50,7 +50,7 @@ impl<T: Default> PeerTable<T> {
         std::hint::black_box(self.dense.get(peer.0 as usize).copied());
     }
 
-    /// In no order, and with defaults for some peers that were never used.
+    /// Iterates in arbitrary order. Some peers that were never used appear with the default value.
     pub(crate) fn iter(&self) -> impl Iterator<Item = (PeerId, &T)> {
         (0..).map(PeerId).zip(&self.dense).chain(self.sparse.iter().map(|(&peer, value)| (peer, value)))
     }

@@ -17,25 +17,24 @@ use crate::retention::Retention;
 use crate::segment::{EVENTS_MAX, TEXT_BYTES_MAX, file_name, write_segment};
 use crate::{Build, Machine, Mode, Run, RunFile, State, name};
 
-/// How old the first event of an open segment gets: so late does a reader see it.
+/// Maximum age of an open segment's first event, which bounds the delay until readers see it.
 const AGE_MAX: Duration = Duration::from_secs(1);
 
-/// The same in a run that has very many segments already.
+/// The maximum age once a run has `SEGMENTS_MANY` segments.
 const AGE_MAX_LONG: Duration = Duration::from_secs(10);
 
-/// How many segments are very many.
 const SEGMENTS_MANY: u32 = 1000;
 
-/// Why a run is not recorded, or not to its end.
+/// An error that prevents or ends a recording.
 #[derive(Clone, Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum RecordError {
-    /// The folder for the run cannot be made.
+    /// The run's folder cannot be created.
     #[error("{}: cannot create the run's folder: {source}; {}", path.display(), next_step(source))]
     Folder {
-        /// The folder of runs.
+        /// The folder that contains the runs.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: Arc<io::Error>,
     },
     /// A file cannot be written.
@@ -43,33 +42,32 @@ pub enum RecordError {
     Write {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: Arc<io::Error>,
     },
-    /// The description of the run is larger than would be read again.
+    /// The run's `run.json` would exceed the size that readers accept.
     #[error("{}: {bytes} bytes exceed the limit of {}; use a simpler expression", path.display(), RunFile::BYTES_MAX)]
     TooLarge {
         /// The file.
         path: PathBuf,
-        /// How large it would be.
+        /// The size that it would have.
         bytes: u64,
     },
 }
 
-/// Records a run into a folder of its own.
+/// Records a run in its own folder.
 ///
-/// Events gather in memory until there are 200,000 of them, or 32 MiB of their texts, or the first of them
-/// is a second old; then a thread writes them as one segment while the next ones gather. So a recording
-/// takes memory for two segments. When events come faster than they can be written, a simulated run waits
-/// for the recorder; a run with real processes cannot wait, and the events that find no room are dropped
-/// and counted.
+/// Events are buffered until there are 200,000 of them, their texts reach 32 MiB, or the first is one second old. A
+/// background thread then writes them as one segment while the next buffer fills, so a recording needs memory for two
+/// segments. If events arrive faster than they can be written, a simulation waits for the recorder. A run of real
+/// processes cannot wait, so the excess events are dropped and counted.
 ///
-/// A [limit](RunFile::trace_bytes_max) to its size is for runs that nobody ends: then the oldest events go, but for those that say who
-/// is there and in which states.
+/// A [size limit](RunFile::trace_bytes_max) suits runs of unbounded length. It removes the oldest events, except those
+/// that establish which peers exist and which states they are in.
 ///
-/// When writing fails, recording stops, the run goes on, and [`Recorder::error`] and [`Recorder::finish`]
-/// say what happened; complete segments stay. A recorder that is dropped without [`Recorder::finish`]
-/// closes its last segment, and the run is seen as interrupted.
+/// If a write fails, recording stops but the run continues, and complete segments remain. [`Recorder::error`] and
+/// [`Recorder::finish`] return the error. A recorder that is dropped without [`Recorder::finish`] closes its last
+/// segment, and the run appears as interrupted.
 pub struct Recorder {
     folder: PathBuf,
     file: RunFile,
@@ -79,11 +77,11 @@ pub struct Recorder {
 }
 
 impl Recorder {
-    /// Makes a folder in `runs` (which is made when it is not there) and writes `run.json`. The run's name,
-    /// start, state, build and machine are set here.
+    /// Creates the run's folder in `runs`, which is created if necessary, and writes `run.json`. Sets the run's name,
+    /// start time, state, build and machine.
     ///
     /// # Errors
-    /// When a folder or file cannot be made; then nothing stays of it.
+    /// When a folder or file cannot be created. No run folder is left behind then.
     pub fn create(runs: &Path, file: RunFile) -> Result<Self, RecordError> {
         let waits = file.mode == Mode::Sim;
         Self::create_with(runs, file, waits)
@@ -113,7 +111,7 @@ impl Recorder {
             ..file
         };
         Self::begin(&folder, file, waits).inspect_err(|_| {
-            // The folder is ours, and without a run.json it is nothing.
+            // The folder was just created, and is useless without a run.json.
             let _ = std::fs::remove_dir_all(&folder);
         })
     }
@@ -133,26 +131,25 @@ impl Recorder {
         Ok(Self { folder: folder.into(), file, queue, writer: Some(writer.map_err(failed)?), _lock: lock })
     }
 
-    /// Where the run lies.
+    /// Returns the run's folder.
     #[must_use]
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// What stands in `run.json`.
+    /// Returns the contents of `run.json`.
     #[must_use]
     pub fn file(&self) -> &RunFile {
         &self.file
     }
 
-    /// Why recording stopped, if it did.
+    /// Returns the error that stopped the recording, if there was one.
     #[must_use]
     pub fn error(&self) -> Option<RecordError> {
         self.queue.lock().error.clone()
     }
 
-    /// Somebody publishes a statechart that peers follow: it stands in `run.json` from now on. The first of a name counts, and
-    /// of very many, the first ones.
+    /// Adds a published statechart to `run.json`. A chart is ignored if its name is taken or there are too many.
     pub fn publish(&mut self, chart: &Chart) {
         let charts = &mut self.file.charts;
         if charts.len() < RunFile::CHARTS_MAX && charts.iter().all(|known| known.name != chart.name) {
@@ -161,26 +158,26 @@ impl Recorder {
         }
     }
 
-    /// Writes `run.json` again while the run goes on, with what has become of its plan. When that fails, the
-    /// end of the run says so, should it fail then too.
+    /// Rewrites `run.json` with the current plan while the run is in progress. A failure is ignored here; `finish`
+    /// reports it if it persists.
     pub fn describe(&mut self, file: &RunFile) {
         self.file.plan.clone_from(&file.plan);
         self.file.by_hand = file.by_hand;
         let _ = write_run_file(&self.folder, &self.file);
     }
 
-    /// Events that were not recorded.
+    /// Returns the number of events that were not recorded.
     #[must_use]
     pub fn dropped(&self) -> u64 {
         self.queue.lock().dropped
     }
 
-    /// Closes the last segment, writes `report.html`, and writes `run.json` again, with how the run ended;
-    /// gives back what was written. The name and the start are kept, and events dropped here are added to `trace_dropped`.
+    /// Closes the last segment, writes `report.html`, and rewrites `run.json` with the outcome, which it also returns.
+    /// The name and start time are kept, and the events that the recorder dropped are added to `trace_dropped`.
     ///
     /// # Errors
-    /// When a file cannot be written now, or could not be earlier; even then, `run.json` says that the run
-    /// ended, if that can be written.
+    /// When a file cannot be written, or an earlier write failed. Even then, `run.json` marks the run as ended if
+    /// possible.
     pub fn finish(mut self, file: RunFile) -> Result<RunFile, RecordError> {
         let Written { mut counted, forgotten } = self.close().unwrap_or_default();
         let (dropped, error) = {
@@ -202,7 +199,7 @@ impl Recorder {
             error: file.error.clone().or(lost),
             ..file
         };
-        // A run that says that it ended has its report.
+        // The report is written first, so that a run marked as ended has one.
         let run = if file.violations.is_empty() { None } else { Run::at(&self.folder).ok() };
         let report = page(&file, &mut counted, &[], run.as_ref());
         let written = write_file(self.folder.join("report.html"), report.as_bytes());
@@ -213,7 +210,7 @@ impl Recorder {
         }
     }
 
-    /// Lets the writer finish; gives what it counted. Once only.
+    /// Waits for the writer thread and returns its totals. Later calls return `None`.
     fn close(&mut self) -> Option<Written> {
         let writer = self.writer.take()?;
         self.queue.lock().is_closed = true;
@@ -237,18 +234,18 @@ impl Drop for Recorder {
 /// The queue of events for the writer thread.
 struct EventQueue {
     open: Mutex<Open>,
-    /// There is something to write.
+    /// Notified when there is something to write.
     work: Condvar,
-    /// There is room for events, or nobody will make any.
+    /// Notified when there is room for events, or the writer has failed.
     room: Condvar,
-    /// Whether a run waits for room.
+    /// Whether the producer waits for room instead of dropping events.
     waits: bool,
 }
 
 #[derive(Default)]
 struct Open {
     batch: Batch,
-    /// When the first event of the batch came.
+    /// The time at which the batch's first event was queued.
     since: Option<Instant>,
     is_closed: bool,
     dropped: u64,
@@ -261,7 +258,7 @@ impl EventQueue {
     }
 
     fn lock(&self) -> MutexGuard<'_, Open> {
-        // Whoever panicked left whole events behind.
+        // A panicking thread cannot have left a partial event in the batch.
         self.open.lock().unwrap_or_else(PoisonError::into_inner)
     }
 
@@ -285,7 +282,7 @@ impl EventQueue {
         }
     }
 
-    /// Waits until there is a segment to write; swaps it for the empty batch. `false` when all is written.
+    /// Waits until a segment is due, and swaps it with the empty `batch`. Returns false once closed and drained.
     fn take(&self, batch: &mut Batch, age_max: Duration) -> bool {
         let mut open = self.lock();
         loop {
@@ -321,15 +318,15 @@ impl Open {
     }
 }
 
-/// What the writer's thread has done.
+/// The totals of the writer thread.
 #[derive(Default)]
 struct Written {
     counted: Counted,
-    /// Events that it has removed again.
+    /// The number of events that retention removed.
     forgotten: u64,
 }
 
-/// The writer's thread: writes segments until the desk is closed, and counts what it wrote.
+/// The writer thread: writes segments until the queue is closed, and aggregates their events.
 fn write_segments(queue: &EventQueue, folder: &Path, with_bodies: bool, mut limit: Option<Retention>) -> Written {
     let _bell = PanicGuard { queue, folder };
     let mut batch = Batch::default();

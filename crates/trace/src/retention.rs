@@ -12,23 +12,23 @@ use rumormill_core::trace::{Event, Kind};
 use crate::batch::Batch;
 use crate::segment::{Need, SegmentReader, file_name, write_segment};
 
-/// Of a recording that is too large, one part in so many goes at a time: whoever reads along has to begin anew then.
+/// Each eviction frees one part in this many of the limit. Evictions should be rare, because live readers must restart.
 const PARTS: u64 = 8;
 
-/// States of a peer that are remembered, at most.
+/// Maximum number of active states retained for one peer.
 const STATES_MAX: usize = 100;
 
-/// The name of a note that says what a peer is called.
+/// The name of the note that holds a peer's label.
 const LABEL: &str = "label";
 
 /// The segments of a recording with a size limit.
 pub(crate) struct Retention {
     folder: PathBuf,
     bytes_max: u64,
-    /// Their numbers and bytes, the oldest first.
+    /// The number and size of each segment, oldest first.
     segments: VecDeque<(u32, u64)>,
     bytes: u64,
-    /// Events that are gone.
+    /// The number of events removed.
     pub(crate) forgotten: u64,
 }
 
@@ -37,7 +37,7 @@ impl Retention {
         Self { folder: folder.into(), bytes_max, segments: VecDeque::new(), bytes: 0, forgotten: 0 }
     }
 
-    /// A segment was written: others may have to go.
+    /// Registers a new segment, and evicts old ones if the limit is exceeded.
     pub(crate) fn add(&mut self, number: u32) -> io::Result<()> {
         let bytes = fs::metadata(self.path(number))?.len();
         self.segments.push_back((number, bytes));
@@ -49,8 +49,8 @@ impl Retention {
         self.folder.join(file_name(number))
     }
 
-    /// Puts what still holds in place of the last segment that goes. So there are no gaps between segments, and after a crash in the
-    /// middle of this some events are there twice, and none is missing.
+    /// Evicts the oldest segments, overwriting the last of them with the retained state. This leaves no gap in the
+    /// segment numbers, and a crash midway can duplicate events but not lose retained ones.
     fn forget(&mut self) -> io::Result<()> {
         let (mut going, mut holding) = (Vec::new(), RetainedState::default());
         while self.bytes > self.bytes_max - self.bytes_max / PARTS && self.segments.len() > 1 {
@@ -81,15 +81,15 @@ struct RetainedState(BTreeMap<PeerId, Peer>);
 #[derive(Default)]
 struct Peer {
     began: Option<Event>,
-    /// It is gone since then.
+    /// Its stop or crash, unless it has restarted since.
     ended: Option<Event>,
     label: Option<Event>,
-    /// The last event of each state that it is in.
+    /// The entry event of each active state.
     states: Vec<Event>,
 }
 
 impl RetainedState {
-    /// Takes the events of a segment; returns how many there were. What cannot be read would not be read later either.
+    /// Applies a segment's events and returns their number. Unreadable events are skipped, as a later reader would do.
     fn read(&mut self, path: &Path) -> u64 {
         let (mut batch, mut count) = (Batch::default(), 0);
         let Ok(mut reader) = SegmentReader::open(path, Need::ALL) else { return 0 };
@@ -142,7 +142,7 @@ mod tests {
     use super::*;
     use crate::{Run, RunFile};
 
-    /// An event of a peer: its count is its time.
+    /// Creates an event whose count equals its time.
     fn event(peer: u32, time: u64, kind: Kind, name: &str, text: &str) -> Event {
         let event = Event::new(EventId::new(peer, time), Instant::from_nanos(time), PeerId(peer.into()), kind);
         Event { name: name.to_string().into(), text: text.into(), ..event }
@@ -173,7 +173,7 @@ mod tests {
         write(&mut limit, 0, &first);
         let mut run = Run::at(folder.path()).unwrap();
         for number in 1..60 {
-            // Texts that hardly get smaller.
+            // Nearly incompressible texts.
             let text: String = (0..60).map(|part: u32| mixed(number * 60 + part).to_string()).collect();
             write(&mut limit, number, &[event(3, 100 + u64::from(number), Kind::Note, "spy", &text)]);
         }
@@ -181,7 +181,7 @@ mod tests {
         let all: u64 = fs::read_dir(folder.path()).unwrap().map(bytes).sum();
         assert!((30_000..45_000).contains(&all), "{all}");
 
-        // Whoever read along finds that something is gone, and reads what there is.
+        // A live reader notices the eviction and reads what remains.
         assert_eq!(run.refresh().unwrap(), Some(Instant::from_nanos(1)));
         assert!(run.damage().is_empty(), "{:?}", run.damage());
         let events: Vec<Event> = run.events().map(Result::unwrap).collect();
@@ -192,7 +192,7 @@ mod tests {
         assert_eq!(limit.forgotten + events.len() as u64, 8 + 59);
     }
 
-    /// A number that looks like any other (SplitMix64).
+    /// Returns a pseudorandom number (SplitMix64).
     fn mixed(seed: u32) -> u64 {
         let mixed = u64::from(seed).wrapping_add(1).wrapping_mul(0x9e37_79b9_7f4a_7c15);
         let mixed = (mixed ^ (mixed >> 30)).wrapping_mul(0xbf58_476d_1ce4_e5b9);

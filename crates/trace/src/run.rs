@@ -20,30 +20,30 @@ use crate::{RunFile, State, lock, name};
 pub struct Run {
     folder: PathBuf,
     file: RunFile,
-    /// By the time of their first event; of one moment, by number.
+    /// Sorted by the time of the first event, then by number.
     segments: Arc<[Segment]>,
     damage: Vec<Damage>,
 }
 
-/// A segment of a run and what its footer tells.
+/// A segment of a run, with the metadata from its footer.
 #[derive(Clone, Debug)]
 pub(crate) struct Segment {
     pub(crate) number: u32,
     pub(crate) path: PathBuf,
     pub(crate) stamp: SegmentInfo,
-    /// Which events may be in it; not known before somebody looked for one.
+    /// The ranges of its event ids, built at the first lookup.
     pub(crate) segment_index: OnceLock<Arc<SegmentIndex>>,
-    /// Whether the recording has a limit: then it may go while somebody reads.
+    /// Whether the recording has a size limit, so that the segment may be evicted while it is read.
     may_go: bool,
 }
 
 impl Segment {
-    /// What segments are ordered by.
+    /// Returns the sort key.
     pub(crate) fn key(&self) -> (Instant, u32) {
         (self.stamp.first, self.number)
     }
 
-    /// Whether it had to make room for later ones.
+    /// Whether retention has evicted the segment.
     pub(crate) fn is_gone(&self) -> bool {
         self.may_go && !self.path.exists()
     }
@@ -53,22 +53,22 @@ impl Segment {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Damage {
-    /// Name of the file.
+    /// The file's name.
     pub file: String,
-    /// What is wrong with it.
+    /// A description of the damage.
     pub why: String,
 }
 
-/// Why a run cannot be opened.
+/// An error in opening a run.
 #[derive(Debug, thiserror::Error)]
 #[non_exhaustive]
 pub enum OpenError {
     /// There is no such run.
     #[error("{name}: no such run in {}; `rumormill show` and the lab list the recorded runs", runs.display())]
     NotFound {
-        /// What was asked for.
+        /// The requested name.
         name: String,
-        /// Where it was looked for.
+        /// The folder that was searched.
         runs: PathBuf,
     },
     /// `run.json` cannot be read.
@@ -76,24 +76,24 @@ pub enum OpenError {
     Read {
         /// The file.
         path: PathBuf,
-        /// What the system said.
+        /// The underlying error.
         source: io::Error,
     },
-    /// `run.json` is no description of a run.
+    /// `run.json` is not a valid description of a run.
     #[error("{}: {why}", path.display())]
     Malformed {
         /// The file.
         path: PathBuf,
-        /// What is wrong.
+        /// A description of the error.
         why: String,
     },
 }
 
 impl Run {
-    /// Opens the run of this name in the folder `runs`, or at this path, or the newest for `latest`.
+    /// Opens a run by its name in the folder `runs` or by its path. The name `latest` selects the newest run.
     ///
     /// # Errors
-    /// When there is no such run, or its `run.json` cannot be read. Broken segments are no error: see
+    /// When there is no such run, or its `run.json` cannot be read. Corrupt segments are not an error: see
     /// [`Run::damage`].
     pub fn open(run: &str, runs: &Path) -> Result<Self, OpenError> {
         let not_found = || OpenError::NotFound { name: run.into(), runs: runs.into() };
@@ -107,7 +107,7 @@ impl Run {
         }
     }
 
-    /// Opens the run of this name in the folder `runs`, and nothing outside of it, whatever the name is.
+    /// Opens a run by its name in the folder `runs`. No name can reach outside that folder.
     ///
     /// # Errors
     /// As for [`Run::open`].
@@ -130,21 +130,20 @@ impl Run {
         Ok(run)
     }
 
-    /// Looks again at a run that is being recorded. Returns the time of the first event that was not there
-    /// before, if there is one.
+    /// Rescans a run that is being recorded. Returns the time of the earliest new event, if there is one.
     ///
     /// # Errors
-    /// When its `run.json` cannot be read any more; then nothing changes.
+    /// When its `run.json` can no longer be read. The run is then unchanged.
     pub fn refresh(&mut self) -> Result<Option<Instant>, OpenError> {
-        // The file first: when it says that the run has ended, every segment is there.
+        // Reads `run.json` first: if it says that the run has ended, the listing below sees every segment.
         self.file = read_file(&self.folder)?;
         Ok(self.find_segments())
     }
 
-    /// Takes the segments that are not known yet, and says when the first event in them happened.
+    /// Adds the segments that are not known yet, and returns the time of their earliest event.
     fn find_segments(&mut self) -> Option<Instant> {
         let paths = segment_paths(&self.folder);
-        // Of a recording with a limit, the first segment stands for those that are gone: it is another one than before.
+        // After an eviction the first segment has been rewritten with the retained state, so it is read again.
         let may_go = self.file.trace_bytes_max.is_some();
         let first = paths.first().filter(|_| may_go).map_or(0, |(number, _)| *number);
         if self.segments.iter().any(|segment| segment.number < first) {
@@ -169,62 +168,61 @@ impl Run {
         first
     }
 
-    /// What was asked, and how it ended. A run that nobody records any more, yet that did not end, is
-    /// [`State::Interrupted`].
+    /// Returns the run's settings and outcome. A run whose recorder exited before the end is [`State::Interrupted`].
     #[must_use]
     pub fn file(&self) -> &RunFile {
         &self.file
     }
 
-    /// Where the run lies.
+    /// Returns the run's folder.
     #[must_use]
     pub fn folder(&self) -> &Path {
         &self.folder
     }
 
-    /// Segments that cannot be read, or that are missing between others. Their events are left out.
+    /// Returns the segments that are unreadable, or missing before later ones. Their events are left out.
     #[must_use]
     pub fn damage(&self) -> &[Damage] {
         &self.damage
     }
 
-    /// How many events can be read, as far as the segments' footers tell.
+    /// Returns the number of events according to the footers of the readable segments.
     #[must_use]
     pub fn len(&self) -> u64 {
         self.segments.iter().map(|segment| segment.stamp.events).sum()
     }
 
-    /// Whether there is no event.
+    /// Whether the run has no events.
     #[must_use]
     pub fn is_empty(&self) -> bool {
         self.len() == 0
     }
 
-    /// The events in the order of their times; those of one moment in the order in which they were recorded.
-    /// Takes memory for a few thousand events of each segment that it reads at the moment.
+    /// Returns the events in time order, with simultaneous ones in recording order. The iterator buffers a few thousand
+    /// events for each segment that it has open.
     #[must_use]
     pub fn events(&self) -> Events {
         Events::new(Arc::clone(&self.segments))
     }
 
-    /// The segments that can be read, by the time of their first event.
+    /// Returns the readable segments, sorted by the time of their first event.
     pub(crate) fn segments(&self) -> &[Segment] {
         &self.segments
     }
 
-    /// The events from this moment on, with nothing but what is needed of each.
+    /// Returns the events from `since` on, decoding only the needed columns.
     pub(crate) fn walk(&self, need: Need, since: Instant) -> Events {
         Events::since(Arc::clone(&self.segments), need, since)
     }
 
-    /// The events from this place on, which [`Events::place`] gave.
+    /// Returns the events from a position that [`Events::place`] returned.
     #[must_use]
     pub fn events_from(&self, place: &EventPosition) -> Events {
         Events::from_place(Arc::clone(&self.segments), place)
     }
 }
 
-/// Reads a run's `run.json`, and tells whether it still goes on.
+/// Reads a run's `run.json`, and detects whether the run was interrupted.
 pub(crate) fn read_file(folder: &Path) -> Result<RunFile, OpenError> {
     let path = folder.join("run.json");
     let bytes = match read_bounded(&path, RunFile::BYTES_MAX) {
@@ -233,11 +231,11 @@ pub(crate) fn read_file(folder: &Path) -> Result<RunFile, OpenError> {
     };
     let mut file = RunFile::parse(&bytes).map_err(|why| OpenError::Malformed { path, why })?;
     if let Some(name) = folder.file_name() {
-        // A folder may be renamed; what it is called now is what finds it.
+        // The folder may have been renamed, and runs are found by their folder's name.
         file.name = name.to_string_lossy().into_owned();
     }
     if file.state == State::Running && !lock::is_held(folder) {
-        // It may have ended since it was read.
+        // The run may have ended between the read and the lock check.
         let again = read_bounded(&folder.join("run.json"), RunFile::BYTES_MAX).ok();
         let ended = again.and_then(|bytes| RunFile::parse(&bytes).ok()).filter(|file| file.state == State::Ended);
         file = ended.unwrap_or(RunFile { state: State::Interrupted, ..file });
@@ -245,7 +243,7 @@ pub(crate) fn read_file(folder: &Path) -> Result<RunFile, OpenError> {
     Ok(file)
 }
 
-/// The segments of a folder by number.
+/// Returns the segment files in a folder, sorted by number.
 fn segment_paths(folder: &Path) -> Vec<(u32, PathBuf)> {
     let entries = fs::read_dir(folder).into_iter().flatten().flatten();
     let mut paths: Vec<(u32, PathBuf)> =
@@ -254,7 +252,7 @@ fn segment_paths(folder: &Path) -> Vec<(u32, PathBuf)> {
     paths
 }
 
-/// Segments from this one on that are not there although later ones are.
+/// Returns the gaps in the segment numbers from `next` on.
 fn missing(paths: &[(u32, PathBuf)], mut next: u32) -> Vec<Damage> {
     let mut missing = Vec::new();
     for &(number, _) in paths {

@@ -11,8 +11,8 @@ use serde::{Deserialize, Serialize};
 
 /// The contents of a run's `run.json`. Written when the run starts and again when it ends.
 ///
-/// Whoever starts a run fills in what it knows over [`RunFile::default`]; the recorder sets the name, the
-/// start, the state, the build and the machine.
+/// The caller fills in its fields over [`RunFile::default`]. The recorder sets the name, the start time, the state, the
+/// build and the machine.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct RunFile {
@@ -22,52 +22,52 @@ pub struct RunFile {
     pub name: String,
     /// Name of the experiment, for example `flood`.
     pub experiment: String,
-    /// The experiment's title, for a person.
+    /// The experiment's human-readable title.
     pub title: String,
     /// Name of the protocol.
     pub protocol: String,
     /// Name of the community that the peers form.
     pub community: String,
-    /// The values as they were given, by name, before they were resolved; an object.
+    /// The settings as they were given, before resolution: a JSON object keyed by name.
     pub values: serde_json::Value,
-    /// The parameters that the protocol got.
+    /// The parameters passed to the protocol.
     #[serde(deserialize_with = "bounded::parameters")]
     pub parameters: Parameters,
-    /// What all randomness derives from.
+    /// The seed from which all randomness derives.
     pub seed: u64,
-    /// How the run runs.
+    /// The execution mode.
     pub mode: Mode,
-    /// Threads of a simulation; the result does not depend on them.
+    /// Number of threads of a simulation. The result does not depend on it.
     pub threads: u32,
     /// Number of peers.
     pub peers: u32,
-    /// Who knows whom at the start.
+    /// The topology, which determines each peer's initial neighbors.
     pub topology: Topology,
     /// Network, disk, faults and churn.
     pub plan: Plan,
-    /// When the run ends at the latest, in seconds on its own clock; `None` for no limit.
+    /// The time limit in seconds of run time, if there is one.
     pub time_limit_s: Option<f64>,
-    /// When it ends otherwise: `targets-met` or `time-limit`.
+    /// The stop condition: `targets-met` or `time-limit`.
     pub stop: String,
     /// Text of the experiment file.
     pub source: String,
-    /// What ran it.
+    /// The build that executed the run.
     pub build: Build,
-    /// Where it ran.
+    /// The machine that executed the run.
     pub host: Machine,
-    /// When it started: RFC 3339, UTC.
+    /// The start time, as RFC 3339 in UTC.
     pub started: String,
-    /// How far it is.
+    /// The state of the recording.
     pub state: State,
-    /// How it ended; `None` while it has not.
+    /// The outcome, or `None` if the run has not ended.
     pub outcome: Option<Outcome>,
-    /// Seconds on the run's own clock.
+    /// The duration on the run's own clock, in seconds.
     pub virtual_seconds: f64,
-    /// Seconds that a person waited.
+    /// The wall-clock duration, in seconds.
     pub wall_seconds: f64,
-    /// Events that the run handled: deliveries, timers and starts.
+    /// Number of events that the run handled: deliveries, timers and starts.
     pub events: u64,
-    /// Messages of all peers together.
+    /// The message counts of all peers.
     pub messages: Messages,
     /// Targets by name.
     pub targets: BTreeMap<String, Target>,
@@ -75,51 +75,51 @@ pub struct RunFile {
     pub digest: Option<String>,
     /// Process ids of the peers of a run with real processes.
     pub pids: Vec<u32>,
-    /// Events in the segments.
+    /// Number of events in the segments.
     pub trace_events: u64,
-    /// Events that were not recorded because peers or recorder could not keep up.
+    /// Number of events that were not recorded because the peers or the recorder could not keep up.
     pub trace_dropped: u64,
-    /// Bytes of the segments together, at most: with more, the oldest events go. `None` for no limit.
+    /// The limit on the total size of the segments, if there is one. Beyond it, the oldest events are removed.
     pub trace_bytes_max: Option<u64>,
-    /// Events that went for that reason.
+    /// Number of events removed because of that limit.
     pub trace_forgotten: u64,
-    /// Most memory that the process used, in bytes, where the system tells.
+    /// The process's peak memory in bytes, if the operating system reports it.
     pub peak_memory_bytes: Option<u64>,
-    /// Why it failed, or why its trace ends early.
+    /// The reason that the run failed, or that its trace is truncated.
     pub error: Option<String>,
-    /// The run that this one branched off, if it did.
+    /// The run from which this one branched, if any.
     pub parent: Option<Parent>,
     /// Names of the properties that were checked.
     pub checks: Vec<String>,
-    /// Properties that did not hold, each where it was seen first.
+    /// The first violation of each violated property.
     pub violations: Vec<Violation>,
-    /// How many of the plan's faults were done by hand, while it ran.
+    /// Number of faults in the plan that were injected manually during the run.
     pub by_hand: u32,
-    /// What statecharts publish of themselves that no protocol of this workbench follows: those of a network elsewhere.
+    /// The statecharts published by external peers, which no built-in protocol implements.
     pub charts: Vec<Chart>,
 }
 
-/// Where a run branched off another.
+/// The point at which a run branched from another.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Parent {
     /// Name of the other run.
     pub run: String,
-    /// When, in seconds of both runs: all that happened before is the same.
+    /// The time of the branch, in seconds. Both runs are identical until then.
     pub at_s: f64,
 }
 
-/// A property that did not hold.
+/// A violation of a property.
 #[derive(Clone, Debug, PartialEq, Serialize, Deserialize)]
 pub struct Violation {
     /// The property's name.
     pub property: String,
-    /// When it was seen, in seconds of the run.
+    /// The time at which it was detected, in seconds of run time.
     pub at_s: f64,
-    /// The event that showed it; `None` when it is the end of the run.
+    /// The event that revealed it, or `None` if it was detected at the end of the run.
     pub event: Option<EventId>,
-    /// The peer at which it was seen; 0 for the run as a whole.
+    /// The peer at which it was detected, or 0 for the run as a whole.
     pub peer: u32,
-    /// What is wrong, for a person.
+    /// A human-readable description.
     pub text: String,
 }
 
@@ -127,16 +127,16 @@ impl RunFile {
     /// The version of the format that this crate writes; it reads this one and older ones.
     pub const FORMAT: u32 = 1;
 
-    /// The most statecharts in it.
+    /// Maximum number of statecharts in a `run.json`.
     pub const CHARTS_MAX: usize = 100;
 
     /// The largest `run.json` that is written or read, in bytes.
     pub const BYTES_MAX: u64 = 32 << 20;
 
-    /// Reads the contents of a `run.json`.
+    /// Parses the contents of a `run.json`.
     ///
     /// # Errors
-    /// A sentence saying what is wrong: no JSON, of another shape, or of a newer format.
+    /// When the bytes are not JSON, have the wrong structure, or are in a newer format.
     pub fn parse(bytes: &[u8]) -> Result<Self, String> {
         #[derive(Deserialize)]
         struct Version {
@@ -200,7 +200,7 @@ impl Default for RunFile {
     }
 }
 
-/// How a run runs.
+/// The execution mode of a run.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
@@ -211,12 +211,12 @@ pub enum Mode {
     Processes,
     /// As processes on several machines.
     Cluster,
-    /// Programs that report over the line protocol.
+    /// As external programs that report over the line protocol.
     Reporter,
 }
 
 impl Mode {
-    /// The name in files, on the page and on the command line.
+    /// Returns the name used in files, on the page and on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -234,21 +234,21 @@ impl fmt::Display for Mode {
     }
 }
 
-/// How far a run is.
+/// The state of a recording.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash, Serialize, Deserialize)]
 #[serde(rename_all = "kebab-case")]
 #[non_exhaustive]
 pub enum State {
-    /// Somebody is recording it.
+    /// The run is being recorded.
     Running,
-    /// It ended, and its recording is complete.
+    /// The run has ended, and its recording is complete.
     Ended,
-    /// Whoever recorded it died before it ended. Found when a run is read, never written.
+    /// The recorder exited before the run ended. This state is detected on reading and never written.
     Interrupted,
 }
 
 impl State {
-    /// The name in files and on the page.
+    /// Returns the name used in files and on the page.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -265,7 +265,7 @@ impl fmt::Display for State {
     }
 }
 
-/// The build that ran a run.
+/// The build that executed a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Build {
@@ -273,12 +273,12 @@ pub struct Build {
     pub version: String,
     /// `release` or `debug`.
     pub profile: String,
-    /// The commit, when the build knows it.
+    /// The commit, if it was known at build time.
     pub commit: Option<String>,
 }
 
 impl Build {
-    /// The build of this program.
+    /// Returns the build of this program.
     #[must_use]
     pub fn this() -> Self {
         Self {
@@ -289,7 +289,7 @@ impl Build {
     }
 }
 
-/// The machine that ran a run.
+/// The machine that executed a run.
 #[derive(Clone, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Machine {
@@ -297,12 +297,12 @@ pub struct Machine {
     pub os: String,
     /// Processor architecture, for example `x86_64`.
     pub arch: String,
-    /// Processors that the program may use.
+    /// Number of processors available to the program.
     pub cpus: u32,
 }
 
 impl Machine {
-    /// This machine.
+    /// Describes this machine.
     #[must_use]
     pub fn this() -> Self {
         let cpus = std::thread::available_parallelism().map_or(1, |cpus| u32::try_from(cpus.get()).unwrap_or(u32::MAX));
@@ -310,38 +310,38 @@ impl Machine {
     }
 }
 
-/// Messages of all peers together.
+/// The message counts of all peers.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 #[serde(default)]
 pub struct Messages {
-    /// That left a peer.
+    /// Number of messages sent.
     pub sent: u64,
-    /// That were handled.
+    /// Number of messages delivered.
     pub delivered: u64,
-    /// That were lost.
+    /// Number of messages dropped.
     pub dropped: u64,
-    /// Bytes of the bodies of those sent.
+    /// Total size of the sent messages' bodies.
     pub bytes: u64,
 }
 
-/// How far the peers are with a target.
+/// The peers' progress towards a target.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize, Deserialize)]
 pub struct Target {
-    /// Peers that met it.
+    /// Number of peers that met the target.
     pub met: u64,
-    /// Peers that have it.
+    /// Number of peers that have the target.
     pub peers: u64,
 }
 
-/// Parameters from a file that may be hostile: an expression's values stand in it as (value, how many in a
-/// row), so that few bytes can ask for much memory.
+/// Deserializes parameters from an untrusted file. Per-peer values are run-length encoded, so without a limit a few
+/// bytes could demand a large allocation.
 mod bounded {
     use std::fmt;
 
     use rumormill_core::{MAX_PEERS, Parameters, Value};
     use serde::de::{Deserializer, Error, MapAccess, Visitor};
 
-    /// Values of all expressions together: two for each of the most peers there may be.
+    /// Maximum total number of per-peer values: two for each peer of the largest possible run.
     const VALUES_MAX: usize = 2 * MAX_PEERS as usize;
 
     pub fn parameters<'de, D: Deserializer<'de>>(deserializer: D) -> Result<Parameters, D::Error> {

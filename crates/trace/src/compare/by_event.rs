@@ -27,7 +27,7 @@ pub(super) fn compare(left: &Run, right: &Run) -> Comparison {
     Comparison { aligned: Aligned::Events, same, difference, notes }
 }
 
-/// The last events that agreed; their memory is used again.
+/// A ring buffer of the most recent matching events, which reuses their allocations.
 struct Last {
     events: Vec<Event>,
     count: usize,

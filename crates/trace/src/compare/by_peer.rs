@@ -10,23 +10,22 @@ use crate::Run;
 use crate::batch::{EventRef, Names};
 use crate::scan::Scan;
 
-/// Events by which one run is ahead of the other, at all peers together. When there are more, the rest is
-/// not compared.
+/// The comparison stops once one run is ahead of the other by this many events, summed over all peers.
 const AHEAD_MAX: usize = 2_000_000;
 
-/// What two runs can agree in.
+/// The part of an event that is compared.
 #[derive(Clone, Copy)]
 struct Step {
     kind: Kind,
     name: u32,
     other: Option<PeerId>,
-    /// Not compared: to find it again, and to know what came first.
+    /// Neither the id nor the time is compared. They serve to look the event up and to order differences.
     id: EventId,
     time: Instant,
 }
 
 impl Step {
-    /// What happened to a peer, as far as it does not depend on the moment; `None` for all else.
+    /// Returns the step for an event of a peer, or `None` for the kinds of events that depend on timing.
     fn of(event: &EventRef<'_>, names: &mut Names) -> Option<Self> {
         let of_network = matches!(
             event.kind,
@@ -46,14 +45,14 @@ impl Step {
     }
 }
 
-/// One peer in both runs.
+/// The comparison of one peer across both runs.
 #[derive(Default)]
 struct Pair {
-    /// Steps of the one run that the other has not come to.
+    /// Steps of one run that the other has not reached yet.
     left: VecDeque<Step>,
     right: VecDeque<Step>,
     same: u64,
-    /// The last steps that agreed.
+    /// The most recent matching steps.
     before: VecDeque<EventId>,
     differs: Option<(Option<Step>, Option<Step>)>,
 }
@@ -94,7 +93,7 @@ pub(super) fn compare(left: &Run, right: &Run) -> Comparison {
     let (mut lefts, mut rights) = (Scan::new(left), Scan::new(right));
     let (mut table, mut counts, mut open) = (Table::default(), [0_u64; 2], [true; 2]);
     while open != [false; 2] {
-        // Whoever is behind goes on, so that little has to wait.
+        // Advances the run that is behind, which keeps the buffers small.
         let side = if open[0] && (counts[0] <= counts[1] || !open[1]) { Side::Left } else { Side::Right };
         let walk = if side == Side::Left { &mut lefts } else { &mut rights };
         match walk.next() {
@@ -125,7 +124,7 @@ struct Table {
 }
 
 impl Table {
-    /// Takes an event; says whether there is room for more.
+    /// Adds an event, and returns whether there is room for more.
     fn take(&mut self, event: &EventRef<'_>, side: Side) -> bool {
         let Some(step) = Step::of(event, &mut self.names) else { return true };
         let pair = self.peers.entry(event.peer).or_default();
@@ -136,7 +135,7 @@ impl Table {
         self.ahead <= AHEAD_MAX
     }
 
-    /// What agreed, and of the peers' differences the first.
+    /// Returns the number of matching steps, and the earliest of the peers' differences.
     fn end(self, left: &Run, right: &Run) -> (u64, Option<Difference>) {
         let is_whole = self.ahead <= AHEAD_MAX;
         let same = self.peers.values().map(|pair| pair.same).sum();
@@ -159,7 +158,7 @@ impl Table {
     }
 }
 
-/// The events of these ids, in the run's order.
+/// Returns the events with these ids, in the run's order.
 fn find(run: &Run, ids: &mut Vec<EventId>) -> Vec<Event> {
     let (mut walk, mut found) = (Scan::new(run), Vec::new());
     while !ids.is_empty() {

@@ -8,20 +8,20 @@ use serde::Serialize;
 
 use crate::{Mode, Run};
 
-/// Events before the difference that are told, at most.
+/// Maximum number of events that are reported before the difference.
 const BEFORE_MAX: usize = 5;
 
-/// What comparing two runs showed.
+/// The result of comparing two runs.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Comparison {
-    /// How their events were put side by side.
+    /// How the events were aligned.
     pub aligned: Aligned,
-    /// Events that agree: up to the difference, or of all peers together.
+    /// The number of matching events: before the difference, or summed over all peers.
     pub same: u64,
-    /// Where they differ first; `None` when they do not.
+    /// The first difference, if there is one.
     pub difference: Option<Difference>,
-    /// Sentences about what was not compared, and why.
+    /// Notes on what was not compared, and why.
     pub notes: Vec<String>,
 }
 
@@ -29,31 +29,31 @@ pub struct Comparison {
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Difference {
-    /// Events that agree before it: of the run, or of its peer.
+    /// The number of matching events before it, in the run or at its peer.
     pub n: u64,
-    /// The left run's event; `None` when it has no more.
+    /// The left run's event, or `None` if that run has no more.
     pub left: Option<Event>,
-    /// The right run's event; `None` when it has no more.
+    /// The right run's event, or `None` if that run has no more.
     pub right: Option<Event>,
-    /// The last events that agree, oldest first, as the left run has them; at most five.
+    /// Up to five preceding matching events of the left run, oldest first.
     pub before: Vec<Event>,
 }
 
-/// How the events of two runs are put side by side.
+/// How the events of two runs are aligned.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub enum Aligned {
-    /// In the run's order, with everything that is recorded of them: two simulations.
+    /// In the run's order, comparing all fields. Used for two simulations.
     #[serde(rename = "event by event")]
     Events,
-    /// Each peer's in their order, by kind, name and other peer: at least one of the runs is real, where
-    /// times, sizes and contents may differ, and what happens to different peers at about the same time has no order.
+    /// In each peer's order, comparing kind, name and other peer. Used if at least one run is real, because times,
+    /// sizes and contents may then differ, and nearly simultaneous events of different peers have no fixed order.
     #[serde(rename = "peer by peer")]
     Peers,
 }
 
 impl Aligned {
-    /// The name for a person.
+    /// Returns a human-readable name.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -63,14 +63,12 @@ impl Aligned {
     }
 }
 
-/// Finds where two runs begin to differ.
+/// Finds the first divergence between two runs.
 ///
-/// Two simulations are compared event by event. Otherwise each peer's events are compared in their order, by
-/// kind, name and other peer, without times; of the peers' first differences, the one that comes first in the
-/// left run is told, so that none of the others can have caused it. What the network, the recorder and the
-/// supervisor say (losses, faults, notes, readings) and progress, which real peers tell in larger steps, are
-/// not compared then. Takes memory for the events by which one run is ahead of the other at its peers, two
-/// million at most.
+/// Two simulations are compared event by event. Otherwise each peer's events are compared in order by kind, name and
+/// other peer, ignoring times. Of the peers' first differences, the earliest in the left run is reported, so none of
+/// the others can have caused it. That comparison skips drops, faults, notes and measurements, and also progress, which
+/// real peers report in larger steps. It buffers the events by which one run is ahead of the other, up to two million.
 #[must_use]
 pub fn compare(left: &Run, right: &Run) -> Comparison {
     if left.file().mode == Mode::Sim && right.file().mode == Mode::Sim {

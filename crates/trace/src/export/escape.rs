@@ -5,17 +5,17 @@ use std::fmt::{self, Display, Write};
 pub(super) use rumormill_core::escape::mermaid;
 pub(crate) use rumormill_core::escape::{csv, xml};
 
-/// A string in JSON, with its quotes.
+/// Returns a quoted JSON string.
 pub(super) fn json(text: &str) -> String {
     serde_json::Value::from(text).to_string()
 }
 
-/// A string in DOT, with its quotes.
+/// Returns a quoted DOT string.
 pub(super) fn dot(text: &str) -> String {
     format!("\"{}\"", rumormill_core::escape::dot(text))
 }
 
-/// One line: line ends and other control characters become spaces.
+/// Replaces line breaks and other control characters with spaces.
 pub(super) fn line(text: &str) -> impl Display {
     fmt::from_fn(move |f| text.chars().try_for_each(|c| f.write_char(if c.is_control() { ' ' } else { c })))
 }

@@ -8,7 +8,7 @@ use rumormill_core::trace::Kind;
 use crate::links::Links;
 use crate::scan::Scan;
 
-/// Links that are kept: what fits into some hundred megabytes, and more than any tool draws.
+/// Maximum number of links. They take a few hundred megabytes, and no tool can draw that many.
 const LINKS_MAX: usize = 2_000_000;
 
 pub(super) struct Graph {
@@ -20,9 +20,9 @@ pub(super) struct Graph {
 pub(super) struct Peer {
     pub(super) sent: u64,
     pub(super) received: u64,
-    /// When it said last that it is done, in seconds.
+    /// The time of its last `Done` event, in seconds.
     pub(super) done_s: Option<f64>,
-    /// The last of started, crashed, restarted, stopped.
+    /// Its last lifecycle event: started, crashed, restarted or stopped.
     pub(super) status: &'static str,
 }
 

@@ -1,4 +1,4 @@
-//! GraphML (Brandes, Eiglsperger, Herman, Himsolt, Marshall: GraphML progress report, GD 2001).
+//! Exports the communication graph as GraphML (Brandes et al., "GraphML progress report", GD 2001).
 
 use std::io::{self, Write};
 
@@ -7,7 +7,7 @@ use super::graph::Graph;
 use crate::RunFile;
 use crate::scan::Scan;
 
-/// (what has it, its name, its type).
+/// The attributes, as (element, name, type).
 const KEYS: [(&str, &str, &str); 10] = [
     ("graph", "run", "string"),
     ("node", "peer", "long"),

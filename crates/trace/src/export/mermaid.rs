@@ -11,10 +11,10 @@ use crate::RunFile;
 use crate::batch::EventRef;
 use crate::scan::Scan;
 
-/// Messages drawn: more, and no browser draws it.
+/// Maximum number of messages. Browsers fail to render much larger diagrams.
 const MESSAGES_MAX: usize = 200;
 
-/// Faults and crashes drawn.
+/// Maximum number of notes for faults, crashes and restarts.
 const NOTES_MAX: usize = 100;
 
 pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
@@ -66,7 +66,7 @@ struct Diagram {
 
 enum Step {
     Message(String),
-    /// Over one peer, or over all.
+    /// A note over one peer or, for `None`, over all.
     Note(Option<u64>, String),
 }
 

@@ -18,30 +18,30 @@ use crate::scan::Scan;
 
 pub(crate) use escape::{csv, xml};
 
-/// A format of another tool.
+/// An export format.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Hash)]
 #[non_exhaustive]
 pub enum Format {
     /// Chrome's trace events as JSON: a track for each peer, an arrow for each message. Opens in
     /// <https://ui.perfetto.dev>.
     Perfetto,
-    /// A log with vector clocks for ShiViz, its regular expression on the first line.
+    /// A log with vector clocks for ShiViz. The first line is the regular expression that parses it.
     Shiviz,
-    /// The graph of who talked to whom, with counts: Gephi, yEd, networkx.
+    /// The communication graph with message counts, for Gephi, yEd or networkx.
     Graphml,
-    /// The same for Graphviz.
+    /// The communication graph for Graphviz.
     Dot,
     /// The events as a table.
     Csv,
-    /// The first messages as a sequence diagram, for a page in Markdown.
+    /// A sequence diagram of the first messages, for embedding in Markdown.
     Mermaid,
 }
 
 impl Format {
-    /// Every format.
+    /// All formats.
     pub const ALL: [Self; 6] = [Self::Perfetto, Self::Shiviz, Self::Graphml, Self::Dot, Self::Csv, Self::Mermaid];
 
-    /// The name on the command line.
+    /// Returns the format's name on the command line.
     #[must_use]
     pub const fn name(self) -> &'static str {
         match self {
@@ -54,7 +54,7 @@ impl Format {
         }
     }
 
-    /// How the names of such files end, without the dot.
+    /// Returns the file extension, without the dot.
     #[must_use]
     pub const fn extension(self) -> &'static str {
         match self {
@@ -74,11 +74,11 @@ impl fmt::Display for Format {
     }
 }
 
-/// The name is none of a format.
+/// The error for an unknown format name.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{name}: unknown format; choose perfetto, shiviz, graphml, dot, csv or mermaid")]
 pub struct UnknownFormat {
-    /// The name.
+    /// The name that was given.
     pub name: String,
 }
 
@@ -90,21 +90,21 @@ impl FromStr for Format {
     }
 }
 
-/// What an export took in.
+/// The statistics of an export.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Exported {
-    /// Events read.
+    /// The number of events read.
     pub events: u64,
-    /// Sentences about what was left out, and why.
+    /// Notes on what was left out, and why.
     pub notes: Vec<String>,
 }
 
-/// Writes the run in this format. Streams: memory does not grow with the number of events, but for graphs
-/// with the number of links, and for ShiViz with the messages under way.
+/// Writes the run in this format. The export streams, so memory does not grow with the number of events, but only with
+/// the number of links for graphs, and with the number of messages for ShiViz.
 ///
 /// # Errors
-/// When `out` cannot be written. What cannot be read of the run is passed over and noted.
+/// When `out` cannot be written. Unreadable parts of the run are skipped and noted.
 pub fn export(run: &Run, format: Format, out: &mut dyn Write) -> io::Result<Exported> {
     let mut walk = Scan::new(run);
     let mut out = BufWriter::with_capacity(1 << 16, out);

@@ -12,7 +12,7 @@ use crate::RunFile;
 use crate::batch::EventRef;
 use crate::scan::Scan;
 
-/// The "process" whose threads the peers are, and the one of the network.
+/// The ids of two pseudo-processes: one has a thread for each peer, and the other stands for the network.
 const PEERS: u32 = 1;
 const NETWORK: u32 = 2;
 
@@ -41,14 +41,13 @@ fn write_event(event: &EventRef<'_>, out: &mut impl Write) -> io::Result<()> {
     let place = place(event);
     let label =
         if event.name.is_empty() { event.kind.name().into() } else { format!("{} {}", event.kind.name(), event.name) };
-    // In a simulation an activation takes no time. The shortest slice there is shows as a line, and arrows
-    // can start and end at it.
+    // A simulated activation takes no time. A slice of minimal length shows as a line, and arrows can attach to it.
     let shape = match event.kind {
         Kind::Started | Kind::Restarted | Kind::Sent | Kind::Delivered | Kind::Timer => r#""ph":"X","dur":0.001"#,
         Kind::Fault => r#""ph":"i","s":"g""#,
         _ => r#""ph":"i","s":"t""#,
     };
-    // An arrow is tied to its slices: as an event of its own, it would take any slice of its moment.
+    // The flow is bound to its slices, because a separate flow event could attach to any slice with the same time.
     let arrow = match event.kind {
         Kind::Sent => Some(("out", event.id)),
         Kind::Delivered => event.cause.map(|sent| ("in", sent)),
@@ -61,7 +60,7 @@ fn write_event(event: &EventRef<'_>, out: &mut impl Write) -> io::Result<()> {
     write!(out, "}}}}")
 }
 
-/// Track and time; times are in microseconds.
+/// Formats an event's track and its time in microseconds.
 fn place(event: &EventRef<'_>) -> String {
     let (process, track) = if event.peer == PeerId(0) { (NETWORK, 1) } else { (PEERS, event.peer.0) };
     let nanos = event.time.as_nanos();

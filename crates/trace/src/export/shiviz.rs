@@ -12,13 +12,13 @@ use super::escape::line;
 use crate::batch::EventRef;
 use crate::scan::Scan;
 
-/// Events written: more, and ShiViz does not draw them.
+/// Maximum number of events. ShiViz cannot draw more.
 const EVENTS_MAX: u64 = 100_000;
 
-/// Entries of all clocks, of peers and of messages under way.
+/// Maximum total number of entries in the clocks of peers and messages.
 const ENTRIES_MAX: usize = 5_000_000;
 
-/// What each peer has heard of the others: their counts of events.
+/// A vector clock, keyed by peer number.
 type Clock = BTreeMap<u64, u64>;
 
 pub(super) fn write(walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
@@ -51,18 +51,18 @@ pub(super) fn write(walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
 #[derive(Default)]
 struct Clocks {
     peers: HashMap<PeerId, Clock>,
-    /// Clocks of messages, as they were when they were sent.
+    /// The sender's clock for each sent message.
     sent: HashMap<EventId, Clock>,
     entries: usize,
 }
 
 impl Clocks {
-    /// The peer's clock after this event.
+    /// Advances the clock of the event's peer, and returns it.
     fn tick(&mut self, event: &EventRef<'_>) -> &Clock {
         let clock = self.peers.entry(event.peer).or_default();
         let before = clock.len();
         *clock.entry(event.peer.0).or_default() += 1;
-        // A message may arrive twice, so that its clock is kept.
+        // A message may be delivered twice, so its clock is not removed.
         let heard = event.cause.filter(|_| event.kind == Kind::Delivered).and_then(|sent| self.sent.get(&sent));
         for (&peer, &count) in heard.into_iter().flatten() {
             let known = clock.entry(peer).or_default();

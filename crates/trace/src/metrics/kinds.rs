@@ -3,13 +3,12 @@
 use super::latency::Latencies;
 use super::tracks::{Fold, TrackId, Tracks};
 
-/// Kinds of messages that are told apart; the rest are counted together.
+/// Maximum number of message kinds that are counted separately. Further ones are counted as `OTHERS`.
 const KINDS_MAX: usize = 32;
 
-/// What the rest is called.
 const OTHERS: &str = "others";
 
-/// What happens to a message.
+/// The kind of a message event.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Direction {
     Sent,
@@ -29,13 +28,13 @@ impl Direction {
     }
 }
 
-/// Messages of one kind.
+/// The statistics of one kind of message.
 #[derive(Clone, Debug)]
 pub(super) struct MessageKind {
     pub(super) name: String,
     messages: [TrackId; 3],
     bytes: [TrackId; 3],
-    /// Seconds that messages took, and how many did, by when they arrived.
+    /// The total latency in seconds and the number of messages measured, both by arrival time.
     pub(super) took: TrackId,
     pub(super) arrived: TrackId,
     pub(super) latencies: Latencies,
@@ -55,7 +54,7 @@ impl MessageKind {
         tracks.add(self.bytes(direction), column, bytes as f64);
     }
 
-    /// A message arrived in this column after so long.
+    /// Records the latency of a message that arrived in this column.
     pub(super) fn time(&mut self, tracks: &mut Tracks, column: usize, nanos: u64) {
         self.latencies.add(nanos);
         tracks.add(self.took, column, nanos as f64 / 1e9);
@@ -71,14 +70,13 @@ impl MessageKind {
     }
 }
 
-/// Messages by kind.
 #[derive(Clone, Debug, Default)]
 pub(super) struct MessageKinds(Vec<MessageKind>);
 
 impl MessageKinds {
-    /// The kind of this name, or of all others when there are too many.
+    /// Returns the entry for this name, or the shared entry if there are too many kinds.
     pub(super) fn of(&mut self, tracks: &mut Tracks, name: &str) -> &mut MessageKind {
-        // Few, and compared by length first: a map would take longer.
+        // A linear search beats a map: there are few names, and their lengths are compared first.
         let known = |kinds: &[MessageKind], name| kinds.iter().position(|kind| kind.name == name);
         let place = known(&self.0, name).or_else(|| known(&self.0, OTHERS).filter(|_| self.0.len() >= KINDS_MAX));
         let place = place.unwrap_or_else(|| {
@@ -93,7 +91,7 @@ impl MessageKinds {
         &self.0
     }
 
-    /// How long messages of all kinds took.
+    /// Returns the merged latencies of all kinds.
     pub(super) fn latencies(&self) -> Latencies {
         let mut all = Latencies::default();
         self.0.iter().for_each(|kind| all.merge(&kind.latencies));

@@ -14,28 +14,28 @@ use crate::peer_table::PeerTable;
 /// is dropped, because real processes may never report their delivery.
 const IN_FLIGHT_MAX: usize = 900_000;
 
-/// Arrivals that were told before their sending, which happens between processes, at most.
+/// Maximum number of tracked deliveries that were reported before their send, as happens across processes.
 const EARLY_MAX: usize = 1 << 16;
 
-/// The longest time that is told apart, in nanoseconds: an hour. What takes longer counts as an hour.
+/// Longer latencies are recorded as this value, one hour.
 const LONGEST_NS: u64 = 3_600_000_000_000;
 
-/// Bars of a histogram, at most.
+/// Maximum number of bars in a histogram.
 const BARS: usize = 40;
 
-/// Times that differ by more than this factor are shown on bars of equal ratio instead of equal width.
+/// If the latencies span more than this factor, the bars have a logarithmic scale.
 const WIDE: f64 = 50.0;
 
 /// The messages in flight.
 #[derive(Clone, Debug, Default)]
 pub(super) struct InFlight {
-    /// For each sender, the messages of one moment. In a large run this holds most, and needs no hashing.
+    /// For each sender, the messages sent at one instant. In a large run this holds most messages and avoids hashing.
     bursts: PeerTable<Burst>,
     /// The other messages.
     sent: FastMap<EventId, Instant>,
-    /// Arrived, though nobody has told yet that they left.
+    /// Deliveries whose send has not been reported yet.
     early: FastMap<EventId, Instant>,
-    /// Messages that were given up.
+    /// The number of messages evicted from `sent`.
     pub(super) given_up: u64,
 }
 
@@ -44,7 +44,7 @@ pub(super) struct InFlight {
 struct Burst {
     at: Instant,
     first: EventId,
-    /// A bit for each of the events from `first` on that is a message in flight.
+    /// A bit mask over the events from `first` on, set for each message in flight.
     in_flight: u32,
 }
 
@@ -55,7 +55,7 @@ impl Burst {
 }
 
 impl InFlight {
-    /// A message leaves; gives the time of its arrival if that is known already.
+    /// Records a send. Returns the arrival time if that was reported first.
     pub(super) fn leave(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
         if !self.early.is_empty()
             && let Some(arrived) = self.early.remove(&sent)
@@ -77,8 +77,7 @@ impl InFlight {
         None
     }
 
-    /// A message arrives or is lost; gives the time when it left. Of a message that arrives twice, the
-    /// first arrival counts.
+    /// Records a delivery or a drop, and returns the send time. Only a message's first arrival counts.
     pub(super) fn arrive(&mut self, sent: EventId, at: Instant) -> Option<Instant> {
         let burst = self.bursts.entry(PeerId(sent.peerid().into()));
         if burst.in_flight & burst.bit(sent) != 0 {
@@ -88,7 +87,7 @@ impl InFlight {
         let left = self.sent.remove(&sent);
         if left.is_none() {
             if self.early.len() == EARLY_MAX {
-                // Most of them were second arrivals, to which no sending comes.
+                // Most of these are duplicate deliveries, whose send was already matched.
                 self.early.clear();
             }
             self.early.entry(sent).or_insert(at);
@@ -100,7 +99,7 @@ impl InFlight {
         self.bursts.touch(PeerId(sent.peerid().into()));
     }
 
-    /// No more messages come.
+    /// Frees the tables after the last message.
     pub(super) fn close(&mut self) {
         *self = Self { given_up: self.given_up, ..Self::default() };
     }
@@ -115,7 +114,7 @@ impl InFlight {
     }
 }
 
-/// How long messages of one kind took.
+/// The latency distribution of one kind of message.
 #[derive(Clone)]
 pub(super) struct Latencies {
     recorded: Recorded<u64>,
@@ -126,7 +125,7 @@ pub(super) struct Latencies {
 
 impl Default for Latencies {
     fn default() -> Self {
-        // It grows with the longest time: at most 256 KiB for an hour.
+        // The histogram grows with the largest latency, to at most 256 KiB for one hour.
         let recorded = Recorded::new(3).expect("three digits are a precision that there is");
         Self { recorded, least: u64::MAX, most: 0, sum: 0 }
     }
@@ -142,23 +141,22 @@ impl Latencies {
     pub(super) fn add(&mut self, nanos: u64) {
         (self.least, self.most) = (self.least.min(nanos), self.most.max(nanos));
         self.sum += u128::from(nanos);
-        // It has grown before, or grows now; only beyond an hour it could not.
+        // This cannot fail, because the histogram resizes itself and the value is clamped.
         let _ = self.recorded.record(nanos.min(LONGEST_NS));
     }
 
-    /// Adds those of another kind of messages.
     pub(super) fn merge(&mut self, others: &Self) {
         (self.least, self.most) = (self.least.min(others.least), self.most.max(others.most));
         self.sum += others.sum;
-        // It grows as far as the others have.
+        // This cannot fail, because the histogram resizes itself.
         let _ = self.recorded.add(&others.recorded);
     }
 
-    /// As bars in seconds; `None` when nothing arrived.
+    /// Returns the distribution in seconds, or `None` if no message arrived.
     pub(super) fn histogram(&self, name: &str) -> Option<Histogram> {
         let n = self.recorded.len();
         (n > 0).then(|| {
-            // The buckets of the record are wider than the extremes that were seen.
+            // Bucket bounds can lie beyond the observed extremes.
             let at = |quantile| seconds(self.recorded.value_at_quantile(quantile).clamp(self.least, self.most));
             Histogram {
                 id: format!("latency:{name}"),
@@ -179,7 +177,7 @@ impl Latencies {
     fn bars(&self) -> Vec<(f64, f64, u64)> {
         let (least, most) = (self.least.max(1) as f64, self.most.max(self.least.max(1) + 1) as f64);
         let even = most / least <= WIDE;
-        // Few times on many bars would be a fence.
+        // The number of bars grows with the square root of the sample size, so that small samples leave no gaps.
         let is_one = most / least < 1.001;
         let bars =
             if is_one { 1 } else { ((self.recorded.len() as f64).sqrt() * 2.0).ceil().min(BARS as f64) as usize };

@@ -12,20 +12,20 @@ use super::targets::{Moved, Target};
 use super::tracks::{Fold, TrackId, Tracks};
 use crate::batch::{EventRef, Row};
 
-/// Targets, names of indications, reasons of loss, and gauges that are told apart, at most each.
+/// Maximum number of distinct targets, indication names, drop reasons and gauges, each.
 const NAMES_MAX: usize = 64;
 
-/// What the rest of the names is called.
+/// The shared name for those beyond the limit.
 const OTHERS: &str = "others";
 
-/// Processes whose readings are kept for one gauge, at most.
+/// Maximum number of processes that are tracked for one gauge.
 const SOURCES_MAX: usize = 4_096;
 
-/// Counts a run's events as they pass, in any order that is about that of their times.
+/// Aggregates a stream of events, which must be roughly in time order.
 ///
-/// Its memory does not grow with the run: each number has at most 2,400 columns over time, which become
-/// twice as wide when the run outgrows them; up to 900,000 messages under way and two million peers are
-/// followed. What goes beyond is said in [`Metrics::notes`](super::Metrics::notes).
+/// Its memory does not grow with the run. Each series has at most 2,400 time buckets (columns), whose width doubles
+/// when the run outgrows them. It tracks up to 900,000 messages in flight and two million peers, and reports any excess
+/// in [`Metrics::notes`](super::Metrics::notes).
 #[derive(Clone, Debug)]
 pub struct Meter {
     pub(super) tracks: Tracks,
@@ -33,11 +33,11 @@ pub struct Meter {
     pub(super) events: u64,
     pub(super) kinds: MessageKinds,
     pub(super) under_way: InFlight,
-    /// Changes of the number of messages under way.
+    /// The changes in the number of messages in flight.
     pub(super) in_flight: TrackId,
     pub(super) peers: Peers,
     pub(super) targets: Vec<Target>,
-    /// Peers' targets that are followed.
+    /// The number of tracked pairs of a peer and a target.
     followed: usize,
     pub(super) unfollowed: u64,
     pub(super) lost: Vec<(String, TrackId)>,
@@ -46,11 +46,11 @@ pub struct Meter {
     pub(super) notes: Vec<String>,
 }
 
-/// What is read from processes again and again.
+/// A quantity that is sampled periodically from each process.
 #[derive(Clone, Debug)]
 pub(super) struct Gauge {
     pub(super) name: String,
-    /// By the peer whose process it is.
+    /// The latest reading of each process, keyed by the peer that stands for it.
     readings: HashMap<PeerId, u64>,
     pub(super) sum: TrackId,
     pub(super) most: TrackId,
@@ -98,7 +98,7 @@ impl Meter {
         });
     }
 
-    /// No more events come: gives back the memory of all that was followed, and keeps the numbers.
+    /// Frees the per-peer and per-message state after the last event, and keeps the aggregates.
     pub fn close(&mut self) {
         let Self { targets, tracks, .. } = self;
         targets.iter_mut().for_each(|target| target.close(tracks));
@@ -106,19 +106,19 @@ impl Meter {
         self.peers.close();
     }
 
-    /// Events that were counted.
+    /// Returns the number of events counted.
     #[must_use]
     pub fn events(&self) -> u64 {
         self.events
     }
 
-    /// Peers that are up now.
+    /// Returns the number of peers that are currently up.
     #[must_use]
     pub fn up(&self) -> u64 {
         self.peers.up()
     }
 
-    /// Peers that are done now.
+    /// Returns the number of peers that are currently done.
     #[must_use]
     pub fn done(&self) -> u64 {
         self.peers.done()
@@ -236,7 +236,7 @@ impl Meter {
         self.gauges[place].write(&mut self.tracks, column);
     }
 
-    /// Nobody reads a process any more that is gone.
+    /// Removes the readings of a peer that has crashed or stopped.
     fn forget_readings(&mut self, time: Instant, peer: PeerId) {
         let column = self.tracks.column(time);
         for gauge in &mut self.gauges {
@@ -250,7 +250,7 @@ impl Meter {
 impl Gauge {
     fn write(&self, tracks: &mut Tracks, column: usize) {
         let values = || self.readings.values().map(|&value| value as f64);
-        // The sum of no numbers at all is -0.
+        // Uses `fold`, because `sum` of no floats is -0.
         tracks.set(self.sum, column, values().fold(0.0, |sum, value| sum + value));
         tracks.set(self.most, column, values().fold(0.0, f64::max));
     }

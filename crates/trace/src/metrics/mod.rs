@@ -16,44 +16,45 @@ pub use meter::Meter;
 use crate::Run;
 use crate::scan::Scan;
 
-/// The columns of [`Metrics`] when nobody says how many: about one for each point of a plot.
+/// The default number of columns of [`Metrics`]: about one for each pixel of a plot.
 pub const COLUMNS_USUAL: usize = 600;
 
-/// Numbers of a run over time. The run is cut into columns of equal width; each series has a value a column.
+/// The time series of a run. Time is divided into buckets of equal width (columns), and each series has one value for
+/// each.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Metrics {
-    /// Where the first column begins, in seconds of the run.
+    /// The start of the first column, in seconds of run time.
     pub from: f64,
-    /// Where the run is, in seconds; the last column may end later.
+    /// The time that the run has reached, in seconds. The last column may end later.
     pub to: f64,
-    /// Width of a column, in seconds.
+    /// The width of a column, in seconds.
     pub dt: f64,
-    /// Events that were counted.
+    /// The number of events counted.
     pub events: u64,
-    /// The numbers, by group.
+    /// The series, ordered by group.
     pub series: Vec<Series>,
-    /// How long messages took, by kind; all together first.
+    /// The latency distribution of all messages, followed by one for each kind.
     pub histograms: Vec<Histogram>,
-    /// Sentences about what is not counted, and why.
+    /// Notes on what is not counted, and why.
     pub notes: Vec<String>,
 }
 
-/// One number over time.
+/// One time series.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Series {
-    /// Unique among the series of a run, and the same in every run: `sent`, `sent:push`, `target:messages:min`.
+    /// An id that is unique within a run and stable across runs, such as `sent`, `sent:push` or `target:messages:min`.
     pub id: String,
-    /// For a person.
+    /// A human-readable name.
     pub name: String,
-    /// Unit of the values: `messages/s`, `B/s`, `peers`; empty for the values of a target.
+    /// The unit of the values, such as `messages/s`, `B/s` or `peers`. It is empty for the values of a target.
     pub unit: &'static str,
-    /// What it belongs to: `messages`, `bytes`, `latency`, `peers`, `progress`, `indications`, `processes`.
+    /// The group: `messages`, `bytes`, `latency`, `peers`, `progress`, `indications` or `processes`.
     pub group: &'static str,
-    /// What the values mean.
+    /// How to interpret the values.
     pub kind: SeriesKind,
-    /// By column; `None` where nothing is known yet.
+    /// One value for each column, or `None` where there is no data.
     pub values: Vec<Option<f64>>,
     /// The largest value.
     pub peak: Option<f64>,
@@ -61,50 +62,50 @@ pub struct Series {
     pub mean: Option<f64>,
 }
 
-/// What the values of a series mean.
+/// How to interpret the values of a series.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, Serialize)]
 #[serde(rename_all = "lowercase")]
 #[non_exhaustive]
 pub enum SeriesKind {
-    /// So much a second, on average over the column: values times width add up to what was counted.
+    /// The mean rate per second in each column. The values times the column width add up to the total.
     Rate,
-    /// Read at the end of the column, or averaged over it.
+    /// A reading at the end of each column, or the mean over it.
     Gauge,
-    /// How many there are at the end of the column.
+    /// A count at the end of each column.
     Count,
 }
 
-/// How long messages took, as a distribution.
+/// A distribution of message latencies.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Histogram {
-    /// Unique among the histograms of a run: `latency:` and the kind of message, which is empty for all.
+    /// An id that is unique within a run: `latency:` followed by the kind of message, which is empty for all messages.
     pub id: String,
-    /// For a person.
+    /// A human-readable name.
     pub name: String,
-    /// Unit of all values but the counts.
+    /// The unit of all values except the counts.
     pub unit: &'static str,
-    /// Bars next to each other: lower end, upper end, how many. Equally wide, or of equal ratio where times
-    /// differ by more than a factor of 50.
+    /// Adjacent bars, as (lower bound, upper bound, count). They have equal widths, or a logarithmic scale if the
+    /// latencies span more than a factor of 50.
     pub buckets: Vec<(f64, f64, u64)>,
-    /// Half of them took no longer; exact to three digits, as are the other quantiles.
+    /// The median. Like the other percentiles, it is accurate to three significant digits.
     pub p50: f64,
-    /// Nine of ten took no longer.
+    /// The 90th percentile.
     pub p90: f64,
-    /// 99 of 100 took no longer.
+    /// The 99th percentile.
     pub p99: f64,
-    /// The shortest.
+    /// The minimum.
     pub min: f64,
-    /// The longest.
+    /// The maximum.
     pub max: f64,
     /// The mean.
     pub mean: f64,
-    /// How many there were.
+    /// The number of samples.
     pub n: u64,
 }
 
 impl Meter {
-    /// Counts all events of a recording that can be read.
+    /// Aggregates all readable events of a recording.
     #[must_use]
     pub fn of(run: &Run) -> Self {
         let (mut walk, mut meter) = (Scan::new(run), Self::default());

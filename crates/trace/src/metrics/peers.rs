@@ -7,20 +7,20 @@ use super::tracks::{Fold, TrackId, Tracks};
 use crate::done::Done;
 use crate::peer_table::PeerTable;
 
-/// Peers that are followed, here and for their targets.
+/// Maximum number of tracked peers, and of tracked pairs of a peer and a target.
 pub(super) const PEERS_MAX: usize = 2_000_000;
 
-/// How many peers are up and done.
+/// Counts the peers that are up and those that are done.
 #[derive(Clone, Debug)]
 pub(super) struct Peers {
     states: PeerTable<Option<Condition>>,
     followed: usize,
     up: u64,
     done: u64,
-    /// Changes of those numbers.
+    /// The changes in these two counts.
     pub(super) up_track: TrackId,
     pub(super) done_track: TrackId,
-    /// Peers that are not followed.
+    /// The number of peers beyond the limit.
     pub(super) unfollowed: u64,
 }
 
@@ -44,7 +44,7 @@ impl Peers {
         self.done
     }
 
-    /// Nothing changes any more.
+    /// Frees the per-peer state after the last event.
     pub(super) fn close(&mut self) {
         self.states = PeerTable::default();
     }
@@ -57,7 +57,7 @@ impl Peers {
         self.unfollowed += u64::from(!is_followed && kind == Kind::Started);
     }
 
-    /// One of the peer's targets is no longer unmet, or has become so.
+    /// Records that one of the peer's targets has changed between met and unmet.
     pub(super) fn target(&mut self, tracks: &mut Tracks, time: Instant, peer: PeerId, is_unmet: bool) {
         self.update(tracks, time, peer, |old| Condition { done: old.done.with_target(!is_unmet, is_unmet), ..old });
     }
@@ -66,7 +66,7 @@ impl Peers {
         self.states.touch(peer);
     }
 
-    /// Returns whether the peer is followed.
+    /// Returns whether the peer is tracked.
     fn update(
         &mut self,
         tracks: &mut Tracks,

@@ -8,12 +8,12 @@ use super::peers::PEERS_MAX;
 use super::tracks::TrackId;
 use super::{Histogram, Meter, Metrics, Series, SeriesKind};
 
-/// Columns of an answer, at most.
+/// Maximum number of columns that can be requested.
 const WIDTH_MAX: usize = 10_000;
 
 impl Meter {
-    /// The numbers in at most `width` columns (1 to 10,000; at most 2,400 are ever kept), up to the last
-    /// event, or to `until` if that is later.
+    /// Returns the series in at most `width` columns (1 to 10,000, though at most 2,400 are stored). They extend to the
+    /// last event, or to `until` if that is later.
     #[must_use]
     pub fn metrics(&mut self, width: usize, until: Option<Instant>) -> Metrics {
         let Self { targets, tracks, .. } = self;
@@ -34,7 +34,7 @@ impl Meter {
         }
     }
 
-    /// All messages together first.
+    /// Returns the histogram of all messages, followed by one for each kind.
     fn histograms(&self) -> Vec<Histogram> {
         let all = self.kinds.latencies().histogram("");
         let kinds = self.kinds.all().iter().map(|kind| kind.latencies.histogram(&kind.name));
@@ -55,7 +55,7 @@ impl Meter {
     }
 }
 
-/// The columns of one answer.
+/// A view of the meter's tracks at the requested resolution.
 struct Page<'a> {
     meter: &'a Meter,
     factor: usize,
@@ -161,7 +161,7 @@ impl Page<'_> {
         self.meter.tracks.columns(track, self.factor, self.count)
     }
 
-    /// A track of each kind of message, added up.
+    /// Sums a track over all kinds of message.
     fn all(&self, track: impl Fn(&MessageKind) -> TrackId) -> Vec<f64> {
         let mut all = vec![0.0; self.count];
         for kind in self.meter.kinds.all() {
@@ -170,7 +170,7 @@ impl Page<'_> {
         all
     }
 
-    /// What was counted in each column, a second.
+    /// Converts each column's count to a rate per second.
     fn rate(&self, track: TrackId) -> Vec<Option<f64>> {
         self.a_second(self.raw(track))
     }
@@ -179,7 +179,7 @@ impl Page<'_> {
         counts.into_iter().map(|count| Some(count / self.dt)).collect()
     }
 
-    /// The sum of all changes up to the end of each column.
+    /// Returns the running total of a track of changes.
     fn level(&self, track: TrackId) -> Vec<Option<f64>> {
         let mut level = 0.0;
         let changes = self.raw(track).into_iter();
@@ -191,7 +191,7 @@ impl Page<'_> {
             .collect()
     }
 
-    /// The last reading up to the end of each column.
+    /// Returns the latest reading as of the end of each column.
     fn held(&self, track: TrackId) -> Vec<Option<f64>> {
         let mut held = None;
         let readings = self.raw(track).into_iter();

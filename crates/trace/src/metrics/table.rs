@@ -6,12 +6,12 @@ use super::Metrics;
 use crate::export::csv;
 
 impl Metrics {
-    /// The table as CSV (RFC 4180): a head with names and units, then a row for each column of time, which
-    /// begins with when that column begins. What is not known is empty.
+    /// Formats the series as CSV (RFC 4180): a header with names and units, then one row for each time bucket, which
+    /// begins with the bucket's start time. Missing values are empty.
     #[must_use]
     pub fn to_csv(&self) -> String {
         let mut table = String::new();
-        // Writing into a string does not fail.
+        // Writing to a string cannot fail.
         let _ = self.write_csv(&mut table);
         table
     }
@@ -38,7 +38,7 @@ impl Metrics {
     }
 }
 
-/// Without the digits that only come from binary fractions.
+/// Rounds to 12 significant digits, which removes floating-point noise.
 fn round(value: f64) -> f64 {
     if value == 0.0 || !value.is_finite() {
         return value;

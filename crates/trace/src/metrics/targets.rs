@@ -7,23 +7,23 @@ use rumormill_core::{Instant, PeerId};
 use super::tracks::{Fold, TrackId, Tracks};
 use crate::peer_table::PeerTable;
 
-/// Values of one target, peer by peer.
+/// Each peer's progress towards one target.
 #[derive(Clone, Debug)]
 pub(super) struct Target {
     pub(super) name: String,
     peers: PeerTable<Option<Progress>>,
-    /// How many peers have it, as far as they have told.
+    /// The number of peers that have reported this target.
     pub(super) peers_known: u64,
-    /// How many peers have each value.
+    /// The number of peers with each value.
     values: BTreeMap<u64, u64>,
-    /// When it moved last, while the figures of that column are not written yet.
+    /// The time of the last change, if its column's statistics have not been written yet.
     moved: Option<Instant>,
     pub(super) least: TrackId,
     pub(super) median: TrackId,
     pub(super) most: TrackId,
-    /// Changes of the sum of all values.
+    /// The changes in the sum of all values.
     pub(super) sum: TrackId,
-    /// Changes of the number of peers that met it.
+    /// The changes in the number of peers that have met the target.
     pub(super) met: TrackId,
 }
 
@@ -33,14 +33,14 @@ struct Progress {
     is_met: bool,
 }
 
-/// Whose value moved.
+/// The result of updating a peer's value.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Moved {
-    /// A peer's that is followed.
+    /// The peer was already tracked.
     Known { was_met: bool },
-    /// A peer's that is followed from now on.
+    /// The peer is tracked from now on.
     New,
-    /// A peer's for which there is no room.
+    /// There is no room to track the peer.
     Unfollowed,
 }
 
@@ -52,7 +52,7 @@ impl Target {
         Self { name: name.into(), peers, peers_known: 0, values, moved: None, least, median, most, sum, met }
     }
 
-    /// A peer's value is now `(value, goal)`; a peer that is not known yet is only taken when there is room.
+    /// Sets a peer's value and goal. A new peer is added only if `is_room` is true.
     pub(super) fn move_to(
         &mut self,
         tracks: &mut Tracks,
@@ -62,7 +62,7 @@ impl Target {
         is_room: bool,
     ) -> Moved {
         let column = tracks.column(time);
-        // The figures of a column are those at its end.
+        // A column's statistics are those at its end.
         if let Some(moved) = self.moved
             && tracks.column(moved) < column
         {
@@ -104,13 +104,13 @@ impl Target {
         tracks.set(self.median, column, self.middle());
     }
 
-    /// Nothing moves any more.
+    /// Frees the per-peer state after the last event.
     pub(super) fn close(&mut self, tracks: &mut Tracks) {
         self.flush(tracks);
         (self.peers, self.values) = (PeerTable::default(), BTreeMap::new());
     }
 
-    /// The value of the middle peer: half of the others have no more.
+    /// Returns the lower median of the peers' values.
     fn middle(&self) -> f64 {
         let mut before = 0;
         let half = self.peers_known.div_ceil(2);

@@ -3,34 +3,34 @@
 
 use rumormill_core::Instant;
 
-/// Columns that are kept, at most; of a long run between half of them and all are in use.
+/// Maximum number of stored columns. A long run uses between half and all of them.
 pub(super) const COLUMNS_MAX: usize = 2_400;
 
-/// The width of a column at first.
+/// The initial width of a column.
 const STEP_NS: u64 = 1_000;
 
-/// How two columns become one.
+/// How adjacent columns are merged.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Fold {
-    /// What is counted adds up.
+    /// Counts are added.
     Sum,
-    /// Of what is read, the later reading stays; a column without one is NaN.
+    /// The latest reading wins. A column without a reading is NaN.
     Last,
 }
 
-/// One number over time.
+/// One time series.
 #[derive(Clone, Debug)]
 pub(super) struct Track {
     fold: Fold,
-    /// By column. Counts below 2⁵³ are exact.
+    /// One value for each column. Counts below 2⁵³ are exact.
     cells: Vec<f64>,
 }
 
-/// The place of a track among the others.
+/// An index into `Tracks`.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) struct TrackId(usize);
 
-/// All numbers of a run, cut into the same columns.
+/// All time series of a run, which share their columns.
 #[derive(Clone, Debug)]
 pub(super) struct Tracks {
     step_ns: u64,
@@ -53,7 +53,7 @@ impl Tracks {
         self.step_ns
     }
 
-    /// The column of this moment; columns become wider until there is one.
+    /// Returns the column for a time, widening the columns until they cover it.
     pub(super) fn column(&mut self, time: Instant) -> usize {
         while time.as_nanos() / self.step_ns >= COLUMNS_MAX as u64 {
             self.step_ns *= 2;
@@ -78,7 +78,7 @@ impl Tracks {
         &mut cells[column]
     }
 
-    /// The track's columns, each as wide as `factor` of ours, exactly `count` of them.
+    /// Returns exactly `count` values of a track, each merged from `factor` stored columns.
     pub(super) fn columns(&self, track: TrackId, factor: usize, count: usize) -> Vec<f64> {
         let track = &self.all[track.0];
         let mut columns = track.folded(factor);

@@ -8,31 +8,31 @@ use crate::batch::Batch;
 use crate::run::Segment;
 use crate::segment::{Need, SegmentReader};
 
-/// Steps that wait for those of other segments, at most. Segments of a live run overlap by seconds; if more
-/// than these overlap, steps come in the order of their segments.
+/// Maximum number of steps buffered while merging segments. Those of a live run overlap by seconds; if more steps than
+/// this overlap, they come in the order of their segments.
 const WAITING_MAX: usize = 4 << 20;
 
-/// An event: which, why, and where it is stored.
+/// An event's time, location, id and cause.
 #[derive(Clone, Copy, Debug, PartialEq, Eq, PartialOrd, Ord)]
 pub(super) struct Step {
     pub(super) time: Instant,
-    /// Where it stands: the place of its segment in the run, and its row there.
+    /// The index of its segment in the run, and its row there.
     pub(super) place: (u32, u32),
     pub(super) id: EventId,
     pub(super) cause: Option<EventId>,
 }
 
-/// Goes from event to event, backwards in time.
+/// An iterator over events in reverse time order.
 pub(super) struct Backwards<'a> {
     until: Instant,
-    /// Not read yet, the latest last.
+    /// The unread segments, sorted by the time of their last event.
     waiting: Vec<(u32, &'a Segment)>,
-    /// Read, in the order of time.
+    /// The buffered steps, in time order.
     steps: Vec<Step>,
 }
 
 impl<'a> Backwards<'a> {
-    /// From the last event that is not later than this moment.
+    /// Starts at the last event at or before `until`.
     pub(super) fn new(run: &'a Run, until: Instant) -> Self {
         let segments = (0..).zip(run.segments()).filter(|(_, segment)| segment.stamp.first <= until);
         let mut waiting: Vec<(u32, &Segment)> = segments.collect();
@@ -40,7 +40,7 @@ impl<'a> Backwards<'a> {
         Self { until, waiting, steps: Vec::new() }
     }
 
-    /// Reads a segment's steps; of a damaged one, those before the damage.
+    /// Reads a segment's steps, up to any corruption.
     fn read(&mut self, place: u32, segment: &Segment) {
         let Ok(mut reader) = SegmentReader::open(&segment.path, Need::CAUSES) else { return };
         let (mut batch, mut row) = (Batch::default(), 0);

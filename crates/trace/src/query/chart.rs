@@ -14,70 +14,70 @@ use crate::events::Events;
 use crate::run::Segment;
 use crate::segment::Need;
 
-/// States of all charts of a run, at most; those seen later are left out.
+/// Maximum number of states over all charts of a run. Further ones are ignored.
 const STATES_MAX: usize = 1_000;
 
-/// Transitions of all charts of a run, at most, and what they follow on.
+/// Maximum number of transitions over all charts of a run.
 const TRANSITIONS_MAX: usize = 10_000;
 
-/// Events of a peer that are remembered because they may have led to a transition: what waits for a disk
-/// happens some events later.
+/// Number of a peer's recent events that are kept as possible triggers. A transition that waits for a disk write is
+/// recorded several events after its trigger.
 const RECENT_MAX: usize = 16;
 
-/// The charts of a run at a moment.
+/// The statecharts of a run at one time.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Charts {
-    /// One for each community whose peers tell of states.
+    /// One chart for each community whose peers report states.
     pub charts: Vec<SeenChart>,
-    /// The states that each peer is in, each after the name of its chart; the one that it entered first first.
+    /// Each peer's active states as (chart, state), in order of entry.
     pub peers: BTreeMap<u32, Vec<(String, String)>>,
 }
 
-/// The states of a community's peers.
+/// The observed statechart of a community.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct SeenChart {
-    /// The community.
+    /// The community's name.
     pub name: String,
     /// The state in which most peers began.
     pub initial: Option<String>,
-    /// States, in the order in which they were seen first.
+    /// The states, in order of first appearance.
     pub states: Vec<SeenState>,
-    /// Ways from state to state, by their states.
+    /// The transitions, ordered by source and target state.
     pub transitions: Vec<SeenTransition>,
 }
 
-/// A state.
+/// An observed state.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct SeenState {
-    /// Its name.
+    /// The state's name.
     pub name: String,
-    /// The state within which it was always entered, if there is one.
+    /// The innermost state that was active whenever this one was entered, if there is one.
     pub parent: Option<String>,
-    /// Peers in it at the moment.
+    /// The number of peers currently in the state.
     pub peers_now: u64,
-    /// How many times it was entered.
+    /// The number of times that the state was entered.
     pub entered: u64,
 }
 
-/// A way from a state to a state, both of which one activation left and entered.
+/// An observed transition: one activation exited a state and entered a state.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct SeenTransition {
-    /// The state that was left.
+    /// The source state.
     pub from: String,
-    /// The state that was entered.
+    /// The target state.
     pub to: String,
-    /// How many times.
+    /// The number of times that the transition was taken.
     pub count: u64,
-    /// What it followed on and how many times: kind of message, name of timer, request; most frequent first.
+    /// Its triggers (message kinds, timers and requests) with their counts, most frequent first.
     pub triggers: Vec<(String, u64)>,
 }
 
 impl Run {
-    /// The charts of this run as they were at a moment, right after all events up to it, or at its end.
+    /// Returns the charts after all events up to and including `until`, or at the end of the run.
     #[must_use]
     pub fn charts(&self, until: Option<Instant>) -> Charts {
         let mut watch = Watch::default();
@@ -92,10 +92,11 @@ impl Run {
     }
 }
 
-/// The charts of a run that is being recorded: what was read once is not read again, whether it is still there or not.
+/// Incrementally builds the charts of a run that is being recorded. Each segment is read once, and may be deleted
+/// afterwards.
 ///
-/// Events are taken segment by segment. So a request or fault that is recorded a second late may be missing among the triggers,
-/// which it is not when the run has ended and [`Run::charts`] reads all of it.
+/// A request or fault that is recorded in a later segment than its transition may be missing from the triggers.
+/// [`Run::charts`] on the finished run does not have this limitation.
 #[derive(Default)]
 pub struct ChartsSoFar {
     watch: Watch,
@@ -104,7 +105,7 @@ pub struct ChartsSoFar {
 }
 
 impl ChartsSoFar {
-    /// The charts as they are after all that is recorded by now. It must be the same run each time.
+    /// Reads the new segments and returns the current charts. `run` must be the same run on each call.
     pub fn read(&mut self, run: &Run) -> Charts {
         let new: Arc<[Segment]> =
             run.segments().iter().filter(|segment| segment.number >= self.next).cloned().collect();
@@ -118,7 +119,8 @@ impl ChartsSoFar {
 }
 
 impl Charts {
-    /// Adds what a chart publishes whose peers tell of innermost states only: who is in one is in those around it, too.
+    /// Merges a published chart whose peers report only innermost states, and marks the ancestors of those as active
+    /// too.
     pub fn complete(&mut self, published: &chart::Chart) {
         let place = self.charts.iter().position(|seen| seen.name == published.name).unwrap_or_else(|| {
             self.charts.push(SeenChart { name: published.name.to_string(), ..SeenChart::default() });
@@ -131,7 +133,7 @@ impl Charts {
         for states in self.peers.values_mut() {
             let inner = states.iter().filter(|(of, _)| *of == seen.name).map(|(_, state)| state.clone());
             for mut state in inner.collect::<Vec<_>>() {
-                // A state that lies in itself, whoever publishes it, ends this.
+                // Stopping at a state that is already active also ends a cycle in the published hierarchy.
                 while let Some(outer) = parents.get(&state)
                     && !states.iter().any(|(of, known)| *of == seen.name && known == outer)
                 {
@@ -146,7 +148,7 @@ impl Charts {
 }
 
 impl SeenChart {
-    /// Adds what the protocol publishes of its chart: states that nobody was in yet, and what is within what.
+    /// Merges the protocol's published chart: its hierarchy, and the states and transitions that were not observed yet.
     pub fn publish(&mut self, chart: &chart::Chart) {
         for published in &chart.states {
             let parent = published.parent.as_deref().map(ToOwned::to_owned);
@@ -175,12 +177,12 @@ impl SeenChart {
     }
 }
 
-/// Numbers for names.
+/// An interner for states.
 #[derive(Default)]
 struct Numbers(BTreeMap<(String, String), u32>);
 
 impl Numbers {
-    /// The number of a state in a community; `None` when there are too many.
+    /// Returns the number of a state in a community, or `None` if there are too many states.
     fn of(&mut self, community: &str, name: &str) -> Option<u32> {
         let key = (community.to_owned(), name.to_owned());
         if let Some(&number) = self.0.get(&key) {
@@ -194,35 +196,35 @@ impl Numbers {
     }
 }
 
-/// Follows peers from state to state.
+/// Builds charts from a stream of events.
 #[derive(Default)]
 struct Watch {
     numbers: Numbers,
     states: Vec<Tally>,
     transitions: BTreeMap<(u32, u32), BTreeMap<String, u64>>,
     peers: BTreeMap<u32, Walker>,
-    /// Faults and requests.
+    /// Recent faults and requests, which belong to no peer.
     of_run: VecDeque<(EventId, String)>,
 }
 
-/// What is known of a state.
+/// The statistics of a state.
 #[derive(Default)]
 struct Tally {
     entered: u64,
-    /// Times that a peer entered it without leaving another.
+    /// The number of entries that followed no exit in the same activation.
     begun: u64,
-    /// The states that were active each time it was entered, the one entered first first; `None` before.
+    /// The states that were active at every entry, in order of entry. It is `None` before the first entry.
     around: Option<Vec<u32>>,
 }
 
-/// A peer that tells of its states.
+/// The tracked state of one peer.
 #[derive(Default)]
 struct Walker {
     active: Vec<u32>,
-    /// The state that the activation with this cause left last.
+    /// The cause of the last exit, and the state that was exited.
     left: Option<(Option<EventId>, u32)>,
     recent: VecDeque<(EventId, String)>,
-    /// What it reported last: a chart elsewhere says in this way what it told itself.
+    /// The peer's last indication, which is how an external chart reports an event that it raised itself.
     said: Option<(EventId, String)>,
 }
 

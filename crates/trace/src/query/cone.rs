@@ -13,46 +13,46 @@ use super::{count, each};
 use crate::segment::Need;
 use crate::{Operations, Run};
 
-/// Events of a path, at most; of a longer one, the last ones.
+/// Maximum number of events in a causal chain. A longer one keeps its last events.
 pub const PATH_MAX: usize = 500;
 
-/// Events of one moment may be recorded in another order than that of their causes. Then the run is gone
-/// through again, until nothing changes, but no more often than this.
+/// Maximum number of scans. Simultaneous events may be recorded out of causal order, so the scan repeats until it
+/// reaches a fixed point.
 const PASSES_MAX: u32 = 8;
 
-/// An event's past and future.
+/// An event's causal past and future.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Cone {
     /// The event.
     pub event: Event,
-    /// What led to it: of each peer the events up to a count.
+    /// The causal past: each peer's events up to a count.
     pub past: Frontier,
-    /// What followed from it: of each peer the events from a count on.
+    /// The causal future: each peer's events from a count on.
     pub future: Frontier,
-    /// From cause to cause, the first one first and the event last. At most [`PATH_MAX`] events.
+    /// The chain of direct causes that ends with the event, oldest first. It has at most [`PATH_MAX`] events.
     pub path: Vec<Event>,
-    /// Are earlier events of the path left out?
+    /// Whether earlier events of the chain were left out.
     pub is_path_cut: bool,
-    /// The index in `path` at which the event's own story starts: the activation that began the latest operation on
-    /// the path, or else the latest timer that another timer set. What precedes it is mostly unrelated.
+    /// The index in `path` at which the relevant part starts: the activation that began the latest operation on the
+    /// path, or else the latest timer that another timer set. The events before it are mostly unrelated.
     pub origin: usize,
 }
 
-/// The edge of a cone. The count of an event is the low bits of its id.
+/// The boundary of a cone, in terms of event counts. An event's count is the low bits of its id.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Frontier {
-    /// Peers that have events in the cone, and at which count those end or begin; the event's own included.
+    /// Each peer with events in the cone, and the count at which those end or begin. The event itself is included.
     pub peers: Vec<(u32, u64)>,
-    /// Events in the cone, without the event itself.
+    /// The number of events in the cone, excluding the event itself.
     pub events: u64,
 }
 
 impl Run {
-    /// The past and the future of the event of this id; `None` when there is none.
+    /// Returns the causal past and future of an event, or `None` if there is no event with this id.
     ///
-    /// Faults of the run as a whole (peer 0) lead to nothing but what names them as its cause.
+    /// A run-wide fault (peer 0) precedes only the events that descend from it through their causes.
     #[must_use]
     pub fn cone(&self, id: EventId) -> Option<Cone> {
         let event = self.find(&[id]).pop()?;
@@ -82,9 +82,9 @@ fn origin(run: &Run, path: &[Event]) -> usize {
         .unwrap_or(0)
 }
 
-/// The past, and the path of causes.
+/// Returns the causal past and the chain of direct causes.
 fn past(run: &Run, event: &Event) -> (Frontier, Path) {
-    // Counts plus one: 0 says that there is none.
+    // Counts are stored plus one, so that 0 means none.
     let mut edge = PerPeer::default();
     edge.set(event.id.peerid(), count(event.id) + 1);
     let mut path = Path { next: Some(event.id), ..Path::default() };
@@ -118,7 +118,6 @@ fn past(run: &Run, event: &Event) -> (Frontier, Path) {
     (frontier(&edge, events), path)
 }
 
-/// The future.
 fn future(run: &Run, event: &Event) -> Frontier {
     let mut edge = PerPeer::default();
     edge.set(event.id.peerid(), count(event.id) + 1);
@@ -156,12 +155,12 @@ fn frontier(edge: &PerPeer, events: u64) -> Frontier {
     Frontier { peers: peers.collect(), events }
 }
 
-/// The way back from an event to what caused it, and so on.
+/// The chain of direct causes, collected backwards.
 #[derive(Default)]
 struct Path {
-    /// The event that is looked for.
+    /// The next event to find.
     next: Option<EventId>,
-    /// Those found: the latest ones, first one first.
+    /// The locations of the chain's last events, oldest first.
     places: VecDeque<(u32, u32)>,
     found: u64,
     is_cut: bool,

@@ -11,31 +11,31 @@ use super::spacetime::{AROUND_EVENTS, Rows, Scope};
 use crate::Run;
 use crate::segment::Need;
 
-/// Messages of a sample, at most.
+/// Maximum number of sampled messages.
 const SAMPLE_MAX: usize = 2_000;
 
-/// Marks, at most; of more, the first ones.
+/// Maximum number of marks. The earliest are kept.
 const MARKS_MAX: usize = 1_000;
 
-/// How many events happen where.
+/// Event counts by peer and time.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Density {
-    /// Columns that the span is divided into.
+    /// The number of columns into which the time range is divided.
     pub columns: usize,
-    /// Events of each row and column, in the order of the rows.
+    /// The event counts, by row and then by column.
     pub rows: Vec<Vec<u32>>,
-    /// A sample of the messages that left in the span: which ones depends on their ids alone.
+    /// A sample of the messages sent in the range, selected by their ids alone.
     pub messages: Vec<Message>,
-    /// Messages that left in the span between peers that are shown.
+    /// The number of messages sent in the range between the peers shown.
     pub messages_of: u64,
-    /// What changes the picture: crashes, restarts, faults and violations; the first 1,000 of them.
+    /// The first 1,000 notable events: crashes, restarts, stops, faults and violations.
     pub marks: Vec<Event>,
-    /// How many of these there are.
+    /// The total number of notable events.
     pub marks_of: u64,
 }
 
-/// Counts the events of a span in columns.
+/// Counts the events of a time range by row and column.
 pub(super) fn density(run: &Run, scope: Scope, rows: &Rows, row_count: usize, columns: usize, limit: usize) -> Density {
     let mut messages = Messages::new(rows, limit.min(SAMPLE_MAX));
     let mut density = Density {
@@ -76,7 +76,7 @@ pub(super) fn density(run: &Run, scope: Scope, rows: &Rows, row_count: usize, co
     density
 }
 
-/// The column of a moment within the span.
+/// Returns the column of a time within the range.
 fn column(scope: Scope, columns: usize, time: Instant) -> usize {
     let span = u128::from((scope.to.as_nanos() - scope.from.as_nanos()).max(1));
     let at = u128::from(time.as_nanos() - scope.from.as_nanos());

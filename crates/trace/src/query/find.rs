@@ -11,7 +11,7 @@ use crate::batch::Batch;
 use crate::run::Segment;
 use crate::segment::{Need, SegmentReader};
 
-/// Events that are looked for at once, at most.
+/// Maximum number of ids in one lookup.
 pub const FIND_MAX: usize = 1000;
 
 /// The range of event counters in a segment, for each bucket of peers. Counters grow with time, so most of them occur
@@ -39,7 +39,7 @@ impl SegmentIndex {
 }
 
 impl Segment {
-    /// The ids of its events in the order of its rows; of a damaged one, those before the damage.
+    /// Returns the event ids in row order, up to any corruption.
     fn ids(&self) -> Vec<EventId> {
         let mut ids = Vec::new();
         let Ok(mut reader) = SegmentReader::open(&self.path, Need::IDS) else { return ids };
@@ -52,13 +52,13 @@ impl Segment {
 }
 
 impl Run {
-    /// The events with these ids, of which the first [`FIND_MAX`] are looked for, in the order of the ids.
+    /// Returns the events with the first [`FIND_MAX`] of these ids, in the order of the ids.
     #[must_use]
     pub fn find(&self, ids: &[EventId]) -> Vec<Event> {
         let ids = &ids[..ids.len().min(FIND_MAX)];
         let mut missing: HashSet<EventId> = ids.iter().copied().collect();
         let mut places = Vec::new();
-        // What people ask for happened lately, more often than not.
+        // Most lookups are for recent events.
         for (place, segment) in self.segments().iter().enumerate().rev() {
             if missing.is_empty() {
                 break;
@@ -80,8 +80,7 @@ impl Run {
         events
     }
 
-    /// The events at these places (segment and row), in the order of the places. Those that cannot be read
-    /// are left out.
+    /// Returns the events at these locations (segment and row), in the same order. Unreadable ones are left out.
     pub(super) fn read_at(&self, places: &[(u32, u32)]) -> Vec<Event> {
         let mut sorted = places.to_vec();
         sorted.sort_unstable();

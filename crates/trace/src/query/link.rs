@@ -13,20 +13,20 @@ use crate::batch::EventRef;
 use crate::hash::FastMap;
 use crate::segment::Need;
 
-/// Messages of a direction whose times are kept, at most; of more, the latest.
+/// Maximum number of messages that are timed in each direction. The latest are kept.
 pub const LINK_TIMES_MAX: usize = 200_000;
 
-/// What became of the messages from one peer to another.
+/// The statistics of the messages from one peer to another.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LinkTimes {
-    /// Messages that left.
+    /// The number of messages sent.
     pub sent: u64,
-    /// Arrivals; a message that arrives twice has two.
+    /// The number of deliveries, including duplicates.
     pub delivered: u64,
-    /// Messages that were lost.
+    /// The number of messages dropped.
     pub lost: u64,
-    /// How long those took that arrived; `None` when none did.
+    /// The latency of the delivered messages, if there are any.
     pub took: Option<LinkLatency>,
 }
 
@@ -34,19 +34,18 @@ pub struct LinkTimes {
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct LinkLatency {
-    /// Arrivals that were measured: all, or the latest ones of more than [`LINK_TIMES_MAX`].
+    /// The number of deliveries measured: at most the latest [`LINK_TIMES_MAX`].
     pub measured: u64,
-    /// The shortest time.
+    /// The minimum.
     pub least: Duration,
-    /// The middle one; of two in the middle, the shorter.
+    /// The lower median.
     pub median: Duration,
-    /// The longest.
+    /// The maximum.
     pub most: Duration,
 }
 
 impl Run {
-    /// What became of the messages between two peers up to a moment: those from `one` to `other`, and those
-    /// the other way.
+    /// Returns the statistics of the messages up to `until`: from `one` to `other`, and in the opposite direction.
     #[must_use]
     pub fn link_times(&self, one: u32, other: u32, until: Instant) -> [LinkTimes; 2] {
         let (mut there, mut back) = (Direction::default(), Direction::default());
@@ -65,7 +64,7 @@ impl Run {
     }
 }
 
-/// Sender and receiver of the message that an event is about; see [`EventRef::link`].
+/// Returns the sender and receiver of the event's message: see [`EventRef::link`].
 fn ends(event: &EventRef<'_>) -> Option<(u32, u32)> {
     let peer = event.id.peerid();
     let other = u32::try_from(event.other?.0).ok()?;

@@ -8,51 +8,51 @@ use super::spacetime::Rows;
 use crate::batch::EventRef;
 use crate::hash::FastMap;
 
-/// A message between two peers that are shown. One that arrives twice is there twice.
+/// A message between two of the peers shown. A duplicated message appears once for each delivery.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Message {
-    /// The event of its sending.
+    /// Its `Sent` event.
     pub sent: EventId,
-    /// The event of its arrival or of its loss; `None` while it is under way, or when nobody told.
+    /// Its delivery or drop, or `None` if it is in flight or its end was not recorded.
     pub end: Option<EventId>,
-    /// Number of the sender.
+    /// The sender's number.
     pub from: u32,
-    /// Number of the receiver.
+    /// The receiver's number.
     pub to: u32,
-    /// When it left.
+    /// The time at which it was sent.
     pub sent_at: Instant,
-    /// When it arrived or was lost.
+    /// The time at which it was delivered or dropped.
     pub ended_at: Option<Instant>,
-    /// What kind of message it is.
+    /// The kind of message.
     pub kind: String,
-    /// Was it lost?
+    /// Whether it was dropped.
     pub is_lost: bool,
-    /// Bytes of its body.
+    /// The size of its body.
     pub bytes: u64,
 }
 
-/// Pairs messages as their events come by. Keeps an even sample: which messages are in it depends on nothing
-/// but their ids, so that both ends are.
+/// Pairs the sends and ends of messages in a stream of events. It keeps a uniform sample, selected by a hash of the
+/// send's id, so that both ends of a message are in it or neither.
 pub(super) struct Messages<'a> {
     rows: &'a Rows,
     sample_max: usize,
     /// Messages whose hash is above this are left out.
     threshold: u64,
     all: Vec<Message>,
-    /// Where in `all` the message of a sending is.
+    /// The index in `all` for each send.
     places: FastMap<EventId, usize>,
-    /// Messages that left and of whose end nothing is known.
+    /// The number of sent messages without a known end.
     open: usize,
 }
 
 impl<'a> Messages<'a> {
-    /// Between the peers of these rows, at most so many (while going on, twice as many).
+    /// Samples at most `sample_max` messages between the peers in `rows`, and buffers up to twice as many.
     pub(super) fn new(rows: &'a Rows, sample_max: usize) -> Self {
         Self { rows, sample_max, threshold: u64::MAX, all: Vec::new(), places: FastMap::default(), open: 0 }
     }
 
-    /// Looks at the next event; says whether it is a message's that left between two peers that are shown.
+    /// Processes the next event, and returns whether it is a send between two of the peers shown.
     pub(super) fn take(&mut self, event: &EventRef<'_>) -> bool {
         match event.kind {
             Kind::Sent => self.leave(event),
@@ -66,7 +66,7 @@ impl<'a> Messages<'a> {
         }
     }
 
-    /// Looks at an event after the span: only ends of messages that are still open matter.
+    /// Processes an event after the time range, where only the ends of open messages matter.
     pub(super) fn finish(&mut self, event: &EventRef<'_>) {
         if let Some(&place) = event.cause.and_then(|cause| self.places.get(&cause))
             && matches!(event.kind, Kind::Delivered | Kind::Dropped)
@@ -115,12 +115,12 @@ impl<'a> Messages<'a> {
             self.open -= 1;
             self.all[place] = ended;
         } else if self.all.len() < self.sample_max.saturating_mul(2) {
-            // A copy.
+            // A duplicate delivery.
             self.all.push(ended);
         }
     }
 
-    /// Leaves out every second one.
+    /// Halves the sampling rate.
     fn thin(&mut self) {
         self.threshold /= 2;
         self.all.retain(|message| mix(message.sent.0) <= self.threshold);
@@ -131,13 +131,12 @@ impl<'a> Messages<'a> {
         }
     }
 
-    /// Is there a message of whose end nothing is known yet?
+    /// Whether any message has no known end yet.
     pub(super) fn is_open(&self) -> bool {
         self.open > 0
     }
 
-    /// The messages that were under way in this span, in the order of their sending, and whether they are
-    /// all there were.
+    /// Returns the messages in flight during a time range in the order of their sends, and whether none was left out.
     pub(super) fn between(mut self, from: Instant, to: Instant) -> (Vec<Message>, bool) {
         self.all.retain(|message| {
             let ends_after = message.ended_at.map_or(message.sent_at >= from, |end| end >= from);

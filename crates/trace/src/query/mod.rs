@@ -41,7 +41,7 @@ use crate::batch::EventRef;
 use crate::events::Events;
 use crate::segment::Need;
 
-/// Goes through the events from a moment on, in the order of their times, until `visit` breaks.
+/// Visits the events from `since` on in time order, until `visit` breaks.
 fn each(run: &Run, need: Need, since: Instant, visit: impl FnMut(&EventRef<'_>) -> ControlFlow<()>) {
     each_of(run.walk(need, since), visit);
 }
@@ -55,7 +55,7 @@ fn each_of(mut events: Events, mut visit: impl FnMut(&EventRef<'_>) -> ControlFl
     }
 }
 
-/// The count in an event's id: which of its peer's events it is.
+/// Returns the count in an event's id, which is its sequence number at its peer.
 const fn count(id: EventId) -> u64 {
     id.0 & ((1 << EventId::COUNT_BITS) - 1)
 }

@@ -15,68 +15,68 @@ use rumormill_core::trace::Kind;
 
 use crate::batch::EventRef;
 
-/// Bytes of a search, at most.
+/// Maximum length of a pattern, in bytes.
 pub const PATTERN_BYTES_MAX: usize = 1_000;
 
-/// Texts of a part, at most.
+/// Maximum number of quoted strings in one part.
 const TEXTS_MAX: usize = 8;
 
-/// An example for whoever got it wrong.
+/// An example for error messages.
 const EXAMPLE: &str = "sent push then delivered digest within 500ms on the same peer";
 
-/// Two events of which one follows the other, or an event that another one does not follow.
+/// A search pattern: an event, and optionally a second event that does or does not follow it.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Pattern {
     /// The first event.
     pub first: Part,
-    /// What follows, if anything is asked about that.
+    /// The condition on a following event, if there is one.
     pub second: Option<Follow>,
 }
 
-/// What follows, or does not.
+/// A condition that an event does or does not follow the first one.
 #[derive(Clone, Debug, PartialEq, Eq)]
 #[non_exhaustive]
 pub struct Follow {
     /// The second event.
     pub part: Part,
-    /// Is it looked for that it does not happen?
+    /// Whether the second event must be absent.
     pub is_absent: bool,
-    /// How long after the first one, at most.
+    /// The maximum time after the first event.
     pub within: Option<Duration>,
-    /// May it happen at another peer?
+    /// Whether the second event may be at any peer, rather than at the same one.
     pub on_any_peer: bool,
 }
 
-/// What an event must be like.
+/// The conditions on one event.
 #[derive(Clone, Debug, Default, PartialEq, Eq)]
 pub struct Part {
     /// Its kind.
     pub kind: Option<Kind>,
     /// Its name.
     pub name: Option<String>,
-    /// These stand in its name or its text, whatever the case of ASCII letters; a number is a whole one among the
-    /// peers of a relation.
+    /// Substrings that must all occur in its name or text, ignoring ASCII case. For a relation, a number must equal one
+    /// of its peers.
     pub texts: Vec<String>,
-    /// The peer that it happened to.
+    /// The peer at which it happened.
     pub peer: Option<u32>,
     /// The peer at the other end of the message.
     pub other: Option<u32>,
 }
 
-/// Why a search is none.
+/// A syntax error in a pattern.
 #[derive(Clone, Debug, PartialEq, Eq, thiserror::Error)]
 #[error("{why}")]
 #[non_exhaustive]
 pub struct PatternError {
-    /// Where, in characters from 1.
+    /// The position in characters, from 1.
     pub column: u32,
-    /// What is wrong.
+    /// A description of the error.
     pub why: String,
 }
 
 impl PatternError {
-    /// What a search may look like.
+    /// Returns an example of a valid pattern.
     #[must_use]
     pub fn example() -> &'static str {
         EXAMPLE
@@ -84,16 +84,16 @@ impl PatternError {
 }
 
 impl Pattern {
-    /// An event like this, whatever follows.
+    /// Creates a pattern that matches a single event.
     #[must_use]
     pub fn of(first: Part) -> Self {
         Self { first, second: None }
     }
 
-    /// Reads a search.
+    /// Parses a pattern.
     ///
     /// # Errors
-    /// Says where it is none, and why.
+    /// When the pattern is too long or has a syntax error.
     pub fn parse(text: &str) -> Result<Self, PatternError> {
         if text.len() > PATTERN_BYTES_MAX {
             let why = format!("the pattern has {} bytes, and the limit is {PATTERN_BYTES_MAX}", text.len());
@@ -110,7 +110,7 @@ impl Pattern {
 }
 
 impl Part {
-    /// Is the event like this? It may also have one of the `renamed` labels instead of the name.
+    /// Whether the event matches. It may have one of the `renamed` labels instead of the name.
     pub(super) fn fits(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
         self.kind.is_none_or(|kind| event.kind == kind)
@@ -121,7 +121,7 @@ impl Part {
     }
 }
 
-/// Does the text stand in the event's text or name? Among the peers of a relation, a whole number has to.
+/// Whether `text` occurs in the event's text or name. For a relation, a number must equal one of its peers.
 fn has(event: &EventRef<'_>, text: &str) -> bool {
     if event.kind == Kind::Related && text.parse::<u64>().is_ok() {
         return event.text.split(' ').any(|number| number == text);
@@ -129,7 +129,7 @@ fn has(event: &EventRef<'_>, text: &str) -> bool {
     contains(event.text, text) || contains(event.name, text)
 }
 
-/// Does the part stand in the text, whatever the case of ASCII letters?
+/// Whether `text` contains `part`, ignoring ASCII case.
 fn contains(text: &str, part: &str) -> bool {
     let (text, part) = (text.as_bytes(), part.as_bytes());
     let Some((first, _)) = part.split_first() else { return true };
@@ -138,7 +138,7 @@ fn contains(text: &str, part: &str) -> bool {
     (0..(text.len() + 1).saturating_sub(part.len())).find(is_there).is_some()
 }
 
-/// A word or a quoted text, and where it begins.
+/// A word or a quoted string, with its column.
 struct Token {
     column: u32,
     text: String,
@@ -180,7 +180,7 @@ const KEYWORDS: [&str; 4] = ["then", "not", "within", "on"];
 struct Parser<'a> {
     tokens: &'a [Token],
     next: usize,
-    /// The column behind the last letter.
+    /// The column after the last character.
     end: u32,
 }
 
@@ -240,7 +240,7 @@ impl<'a> Parser<'a> {
         if self.next == start { Err(self.wrong("an event kind, a name or a \"text\"")) } else { Ok(part) }
     }
 
-    /// Two names in one part: most probably the first one is meant to be a kind.
+    /// Returns the error for two names in one part. The first is most likely a misspelled kind.
     fn second_name(&self, start: usize) -> PatternError {
         let first = &self.tokens[start];
         if first.is_quoted || Kind::from_name(&first.text).is_some() {
@@ -290,7 +290,7 @@ impl<'a> Parser<'a> {
     }
 }
 
-/// As it can be read again.
+/// Formats the pattern so that it can be parsed again.
 impl fmt::Display for Pattern {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         self.first.fmt(f)?;
@@ -298,7 +298,7 @@ impl fmt::Display for Pattern {
         f.write_str(if follow.is_absent { " not followed by " } else { " then " })?;
         follow.part.fmt(f)?;
         if let Some(within) = follow.within {
-            // One word: formatted spans may have several.
+            // A duration must be one token, but `humantime` separates units with spaces.
             write!(f, " within {}", humantime::format_duration(within).to_string().replace(' ', ""))?;
         }
         f.write_str(if follow.on_any_peer { " on any peer" } else { "" })

@@ -2,7 +2,7 @@
 
 use rumormill_core::MAX_PEERS;
 
-/// A number for each peer, 0 where nothing is known. Takes memory up to the largest peer that has one.
+/// A number for each peer, 0 by default. Its memory is proportional to the highest peer number that was set.
 #[derive(Default)]
 pub(super) struct PerPeer(Vec<u64>);
 
@@ -12,7 +12,7 @@ impl PerPeer {
     }
 
     pub(super) fn set(&mut self, peer: u32, value: u64) {
-        // Ids have 24 bits for the peer, so this is no bound for what is true.
+        // Event ids have 24 bits for the peer, so this clamps no valid peer number.
         let place = peer.min(MAX_PEERS) as usize;
         if self.0.len() <= place {
             self.0.resize(place + 1, 0);
@@ -20,7 +20,7 @@ impl PerPeer {
         self.0[place] = value;
     }
 
-    /// Peers with a number, and that.
+    /// Iterates over the peers with non-zero values.
     pub(super) fn iter(&self) -> impl Iterator<Item = (u32, u64)> {
         (0..).zip(self.0.iter().copied()).filter(|&(_, value)| value > 0)
     }

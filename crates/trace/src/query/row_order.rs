@@ -5,16 +5,16 @@
 
 use std::collections::BTreeMap;
 
-/// Rounds of exchanges, at most.
+/// Maximum number of passes of adjacent swaps.
 const ROUNDS_MAX: usize = 20;
 
-/// Peers that are arranged, at most; more stay in the order of their numbers.
+/// Maximum number of peers that are arranged. Larger sets stay in numerical order.
 pub(super) const ARRANGED_MAX: usize = 512;
 
-/// Messages between pairs of peers, in both directions, by the lower and the higher number.
+/// The number of messages between two peers in both directions, keyed by (lower, higher) peer number.
 pub(super) type Weights = BTreeMap<(u32, u32), u64>;
 
-/// Puts the peers into an order in which the arrows of their messages are short.
+/// Orders the peers so that the arrows of their messages are short.
 pub(super) fn arrange(peers: &[u32], weights: &Weights) -> Vec<u32> {
     let mut sorted = peers.to_vec();
     sorted.sort_unstable();
@@ -27,7 +27,7 @@ pub(super) fn arrange(peers: &[u32], weights: &Weights) -> Vec<u32> {
     order.into_iter().map(|place| sorted[place]).collect()
 }
 
-/// For each peer, by its place in the list: whom it is linked to, and how strongly.
+/// Weighted adjacency lists, indexed by position in the peer list.
 type Links = Vec<Vec<(usize, u64)>>;
 
 fn links(peers: &[u32], weights: &Weights) -> Links {
@@ -43,8 +43,8 @@ fn links(peers: &[u32], weights: &Weights) -> Links {
     links
 }
 
-/// Begins with the most talkative peer, and adds the one that is linked most strongly to those that are there
-/// already, at the end where its arrows are shorter.
+/// Greedy insertion: starts with the busiest peer, then repeatedly adds the peer most strongly linked to those already
+/// placed, at whichever end makes its arrows shorter.
 fn insert(links: &Links) -> Vec<usize> {
     let strength = |peer: usize| links[peer].iter().map(|&(_, weight)| weight).sum::<u64>();
     let mut waiting: Vec<usize> = (0..links.len()).collect();
@@ -67,7 +67,7 @@ fn insert(links: &Links) -> Vec<usize> {
     order.into()
 }
 
-/// Exchanges neighbors as long as arrows become shorter.
+/// Swaps adjacent rows while that shortens the arrows.
 fn exchange(mut order: Vec<usize>, links: &Links) -> Vec<usize> {
     let mut places = vec![0; order.len()];
     order.iter().enumerate().for_each(|(at, &peer)| places[peer] = at);
@@ -75,7 +75,7 @@ fn exchange(mut order: Vec<usize>, links: &Links) -> Vec<usize> {
         let mut is_better = false;
         for at in 0..order.len() - 1 {
             let (left, right) = (order[at], order[at + 1]);
-            // What each loses or gains by one step; the link between the two stays as long as it is.
+            // The gain from moving a peer by one row. The link between the swapped peers keeps its length.
             let gain = |peer: usize, other: usize, is_right: bool| -> i64 {
                 let pulls = links[peer].iter().filter(|&&(linked, _)| linked != other);
                 let pulls = pulls.map(
@@ -108,7 +108,7 @@ mod tests {
 
     #[test]
     fn a_chain_is_laid_out_as_a_chain() {
-        // 1-5-2-6-3-7-4: as numbers the neighbors are far from each other.
+        // The chain is 1-5-2-6-3-7-4, so neighbors are far apart in numerical order.
         let weights: Weights =
             [(1, 5), (2, 5), (2, 6), (3, 6), (3, 7), (4, 7)].into_iter().map(|link| (link, 10)).collect();
         let peers: Vec<u32> = (1..=7).collect();

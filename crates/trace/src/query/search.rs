@@ -13,54 +13,54 @@ use crate::batch::EventRef;
 use crate::segment::Need;
 use crate::{Run, State};
 
-/// Results of a search, at most.
+/// Maximum number of results of a search.
 pub const RESULTS_MAX: usize = 500;
 
-/// Events that one search looks at, at most: some seconds.
+/// Maximum number of events that one search scans, which takes a few seconds.
 pub const SCANNED_MAX: u64 = 50_000_000;
 
-/// First events that wait for what follows, at most; of more, the oldest wait no longer.
+/// Maximum number of pending matches. At the limit, the oldest is resolved as not followed.
 const WAITING_MAX: usize = 200_000;
 
-/// What is looked for.
+/// A search query.
 #[derive(Clone, Debug, PartialEq, Eq)]
 pub struct SearchQuery {
-    /// The event, and what follows.
+    /// The pattern to match.
     pub pattern: Pattern,
-    /// Only events from this moment on.
+    /// Restricts the search to events at or after this time.
     pub from: Option<Instant>,
-    /// Only events up to this moment.
+    /// Restricts the search to events at or before this time.
     pub to: Option<Instant>,
-    /// Only events that this one led to at once.
+    /// Restricts the search to events with this direct cause.
     pub cause: Option<EventId>,
-    /// Only results after this one, which is the first event of a result.
+    /// The pagination cursor: only results after the one whose first event has this id are returned.
     pub after: Option<EventId>,
-    /// Results, at most: 1 to [`RESULTS_MAX`].
+    /// The maximum number of results, from 1 to [`RESULTS_MAX`].
     pub limit: usize,
 }
 
-/// What was found.
+/// The results of a search.
 #[derive(Clone, Debug, Default, PartialEq)]
 #[non_exhaustive]
 pub struct Found {
-    /// The first event of each result, and what followed, when that was asked for. In the order of time.
+    /// The matches in time order: the first event of each, and the following event if the pattern has one.
     pub results: Vec<(Event, Option<Event>)>,
-    /// Is there more, or may there be?
+    /// Whether there may be more results.
     pub more: bool,
-    /// Where to go on: the `after` of the next search.
+    /// The cursor to pass as `after` for the next page.
     pub next: Option<EventId>,
-    /// Events that were looked at.
+    /// The number of events scanned.
     pub scanned: u64,
 }
 
 impl SearchQuery {
-    /// All that fits the pattern.
+    /// Creates a query for a pattern, without other restrictions.
     #[must_use]
     pub fn new(pattern: Pattern) -> Self {
         Self { pattern, from: None, to: None, cause: None, after: None, limit: RESULTS_MAX }
     }
 
-    /// The columns that it takes to tell.
+    /// Returns the columns needed to evaluate the pattern.
     fn need(&self) -> Need {
         let second = self.pattern.second.as_ref().map(|follow| &follow.part);
         let parts = || [Some(&self.pattern.first), second].into_iter().flatten();
@@ -77,13 +77,13 @@ impl SearchQuery {
 }
 
 impl Run {
-    /// Looks for events.
+    /// Searches the run's events.
     #[must_use]
     pub fn search(&self, query: &SearchQuery) -> Found {
         let limit = query.limit.clamp(1, RESULTS_MAX);
         let mut search = Search::new(query);
         let since = query.after.and_then(|id| self.find(&[id]).pop()).map(|event| event.time);
-        // An id that is not there any more has nothing after it but everything.
+        // If the cursor's event no longer exists, the search starts from the beginning.
         search.passes = since.and(query.after);
         let from = since.unwrap_or_default().max(query.from.unwrap_or_default());
         let (mut scanned, mut is_cut) = (0, false);
@@ -105,7 +105,7 @@ impl Run {
         Found { results: self.results(&search.found), more, next, scanned }
     }
 
-    /// The events of results.
+    /// Loads the events of the results.
     fn results(&self, found: &[Hit]) -> Vec<(Event, Option<Event>)> {
         let ids = found.iter().flat_map(|(first, second)| std::iter::once(first).chain(second)).map(|&(id, _)| id);
         let events: BTreeMap<EventId, Event> =
@@ -118,7 +118,7 @@ impl Run {
 /// A result: the first event and the second, each with its time.
 type Hit = ((EventId, Instant), Option<(EventId, Instant)>);
 
-/// A search under way.
+/// The state of a search in progress.
 struct Search<'a> {
     first: &'a Part,
     follow: Option<&'a Follow>,
@@ -126,16 +126,16 @@ struct Search<'a> {
     first_renamed: Vec<&'static str>,
     follow_renamed: Vec<&'static str>,
     cause: Option<EventId>,
-    /// The result that comes right before the first one that is wanted.
+    /// The pagination cursor, until the scan has passed it.
     passes: Option<EventId>,
     found: Vec<Hit>,
-    /// First events, in their order, that wait for what follows or for those before them.
+    /// Matches of the first part, in order, that are unresolved or queued behind an unresolved one.
     waiting: VecDeque<Waiting>,
-    /// How many have left `waiting`.
+    /// The number of matches removed from `waiting`, which is the sequence number of its front.
     left: u64,
-    /// Numbers of those that wait for what follows, by peer; under 0 when it may happen at any.
+    /// The sequence numbers of the unresolved matches, by peer, or all under 0 if the second event may be at any peer.
     open: HashMap<u64, Vec<u64>>,
-    /// The event that was looked at last.
+    /// The last event scanned.
     last: Option<EventId>,
 }
 
@@ -195,7 +195,7 @@ impl<'a> Search<'a> {
         self.waiting.push_back(Waiting { id: event.id, time: event.time, fate: Resolution::Open });
     }
 
-    /// Is this what some first events wait for?
+    /// Resolves the pending matches that this event follows.
     fn follow(&mut self, event: &EventRef<'_>) {
         let Some(follow) = self.follow.filter(|follow| follow.part.fits(event, &self.follow_renamed)) else { return };
         let Some(open) = self.open.get_mut(&key(follow, event)) else { return };
@@ -220,12 +220,12 @@ impl<'a> Search<'a> {
         self.emit_resolved();
     }
 
-    /// Gives up those whose time is over.
+    /// Resolves the pending matches whose time window has ended as not followed.
     fn expire(&mut self, now: Instant) {
         let Some(within) = self.follow.and_then(|follow| follow.within) else { return };
         let within = nanos(within);
         let is_over = |first: &Waiting| first.time.as_nanos().saturating_add(within) < now.as_nanos();
-        // In the order of time, so that those that are over come first.
+        // The queue is in time order, so the expired matches form a prefix.
         for first in self.waiting.iter_mut().take_while(|first| is_over(first)) {
             if matches!(first.fate, Resolution::Open) {
                 first.fate = Resolution::Given;
@@ -234,7 +234,7 @@ impl<'a> Search<'a> {
         self.emit_resolved();
     }
 
-    /// Nothing follows any more.
+    /// Resolves all pending matches as not followed, at the end of the run.
     fn end(&mut self) {
         for first in &mut self.waiting {
             if matches!(first.fate, Resolution::Open) {
@@ -259,7 +259,7 @@ impl<'a> Search<'a> {
     }
 }
 
-/// Under which those stand that wait for an event like this.
+/// Returns an event's key in `Search::open`.
 fn key(follow: &Follow, event: &EventRef<'_>) -> u64 {
     if follow.on_any_peer { 0 } else { u64::from(event.id.peerid()) }
 }

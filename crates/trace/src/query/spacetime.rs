@@ -16,39 +16,39 @@ use crate::Run;
 use crate::hash::FastMap;
 use crate::segment::Need;
 
-/// Rows of a diagram, at most.
+/// Maximum number of rows in a diagram.
 pub const ROWS_MAX: usize = 500;
 
-/// Columns of a density, at most.
+/// Maximum number of columns in a density view.
 pub const COLUMNS_MAX: usize = 2_000;
 
-/// Events that are shown one by one, at most.
+/// Maximum number of events that are shown individually.
 pub const EVENTS_SHOWN_MAX: usize = 20_000;
 
-/// Pairs of peers whose messages are counted, at most; those of later pairs do not move any row.
+/// Maximum number of peer pairs whose messages are counted. Further pairs do not affect the order of rows.
 const PAIRS_MAX: usize = 200_000;
 
-/// Events around a span in which the other ends of its messages are looked for.
+/// Number of events before and after a time range that are scanned for the other ends of its messages.
 pub(super) const AROUND_EVENTS: u64 = 200_000;
 
-/// What to show.
+/// A query for a space-time diagram.
 #[derive(Clone, Debug, PartialEq)]
 pub struct SpacetimeQuery {
-    /// From when on; the beginning of the run when not given.
+    /// The start of the time range. The default is the start of the run.
     pub from: Option<Instant>,
-    /// Until when; the end of the run when not given.
+    /// The end of the time range. The default is the end of the run.
     pub to: Option<Instant>,
-    /// Columns of a density, 1 to [`COLUMNS_MAX`].
+    /// The number of columns in a density view, from 1 to [`COLUMNS_MAX`].
     pub columns: usize,
-    /// These peers in this order; when empty, peers are chosen.
+    /// The peers to show, in order. If empty, they are chosen automatically.
     pub peers: Vec<u32>,
-    /// How many rows, at most, when peers are chosen: 1 to [`ROWS_MAX`].
+    /// The maximum number of automatically chosen peers, from 1 to [`ROWS_MAX`].
     pub rows: usize,
-    /// Leave out peers to which nothing happens in the span, when peers are chosen.
+    /// Whether the automatic choice omits peers without events in the range.
     pub fold: bool,
-    /// Only these kinds of events are counted and shown; all when empty. Messages are always shown.
+    /// The kinds of events to count and show, or all if empty. Messages are always shown.
     pub kinds: Vec<Kind>,
-    /// The most events to show one by one: 1 to [`EVENTS_SHOWN_MAX`].
+    /// The maximum number of events to show individually, from 1 to [`EVENTS_SHOWN_MAX`].
     pub limit: usize,
 }
 
@@ -59,40 +59,40 @@ impl Default for SpacetimeQuery {
     }
 }
 
-/// Some peers in a span of time.
+/// The data of a space-time diagram.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub struct Spacetime {
-    /// The beginning of the span.
+    /// The start of the time range.
     pub from: Instant,
-    /// Its end, which belongs to it.
+    /// The end of the time range, inclusive.
     pub to: Instant,
-    /// Events in the span, of the kinds asked for, at the peers shown and of the run as a whole.
+    /// The number of events of the requested kinds in the range, at the peers shown or run-wide.
     pub total: u64,
-    /// The same at all peers.
+    /// The same number for all peers.
     pub total_all: u64,
-    /// The rows, first one on top.
+    /// The peer of each row, from top to bottom.
     pub peers: Vec<u32>,
-    /// Peers to which something happens in the span and for which there is no row.
+    /// The number of peers that have events in the range but no row.
     pub hidden_peers: u32,
-    /// Peers to which nothing happens in the span.
+    /// The number of peers without events in the range.
     pub quiet_peers: u32,
-    /// What happens.
+    /// The diagram's contents.
     pub picture: Picture,
 }
 
-/// What happens at the peers of a diagram.
+/// The contents of a space-time diagram.
 #[derive(Clone, Debug, PartialEq)]
 #[non_exhaustive]
 pub enum Picture {
-    /// Every event.
+    /// Individual events and messages.
     Detail {
-        /// The events at the peers shown and of the run as a whole, in the order of time.
+        /// The events at the peers shown and the run-wide events, in time order.
         events: Vec<Event>,
-        /// The messages between peers that are shown, as far as they are under way in the span.
+        /// The messages between the peers shown that are in flight during the range.
         messages: Vec<Message>,
     },
-    /// How many events where.
+    /// Event counts by peer and time.
     Density(Density),
 }
 
@@ -115,7 +115,7 @@ impl Rows {
     }
 }
 
-/// A span of time and the kinds of events that matter in it.
+/// A time range, and a bit set of the selected kinds of events.
 #[derive(Clone, Copy)]
 pub(super) struct Scope {
     pub(super) from: Instant,
@@ -138,7 +138,7 @@ impl Scope {
 }
 
 impl Run {
-    /// Some peers in a span of time.
+    /// Returns the data of a space-time diagram.
     #[must_use]
     pub fn spacetime(&self, query: &SpacetimeQuery) -> Spacetime {
         let scope = Scope::new(self, query);
@@ -168,12 +168,12 @@ impl Run {
     }
 }
 
-/// How many events happen to whom, and who talks to whom.
+/// Event counts by peer, and message counts by pair of peers.
 struct Counts {
     events: PerPeer,
-    /// Events of the run as a whole.
+    /// The number of run-wide events.
     of_run: u64,
-    /// The highest number of a peer.
+    /// The highest peer number seen.
     highest: u32,
     weights: Weights,
 }
@@ -181,7 +181,7 @@ struct Counts {
 impl Counts {
     fn of(run: &Run, scope: Scope) -> Self {
         let (mut events, mut of_run, mut highest) = (PerPeer::default(), 0, 0);
-        // By the lower number, in the high bits, and the higher one.
+        // The key has the lower peer number in its high half, and the higher number in its low half.
         let mut pairs: FastMap<u64, u64> = FastMap::default();
         each(run, Need::MESSAGES, scope.from, |event| {
             if event.time > scope.to {
@@ -211,7 +211,7 @@ impl Counts {
         Self { events, of_run, highest, weights }
     }
 
-    /// Which peers have a row, and in which order.
+    /// Returns the peers to show, in row order.
     fn rows(&self, query: &SpacetimeQuery, peers: u32) -> Vec<u32> {
         if !query.peers.is_empty() {
             let mut seen = std::collections::BTreeSet::new();
@@ -230,15 +230,15 @@ impl Counts {
         arrange(&candidates, &self.weights)
     }
 
-    /// Chooses peers that talk to each other: the busiest one, and then always the one that exchanged most
-    /// messages with those chosen.
+    /// Greedily chooses peers that communicate: first the busiest, then repeatedly the one that exchanged the most
+    /// messages with those already chosen.
     fn choose(&self, candidates: Vec<u32>, rows: usize) -> Vec<u32> {
         let mut links: HashMap<u32, Vec<(u32, u64)>> = HashMap::new();
         for (&(low, high), &weight) in &self.weights {
             links.entry(low).or_default().push((high, weight));
             links.entry(high).or_default().push((low, weight));
         }
-        // Busiest first, those of lower numbers before others.
+        // Busiest first, with ties broken by peer number.
         let mut busiest = candidates;
         busiest.sort_by_key(|&peer| (std::cmp::Reverse(self.events.get(peer)), peer));
         let mut busiest = busiest.into_iter();
@@ -260,7 +260,7 @@ impl Counts {
     }
 }
 
-/// The events of a span at the peers shown, and those of the run as a whole.
+/// Returns the events in the range at the peers shown, and the run-wide ones.
 fn events(run: &Run, scope: Scope, rows: &Rows) -> Vec<Event> {
     let mut events = Vec::new();
     each(run, Need::ALL, scope.from, |event| {
@@ -276,7 +276,7 @@ fn events(run: &Run, scope: Scope, rows: &Rows) -> Vec<Event> {
     events
 }
 
-/// The messages that are under way in a span between peers that are shown.
+/// Returns the messages between the peers shown that are in flight during the range.
 fn messages(run: &Run, scope: Scope, rows: &Rows) -> Vec<Message> {
     let mut messages = Messages::new(rows, EVENTS_SHOWN_MAX);
     let mut after = 0;
@@ -295,8 +295,8 @@ fn messages(run: &Run, scope: Scope, rows: &Rows) -> Vec<Message> {
     messages.between(scope.from, scope.to).0
 }
 
-/// A moment so long before this one that the sendings of its messages are most probably known: at least
-/// [`AROUND_EVENTS`] events before, or the beginning.
+/// Returns a time early enough to include most sends of the messages in flight at `moment`: at least [`AROUND_EVENTS`]
+/// events earlier, or the start of the run.
 pub(super) fn before(run: &Run, moment: Instant) -> Instant {
     let mut left = AROUND_EVENTS;
     let earlier = run.segments().iter().rev().skip_while(|segment| segment.stamp.last >= moment);

@@ -8,39 +8,39 @@ use crate::{Histogram, Metrics};
 
 const WIDTH: f64 = 440.0;
 const HEIGHT: f64 = 180.0;
-/// Room for the numbers on the left axis, and below the lower one.
+/// The margins around the plot area. The left and lower ones hold the axis labels.
 const LEFT: f64 = 48.0;
 const BELOW: f64 = 24.0;
 const ABOVE: f64 = 8.0;
 const RIGHT: f64 = 12.0;
 
-/// Faults that are marked in a chart, at most.
+/// Maximum number of faults that are marked in a chart.
 const MARKS_MAX: usize = 40;
 
 /// A line in a chart.
 pub(super) struct Line<'a> {
-    /// How it looks: a class of the style sheet.
+    /// Its CSS class.
     pub class: &'static str,
-    /// What it is, for the key.
+    /// Its name in the legend.
     pub name: &'a str,
-    /// A value a column; nothing is drawn where there is none.
+    /// One value for each column. Missing values are skipped.
     pub values: &'a [Option<f64>],
 }
 
-/// Lines over the time of a run, with marks where something went wrong.
+/// A line chart over a run's time, with marks at faults.
 pub(super) struct Chart<'a> {
     pub label: &'a str,
     pub metrics: &'a Metrics,
     pub lines: Vec<Line<'a>>,
-    /// The first line bounds an area, and the last the other side of it.
+    /// Whether to fill the area between the first and the last line.
     pub is_area: bool,
-    /// The least that the axis reaches to.
+    /// The minimum extent of the y-axis.
     pub top: f64,
     pub marks: &'a [f64],
 }
 
 impl Chart<'_> {
-    /// The chart and its key.
+    /// Renders the chart and its legend.
     pub fn draw(&self) -> String {
         let known = self.lines.iter().flat_map(|line| line.values.iter().flatten());
         let most = known.fold(self.top, |most, value| most.max(*value));
@@ -65,7 +65,7 @@ impl Chart<'_> {
         svg
     }
 
-    /// In the middle of its column, where it was counted; the last one may end late.
+    /// Places each value at the middle of its column, but no later than the end of the run.
     fn points(&self, axes: &Axes, line: &Line<'_>) -> Vec<String> {
         let (dt, to) = (self.metrics.dt, self.metrics.to);
         let known = line.values.iter().enumerate().filter_map(|(column, value)| Some((column, (*value)?)));
@@ -82,7 +82,7 @@ impl Chart<'_> {
     }
 }
 
-/// How long messages took: a bar for each span of time.
+/// Renders a latency histogram.
 pub(super) fn latencies(histogram: &Histogram) -> String {
     let (from, to) = (histogram.min, histogram.max);
     let tallest = histogram.buckets.iter().map(|bucket| bucket.2).max().unwrap_or(1) as f64;
@@ -114,7 +114,7 @@ pub(super) fn latencies(histogram: &Histogram) -> String {
     svg
 }
 
-/// The axes of a chart: from 0 to `right` and from 0 to a round number.
+/// The axes of a chart: x from 0 to `right`, and y from 0 to the round number `top`.
 struct Axes {
     right: f64,
     top: f64,
@@ -126,7 +126,7 @@ impl Axes {
         Self { right: if right > 0.0 { right } else { 1.0 }, top: (most / tick).ceil().max(1.0) * tick }
     }
 
-    /// The picture with lines across for round numbers.
+    /// Opens the SVG and draws the horizontal grid lines with their labels.
     fn frame(&self, label: &str) -> String {
         let mut svg = format!(r#"<svg viewBox="0 0 {WIDTH} {HEIGHT}" role="img" aria-label="{}">"#, xml(label));
         let step = tick(self.top);
@@ -140,7 +140,7 @@ impl Axes {
         svg
     }
 
-    /// The same, with round numbers along the lower axis.
+    /// Like `frame`, with labels on the x-axis too.
     fn begin(&self, label: &str, words: fn(f64) -> String) -> String {
         let mut svg = self.frame(label);
         let step = tick(self.right);
@@ -161,7 +161,7 @@ impl Axes {
     }
 }
 
-/// A round distance such that two to five of it make `most`.
+/// Returns a round tick interval that divides `most` into two to five parts.
 fn tick(most: f64) -> f64 {
     if most <= 0.0 || !most.is_finite() {
         return 1.0;

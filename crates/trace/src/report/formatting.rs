@@ -1,6 +1,6 @@
 //! Human-readable formatting of numbers.
 
-/// A count with its thousands set apart.
+/// Formats a count with thousands separators.
 pub(super) fn count(count: u64) -> String {
     let digits = count.to_string();
     let mut words = String::with_capacity(digits.len() * 4 / 3);
@@ -13,17 +13,17 @@ pub(super) fn count(count: u64) -> String {
     words
 }
 
-/// A time with three significant digits.
+/// Formats a time with three significant digits.
 pub(super) fn seconds(seconds: f64) -> String {
     scaled(seconds, "s", &[(1.0, ""), (1e-3, "m"), (1e-6, "µ"), (1e-9, "n")])
 }
 
-/// A number of bytes with three significant digits.
+/// Formats a size with three significant digits.
 pub(super) fn bytes(bytes: u64) -> String {
     if bytes < 1000 { format!("{bytes} B") } else { scaled(bytes as f64, "B", &LARGE) }
 }
 
-/// A number on an axis, short.
+/// Formats a short axis label.
 pub(super) fn short(number: f64) -> String {
     if number < 1000.0 { trimmed(number) } else { scaled(number, "", &LARGE) }
 }
@@ -38,7 +38,7 @@ fn scaled(number: f64, unit: &str, scales: &[(f64, &str)]) -> String {
     format!("{} {prefix}{unit}", trimmed(number / scale)).trim_end().into()
 }
 
-/// Three significant digits, without zeros that say nothing.
+/// Formats a number with three significant digits and no trailing zeros.
 fn trimmed(number: f64) -> String {
     let places = if number >= 100.0 {
         0

@@ -7,21 +7,21 @@ use std::fmt::Write;
 use super::formatting::count;
 use crate::Link;
 
-/// Peers up to which each is drawn; more are drawn as a density.
+/// Maximum number of peers that are drawn individually. More are drawn as a heat map.
 const PEERS_MAX: u64 = 200;
 
-/// Links that are drawn between single peers, at most: those with the most messages.
+/// Maximum number of links that are drawn individually. The busiest are kept.
 const LINKS_MAX: usize = 1_500;
 
-/// Cells along a side of a density.
+/// Number of cells along each side of the heat map.
 const CELLS: u64 = 64;
 
-/// Shades of links and cells.
+/// Number of opacity levels for links and cells.
 const SHADES: usize = 6;
 
 const SIDE: f64 = 400.0;
 
-/// The picture of these links with its caption; nothing when there are none.
+/// Renders the graph with its caption, or an empty string if there are no links.
 pub(super) fn draw(links: &[Link], peers: u64) -> String {
     let links: Vec<&Link> =
         links.iter().filter(|link| (1..=peers).contains(&link.from) && (1..=peers).contains(&link.to)).collect();
@@ -32,7 +32,7 @@ pub(super) fn draw(links: &[Link], peers: u64) -> String {
     format!("<figure><h2>Communication graph</h2>{svg}<figcaption>{caption}</figcaption></figure>")
 }
 
-/// All peers on a circle, in their order; the darker a link, the more messages (their square root).
+/// Draws the peers in order on a circle. A link's opacity grows with the square root of its message count.
 fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     let all = links.len();
     links.sort_by_key(|link| std::cmp::Reverse(link.messages()));
@@ -44,7 +44,7 @@ fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     let most = links.iter().map(|link| link.messages()).max().unwrap_or(1);
     let mut paths = vec![String::new(); SHADES];
     for link in &links {
-        // Bent a little to the right, so that the two directions are two lines.
+        // Links curve slightly to the right, so that the two directions do not overlap.
         let ((x, y), (to_x, to_y)) = (place(link.from), place(link.to));
         let (bend_x, bend_y) = ((x + to_x) * 0.42 - (to_y - y) * 0.06, (y + to_y) * 0.42 + (to_x - x) * 0.06);
         let path = &mut paths[shade(link.messages(), most)];
@@ -72,7 +72,7 @@ fn circle(mut links: Vec<&Link>, peers: u64) -> (String, String) {
     (svg + "</svg>", format!("{shown}{} links; opacity shows the number of messages", count(all as u64)))
 }
 
-/// Senders are rows, receivers columns; a cell holds neighboring peers.
+/// Draws a heat map with senders as rows and receivers as columns. Each cell covers a range of peer numbers.
 fn density(links: &[&Link], peers: u64) -> (String, String) {
     let cell = |peer: u64| (peer - 1) * CELLS / peers;
     let mut cells = BTreeMap::<(u64, u64), u64>::new();

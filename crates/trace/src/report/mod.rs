@@ -19,14 +19,13 @@ use crate::{Link, Meter, Metrics, Run, RunFile, State};
 pub use failure::Explanation;
 use formatting::{bytes, count, seconds};
 
-/// A fact of more letters gets a row of its own.
+/// A longer value gets its own row.
 const LONG: usize = 40;
 
-/// Columns of the plots.
+/// Number of time buckets in the plots.
 const COLUMNS: usize = 120;
 
-/// A self-contained page about this run, in HTML. The recorder writes one when the run ends; this makes one
-/// for a run that was interrupted.
+/// Renders a self-contained HTML report. The recorder writes one when a run ends, so this is for interrupted runs.
 #[must_use]
 pub fn report(run: &Run) -> String {
     let (mut walk, mut counted) = (Scan::new(run), Counted::default());
@@ -36,7 +35,7 @@ pub fn report(run: &Run) -> String {
     page(run.file(), &mut counted, &walk.notes, Some(run))
 }
 
-/// What a report is made from, counted as a run's events pass.
+/// The streaming aggregates from which a report is rendered.
 #[derive(Default)]
 pub(crate) struct Counted {
     pub(crate) tally: Tally,
@@ -61,7 +60,7 @@ impl Counted {
     }
 }
 
-/// The page about a run that ended as this file says; `run` has its events, for the diagrams of violations.
+/// Renders the report for a run with this outcome. `run` provides the events for the diagrams of violations.
 pub(crate) fn page(file: &RunFile, counted: &mut Counted, damage: &[String], run: Option<&Run>) -> String {
     let mut summary = counted.tally.summary();
     summary.notes.splice(0..0, damage.iter().cloned());
@@ -75,7 +74,7 @@ struct Page<'a> {
     summary: Summary,
     metrics: Metrics,
     links: Vec<Link>,
-    /// HTML.
+    /// The rendered HTML of the violations.
     violations: String,
 }
 
@@ -84,7 +83,7 @@ impl Display for Page<'_> {
         let title = if self.file.title.is_empty() { &self.file.experiment } else { &self.file.title };
         write!(f, "<!doctype html>\n<html lang=\"en\">\n<meta charset=\"utf-8\">\n")?;
         writeln!(f, "<meta name=\"viewport\" content=\"width=device-width, initial-scale=1\">")?;
-        // Nothing in here is a program, whatever a peer wrote into its messages.
+        // The policy forbids scripts, whatever a peer put in its messages.
         let policy = "default-src 'none'; style-src 'unsafe-inline'";
         writeln!(f, "<meta http-equiv=\"Content-Security-Policy\" content=\"{policy}\">")?;
         let style = concat!(include_str!("style.css"), include_str!("failure.css"));
@@ -123,7 +122,7 @@ impl Page<'_> {
         self.summary.notes.iter().try_for_each(|note| writeln!(f, "<p class=\"quiet\">{}</p>", xml(note)))
     }
 
-    /// Where it came from, and the commands that run it again.
+    /// Writes the run's parent, if it is a branch, and the commands that reproduce it.
     fn repeat(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
         if let Some(parent) = &self.file.parent {
             let at = seconds(parent.at_s);
@@ -278,12 +277,12 @@ fn who(peer: u64) -> String {
     if peer == 0 { "network".into() } else { format!("peer {peer}") }
 }
 
-/// Text that keeps its lines.
+/// Escapes text and preserves its line breaks.
 fn pre(text: &str) -> impl Display {
     fmt::from_fn(move |f| text.split('\n').try_for_each(|line| writeln!(f, "{}", xml(line.trim_end_matches('\r')))))
 }
 
-/// A bar for a share from 0 to 1, red over amber to green.
+/// Renders a progress bar for a fraction from 0 to 1, shaded from red through amber to green.
 fn bar(share: f64) -> String {
     let percent = share * 100.0;
     let color = if share < 0.5 {
@@ -294,7 +293,7 @@ fn bar(share: f64) -> String {
     format!("<span class=\"bar\"><i style=\"width:{percent:.1}%;background:{color}\"></i></span>")
 }
 
-/// A table of cells that are HTML already; nothing when it has no rows.
+/// Writes a table whose cells are already HTML, unless it has no rows.
 fn table<const N: usize>(
     f: &mut fmt::Formatter<'_>,
     title: &str,

@@ -5,10 +5,10 @@ use crate::export::xml;
 use crate::summary::Summary;
 use crate::{Metrics, RunFile, Series};
 
-/// Targets that are plotted, at most.
+/// Maximum number of targets that are plotted.
 const TARGETS_MAX: usize = 4;
 
-/// All plots, side by side.
+/// Renders all plots in a grid.
 pub(super) fn draw(file: &RunFile, summary: &Summary, metrics: &Metrics) -> String {
     let marks: Vec<f64> = summary.faults.iter().map(|fault| fault.at_s).collect();
     let plots = Plots { metrics, marks: &marks };
@@ -49,7 +49,7 @@ struct Plots<'a> {
 }
 
 impl<'a> Plots<'a> {
-    /// Some series in one chart; nothing when none of them ever says anything.
+    /// Plots several series in one chart, unless none of them has a positive value.
     fn lines(&self, title: &str, wanted: &[(&str, &'static str)], top: f64) -> Option<(String, String)> {
         let lines = wanted.iter().filter_map(|&(id, class)| {
             let series = self.series(id)?;
@@ -64,7 +64,7 @@ impl<'a> Plots<'a> {
         Some((title.into(), chart.draw()))
     }
 
-    /// A target: the least, the middle and the most of the peers.
+    /// Plots the minimum, median and maximum of a target over the peers.
     fn band(&self, name: &str) -> Option<(String, String)> {
         let title = format!("{name}: minimum, median and maximum over peers");
         let figures = [("max", "maximum", "edge"), ("median", "median", "done"), ("min", "minimum", "edge")];

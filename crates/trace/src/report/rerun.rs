@@ -6,20 +6,19 @@ use serde_json::Value;
 
 use crate::{Mode, RunFile, State};
 
-/// A command, and what it is for.
 pub(super) struct Command {
     pub line: String,
     pub purpose: &'static str,
 }
 
-/// How this run can be repeated, the most exact way first.
+/// Returns the commands that reproduce this run, the most exact first.
 pub(super) fn commands(file: &RunFile) -> Vec<Command> {
     let mut commands = Vec::new();
     if file.mode == Mode::Sim && file.state == State::Ended && file.digest.is_some() {
         let line = format!("rumormill replay {}", quoted(&file.name));
         commands.push(Command { line, purpose: "replays the recording and compares digests" });
     }
-    // A branch did not come from an experiment alone.
+    // A branch cannot be reproduced from its experiment alone.
     if matches!(file.mode, Mode::Sim | Mode::Processes) && file.parent.is_none() && !file.experiment.is_empty() {
         commands.push(Command { line: run(file), purpose: "runs the experiment again" });
     }
@@ -45,7 +44,7 @@ fn run(file: &RunFile) -> String {
     line
 }
 
-/// A word that a shell leaves as it is.
+/// Quotes a word for the shell, if necessary.
 fn quoted(word: &str) -> String {
     let is_plain = |c: char| c.is_ascii_alphanumeric() || "-_./=:,+@%".contains(c);
     if !word.is_empty() && word.chars().all(is_plain) {

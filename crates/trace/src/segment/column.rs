@@ -7,24 +7,24 @@ use super::decode;
 use super::pages::{Encoding, Page, Pages};
 use super::thrift::Thrift;
 
-/// A column that is read from its first row on, a page at a time.
+/// A sequential reader of a column, which decodes one page at a time.
 pub(super) struct Column<V> {
     pages: Pages,
-    /// For a column whose values may be missing, one for each row of the page: 1 where there is a value.
+    /// The definition levels of an optional column: for each row of the page, 1 if it has a value.
     levels: Option<Vec<u32>>,
-    /// Rows of the page, and how many of them are read.
+    /// The number of rows in the current page.
     rows: usize,
     next_row: usize,
     next_value: usize,
     values: V,
 }
 
-/// The values of a page.
+/// The decoded values of a page.
 pub(super) trait Values: Default {
-    /// Takes a dictionary of `count` values.
+    /// Loads a dictionary of `count` values.
     fn set_dictionary(&mut self, bytes: Vec<u8>, count: usize) -> Option<()>;
 
-    /// Takes the page's `count` values, which begin at `start`, in place of those of the page before.
+    /// Replaces the current page's values with the `count` values that begin at `start`.
     fn set_page(&mut self, bytes: Vec<u8>, start: usize, count: usize, encoding: Encoding) -> Option<()>;
 }
 
@@ -40,7 +40,7 @@ impl<V: Values> Column<V> {
         })
     }
 
-    /// Goes to the next row; gives the place of its value in the page, when it has one.
+    /// Advances to the next row, and returns the index of its value in the page unless it is null.
     fn advance(&mut self) -> Result<Option<usize>, String> {
         while self.next_row == self.rows {
             let page = self.pages.next()?.ok_or("a column is shorter than the others")?;
@@ -56,11 +56,10 @@ impl<V: Values> Column<V> {
         Ok(Some(self.next_value - 1))
     }
 
-    /// Passes over so many rows.
     pub(super) fn skip(&mut self, mut rows: usize) -> Result<(), String> {
         while rows > 0 {
             if self.next_row == self.rows {
-                // A page that is passed over as a whole need not be unpacked.
+                // Pages that are skipped entirely need not be decompressed.
                 rows -= self.pages.skip(rows)?;
                 if rows == 0 {
                     break;
@@ -100,7 +99,7 @@ impl<V: Values> Column<V> {
     }
 }
 
-/// Numbers of 64 bits.
+/// The values of a 64-bit integer column.
 #[derive(Default)]
 pub(super) struct Numbers {
     values: Vec<u64>,
@@ -132,13 +131,13 @@ impl Values for Numbers {
 }
 
 impl Column<Numbers> {
-    /// The next row's number, when it has one.
+    /// Returns the next row's number, or `None` if it is null.
     pub(super) fn number(&mut self) -> Result<Option<u64>, String> {
         Ok(self.advance()?.map(|place| self.values.values[place]))
     }
 }
 
-/// Texts, where they lie in the page or in the dictionary.
+/// The values of a byte array column, as ranges in the page or the dictionary.
 #[derive(Default)]
 pub(super) struct Texts {
     bytes: Vec<u8>,
@@ -146,14 +145,14 @@ pub(super) struct Texts {
     dictionary: Vec<u8>,
     dictionary_places: Vec<(u32, u32)>,
     is_in_dictionary: bool,
-    /// For a page that uses the dictionary: which of its texts each value is.
+    /// The dictionary index of each value, if the page is dictionary-encoded.
     indices: Vec<u32>,
-    /// What the texts of the dictionary were found to mean, [`UNKNOWN`] where nobody asked, and in which epoch.
+    /// The cached code of each dictionary entry, or [`UNKNOWN`]. The cache is valid for `epoch`.
     codes: Vec<u32>,
     epoch: u64,
 }
 
-/// No code.
+/// Marks a code that has not been computed yet.
 const UNKNOWN: u32 = u32::MAX;
 
 impl Values for Texts {
@@ -196,18 +195,18 @@ impl Texts {
 }
 
 impl Column<Texts> {
-    /// The next row's text; empty when it has none.
+    /// Returns the next row's text, which is empty if it is null.
     pub(super) fn text(&mut self) -> Result<&str, String> {
         let Some(place) = self.advance()? else { return Ok("") };
         self.values.text(place)
     }
 
-    /// The next row's bytes; empty when it has none.
+    /// Returns the next row's bytes, which are empty if it is null.
     pub(super) fn bytes(&mut self) -> Result<&[u8], String> {
         Ok(self.advance()?.map_or(&[], |place| self.values.bytes(place)))
     }
 
-    /// What the next row's text means to `mean`, which is asked once for each text of a dictionary and epoch.
+    /// Maps the next row's text to a code with `mean`, which is called once for each dictionary entry and epoch.
     pub(super) fn code(
         &mut self,
         epoch: u64,
@@ -231,7 +230,7 @@ impl Column<Texts> {
     }
 }
 
-/// Places in a dictionary: the number of bits that each takes, and then they.
+/// Decodes dictionary indices: one byte with their bit width, then the hybrid-encoded values.
 fn indices(reader: &mut Thrift<'_>, count: usize) -> Option<Vec<u32>> {
     let mut indices = Vec::with_capacity(count);
     if count > 0 {

@@ -4,7 +4,7 @@
 
 use super::thrift::Thrift;
 
-/// Numbers of 64 bits, one after the other.
+/// Decodes 64-bit integers in the `PLAIN` encoding.
 pub(super) fn plain(reader: &mut Thrift<'_>, count: usize, values: &mut Vec<u64>) -> Option<()> {
     let bytes = reader.take(count.checked_mul(8)?)?;
     let (numbers, _) = bytes.as_chunks::<8>();
@@ -12,7 +12,7 @@ pub(super) fn plain(reader: &mut Thrift<'_>, count: usize, values: &mut Vec<u64>
     Some(())
 }
 
-/// Texts, each behind its length: gives where they lie in `bytes`.
+/// Decodes length-prefixed strings in the `PLAIN` encoding, as ranges in `bytes`.
 pub(super) fn plain_texts(bytes: &[u8], start: usize, count: usize, places: &mut Vec<(u32, u32)>) -> Option<()> {
     let mut reader = Thrift(bytes.get(start..)?);
     for _ in 0..count {
@@ -24,7 +24,7 @@ pub(super) fn plain_texts(bytes: &[u8], start: usize, count: usize, places: &mut
     Some(())
 }
 
-/// Small numbers of `width` bits: runs of equal ones, and groups of eight packed ones.
+/// Decodes `width`-bit integers in the hybrid of run-length encoding and bit packing.
 pub(super) fn hybrid(reader: &mut Thrift<'_>, width: u32, count: usize, values: &mut Vec<u32>) -> Option<()> {
     let end = values.len() + count;
     while values.len() < end {
@@ -44,14 +44,14 @@ pub(super) fn hybrid(reader: &mut Thrift<'_>, width: u32, count: usize, values: 
     Some(())
 }
 
-/// Numbers of 64 bits by their differences, packed in blocks.
+/// Decodes 64-bit integers in the `DELTA_BINARY_PACKED` encoding.
 pub(super) fn delta(reader: &mut Thrift<'_>, count: usize, values: &mut Vec<u64>) -> Option<()> {
     let block = usize::try_from(reader.varint()?).ok()?;
     let parts = usize::try_from(reader.varint()?).ok()?;
     let total = usize::try_from(reader.varint()?).ok()?;
     let mut value = reader.signed()? as u64;
     let per_part = block.checked_div(parts)?;
-    // The format asks for multiples of 32, so that each part ends at a byte.
+    // The format requires a multiple of 32 values in each miniblock, so that it ends at a byte boundary.
     if total != count || per_part == 0 || !per_part.is_multiple_of(32) || per_part * parts != block {
         return None;
     }
@@ -80,12 +80,12 @@ pub(super) fn delta(reader: &mut Thrift<'_>, count: usize, values: &mut Vec<u64>
     Some(())
 }
 
-/// Numbers of `width` bits, at most 64, packed from the least bit on; zeros for ever when the bytes end.
+/// Unpacks integers of up to 64 bits, least significant bit first. Yields zeros indefinitely after the input ends.
 struct Bits<'a> {
     bytes: &'a [u8],
     width: u32,
     mask: u128,
-    /// The bit at which the next number begins.
+    /// The bit offset of the next integer.
     next: usize,
 }
 
@@ -101,7 +101,7 @@ impl Iterator for Bits<'_> {
     #[inline]
     fn next(&mut self) -> Option<u64> {
         let rest = self.bytes.get(self.next / 8..).unwrap_or_default();
-        // 64 bits that begin within a byte reach into nine.
+        // An unaligned 64-bit value spans nine bytes.
         let window = match rest.first_chunk::<16>() {
             Some(window) => *window,
             None => {
@@ -121,7 +121,7 @@ mod tests {
     use super::*;
     use proptest::prelude::*;
 
-    /// Examples worked through in the format's own documentation.
+    /// The examples come from Parquet's documentation.
     #[test]
     fn the_documents_examples_decode() {
         let mut values = Vec::new();
@@ -131,11 +131,11 @@ mod tests {
         hybrid(&mut Thrift(&[0x0a, 0x07]), 3, 4, &mut values).unwrap();
         assert_eq!(values, [7, 7, 7, 7], "a run of five, of which four are wanted");
 
-        // 1, 2, 3, 4, 5: first 1, then differences of at least 1, in no bits at all.
+        // 1, 2, 3, 4, 5: the first value is 1, the minimum delta is 1, and the bit width is 0.
         let mut values = Vec::new();
         delta(&mut Thrift(&[0x80, 0x01, 0x04, 0x05, 0x02, 0x02, 0, 0, 0, 0]), 5, &mut values).unwrap();
         assert_eq!(values, [1, 2, 3, 4, 5]);
-        // 7, 5, 3, 1, 2, 3, 4, 5: differences of at least -2, in two bits.
+        // 7, 5, 3, 1, 2, 3, 4, 5: the minimum delta is -2, and the bit width is 2.
         let bytes = [0x80, 0x01, 0x04, 0x08, 0x0e, 0x03, 2, 0, 0, 0, 0b1100_0000, 0b0011_1111, 0, 0, 0, 0, 0, 0];
         let mut values = Vec::new();
         delta(&mut Thrift(&bytes), 8, &mut values).unwrap();

@@ -1,6 +1,6 @@
 //! Writes a dictionary-encoded column from indices that are already known.
 //!
-//! Parquet's own writer hashes and compares every value again, which took most of a recording's time.
+//! Parquet's own writer hashes and compares every value again, which would take most of a recording's time.
 
 use std::sync::Arc;
 
@@ -13,7 +13,7 @@ use parquet::file::metadata::ColumnChunkMetaData;
 use parquet::file::writer::{SerializedPageWriter, TrackedWrite};
 use parquet::schema::types::ColumnDescPtr;
 
-/// The rows of a page: few enough that reading one event is quick.
+/// Number of rows in a page, small enough that reading a single event is fast.
 const PAGE_ROWS: usize = 20_000;
 
 /// A larger dictionary is left to Parquet's writer, which falls back to plain values.
@@ -33,7 +33,7 @@ impl Dictionary {
         self.add(text.as_bytes())
     }
 
-    /// The same for a value of fixed length.
+    /// Like `add_text`, for a value of fixed length.
     pub(super) fn add(&mut self, bytes: &[u8]) -> Option<u16> {
         self.plain.extend(bytes);
         self.len = self.len.checked_add(1).filter(|_| self.plain.len() <= BYTES_MAX)?;
@@ -82,7 +82,7 @@ impl Dictionary {
     }
 }
 
-/// One bit-packed run of Parquet's hybrid encoding, 8 or 16 bits wide, so that packing is copying.
+/// Encodes indices as one bit-packed run of Parquet's hybrid encoding. The width is 8 or 16 bits, so packing is a copy.
 fn pack(indices: &[u16]) -> Vec<u8> {
     let width = if indices.iter().fold(0, |bits, index| bits | index) < 256 { 1 } else { 2 };
     let groups = indices.len().div_ceil(8);

@@ -10,13 +10,13 @@ use super::read::Places;
 use super::{COLUMNS, Need};
 use crate::batch::{Batch, Names, Row};
 
-/// Events that are decoded at once.
+/// Maximum number of events that are decoded at once.
 const STEP: usize = 4096;
 
-/// Bytes of names and texts that are decoded at once.
+/// Decoding of a batch stops once its names and texts reach this size.
 const TEXT_BYTES_STEP: usize = 1 << 20;
 
-/// A row group of a file: the columns of some of its rows, `None` where nobody needs them.
+/// A reader of a row group. Columns that are not needed are `None`.
 pub(super) struct Group {
     rows_left: usize,
     id: Option<Column<Numbers>>,
@@ -64,7 +64,7 @@ impl Group {
         })
     }
 
-    /// Passes over so many rows, or those that are left; says how many.
+    /// Skips up to `rows` rows, and returns how many were skipped.
     pub(super) fn skip(&mut self, rows: usize) -> Result<usize, String> {
         fn skip<V: Values>(column: &mut Option<Column<V>>, rows: usize) -> Result<(), String> {
             column.as_mut().map_or(Ok(()), |column| column.skip(rows))
@@ -83,7 +83,7 @@ impl Group {
         Ok(rows)
     }
 
-    /// How many rows come before this moment, of those that are left; reads them.
+    /// Counts the remaining rows whose time is before `moment`.
     pub(super) fn rows_before(mut self, moment: Instant) -> Result<usize, String> {
         let mut rows = 0;
         while rows < self.rows_left && number(&mut self.time)?.unwrap_or(0) < moment.as_nanos() {
@@ -92,11 +92,11 @@ impl Group {
         Ok(rows)
     }
 
-    /// Puts the next rows, no more than so many, behind those in the batch; says how many.
+    /// Appends up to `rows_max` rows to the batch, and returns their number.
     pub(super) fn read(&mut self, batch: &mut Batch, rows_max: usize) -> Result<usize, String> {
         let rows_max = rows_max.min(self.rows_left).min(STEP);
         let mut count = 0;
-        // Few rows may hold much text.
+        // Even a few rows can hold a lot of text.
         while count < rows_max && batch.text_bytes() < TEXT_BYTES_STEP {
             let row = self.row(batch)?;
             batch.rows.push(row);
@@ -126,19 +126,18 @@ impl Group {
     }
 }
 
-/// The next row's number, when it has one and somebody needs it.
+/// Returns the next row's number, or `None` if it is null or the column is not needed.
 fn number(column: &mut Option<Column<Numbers>>) -> Result<Option<u64>, String> {
     column.as_mut().map_or(Ok(None), Column::number)
 }
 
-/// The number in the batch of the next row's name.
+/// Interns the next row's name in the batch, and returns its number.
 fn name(column: &mut Option<Column<Texts>>, batch: &mut Batch) -> Result<u32, String> {
     let Some(column) = column else { return Ok(Names::NONE) };
     let epoch = batch.names.epoch();
     column.code(epoch, |name| Ok(batch.names.number_of(name)))
 }
 
-/// The next row's kind.
 fn kind(column: &mut Column<Texts>) -> Result<Kind, String> {
     let place = column.code(0, |name| {
         let place = Kind::ALL.iter().position(|kind| kind.name() == name);
@@ -147,7 +146,7 @@ fn kind(column: &mut Column<Texts>) -> Result<Kind, String> {
     Ok(Kind::ALL[place as usize])
 }
 
-/// Enough of a text to recognize it.
+/// Truncates a text for an error message.
 fn cut(text: &str) -> &str {
     &text[..text.floor_char_boundary(40)]
 }

@@ -18,24 +18,23 @@ pub use read::ReadError;
 pub(crate) use read::{SegmentInfo, SegmentReader};
 pub(crate) use write::write_segment;
 
-/// Events of a segment, at most.
+/// Maximum number of events in a segment.
 pub(crate) const EVENTS_MAX: usize = 200_000;
 
-/// Bytes of names and texts after which a segment is closed.
+/// A segment is closed once its names and texts reach this size.
 pub(crate) const TEXT_BYTES_MAX: usize = 32 << 20;
 
-/// The name of the segment of this number.
 pub(crate) fn file_name(number: u32) -> String {
     format!("events-{number:05}.parquet")
 }
 
-/// The number of the segment of this file name.
+/// Parses the segment number in a file name.
 pub(crate) fn number(file_name: &str) -> Option<u32> {
     let digits = file_name.strip_prefix("events-")?.strip_suffix(".parquet")?;
     (digits.len() >= 5 && digits.bytes().all(|digit| digit.is_ascii_digit())).then(|| digits.parse().ok())?
 }
 
-/// A column: its name, how it is stored, and whether it may be empty.
+/// A column of the schema.
 struct Column {
     name: &'static str,
     shape: Shape,
@@ -44,13 +43,13 @@ struct Column {
 
 #[derive(Clone, Copy, PartialEq)]
 enum Shape {
-    /// 64 bits, no sign: ids, whose high bits hold the peer.
+    /// An unsigned 64-bit id, whose high bits hold the peer.
     Id,
-    /// 64 bits with a sign, so that differences in a query may be negative.
+    /// A signed 64-bit integer, so that differences in a query can be negative.
     Number,
-    /// UTF-8.
+    /// A UTF-8 string.
     Text,
-    /// Any bytes.
+    /// Arbitrary bytes.
     Bytes,
 }
 
@@ -58,7 +57,7 @@ const fn column(name: &'static str, shape: Shape, optional: bool) -> Column {
     Column { name, shape, optional }
 }
 
-/// The columns that every file has, in the order in which they stand in it.
+/// The columns of every segment, in file order.
 const COLUMNS: [Column; 12] = [
     column("id", Shape::Id, false),
     column("time_ns", Shape::Number, false),
@@ -74,43 +73,39 @@ const COLUMNS: [Column; 12] = [
     column("text", Shape::Text, false),
 ];
 
-/// The last column of runs whose peers keep the first bytes of what they send: real ones.
+/// An additional last column in runs of real peers, which record the first bytes of each sent message.
 const BODY: Column = column("body", Shape::Bytes, true);
 
-/// Which columns somebody needs; what is in the others stays empty.
+/// A projection: the set of columns to read. The fields for the others keep their defaults.
 #[derive(Clone, Copy, Debug)]
 pub(crate) struct Need(u16);
 
 impl Need {
-    /// All of them.
     pub(crate) const ALL: Self = Self(u16::MAX);
-    /// When.
     pub(crate) const TIMES: Self = Self(1 << 1);
-    /// Which.
     pub(crate) const IDS: Self = Self(1);
-    /// What happened when, and why: id, time, cause.
+    /// Id, time and cause.
     pub(crate) const CAUSES: Self = Self(1 << 0 | 1 << 1 | 1 << 6);
-    /// Messages and their two ends: id, time, kind, other, cause.
+    /// `CAUSES`, kind and other peer.
     pub(crate) const MESSAGES: Self = Self(Self::CAUSES.0 | 1 << 4 | 1 << 5);
-    /// The same with what they are called and how long they are.
+    /// `MESSAGES`, name and size.
     pub(crate) const NAMED: Self = Self(Self::MESSAGES.0 | 1 << 7 | 1 << 10);
-    /// The same with what they say.
+    /// `NAMED` and text.
     pub(crate) const TEXTS: Self = Self(Self::NAMED.0 | 1 << 11);
-    /// What happened when and why, its name and its value.
+    /// `CAUSES`, kind, name and value.
     pub(crate) const OPERATIONS: Self = Self(Self::CAUSES.0 | 1 << 4 | 1 << 7 | 1 << 8);
-    /// What happened when, in which community, and what it is called.
+    /// `CAUSES`, community, kind and name.
     pub(crate) const STATES: Self = Self(Self::CAUSES.0 | 1 << 3 | 1 << 4 | 1 << 7);
 
-    /// Whether the column at this place in [`COLUMNS`] is among them.
+    /// Whether the set includes the column at this index in [`COLUMNS`].
     const fn has(self, place: usize) -> bool {
         self.0 >> place & 1 == 1
     }
 }
 
-/// The schema that is written.
 static SCHEMA: LazyLock<TypePtr> = LazyLock::new(|| schema(COLUMNS.iter()));
 
-/// The schema of runs whose peers keep bodies.
+/// The schema of runs that record message bodies.
 static SCHEMA_WITH_BODY: LazyLock<TypePtr> = LazyLock::new(|| schema(COLUMNS.iter().chain([&BODY])));
 
 fn schema(columns: impl Iterator<Item = &'static Column>) -> TypePtr {

@@ -7,22 +7,22 @@ use zstd::bulk::Decompressor;
 
 use super::thrift::Thrift;
 
-/// Bytes of a page, unpacked: a page is closed at 1 MiB, and one more batch of values may follow.
+/// Maximum uncompressed size of a page. The writer closes a page at 1 MiB, but may overshoot by one batch of values.
 const BYTES_MAX: usize = 4 << 20;
 
-/// Values of a page; ours have 20,000. Equal ones take next to no bytes in the file, but do in memory.
+/// Maximum number of values in a page; Rumormill writes 20,000. Repeated values are tiny in the file but not in memory.
 const VALUES_MAX: usize = 1 << 18;
 
-/// A page, unpacked.
+/// A decompressed page.
 pub(super) struct Page {
     pub(super) is_dictionary: bool,
-    /// Values in it, those that are not there included.
+    /// The number of values, including nulls.
     pub(super) count: usize,
     pub(super) encoding: Encoding,
     pub(super) bytes: Vec<u8>,
 }
 
-/// How values are written: the ways that Rumormill uses, by their numbers in the format.
+/// The Parquet encodings that Rumormill writes.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(super) enum Encoding {
     Plain,
@@ -30,13 +30,13 @@ pub(super) enum Encoding {
     Delta,
 }
 
-/// The pages of a column that are still to come.
+/// The remaining pages of a column.
 pub(super) struct Pages {
     rest: Bytes,
     unpacker: Option<Decompressor<'static>>,
 }
 
-/// What a page's header says.
+/// A page header.
 struct Header {
     is_dictionary: bool,
     unpacked: usize,
@@ -60,8 +60,7 @@ impl Pages {
         Ok(Self { rest: file.slice(start..end), unpacker })
     }
 
-    /// Passes over pages of values as long as they have no more than `rows` rows together; says how many
-    /// these had. Stops before a dictionary.
+    /// Skips whole data pages of up to `rows` rows in total, and returns their row count. Stops at a dictionary page.
     pub(super) fn skip(&mut self, rows: usize) -> Result<usize, String> {
         let mut skipped = 0;
         while !self.rest.is_empty() {
@@ -75,7 +74,7 @@ impl Pages {
         Ok(skipped)
     }
 
-    /// The next page's header and how long that is.
+    /// Returns the next page's header and the header's length.
     fn peek(&self) -> Result<(Header, usize), String> {
         let mut reader = Thrift(&self.rest);
         let header = Header::read(&mut reader)?;
@@ -108,7 +107,7 @@ impl Pages {
 }
 
 impl Header {
-    /// Reads Parquet's `PageHeader`. The numbers are those of its fields and enums.
+    /// Reads Parquet's `PageHeader`. The numbers below are its field ids and enum values.
     fn read(reader: &mut Thrift<'_>) -> Result<Self, String> {
         let page = reader.read().ok_or("a page header is damaged")?;
         let size =
@@ -146,7 +145,7 @@ impl Header {
 mod tests {
     use super::*;
 
-    /// A header: kind of page, sizes, the field for details, number of values, encoding.
+    /// Encodes a page header. `field` is the id of the nested header that holds `count` and `encoding`.
     fn header(kind: u8, unpacked: u64, packed: u64, field: u8, count: u64, encoding: u8) -> Vec<u8> {
         let varint = |value: u64| {
             let (mut value, mut bytes) = (value << 1, Vec::new());

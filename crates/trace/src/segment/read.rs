@@ -20,42 +20,42 @@ use super::{BODY, COLUMNS, Column, Need, Shape};
 use crate::batch::Batch;
 use crate::disk::read_bounded;
 
-/// The largest segment that is read, in bytes: what its events may weigh unpacked, twice.
+/// Maximum size of a segment file: twice the maximum uncompressed size of its events.
 const FILE_BYTES_MAX: u64 = 128 << 20;
 
-/// The largest footer that is read, in bytes; ours takes 3 KiB.
+/// Maximum size of a footer. Rumormill's own take 3 KiB.
 const FOOTER_BYTES_MAX: u64 = 64 << 10;
 
-/// The end of a file: the footer's length, and what says that it is Parquet.
+/// The size of a file's trailer: the footer's length and Parquet's magic number.
 const TAIL_BYTES: u64 = 8;
 
-/// Rows of a file, at most.
+/// Maximum number of rows in a row group.
 const ROWS_MAX: i64 = 16 << 20;
 
-/// Why a segment cannot be read, or not to its end.
+/// An error in reading a segment.
 #[derive(Debug, thiserror::Error)]
 #[error("{}: {why}", path.display())]
 #[non_exhaustive]
 pub struct ReadError {
     /// The file.
     pub path: PathBuf,
-    /// What is wrong with it.
+    /// A description of the error.
     pub why: String,
 }
 
 /// The metadata in a segment's footer.
 #[derive(Clone, Copy, Debug, PartialEq)]
 pub(crate) struct SegmentInfo {
-    /// Time of its first event.
+    /// The time of the first event.
     pub(crate) first: Instant,
-    /// Time of its last event.
+    /// The time of the last event.
     pub(crate) last: Instant,
-    /// Its events.
+    /// The number of events.
     pub(crate) events: u64,
 }
 
 impl SegmentInfo {
-    /// The stamp of the segment at this path, from its footer alone.
+    /// Reads only the footer of the segment at `path`.
     pub(crate) fn read(path: &Path) -> Result<Self, ReadError> {
         let file = File::open(path).map_err(|cause| cause.to_string());
         let stamp = file.and_then(|file| Ok(Self::of(&Footer::new(file)?)));
@@ -64,7 +64,7 @@ impl SegmentInfo {
 
     fn of<R: ChunkReader + 'static>(footer: &Footer<R>) -> Self {
         let groups = footer.file.metadata().row_groups();
-        // What is not told may be anything.
+        // Without statistics, a row group may span any time.
         let span = groups.iter().map(|group| match group.column(footer.places.all[1]).statistics() {
             Some(Statistics::Int64(times)) => (
                 times.min_opt().map_or(0, |&time| time.max(0) as u64),
@@ -97,12 +97,12 @@ impl SegmentReader {
         reader.map_err(|why| ReadError { path: path.into(), why })
     }
 
-    /// A reader of a segment with these bytes, or what is wrong with them.
+    /// Creates a reader of a segment that is in memory.
     pub(crate) fn new(bytes: Bytes, need: Need) -> Result<Self, String> {
         Ok(Self { footer: Footer::new(bytes.clone())?, bytes, need, next_group: 0, group: None })
     }
 
-    /// How many events there are before this moment.
+    /// Returns the number of events before `moment`.
     pub(crate) fn rows_before(&self, moment: Instant) -> Result<u64, String> {
         let mut rows = 0;
         for metadata in self.footer.file.metadata().row_groups() {
@@ -119,7 +119,7 @@ impl SegmentReader {
         Group::open(&self.bytes, metadata, &self.footer.places, need)
     }
 
-    /// Passes over the next `rows` events.
+    /// Skips the next `rows` events.
     pub(crate) fn skip(&mut self, rows: u64) -> Result<(), String> {
         let mut left = usize::try_from(rows).map_err(|_| "the segment has too many events")?;
         while left > 0 {
@@ -138,13 +138,13 @@ impl SegmentReader {
         Ok(())
     }
 
-    /// Puts the next events into the batch, in place of what is there; none when there are no more. It must
-    /// be the same batch each time, as it knows the names.
+    /// Replaces the batch's events with the next ones, or with none at the end. Each call must get the same batch,
+    /// because the reader caches the numbers of its interned names.
     pub(crate) fn read(&mut self, batch: &mut Batch) -> Result<(), String> {
         self.read_some(batch, usize::MAX)
     }
 
-    /// The same, with no more than so many events.
+    /// Like `read`, for at most `events_max` events.
     pub(crate) fn read_some(&mut self, batch: &mut Batch, events_max: usize) -> Result<(), String> {
         batch.clear_for_more();
         while batch.is_empty() {
@@ -161,13 +161,13 @@ impl SegmentReader {
     }
 }
 
-/// The end of a file, where its contents are listed, and where each of our columns stands in it.
+/// A file's parsed footer, with the indices of the trace's columns.
 struct Footer<R: ChunkReader> {
     file: SerializedFileReader<R>,
     places: Places,
 }
 
-/// Where each of our columns stands in a file.
+/// The index of each of the trace's columns in a file.
 pub(super) struct Places {
     pub(super) all: [usize; COLUMNS.len()],
     pub(super) body: Option<usize>,
@@ -193,7 +193,7 @@ impl<R: ChunkReader + 'static> Footer<R> {
     }
 }
 
-/// Finds our columns; there may be others, in any order.
+/// Finds the trace's columns. The file may have them in any order, and others too.
 fn places<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<Places, String> {
     let schema = file.metadata().file_metadata().schema_descr();
     let place = |Column { name, shape, .. }: &Column| {
@@ -226,7 +226,7 @@ fn is_valid(group: &RowGroupMetaData, places: &Places) -> bool {
         })
 }
 
-/// What the library says, without the prefix that says that it is the library.
+/// Returns the Parquet library's error message without its prefix.
 fn plain(error: ParquetError) -> String {
     match error {
         ParquetError::General(why) | ParquetError::EOF(why) => why,

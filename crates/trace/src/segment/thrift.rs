@@ -1,15 +1,15 @@
 //! The subset of Thrift's compact protocol that Parquet page headers need.
 
-/// Structs within structs; a page header has three.
+/// Maximum nesting depth. A page header has three levels.
 const DEPTH_MAX: u32 = 8;
 
-/// Fields of a struct whose numbers are kept.
+/// Only fields with ids below this are kept.
 pub(super) const FIELDS: usize = 9;
 
-/// A reader of Thrift's compact protocol; `None` where the bytes are none.
+/// A reader of Thrift's compact protocol. Its methods return `None` on malformed input.
 pub(super) struct Thrift<'a>(pub(super) &'a [u8]);
 
-/// A struct: its fields by number, as far as they are integers, and the structs in it.
+/// A struct's integer fields by id, and the id and integer fields of its last nested struct.
 #[derive(Default)]
 pub(super) struct Struct {
     pub(super) ints: [Option<i64>; FIELDS],
@@ -17,7 +17,6 @@ pub(super) struct Struct {
 }
 
 impl Thrift<'_> {
-    /// A struct, with the integers of the last struct that it holds.
     pub(super) fn read(&mut self) -> Option<Struct> {
         let (mut whole, mut field) = (Struct::default(), 0);
         while let Some(kind) = self.field(&mut field)? {
@@ -42,7 +41,7 @@ impl Thrift<'_> {
         Some(ints)
     }
 
-    /// The next field's kind, its number put into `field`; inner `None` at the end of the struct.
+    /// Reads a field header, updates the id in `field`, and returns the type, or `Some(None)` at the struct's end.
     fn field(&mut self, field: &mut i64) -> Option<Option<Kind>> {
         let head = self.byte()?;
         if head == 0 {
@@ -81,14 +80,14 @@ impl Thrift<'_> {
         let count = if head >> 4 == 15 { self.varint()? } else { u64::from(head >> 4) };
         let kind = Kind::of(head & 0x0f)?;
         for _ in 0..count {
-            // In a list, unlike in a field, a flag takes a byte; so every element takes one, and the loop ends.
+            // In a list, unlike in a field, a boolean takes a byte. So every element consumes input, and the loop ends.
             if kind == Kind::Flag { self.take(1).map(drop)? } else { self.skip(kind, depth)? }
         }
         Some(())
     }
 }
 
-/// Integers as Parquet's pages have them too.
+/// Primitives that Parquet's page encodings use too.
 impl<'a> Thrift<'a> {
     pub(super) fn byte(&mut self) -> Option<u8> {
         let (&first, rest) = self.0.split_first()?;

@@ -18,7 +18,7 @@ use super::dictionary::Dictionary;
 use super::{SCHEMA, SCHEMA_WITH_BODY};
 use crate::batch::{Batch, Row};
 
-/// Values handed to a column at once: more than the cost of a call, less than a cache.
+/// Number of values written to a column at once: enough to amortize the call, and few enough to stay in the cache.
 const STEP: usize = 4096;
 
 /// The number of values between checks of a page's size. With strings of 8 KiB, a page overshoots by 2 MiB.
@@ -32,10 +32,10 @@ static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
         .set_created_by(concat!("rumormill ", env!("CARGO_PKG_VERSION")).into())
         .set_compression(Compression::ZSTD(ZstdLevel::default()))
         .set_write_batch_size(SIZE_CHECK_INTERVAL)
-        // A scan by time can skip segments; within one, pages are small enough.
+        // Chunk statistics let a scan by time skip segments. Pages are small enough to need none.
         .set_statistics_enabled(EnabledStatistics::Chunk)
         .set_offset_index_disabled(true);
-    // Numbers that hardly repeat: differences are small where values are large.
+    // These values rarely repeat, but their deltas are small.
     for name in ["id", "time_ns", "peer", "other", "cause"] {
         let column = ColumnPath::from(name);
         properties = properties
@@ -45,13 +45,13 @@ static PROPERTIES: LazyLock<WriterPropertiesPtr> = LazyLock::new(|| {
     for name in ["text", "body"] {
         properties = properties.set_column_statistics_enabled(name.into(), EnabledStatistics::None);
     }
-    // Hardly any two are alike.
+    // Bodies rarely repeat.
     properties = properties.set_column_dictionary_enabled("body".into(), false);
     Arc::new(properties.build())
 });
 
-/// Writes the batch as the file at `path`: complete or not at all. `with_bodies` adds a column for bodies even
-/// when there are none, as other tools want the same columns in all files of a run.
+/// Atomically writes the batch to `path`. `with_bodies` adds the body column even if it is empty, because other tools
+/// expect the same columns in all files of a run.
 pub(crate) fn write_segment(path: &Path, batch: &Batch, with_bodies: bool) -> io::Result<()> {
     let with_bodies = with_bodies || !batch.bodies.is_empty();
     rumormill_fs::replace_with(path, rumormill_fs::Access::Default, |file| {
@@ -75,7 +75,7 @@ fn write_columns(
     let names: Vec<&str> = batch.names.all().iter().map(|name| &**name).collect();
     let mut columns = Columns { group, rows: &batch.rows };
     columns.numbers(|row| row.id.0)?;
-    // Beyond 292 years the sign would turn; nobody can tell the difference.
+    // Times beyond 292 years would overflow the signed column, so they are clamped.
     columns.numbers(|row| row.time.as_nanos().min(i64::MAX as u64))?;
     columns.numbers(|row| row.peer.0)?;
     columns.names("community", &names, |row| row.community)?;
@@ -96,7 +96,7 @@ fn write_columns(
     Ok(())
 }
 
-/// Writes one column of the rows after the other.
+/// Writes the rows column by column.
 struct Columns<'a, 'g, 'f> {
     group: SerializedRowGroupWriter<'g, &'f mut File>,
     rows: &'a [Row],
@@ -206,7 +206,7 @@ fn none_left() -> ParquetError {
     ParquetError::General("the schema has fewer columns than are written".into())
 }
 
-/// The file's own error where there is one, so that "no space left" stays recognizable.
+/// Unwraps an underlying I/O error, so that its kind, such as a full disk, is preserved.
 fn into_io(error: ParquetError) -> io::Error {
     match error {
         ParquetError::External(inner) => match inner.downcast::<io::Error>() {

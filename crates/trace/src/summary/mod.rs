@@ -15,17 +15,17 @@ use crate::{Link, Run};
 pub(crate) use tally::Tally;
 pub use timeline::Activity;
 
-/// What happened in a run. Everything here is counted from its events.
+/// Summary statistics of a run, computed from its events.
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Summary {
-    /// Events read.
+    /// The number of events read.
     pub events: u64,
-    /// Sentences about events that are not counted here, and why.
+    /// Notes on events that are not counted, and why.
     pub notes: Vec<String>,
-    /// Peers that something happened to.
+    /// The number of peers with events.
     pub peers: u64,
-    /// Peers that are done at the end.
+    /// The number of peers that are done at the end.
     pub done: u64,
     /// Time of the last event, in seconds.
     pub last_s: f64,
@@ -33,55 +33,55 @@ pub struct Summary {
     pub first_delivery_s: Option<f64>,
     /// Time of the last delivery, in seconds.
     pub last_delivery_s: Option<f64>,
-    /// Events by kind, in the order of the kinds; those that happened.
+    /// The count of each kind of event that occurred, in the order of the kinds.
     pub kinds: Vec<(Kind, u64)>,
-    /// Messages by name.
+    /// Message counts by name.
     pub messages: BTreeMap<String, MessageCount>,
-    /// Lost messages by reason.
+    /// Counts of lost messages by reason.
     pub lost: BTreeMap<String, u64>,
     /// Targets by name.
     pub targets: BTreeMap<String, TargetCount>,
-    /// Faults, crashes and restarts, the first thousand, in order.
+    /// The first thousand faults, crashes and restarts, in order.
     pub faults: Vec<FaultLine>,
-    /// The links with the most messages, ten of them.
+    /// The ten links with the most messages.
     pub top_links: Vec<Link>,
-    /// How many links carried messages.
+    /// The number of links that carried messages.
     pub links: u64,
-    /// Peers that are not done, then those that were done last; ten of them.
+    /// Up to ten peers: those that are not done, then those that were done last.
     pub slowest: Vec<Slow>,
-    /// What happened when.
+    /// The activity over time.
     pub activity: Activity,
 }
 
-/// Messages of one name.
+/// The counts for one message name.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Eq, Serialize)]
 #[non_exhaustive]
 pub struct MessageCount {
-    /// That left a peer.
+    /// The number of messages sent.
     pub sent: u64,
-    /// That were handled.
+    /// The number of messages delivered.
     pub delivered: u64,
-    /// That were lost.
+    /// The number of messages dropped.
     pub dropped: u64,
-    /// Bytes of the bodies of those sent.
+    /// The total size of the sent messages' bodies.
     pub bytes: u64,
 }
 
-/// How far the peers came with a target.
+/// The peers' progress towards a target.
 #[derive(Clone, Copy, Debug, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct TargetCount {
-    /// Peers that met it.
+    /// The number of peers that met the target.
     pub met: u64,
-    /// Peers that have it.
+    /// The number of peers that have the target.
     pub peers: u64,
     /// Sum of the peers' values.
     pub value: u64,
     /// Sum of the peers' goals.
     pub goal: u64,
-    /// When a peer met it first, in seconds.
+    /// The earliest time at which a peer met the target, in seconds.
     pub first_met_s: Option<f64>,
-    /// When a peer met it last, in seconds.
+    /// The latest time at which a peer met the target, in seconds.
     pub last_met_s: Option<f64>,
 }
 
@@ -89,30 +89,30 @@ pub struct TargetCount {
 #[derive(Clone, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct FaultLine {
-    /// When, in seconds.
+    /// The time, in seconds.
     pub at_s: f64,
-    /// The peer it happened to; 0 for the network as a whole.
+    /// The affected peer, or 0 for the network as a whole.
     pub peer: u64,
-    /// What happened.
+    /// The kind of event.
     pub kind: Kind,
     /// Name of the fault.
     pub name: String,
-    /// More about it.
+    /// A description of the fault.
     pub text: String,
 }
 
-/// A peer that others had to wait for.
+/// One of the slowest peers.
 #[derive(Clone, Copy, Debug, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Slow {
-    /// Its number.
+    /// The peer's number.
     pub peer: u64,
-    /// When it was done, in seconds; `None` when it is not.
+    /// The time in seconds at which it became done, or `None` if it is not done.
     pub done_s: Option<f64>,
 }
 
 impl Summary {
-    /// The summary of a run, from all of its events that can be read.
+    /// Summarizes all readable events of a run.
     #[must_use]
     pub fn of(run: &Run) -> Self {
         let (mut walk, mut tally) = (Scan::new(run), Tally::default());
@@ -124,7 +124,7 @@ impl Summary {
         summary
     }
 
-    /// How many events of this kind there were.
+    /// Returns the number of events of this kind.
     #[must_use]
     pub fn count(&self, kind: Kind) -> u64 {
         self.kinds.iter().find(|&&(known, _)| known == kind).map_or(0, |&(_, count)| count)

@@ -10,19 +10,19 @@ use crate::batch::{EventRef, Row};
 use crate::done::Done;
 use crate::peer_table::PeerTable;
 
-/// The targets that are followed, of all peers together.
+/// Maximum number of tracked targets, over all peers.
 const TARGETS_MAX: usize = 2_000_000;
 
 #[derive(Default)]
 pub(super) struct Progress {
-    /// The peers with events. Every event looks here, so it is small enough for the cache.
+    /// The peers with events. Every event accesses this table, so it is kept small enough for the cache.
     seen: PeerTable<bool>,
     peers: PeerTable<Done>,
     /// When each peer last became done.
     done_at: PeerTable<Instant>,
     targets: Vec<(String, PeerTable<Option<PeerTarget>>)>,
     followed: usize,
-    /// The changes of targets beyond [`TARGETS_MAX`].
+    /// The number of updates of targets beyond [`TARGETS_MAX`].
     pub(super) unfollowed: u64,
 }
 
@@ -30,7 +30,7 @@ pub(super) struct Progress {
 struct PeerTarget {
     value: u64,
     goal: u64,
-    /// Since when it is met, if it is.
+    /// The time since which the target has been met, if it is.
     met_at: Instant,
 }
 
@@ -89,7 +89,7 @@ impl Progress {
         (known.is_some_and(|known| !known.is_met()), !now.is_met())
     }
 
-    /// The peers with events, and whether each is done.
+    /// Iterates over the peers with events, and whether each is done.
     fn seen(&self) -> impl Iterator<Item = (PeerId, bool)> {
         let is_done = |peer| self.peers.get(peer).is_some_and(|done| done.holds());
         self.seen.iter().filter(|(_, is_seen)| **is_seen).map(move |(peer, _)| (peer, is_done(peer)))
@@ -122,7 +122,7 @@ impl Progress {
         self.targets.iter().map(|(name, peers)| (name.clone(), count(peers))).collect()
     }
 
-    /// The peers that are not done, then those that were done last. Empty if no peer is done.
+    /// Returns the peers that are not done, then those that were done last. Returns none if no peer is done.
     pub(super) fn slowest(&self, count: usize) -> Vec<Slow> {
         if self.done() == 0 {
             return Vec::new();

@@ -9,19 +9,18 @@ use super::{FaultLine, MessageCount, Summary};
 use crate::batch::{EventRef, Row};
 use crate::links::{Link, Links};
 
-/// Names of messages, and reasons of loss, that are told apart; the rest are counted together.
+/// Maximum number of message names, and of drop reasons, that are counted separately. Further ones count as `OTHERS`.
 const NAMES_MAX: usize = 256;
 
-/// What the rest is called.
 const OTHERS: &str = "others";
 
-/// Faults that are listed.
+/// Maximum number of faults that are listed.
 const FAULTS_MAX: usize = 1000;
 
-/// Links that are counted.
+/// Maximum number of links that are counted.
 const LINKS_MAX: usize = 500_000;
 
-/// Links and peers that are named.
+/// Number of busiest links and of slowest peers that are listed.
 const TOP: usize = 10;
 
 pub(crate) struct Tally {
@@ -117,7 +116,7 @@ impl Tally {
         self.events
     }
 
-    /// Every link that is counted, by sender and receiver.
+    /// Returns all counted links, sorted by sender and receiver.
     pub(crate) fn links(&self) -> Vec<Link> {
         self.links.in_order()
     }
@@ -157,9 +156,9 @@ impl Tally {
     }
 }
 
-/// The entry of this name, or of all others when there are too many names.
+/// Returns the entry for this name, or the shared entry if there are too many names.
 fn entry<'a, T: Default>(names: &'a mut Vec<(String, T)>, name: &str) -> &'a mut T {
-    // They are few, and compared by length first.
+    // A linear search is fast: there are few names, and their lengths are compared first.
     let position = |names: &[(String, T)], name| names.iter().position(|(known, _)| known == name);
     let index = position(names, name).unwrap_or_else(|| {
         let name = if names.len() < NAMES_MAX { name } else { OTHERS };

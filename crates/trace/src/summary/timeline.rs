@@ -4,26 +4,26 @@ use rumormill_core::Instant;
 use rumormill_core::trace::Kind;
 use serde::Serialize;
 
-/// Steps that are kept: twice the least that a chart shows.
+/// Maximum number of time buckets (steps). A long run uses at least half of them.
 const STEPS_MAX: usize = 240;
 
-/// What happened when: the run cut into steps of equal length.
+/// A run's activity in time buckets of equal length (steps).
 #[derive(Clone, Debug, Default, PartialEq, Serialize)]
 #[non_exhaustive]
 pub struct Activity {
     /// Length of a step, in seconds.
     pub step_s: f64,
-    /// Messages that left, by step.
+    /// The number of messages sent in each step.
     pub sent: Vec<u64>,
-    /// Messages that arrived, by step.
+    /// The number of messages delivered in each step.
     pub delivered: Vec<u64>,
-    /// Messages that were lost, by step.
+    /// The number of messages dropped in each step.
     pub dropped: Vec<u64>,
-    /// Peers that are done at the end of each step.
+    /// The number of peers that are done at the end of each step.
     pub done: Vec<u64>,
 }
 
-/// Counts by step. When the run outgrows the steps, they become twice as long.
+/// Counts events by step. The step length doubles when the run outgrows the steps.
 pub(super) struct Timeline {
     step_ns: u64,
     steps: Vec<Step>,
@@ -34,7 +34,7 @@ struct Step {
     sent: u64,
     delivered: u64,
     dropped: u64,
-    /// Peers that became done, less those that ceased to be.
+    /// The net change in the number of peers that are done.
     done: i64,
 }
 

@@ -11,7 +11,7 @@ use rumormill_core::{Instant, Outcome, PeerId};
 use rumormill_trace::{Format, Parent, Recorder, Run, RunFile, Summary, Violation, export, report};
 use serde_json::Value;
 
-/// A run that is made up event by event.
+/// Builds a synthetic run event by event.
 struct Story {
     events: Vec<Event>,
     counts: BTreeMap<u32, u64>,
@@ -22,7 +22,7 @@ impl Story {
         Self { events: Vec::new(), counts: BTreeMap::new() }
     }
 
-    /// One more event; gives its id.
+    /// Adds an event and returns its id.
     fn tell(&mut self, ms: u64, peer: u32, kind: Kind, change: impl FnOnce(&mut Event)) -> EventId {
         let count = self.counts.entry(peer).or_default();
         *count += 1;
@@ -34,7 +34,7 @@ impl Story {
         id
     }
 
-    /// A message from one peer to another, that arrives `delay` later, or is lost.
+    /// Adds a message that is delivered after `delay`, or dropped if that is `None`.
     fn message(&mut self, ms: u64, from: u32, to: u32, delay: Option<u64>) {
         let about = |event: &mut Event, other: u32| {
             event.name = Cow::Borrowed("rumor");
@@ -69,14 +69,14 @@ impl Story {
         let folder = recorder.folder().to_path_buf();
         let end = RunFile { outcome: Some(Outcome::Completed), virtual_seconds: 0.5, ..recorder.file().clone() };
         recorder.finish(end).unwrap();
-        // The name holds the time of the test; golden files need one that stays.
+        // The generated name contains the current time, and golden files need a fixed one.
         let stays = runs.path().join("a-flood-42");
         fs::rename(folder, &stays).unwrap();
         (runs, Run::at(&stays).unwrap())
     }
 }
 
-/// Three peers; one message lost, one crash, all done at the end.
+/// Builds a run of three peers with one lost message and one crash, in which all peers finish.
 fn story() -> Story {
     let mut story = Story::new();
     for peer in 1..=3 {
@@ -146,7 +146,7 @@ fn perfetto_gets_a_track_a_peer_and_an_arrow_a_delivery() {
     assert!(arrived.is_subset(&left));
 }
 
-/// What the "Trace Event Format" asks of each kind of event that is written.
+/// Checks the fields that the Trace Event Format requires for each kind of event.
 #[test]
 fn perfetto_keeps_the_rules_of_the_format() {
     let (_runs, run) = story().record();
@@ -288,7 +288,7 @@ fn the_report_is_one_sound_page() {
     for foreign in ["http:", "https:", "<script", "src=", "@import", "url("] {
         assert!(!page.contains(foreign), "{foreign}");
     }
-    // A report made later differs in nothing but the name, which was changed above.
+    // A report rendered later differs only in the run's name, which was changed after recording.
     let named = |page: &str| page.lines().filter(|line| !line.contains("flood-42")).collect::<Vec<_>>().join("\n");
     assert_eq!(named(&page), named(&report(&run)));
 }
@@ -301,7 +301,7 @@ fn a_report_shows_what_led_to_a_violation_and_how_to_repeat_the_run() {
         Recorder::create(runs.path(), RunFile { experiment: "flood".into(), peers: 3, ..RunFile::default() }).unwrap();
     story.events.iter().for_each(|event| recorder.event(event));
     let folder = recorder.folder().to_path_buf();
-    // Peer 3 got it at 35 ms from peer 2, which had it from peer 1.
+    // The delivery from peer 2 to peer 3 at 35 ms.
     let arrived = story.events.iter().find(|event| event.kind == Kind::Delivered && event.peer == PeerId(3)).unwrap();
     let violation = Violation {
         property: "never <told>".into(),
@@ -358,7 +358,7 @@ proptest! {
         };
         prop_assert!(rows.iter().all(|row| is_inert(&row[7], &name) && is_inert(&row[11], &text) && is_inert(&row[3], &community)));
 
-        // One line a step, and nothing in it that Mermaid would take for the end of a statement.
+        // Each step takes one line, so no text has introduced a line break.
         let diagram = exported(&run, Format::Mermaid);
         let steps = story.events.iter().filter(|event| {
             matches!(event.kind, Kind::Delivered | Kind::Dropped | Kind::Crashed | Kind::Restarted | Kind::Fault)
@@ -373,7 +373,7 @@ proptest! {
     }
 }
 
-/// The same story with texts that mean nothing anywhere.
+/// Records the same run with texts that need no escaping.
 fn plain(story: &Story) -> (tempfile::TempDir, Run) {
     let mut plain = Story::new();
     plain.events.clone_from(&story.events);

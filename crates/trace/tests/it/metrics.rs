@@ -10,14 +10,14 @@ use rumormill_trace::{Aligned, Meter, Metrics, Mode, Recorder, Run, RunFile, com
 
 const NAMES: [&str; 3] = ["push", "pull", "digest"];
 
-/// What a made-up event is made from: nanoseconds since the last one, peer, what, and a number.
+/// The input for one generated event: nanoseconds since the previous event, peer, kind selector and a number.
 type Seed = (u64, u32, usize, u64);
 
 fn seeds(most: usize) -> impl Strategy<Value = Vec<Seed>> {
     prop::collection::vec((0..40_000_000_u64, 1..6_u32, 0..12_usize, 0..10_u64), 1..most)
 }
 
-/// A run that could have happened: whatever arrives was sent before.
+/// Generates a plausible run, in which every delivery or drop follows its send.
 fn events(seeds: &[Seed]) -> Vec<Event> {
     let (mut time, mut counts, mut sent, mut events) = (0, BTreeMap::<u32, u64>::new(), Vec::new(), Vec::new());
     for &(gap, peer, what, number) in seeds {
@@ -36,7 +36,7 @@ fn events(seeds: &[Seed]) -> Vec<Event> {
                 sent.push(event.clone());
             }
             Kind::Delivered | Kind::Dropped => {
-                // Sometimes twice the same.
+                // The same message may be picked twice.
                 let Some(cause) = sent.get(sent.len().saturating_sub(1 + number as usize)) else { continue };
                 (event.bytes, event.cause) = (cause.bytes, Some(cause.id));
                 (event.name, event.other) = (cause.name.clone(), Some(cause.peer));
@@ -53,7 +53,7 @@ fn values(metrics: &Metrics, id: &str) -> Vec<Option<f64>> {
     metrics.series.iter().find(|series| series.id == id).map(|series| series.values.clone()).unwrap_or_default()
 }
 
-/// The state of a run, event by event, as somebody would keep it who has no need to save memory.
+/// A reference model that keeps the run's whole state in memory.
 #[derive(Default)]
 struct Naive {
     up: BTreeSet<PeerId>,
@@ -212,7 +212,7 @@ proptest! {
 
     #[test]
     fn of_a_real_run_the_first_step_of_a_peer_that_differs_is_found(seeds in seeds(200), place: prop::sample::Index, shift in 1..1000_u64) {
-        // All happens later, elsewhere, with other sizes: that is no difference.
+        // Different times, sizes and texts must not count as a difference.
         let left = events(&seeds);
         let mut right = left.clone();
         for event in &mut right {

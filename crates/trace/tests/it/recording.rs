@@ -39,7 +39,7 @@ fn read(folder: &Path) -> Vec<Event> {
     Run::at(folder).unwrap().events().collect::<Result<_, _>>().unwrap()
 }
 
-/// Names of the files in a folder, in order.
+/// Returns the sorted file names in a folder.
 fn files(folder: &Path) -> Vec<String> {
     let mut names: Vec<String> =
         fs::read_dir(folder).unwrap().map(|entry| entry.unwrap().file_name().into_string().unwrap()).collect();
@@ -81,7 +81,7 @@ proptest! {
     }
 }
 
-/// A sound segment with every kind of column page.
+/// A valid segment with every kind of column page.
 static SEGMENT: LazyLock<Vec<u8>> = LazyLock::new(|| {
     let runs = tempfile::tempdir().unwrap();
     let events: Vec<Event> = (0..300)
@@ -145,7 +145,7 @@ fn a_run_can_be_read_while_it_goes_on() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = Recorder::create(runs.path(), header(Mode::Processes)).unwrap();
     let folder = recorder.folder().to_path_buf();
-    // The first ones come late, as when one of two processes reports slowly.
+    // The second segment begins before the first, as when one of two processes reports late.
     recorder.event(&event(1, 1, 2_000));
     wait_for("the first segment", || Run::at(&folder).unwrap().len() == 1);
     assert_eq!(Run::at(&folder).unwrap().file().state, State::Running);
@@ -177,7 +177,7 @@ fn a_recorder_that_is_let_go_leaves_complete_segments() {
     assert_eq!(Run::at(&folder).unwrap().file().state, State::Interrupted);
 }
 
-/// Set in a child process: where to record until killed.
+/// The environment variable that makes a child process record into a folder until it is killed.
 const RECORD_INTO: &str = "RUMORMILL_TEST_RECORD_INTO";
 
 #[test]
@@ -208,7 +208,7 @@ fn a_killed_recorder_leaves_complete_segments() {
 
 fn record_until_killed(runs: &Path) {
     let mut recorder = Recorder::create(runs, header(Mode::Sim)).unwrap();
-    // Bounded, should nobody kill it.
+    // Bounded, in case the parent never kills this process.
     for count in 0..100_000_000 {
         recorder.event(&Event { value: count, ..event(1, count, count) });
     }
@@ -307,7 +307,7 @@ fn a_folder_that_is_removed_ends_the_recording_and_not_the_run() {
 #[test]
 fn reading_goes_on_from_any_place() {
     let runs = tempfile::tempdir().unwrap();
-    // Two segments that overlap, the second one begun while the first is read.
+    // The second segment begins in the middle of the first.
     let mut events: Vec<Event> = (0..250_000).map(|count| event(1 + count as u32 % 7, count, count)).collect();
     (200_000..200_100).for_each(|late| events[late].time = Instant::from_nanos(150_000 + late as u64 / 10));
     let run = Run::at(&record(runs.path(), &events)).unwrap();

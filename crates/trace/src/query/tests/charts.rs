@@ -6,7 +6,7 @@ use rumormill_core::{Instant, PeerId, chart};
 use super::super::*;
 use super::{file_name, recorded};
 
-/// Writes down what happens at peers.
+/// Builds a list of events.
 #[derive(Default)]
 struct Tape(Vec<Event>);
 
@@ -19,7 +19,7 @@ impl Tape {
         event.id
     }
 
-    /// A timer runs out, and the peer goes from states to states.
+    /// Adds a timer event that makes the peer exit and enter these states.
     fn turn(&mut self, time: u64, peer: u32, trigger: &'static str, left: &[&'static str], entered: &[&'static str]) {
         let cause = Some(self.write(time, peer, Kind::Timer, trigger, None));
         left.iter().for_each(|state| _ = self.write(time, peer, Kind::Exited, state, cause));
@@ -80,7 +80,7 @@ fn a_run_that_is_followed_is_read_once() {
     let mut so_far = ChartsSoFar::default();
     assert_eq!(so_far.read(&run), run.charts(None));
     assert_ne!(run.charts(None), whole);
-    // What was read is not needed again.
+    // Segments that were already read are not needed again.
     [first, second].iter().for_each(|path| std::fs::remove_file(path).unwrap());
     std::fs::rename(&aside, &third).unwrap();
     run.refresh().unwrap();
@@ -125,7 +125,7 @@ fn who_is_in_a_state_is_in_those_around_it() {
     assert_eq!(now(&charts.charts[0]), [("red", 0), ("green", 1), ("on", 1), ("loop", 0)]);
     let states: Vec<&str> = charts.peers[&1].iter().map(|(_, state)| state.as_str()).collect();
     assert_eq!(states, ["on", "green"]);
-    // Of a chart that nobody follows, there is only what it publishes.
+    // A chart that no peer follows has only its published contents.
     charts.complete(&chart::Chart::new("other", "green").state("green"));
     assert_eq!(now(&charts.charts[1]), [("green", 0)]);
 }

@@ -16,7 +16,7 @@ use crate::batch::Batch;
 use crate::segment::{file_name, write_segment};
 use crate::{Recorder, RunFile};
 
-/// Writes the events as a run of several segments that overlap; the events as they come back.
+/// Records the events as a run of overlapping segments. Also returns the events as they are read back.
 fn recorded(events: &[Event], segments: usize) -> (TempDir, Run, Vec<Event>) {
     let runs = tempfile::tempdir().unwrap();
     let peers = events.iter().map(|event| event.id.peerid()).max().unwrap_or(0);
@@ -28,7 +28,7 @@ fn recorded(events: &[Event], segments: usize) -> (TempDir, Run, Vec<Event>) {
     for number in 0..segments {
         let mut batch = Batch::default();
         let length = events.len().div_ceil(segments).max(1);
-        // Peers report in batches: what happened at one peer arrives in order, but later or earlier than elsewhere.
+        // Peers report in batches, so each peer's events are in order but offset from those of other peers.
         let own = events.iter().enumerate().filter(|(place, event)| {
             let late = event.id.peerid() as usize % 3 * (length / 3);
             ((place + late) / length).min(segments - 1) == number
@@ -44,7 +44,7 @@ fn recorded(events: &[Event], segments: usize) -> (TempDir, Run, Vec<Event>) {
     (runs, run, events)
 }
 
-/// What may happen next in a made-up run.
+/// A step of a generated run.
 #[derive(Clone, Debug)]
 enum Step {
     Send(u32, u32),
@@ -64,7 +64,7 @@ prop_compose! {
     }
 }
 
-/// A made-up run: messages that arrive, are lost, arrive twice or never, and other events; many at one moment.
+/// Generates a run with delivered, dropped, duplicated and undelivered messages, other events, and many equal times.
 fn made_up(steps: &[Step], latency: u64) -> Vec<Event> {
     let (mut time, mut counts, mut events) = (0, BTreeMap::<u32, u64>::new(), Vec::<Event>::new());
     let mut last: BTreeMap<u32, EventId> = BTreeMap::new();

@@ -12,7 +12,7 @@ use super::{made_up, recorded, steps};
 const PARTS: [&str; 8] =
     ["sent", "delivered push", "push", "dropped peer 3", "\"TEXT 1\"", "sent digest \"text\"", "timer tick", "crashed"];
 
-/// What the words of a part say, without what reads them.
+/// The reference implementation of `PARTS[part]`, which does not use the parser.
 fn fits(part: usize, event: &Event) -> bool {
     let is = |kind| event.kind == kind;
     match part {
@@ -27,7 +27,7 @@ fn fits(part: usize, event: &Event) -> bool {
     }
 }
 
-/// Each first event with the first second event that follows it.
+/// Pairs each match of `first` with the earliest match of `second` that follows it.
 fn followed(
     events: &[Event],
     first: usize,
@@ -53,7 +53,7 @@ fn ids(found: &Found) -> Vec<(EventId, Option<EventId>)> {
     found.results.iter().map(|(first, second)| (first.id, second.as_ref().map(|second| second.id))).collect()
 }
 
-/// All results of a search that gives no more than so many at once.
+/// Collects the results of all pages of a search.
 fn page_by_page(run: &Run, mut query: SearchQuery) -> Vec<(EventId, Option<EventId>)> {
     let mut all = Vec::new();
     loop {

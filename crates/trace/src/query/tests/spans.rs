@@ -9,7 +9,7 @@ use rumormill_core::{Instant, PeerId};
 use super::super::*;
 use super::{made_up, recorded, steps};
 
-/// All that led to an event, by going from cause to cause and from each event to the one before it at its peer.
+/// Computes an event's causal past naively, by following causes and each peer's program order.
 fn past_of(events: &[Event], id: EventId) -> BTreeSet<EventId> {
     let known: BTreeMap<EventId, &Event> = events.iter().map(|event| (event.id, event)).collect();
     let (mut past, mut open) = (BTreeSet::new(), vec![id]);
@@ -23,7 +23,7 @@ fn past_of(events: &[Event], id: EventId) -> BTreeSet<EventId> {
     past
 }
 
-/// How long each message of a direction took, by looking for the sending of each arrival.
+/// Computes the sorted latencies of one direction naively, by looking up the send of each delivery.
 fn times_of(events: &[Event], from: u64, to: u64) -> Vec<u64> {
     let arrivals = events
         .iter()
@@ -50,7 +50,7 @@ proptest! {
         for (from, to) in [(1, 2), (3, 3), (6, 5)] {
             let [there, back] = run.link_times(from, to, until);
             for (told, from, to) in [(&there, from, to), (&back, to, from)] {
-                // To oneself, both ways are one.
+                // For messages to the sender itself, both directions are the same.
                 if from == to && std::ptr::eq(told, &back) {
                     continue;
                 }
@@ -146,7 +146,7 @@ proptest! {
             if ends.is_empty() && (from..=to).contains(&left) {
                 expected.push((event.id, None, false));
             }
-            // Of copies that arrive after the span, nobody is told.
+            // Duplicates that arrive after the range are not reported.
             let is_told = |(at, end): &(usize, &&Event)| *at == 0 || end.time.as_nanos() <= to;
             let ends = ends.iter().enumerate().filter(is_told).map(|(_, end)| end);
             for end in ends.filter(|end| left <= to && end.time.as_nanos() >= from) {

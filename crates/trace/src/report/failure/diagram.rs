@@ -1,4 +1,4 @@
-//! Draws a story: its operations as bars, and below them its peers and messages. As in Porcupine's visualizer, the
+//! Draws a violation: its operations as bars, and below them its peers and messages. As in Porcupine's visualizer, the
 //! horizontal axis keeps the order of events and not their distance, so short and long operations are both readable.
 
 use std::collections::BTreeSet;
@@ -17,7 +17,7 @@ const RIGHT: f64 = WIDTH - 16.0;
 const BAR_ROW: f64 = 24.0;
 const PEER_ROW: f64 = 30.0;
 
-/// About the width of a character.
+/// The approximate width of a character.
 const LETTER: f64 = 6.0;
 
 /// The number of colours for operations in `failure.css`.

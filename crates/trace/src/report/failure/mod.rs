@@ -23,7 +23,7 @@ const EXPLAINED_MAX: usize = 5;
 pub struct Explanation {
     /// The event that shows the violation. For a history, it is the last completion among the witness's operations.
     pub event: Option<EventId>,
-    /// The peers that matter.
+    /// The peers involved.
     pub peers: Vec<u64>,
     /// A section of HTML without scripts, in which every text is escaped. Marks have their event in `data-event`.
     pub html: String,
@@ -39,7 +39,7 @@ impl Run {
     }
 }
 
-/// A section for each violation.
+/// Renders a section for each violation.
 pub(super) fn sections(file: &RunFile, run: Option<&Run>) -> String {
     let html = |(index, violation)| match run.filter(|_| index < EXPLAINED_MAX) {
         Some(run) => run.explain(violation).html,

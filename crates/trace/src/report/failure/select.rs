@@ -13,16 +13,16 @@ const OPERATIONS_MAX: usize = 12;
 const MESSAGES_MAX: usize = 120;
 const PEERS_MAX: usize = 12;
 
-/// The most recent faults, changes of role and lost messages that are shown, of each.
+/// Maximum number of recent faults, of role changes and of lost messages that are shown.
 const RECENT_MAX: usize = 12;
 
-/// The last steps of a causal chain that are shown.
+/// Maximum number of steps shown from the end of a causal chain.
 const STEPS_MAX: usize = 12;
 
 /// A longer trace gets only the causal chain of the violation itself, because each chain takes several scans.
 const SHORT_TRACE: u64 = 1_000_000;
 
-/// What matters about a violation.
+/// The parts of a trace that explain a violation.
 #[derive(Default)]
 pub(super) struct Story {
     /// The event that shows the violation: for a history, the last completion of its witness.
@@ -30,7 +30,7 @@ pub(super) struct Story {
     pub peers: BTreeSet<u64>,
     /// The operations that the violation names as `#ID`.
     pub operations: Vec<Operation>,
-    /// By the event that sent each.
+    /// The messages, keyed by their `Sent` event.
     pub messages: BTreeMap<EventId, Message>,
     /// Faults, changes of role, and the causal chain of the focus, in order.
     pub steps: Vec<Event>,
@@ -86,7 +86,7 @@ impl Story {
         }
         if story.operations.is_empty() && violation.event.is_some() {
             story.steps = focus.map(|focus| story.add_chain(run, focus)).unwrap_or_default();
-            // How each of the other peers came to its role.
+            // Adds the causal chains by which the other peers reached their roles.
             let latest: BTreeMap<u64, EventId> = roles.last.iter().map(|role| (role.peer.0, role.id)).collect();
             for role in latest.into_values().filter(|_| run.len() <= SHORT_TRACE).take(3) {
                 story.add_chain(run, role);
@@ -170,12 +170,12 @@ impl Recent {
     }
 }
 
-/// The numbers that follow a `#`.
+/// Returns the numbers that follow a `#`.
 fn named_operations(text: &str) -> BTreeSet<u64> {
     text.split('#').skip(1).filter_map(|rest| rest.split(|c: char| !c.is_ascii_digit()).next()?.parse().ok()).collect()
 }
 
-/// The numbers in phrases such as "peer 3" and "peers 1, 2 and 4".
+/// Returns the numbers in phrases such as "peer 3" and "peers 1, 2 and 4".
 fn named_peers(text: &str) -> BTreeSet<u64> {
     let (mut peers, mut expected) = (BTreeSet::new(), 0);
     for word in text.split_whitespace().map(|word| word.trim_matches(|c: char| !c.is_alphanumeric())) {
