@@ -10,12 +10,12 @@ use std::io::{self, Write};
 use std::os::unix::fs::OpenOptionsExt;
 use std::path::Path;
 
-/// Who may read the new file.
+/// The permissions of a new file.
 #[derive(Clone, Copy, Debug)]
 pub enum Access {
-    /// Whatever the umask allows.
+    /// The permissions that the umask allows.
     Default = 0o666,
-    /// Only its owner.
+    /// Only the owner can read and write the file.
     Private = 0o600,
 }
 
@@ -60,7 +60,7 @@ pub fn sync_directory(path: &Path) -> io::Result<()> {
     File::open(path)?.sync_all()
 }
 
-/// The directory that contains `path`.
+/// Returns the directory that contains `path`.
 #[must_use]
 pub fn parent(path: &Path) -> &Path {
     path.parent().filter(|parent| !parent.as_os_str().is_empty()).unwrap_or(Path::new("."))

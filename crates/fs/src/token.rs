@@ -14,7 +14,7 @@ pub const VARIABLE: &str = "RUMORMILL_TOKEN";
 
 const MAX_BYTES: usize = 8 << 10;
 
-/// The token in `text`, without surrounding white space.
+/// Returns the token in `text`, without surrounding white space.
 ///
 /// # Errors
 /// When it is empty, too long, or would not fit an HTTP header. The message does not repeat it.
@@ -40,7 +40,7 @@ pub fn read_file(path: &Path) -> io::Result<String> {
     read().map_err(|error| io::Error::new(error.kind(), format!("{}: {error}", path.display())))
 }
 
-/// The token of the service with this folder, if it has one.
+/// Loads the token of the service with this folder, if it has one.
 ///
 /// # Errors
 /// As [`read_file`], except for a missing file.

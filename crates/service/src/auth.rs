@@ -19,13 +19,13 @@ use crate::problem::Problem;
 pub struct AccessToken(blake3::Hash);
 
 impl AccessToken {
-    /// Requires this token.
+    /// Creates the requirement for this token.
     #[must_use]
     pub fn new(token: &str) -> Self {
         Self(blake3::hash(token.as_bytes()))
     }
 
-    /// The token in a service's folder, if it has one.
+    /// Loads the token in a service's folder, if it has one.
     ///
     /// # Errors
     /// When the file exists and is unreadable or invalid.
@@ -40,7 +40,7 @@ impl AccessToken {
     }
 }
 
-/// The token of a request: a bearer token (RFC 6750), or the password of basic authentication (RFC 7617), which
+/// Returns a request's token: a bearer token (RFC 6750), or the password of basic authentication (RFC 7617), which
 /// browsers prompt for.
 #[must_use]
 pub fn sent_token(headers: &HeaderMap) -> Option<String> {
@@ -55,7 +55,7 @@ pub fn sent_token(headers: &HeaderMap) -> Option<String> {
     }
 }
 
-/// The response to a request without the right token. `needs` says what to send: "its token".
+/// Returns the response to a request without the right token. `needs` names the required token, such as "its token".
 #[must_use]
 pub fn unauthorized(headers: &HeaderMap, needs: &str) -> Response {
     let what = if sent_token(headers).is_some() { "wrong token" } else { "no token" };
@@ -67,7 +67,7 @@ pub fn unauthorized(headers: &HeaderMap, needs: &str) -> Response {
     (challenge, Problem::new(StatusCode::UNAUTHORIZED, why)).into_response()
 }
 
-/// Marks a request that has proved a secret.
+/// Marks a request whose token was verified.
 #[derive(Clone)]
 pub(crate) struct Authenticated;
 

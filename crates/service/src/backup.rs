@@ -1,7 +1,8 @@
 //! The format of backup files: a line such as `rumormill store backup 1`, then records, then a checksum.
 //!
 //! A record is a key and a value, each preceded by its length (4 bytes, big-endian). The length `0xFFFFFFFF` ends the
-//! records, and the BLAKE3 hash of everything before follows. A backup can therefore be written and verified as a stream.
+//! records, and the BLAKE3 hash of everything before follows. A backup can therefore be written and verified as a
+//! stream.
 
 use std::fs::File;
 use std::io::{self, BufRead, BufReader, Read, Seek as _, Write};
@@ -13,7 +14,7 @@ const VERSION: u32 = 1;
 /// The length that ends the records.
 const END: u32 = u32::MAX;
 
-/// The most bytes of a key or a value.
+/// Maximum size of a key or a value.
 const MAX_BYTES: u32 = 256 << 20;
 
 /// Writes a backup.
@@ -45,7 +46,7 @@ impl<W: Write> Writer<W> {
         })
     }
 
-    /// The output, for a caller that drains a buffer.
+    /// Returns the output, for a caller that drains a buffer.
     pub fn output(&mut self) -> &mut W {
         &mut self.output
     }
@@ -70,7 +71,7 @@ impl<W: Write> Writer<W> {
 /// records are to be trusted only once this has succeeded.
 ///
 /// # Errors
-/// When the input is no such backup, is incomplete or damaged, or `visit` fails.
+/// When the input is not a backup of this kind, is incomplete or damaged, or `visit` fails.
 pub fn read(
     kind: &str,
     mut input: impl BufRead,
@@ -122,7 +123,7 @@ pub fn read(
 /// complete and verified backup.
 ///
 /// # Errors
-/// When the input fails or is no intact backup, or the file cannot be written.
+/// When the input fails or is not an intact backup, or the file cannot be written.
 pub fn save(kind: &str, mut input: impl Read, path: &Path) -> io::Result<u64> {
     save_with(kind, path, |file| io::copy(&mut input, file).map(drop))
 }
@@ -132,7 +133,7 @@ pub fn save(kind: &str, mut input: impl Read, path: &Path) -> io::Result<u64> {
 /// # Errors
 /// As for [`save`].
 pub fn save_with(kind: &str, path: &Path, write: impl FnOnce(&mut File) -> io::Result<()>) -> io::Result<u64> {
-    // A link stays a link, and a device is never replaced.
+    // A symbolic link is followed rather than replaced, and a device is never replaced.
     let path = path.canonicalize().unwrap_or_else(|_| path.to_path_buf());
     if path.exists() && !path.is_file() {
         return Err(io::Error::other("it is not a regular file; name one"));

@@ -12,19 +12,19 @@ use tokio::sync::Semaphore;
 
 use crate::{descriptors, tcp};
 
-/// Limits of connections.
+/// The connection limits of an HTTP server.
 #[derive(Clone, Copy, Debug)]
 pub struct Limits {
-    /// Connections at once, at most; further ones wait to be taken.
+    /// The maximum number of concurrent connections. Further ones wait to be accepted.
     pub connections: usize,
-    /// How long a client may take to send the head of a request; also, how long a connection may lie idle.
+    /// The timeout for a request's header, which is also the idle timeout of a connection.
     pub head_within: Duration,
 }
 
-/// The usual limits.
+/// The default limits.
 pub const USUAL: Limits = Limits { connections: 1_024, head_within: Duration::from_secs(30) };
 
-/// Serves clients for as long as it is polled.
+/// Serves clients until the future is dropped.
 pub async fn serve(listener: TcpListener, router: Router, limits: Limits) {
     let room = Arc::new(Semaphore::new(limits.connections));
     while let Ok(permit) = Arc::clone(&room).acquire_owned().await
@@ -56,7 +56,7 @@ mod tests {
 
     const SHORT: Duration = Duration::from_millis(200);
 
-    /// A server that says what it is told, on as many connections at once as this.
+    /// Starts an echo server with this connection limit.
     async fn echo(connections: usize) -> std::net::SocketAddr {
         let listener = TcpListener::bind("127.0.0.1:0").await.unwrap();
         let address = listener.local_addr().unwrap();
@@ -67,7 +67,7 @@ mod tests {
         address
     }
 
-    /// What the server says to this, until it ends the connection.
+    /// Sends `text`, and returns all that the server sends until it closes the connection.
     async fn said(stream: &mut TcpStream, text: &str) -> String {
         stream.write_all(text.as_bytes()).await.unwrap();
         let mut said = String::new();

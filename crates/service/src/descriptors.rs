@@ -1,4 +1,4 @@
-//! The process's budget of file descriptors for clients, so that idle connections never keep a database from its files.
+//! The process's budget of file descriptors for clients, so that idle connections cannot starve a database of them.
 
 use std::sync::LazyLock;
 

@@ -50,7 +50,7 @@ impl Server {
         Ok(Self { address, task: tokio::spawn(connections::serve(listener, router(address), connections::USUAL)) })
     }
 
-    /// The address on which it listens.
+    /// Returns the address on which the server listens.
     #[must_use]
     pub fn address(&self) -> SocketAddr {
         self.address

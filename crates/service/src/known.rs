@@ -7,16 +7,16 @@ use std::path::Path;
 
 use rumormill_net::Contact;
 
-/// Contacts that are remembered, at most.
+/// Maximum number of saved contacts.
 pub const KNOWN_MAX: usize = 16;
 
-/// Whom a node knew; nobody when it is new. The file of this name has a contact on each line; what is none is left out.
+/// Loads the saved contacts, one on each line of `file`. Invalid lines are skipped, and a missing file has no contacts.
 pub fn load(folder: &Path, file: &str) -> Vec<Contact> {
     let text = fs::read_to_string(folder.join(file)).unwrap_or_default();
     text.lines().filter_map(|line| line.parse().ok()).take(KNOWN_MAX).collect()
 }
 
-/// Remembers these instead of those before.
+/// Replaces the saved contacts.
 pub fn save(folder: &Path, file: &str, contacts: &[Contact]) -> io::Result<()> {
     let lines: String = contacts.iter().take(KNOWN_MAX).map(|contact| format!("{contact}\n")).collect();
     rumormill_fs::replace(&folder.join(file), lines)

@@ -13,7 +13,7 @@ use tokio::time::timeout;
 use super::auth::Authenticated;
 use super::problem::Problem;
 
-/// A page of another site, under whatever name it reached this address, must not talk to it.
+/// Refuses requests from another site's pages, including those that reach this address by DNS rebinding.
 pub async fn same_site(request: Request, next: Next) -> Response {
     let authority = request.uri().authority().map(|authority| authority.as_str());
     let is_authenticated = request.extensions().get::<Authenticated>().is_some();
@@ -58,7 +58,7 @@ fn is_allowed(method: &Method, headers: &HeaderMap, authority: Option<&str>, is_
         let origin = origin.strip_prefix("http://");
         origin.zip(host).is_some_and(|(origin, host)| origin.eq_ignore_ascii_case(host))
     };
-    // A link that a person follows may be on any page.
+    // A user may follow a link to this server from any page.
     let is_followed = *method == Method::GET && text("sec-fetch-mode") == Some("navigate");
     (is_authenticated || host.is_none_or(is_ip_or_localhost))
         && text(ORIGIN.as_str()).is_none_or(is_own)

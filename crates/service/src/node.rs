@@ -6,7 +6,7 @@ use std::path::Path;
 use rumormill_core::ParameterError;
 use rumormill_net::{Contact, Member, NodeSettings, book};
 
-/// The settings of such a node. It is member 1; its contacts, one for each key, are members 2 and up.
+/// Returns the settings of such a node. It is member 1; its contacts, one for each key, are members 2 and up.
 #[must_use]
 pub fn settings(
     protocol: &str,
@@ -24,20 +24,20 @@ pub fn settings(
     settings
 }
 
-/// A contact as the member with this number.
+/// Converts a contact to the member with this number.
 #[must_use]
 pub fn member(number: u32, contact: Contact) -> Member {
     Member { number, key: contact.key, addresses: vec![contact.address] }
 }
 
-/// The key and the first address of an entry in the address book, if the entry exists and has an address.
+/// Returns the key and the first address of an address book entry, if the entry exists and has an address.
 #[must_use]
 pub fn contact(entry: Option<book::Contact>) -> Option<Contact> {
     let entry = entry?;
     Some(Contact { key: entry.key, address: *entry.addresses.first()? })
 }
 
-/// Checks a setting that counts something.
+/// Checks the range of a setting that is a count.
 ///
 /// # Errors
 /// When `value` is not in `1..=max`.

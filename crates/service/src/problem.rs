@@ -15,17 +15,17 @@ use utoipa::ToSchema;
 pub struct Problem {
     status: StatusCode,
     message: String,
-    /// The part of the request that is wrong.
+    /// The invalid part of the request.
     field: Option<Cow<'static, str>>,
 }
 
 impl Problem {
-    /// An error with any status.
+    /// Creates an error with any status.
     pub fn new(status: StatusCode, message: impl Into<String>) -> Self {
         Self { status, message: message.into(), field: None }
     }
 
-    /// Its status.
+    /// Returns the HTTP status.
     #[must_use]
     pub const fn status(&self) -> StatusCode {
         self.status
@@ -39,7 +39,7 @@ impl Problem {
     /// 400: the query string is invalid.
     pub fn address(rejection: &QueryRejection) -> Self {
         let text = rejection.body_text();
-        // As the library writes it: what it does, then the name, then what is wrong with that.
+        // axum's message has the form "Failed to deserialize query string: NAME: REASON".
         let why = text.split_once("string: ").map_or(text.as_str(), |(_, why)| why);
         let name = why.split_once(": ").map_or("address", |(name, _)| name);
         Self::bad(name.to_string(), why)
@@ -51,17 +51,17 @@ impl Problem {
         Self { status: StatusCode::PAYLOAD_TOO_LARGE, message, field: Some("body".into()) }
     }
 
-    /// 404.
+    /// 404: the resource does not exist.
     pub fn not_found(message: impl Into<String>) -> Self {
         Self { status: StatusCode::NOT_FOUND, message: message.into(), field: None }
     }
 
-    /// 409.
+    /// 409: the request conflicts with the current state.
     pub fn conflict(message: impl Into<String>) -> Self {
         Self { status: StatusCode::CONFLICT, message: message.into(), field: None }
     }
 
-    /// 405.
+    /// 405: the route does not allow the method.
     pub fn method() -> Self {
         let message = "this route does not allow this method; GET /openapi.json lists the routes".into();
         Self { status: StatusCode::METHOD_NOT_ALLOWED, message, field: None }

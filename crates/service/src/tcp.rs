@@ -5,14 +5,13 @@ use std::time::Duration;
 use socket2::{SockRef, TcpKeepalive};
 use tokio::net::{TcpListener, TcpStream};
 
-/// The pause after no connection could be taken, for example because there are no more file descriptors.
+/// The delay after a failed accept, for example when there are no free file descriptors.
 const PAUSE: Duration = Duration::from_millis(50);
 
-/// After so long a silence the system asks whether the client's machine is still there, as Redis has it: a client
-/// that was unplugged does not take up a connection for ever.
+/// The idle time before TCP keepalive probes, as in Redis, so that a vanished client's connection is freed.
 const ALIVE_AFTER: Duration = Duration::from_secs(300);
 
-/// The next client's connection.
+/// Accepts the next connection, retrying after errors.
 pub async fn accept(listener: &TcpListener) -> TcpStream {
     loop {
         match listener.accept().await {
@@ -20,7 +19,7 @@ pub async fn accept(listener: &TcpListener) -> TcpStream {
                 let alive = TcpKeepalive::new().with_time(ALIVE_AFTER);
                 let set = stream.set_nodelay(true).and_then(|()| SockRef::from(&stream).set_tcp_keepalive(&alive));
                 if let Err(error) = set {
-                    // The client is gone already, as reading will show.
+                    // The client has already disconnected, which the first read will report.
                     tracing::debug!(%error, "cannot set a connection's options");
                 }
                 return stream;

@@ -1,4 +1,4 @@
-//! Reads a table of text as people and spreadsheets save it, row by row and in bounded memory.
+//! Reads delimited text tables, as written by hand or by spreadsheets, row by row and in bounded memory.
 //!
 //! The encoding is UTF-8, UTF-16 or Windows-1252, with or without a byte-order mark. The separator is detected from the
 //! first lines. Quoting follows RFC 4180. Unlike with the `csv` crate, a quote that is never closed is an error, and
@@ -19,7 +19,7 @@ pub use lines::read_text;
 pub use notation::{Notation, NumberError};
 use separator::{Separator, Split};
 
-/// The longest row, in bytes.
+/// Maximum length of a row, in bytes.
 pub const ROW_BYTES_MAX: usize = 1 << 20;
 
 /// The separator is detected from at most this many lines.
@@ -36,9 +36,9 @@ pub enum Error {
     Line {
         /// The line's number, from 1.
         line: u64,
-        /// What should be there.
+        /// A description of the expected input.
         expected: &'static str,
-        /// What is there.
+        /// A description of the actual input.
         found: &'static str,
     },
 }
@@ -48,21 +48,22 @@ pub enum Error {
 pub struct Row {
     /// The number of the line on which it begins, from 1.
     pub line: u64,
-    /// Whether the line begins with `#`, but not with a spreadsheet's error. The caller decides whether that is a comment or data.
+    /// Whether the line begins with `#`, other than a spreadsheet error such as `#N/A`. The caller may still treat it
+    /// as data.
     pub is_comment: bool,
     text: String,
     ends: Vec<usize>,
 }
 
 impl Row {
-    /// The cell in a column; empty beyond the last one.
+    /// Returns the cell in a column, or an empty string beyond the last one.
     #[must_use]
     pub fn cell(&self, column: usize) -> &str {
         let start = column.checked_sub(1).and_then(|previous| self.ends.get(previous)).map_or(0, |end| *end);
         self.ends.get(column).map_or("", |&end| self.text[start..end].trim())
     }
 
-    /// All cells.
+    /// Iterates over all cells.
     #[must_use]
     pub fn cells(&self) -> impl DoubleEndedIterator<Item = &str> + ExactSizeIterator {
         (0..self.ends.len()).map(|column| self.cell(column))
@@ -105,13 +106,13 @@ impl<'a> Table<'a> {
         Ok(Self { lines, sample, separator, line, row: Row::default() })
     }
 
-    /// The notation of numbers, as far as the separator reveals it. [`Notation::learn`] refines it.
+    /// Returns the notation of numbers, as far as the separator reveals it. [`Notation::learn`] refines it.
     #[must_use]
     pub fn notation(&self) -> Notation {
         Notation::new(self.separator == Separator::Text(";"))
     }
 
-    /// The next row that is not blank.
+    /// Returns the next row that is not blank.
     ///
     /// # Errors
     /// When reading fails, a quote is not closed, or a row is longer than [`ROW_BYTES_MAX`].

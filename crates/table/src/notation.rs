@@ -3,9 +3,9 @@
 /// Why a cell is not a number.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub enum NumberError {
-    /// It is something else.
+    /// The cell is not a number in any notation.
     Invalid,
-    /// It is like `1,234`, and nothing in the table shows what the comma means.
+    /// The cell has a form such as `1,234`, and nothing in the table shows what the comma means.
     Ambiguous,
 }
 
@@ -39,7 +39,7 @@ impl Notation {
     /// Reads a finite number.
     ///
     /// # Errors
-    /// When the cell is not a number, or could be two.
+    /// When the cell is not a number, or is ambiguous.
     pub fn number(self, cell: &str) -> Result<f64, NumberError> {
         let is_comma = self.has_decimal_comma && !self.has_decimal_point;
         match (parse(cell, '.'), if cell.contains(',') || is_comma { parse(cell, ',') } else { None }) {

@@ -34,13 +34,13 @@ pub(crate) fn is_rule(line: &str) -> bool {
 }
 
 impl Separator {
-    /// The separator that Excel's first line `sep=;` declares.
+    /// Returns the separator that an Excel first line such as `sep=;` declares.
     pub(crate) fn declared(line: &str) -> Option<Self> {
         let declared = line.trim_matches('"').strip_prefix("sep=")?;
         CANDIDATES.into_iter().find(|candidate| *candidate == declared).map(Self::Text)
     }
 
-    /// The separator that splits the most lines into the same number of cells.
+    /// Returns the separator that splits the most lines into the same number of cells.
     pub(crate) fn detect<'a>(lines: impl Iterator<Item = &'a str>) -> Self {
         let lines: Vec<&str> = lines.filter(|line| !is_comment(line) && !is_rule(line)).collect();
         let score = |separator: Self| {
@@ -108,7 +108,7 @@ impl Separator {
     }
 }
 
-/// The position of the first quote that is not doubled.
+/// Returns the position of the first quote that is not doubled.
 fn closing_quote(text: &str) -> Option<usize> {
     let mut from = 0;
     loop {
