@@ -30,8 +30,8 @@ struct State {
 }
 
 impl State {
-    fn revoked_by(&self, who: PeerKey) -> impl Iterator<Item = PeerKey> {
-        let all = (who, PeerKey([0; 32]))..=(who, PeerKey([u8::MAX; 32]));
+    fn revoked_by(&self, issuer: PeerKey) -> impl Iterator<Item = PeerKey> {
+        let all = (issuer, PeerKey([0; 32]))..=(issuer, PeerKey([u8::MAX; 32]));
         self.revoked.range(all).map(|(_, key)| *key)
     }
 
@@ -39,8 +39,8 @@ impl State {
         // An issuer in a chain may revoke any key after it in that chain.
         let is_revoked =
             |before: &[PeerKey], key: &PeerKey| before.iter().any(|by| self.revoked.contains(&(*by, *key)));
-        let given = chain.check(holder, now(), is_revoked)?;
-        if given.right < needs { Err(CapabilityError::Right { has: given.right, needs }) } else { Ok(given) }
+        let granted = chain.check(holder, now(), is_revoked)?;
+        if granted.right < needs { Err(CapabilityError::Right { has: granted.right, needs }) } else { Ok(granted) }
     }
 }
 
@@ -88,41 +88,41 @@ impl AdmissionPolicy {
     /// Admits a node that has authenticated as `holder` and presents `chain`. Returns the time until the chain expires.
     pub(crate) fn admit(&self, holder: PeerKey, chain: &[u8]) -> Result<Duration, CapabilityError> {
         let chain = CapabilityChain::decode(chain)?;
-        let given = self.check(&chain, &holder, Right::Write)?;
+        let granted = self.check(&chain, &holder, Right::Write)?;
         let mut state = self.state();
         if state.admitted.len() >= REMEMBERED_MAX {
             state.admitted.clear();
         }
         state.admitted.insert(holder, chain);
-        Ok(Duration::from_secs(given.until.saturating_sub(now())))
+        Ok(Duration::from_secs(granted.until.saturating_sub(now())))
     }
 
     /// Returns the issuers whose revocations count: those in the chain of this node or of an admitted node.
     #[must_use]
     pub fn inviters(&self) -> BTreeSet<PeerKey> {
         let state = self.state();
-        let passes = state.admitted.values().chain([&self.own]);
-        let mut keys: BTreeSet<PeerKey> = passes.flat_map(|chain| chain.keys().rev().skip(1)).collect();
+        let chains = state.admitted.values().chain([&self.own]);
+        let mut keys: BTreeSet<PeerKey> = chains.flat_map(|chain| chain.keys().rev().skip(1)).collect();
         keys.insert(self.own.network());
         keys
     }
 
     /// Returns the keys that an issuer is known to have revoked.
     #[must_use]
-    pub fn revoked_by(&self, who: PeerKey) -> Vec<PeerKey> {
-        self.state().revoked_by(who).collect()
+    pub fn revoked_by(&self, issuer: PeerKey) -> Vec<PeerKey> {
+        self.state().revoked_by(issuer).collect()
     }
 
     /// Records that an issuer has permanently revoked these keys. Returns the admitted keys that lose their access.
     pub fn revoke(&self, by: PeerKey, keys: impl IntoIterator<Item = PeerKey>) -> Vec<PeerKey> {
         let mut state = self.state();
-        let room = REVOKED_MAX.saturating_sub(state.revoked_by(by).count());
-        state.revoked.extend(keys.into_iter().map(|key| (by, key)).take(room));
+        let capacity = REVOKED_MAX.saturating_sub(state.revoked_by(by).count());
+        state.revoked.extend(keys.into_iter().map(|key| (by, key)).take(capacity));
         let out =
             |(key, chain): (&PeerKey, &CapabilityChain)| state.check(chain, key, Right::Write).is_err().then_some(*key);
-        let unwanted: Vec<PeerKey> = state.admitted.iter().filter_map(out).collect();
-        unwanted.iter().for_each(|key| _ = state.admitted.remove(key));
-        unwanted
+        let evicted: Vec<PeerKey> = state.admitted.iter().filter_map(out).collect();
+        evicted.iter().for_each(|key| _ = state.admitted.remove(key));
+        evicted
     }
 }
 
@@ -137,12 +137,12 @@ mod tests {
     use crate::{Identity, Invitation};
 
     #[test]
-    fn whoever_invited_can_take_it_back() {
+    fn an_issuer_can_revoke_the_keys_that_it_invited() {
         let [founder, admin, guest] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
         let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
-        let given = |right| Granted { right, until: now() + 1_000 };
+        let granted = |right| Granted { right, until: now() + 1_000 };
         let invite = |chain: &CapabilityChain, by: &Identity, right, key| {
-            Invitation::new(chain, by, given(right), now()).unwrap().accept(key).unwrap()
+            Invitation::new(chain, by, granted(right), now()).unwrap().accept(key).unwrap()
         };
         let admins = invite(policy.own(), &founder, Right::Admin, admin.key());
         let guests = invite(&admins, &admin, Right::Write, guest.key());
@@ -166,11 +166,11 @@ mod tests {
     }
 
     #[test]
-    fn readers_and_strangers_are_no_nodes() {
+    fn read_only_chains_and_chains_of_other_networks_are_not_admitted() {
         let [founder, guest, stranger] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]));
         let policy = AdmissionPolicy::new(CapabilityChain::founder(founder.key()));
-        let given = Granted { right: Right::Read, until: u64::MAX };
-        let chain = Invitation::new(policy.own(), &founder, given, now()).unwrap().accept(guest.key()).unwrap();
+        let granted = Granted { right: Right::Read, until: u64::MAX };
+        let chain = Invitation::new(policy.own(), &founder, granted, now()).unwrap().accept(guest.key()).unwrap();
         assert!(policy.check(&chain, &guest.key(), Right::Read).is_ok());
         assert!(matches!(policy.admit(guest.key(), &chain.encode()), Err(CapabilityError::Right { .. })));
         let other = CapabilityChain::founder(stranger.key());

@@ -37,7 +37,7 @@ pub struct Contact {
 pub struct AddressBook {
     entries: Rc<RefCell<Entries>>,
     /// Manually configured, unsigned addresses. Only the configuration bounds their number.
-    places: Rc<RefCell<BTreeMap<PeerId, Contact>>>,
+    configured: Rc<RefCell<BTreeMap<PeerId, Contact>>>,
 }
 
 impl AddressBook {
@@ -64,20 +64,20 @@ impl AddressBook {
 
     /// Sets a peer's manually configured addresses, replacing any earlier ones.
     pub fn place(&self, contact: Contact) {
-        self.places.borrow_mut().insert(contact.key.id(), contact);
+        self.configured.borrow_mut().insert(contact.key.id(), contact);
     }
 
     /// Removes the record and the configured addresses of `id`.
     pub fn forget(&self, id: PeerId) {
         self.entries.borrow_mut().remove(&id);
-        self.places.borrow_mut().remove(&id);
+        self.configured.borrow_mut().remove(&id);
     }
 
     /// Returns the addresses at which to dial `id`: those of its newest record, then the configured ones.
     #[must_use]
     pub fn contact(&self, id: PeerId) -> Option<Contact> {
-        let (record, places) = (self.record(id), self.places.borrow());
-        let place = places.get(&id);
+        let (record, configured) = (self.record(id), self.configured.borrow());
+        let place = configured.get(&id);
         let key = record.as_ref().map(|record| record.key()).or_else(|| place.map(|place| place.key))?;
         let mut addresses = record.map_or_else(Vec::new, |record| record.addresses().to_vec());
         let more = place.into_iter().flat_map(|place| &place.addresses);
@@ -113,19 +113,19 @@ mod tests {
     }
 
     #[test]
-    fn the_newest_record_holds() {
+    fn only_a_newer_record_replaces_the_known_one() {
         let book = AddressBook::default();
         let id = record(1, 1).id();
         assert!(book.learn(record(2, 20), Origin::Peer));
         assert!(!book.learn(record(1, 10), Origin::Peer), "an older record replaced a newer one");
-        assert!(!book.learn(record(2, 21), Origin::Peer), "a record of the same age replaced the first");
+        assert!(!book.learn(record(2, 21), Origin::Peer), "a record with the same sequence number replaced the first");
         assert_eq!(book.record(id).unwrap().addresses()[0].port(), 20);
         assert!(book.learn(record(3, 30), Origin::Peer));
         assert_eq!(book.record(id).unwrap().addresses()[0].port(), 30);
     }
 
     #[test]
-    fn what_the_tracker_tells_everybody_is_not_sent_along() {
+    fn records_from_the_tracker_are_not_gossiped() {
         let book = AddressBook::default();
         let id = record(1, 1).id();
         book.learn(record(1, 1), Origin::Peer);
@@ -135,19 +135,19 @@ mod tests {
     }
 
     #[test]
-    fn what_a_person_said_is_tried_after_what_the_peer_signed() {
+    fn configured_addresses_are_tried_after_signed_ones() {
         let book = AddressBook::default();
         let (key, id) = (record(1, 1).key(), record(1, 1).id());
         assert_eq!(book.contact(id), None);
-        let said = |port: u16| Contact { key, addresses: vec![([127, 0, 0, 1], port).into()] };
-        book.place(said(9));
-        assert_eq!(book.contact(id), Some(said(9)));
+        let configured_at = |port: u16| Contact { key, addresses: vec![([127, 0, 0, 1], port).into()] };
+        book.place(configured_at(9));
+        assert_eq!(book.contact(id), Some(configured_at(9)));
         book.learn(record(2, 20), Origin::Peer);
         let ports = |book: &AddressBook| -> Vec<u16> {
             book.contact(id).unwrap().addresses.iter().map(SocketAddr::port).collect()
         };
         assert_eq!(ports(&book), [20, 9]);
-        book.place(said(20));
+        book.place(configured_at(20));
         assert_eq!(ports(&book), [20]);
         book.forget(id);
         assert_eq!((book.contact(id), book.record(id)), (None, None));

@@ -68,13 +68,13 @@ pub struct Granted {
 
 /// The grants that a key in a chain may issue.
 #[derive(Clone, Copy, PartialEq, Eq)]
-enum Giver {
+enum Issuer {
     /// Any grant up to its own right, including bearer grants.
     Admin,
     /// A grant up to its own right, but no bearer grant.
-    Guest,
+    Bearer,
     /// No grants.
-    Nobody,
+    Leaf,
 }
 
 /// The reason that a chain or an invitation is rejected.
@@ -175,12 +175,12 @@ impl CapabilityChain {
     ) -> Result<Granted, CapabilityError> {
         let mut before = vec![self.network];
         let mut given = Granted { right: Right::Admin, until: u64::MAX };
-        let mut giver = Giver::Admin;
+        let mut issuer = Issuer::Admin;
         for Grant { to, right, until, is_open, signature } in &self.grants {
             let by = before[before.len() - 1];
             let new = Granted { right: *right, until: *until };
-            let may_give = giver == Giver::Admin || giver == Giver::Guest && !is_open;
-            let is_given = may_give && *right <= given.right;
+            let may_issue = issuer == Issuer::Admin || issuer == Issuer::Bearer && !is_open;
+            let is_given = may_issue && *right <= given.right;
             if !is_given || !by.verify(&signed_bytes(&self.network, to, new, *is_open), signature) {
                 return Err(CapabilityError::Forged);
             }
@@ -188,10 +188,10 @@ impl CapabilityChain {
                 return Err(CapabilityError::Revoked);
             }
             given = Granted { right: *right, until: given.until.min(*until) };
-            giver = match right {
-                _ if *is_open => Giver::Guest,
-                Right::Admin => Giver::Admin,
-                Right::Read | Right::Write => Giver::Nobody,
+            issuer = match right {
+                _ if *is_open => Issuer::Bearer,
+                Right::Admin => Issuer::Admin,
+                Right::Read | Right::Write => Issuer::Leaf,
             };
             before.push(*to);
         }
@@ -316,35 +316,35 @@ mod tests {
         Granted { right, until }
     }
 
-    fn nobody(_: &[PeerKey], _: &PeerKey) -> bool {
+    fn none_revoked(_: &[PeerKey], _: &PeerKey) -> bool {
         false
     }
 
     #[test]
-    fn a_guest_may_do_what_the_invitation_says_and_for_as_long() {
+    fn an_invitation_grants_its_right_until_it_expires() {
         let (founder, guest) = (identity(1), identity(2));
         let chain = CapabilityChain::founder(founder.key());
-        assert_eq!(chain.check(&founder.key(), 9, nobody).unwrap(), given(Right::Admin, u64::MAX));
-        assert!(matches!(chain.check(&guest.key(), 9, nobody), Err(CapabilityError::Holder)));
+        assert_eq!(chain.check(&founder.key(), 9, none_revoked).unwrap(), given(Right::Admin, u64::MAX));
+        assert!(matches!(chain.check(&guest.key(), 9, none_revoked), Err(CapabilityError::Holder)));
 
         let invitation = Invitation::new(&chain, &founder, given(Right::Write, 100), 9).unwrap();
         let chain = invitation.accept(guest.key()).unwrap();
-        assert_eq!(chain.check(&guest.key(), 99, nobody).unwrap(), given(Right::Write, 100));
-        assert!(matches!(chain.check(&guest.key(), 100, nobody), Err(CapabilityError::Expired)));
-        assert!(matches!(chain.check(&identity(3).key(), 9, nobody), Err(CapabilityError::Holder)));
+        assert_eq!(chain.check(&guest.key(), 99, none_revoked).unwrap(), given(Right::Write, 100));
+        assert!(matches!(chain.check(&guest.key(), 100, none_revoked), Err(CapabilityError::Expired)));
+        assert!(matches!(chain.check(&identity(3).key(), 9, none_revoked), Err(CapabilityError::Holder)));
         let more = Invitation::new(&chain, &guest, given(Right::Read, 100), 9);
         assert!(matches!(more, Err(CapabilityError::Right { has: Right::Write, needs: Right::Admin })));
     }
 
     #[test]
-    fn who_invites_gives_no_more_than_they_have() {
+    fn an_invitation_is_limited_by_its_issuers_chain_and_can_be_revoked() {
         let (founder, admin, guest) = (identity(1), identity(2), identity(3));
         let chain = CapabilityChain::founder(founder.key());
         let invitation = Invitation::new(&chain, &founder, given(Right::Admin, 100), 9).unwrap();
         let chain = invitation.accept(admin.key()).unwrap();
         let invitation = Invitation::new(&chain, &admin, given(Right::Write, u64::MAX), 9).unwrap();
         let last = invitation.accept(guest.key()).unwrap();
-        assert_eq!(last.check(&guest.key(), 9, nobody).unwrap(), given(Right::Write, 100));
+        assert_eq!(last.check(&guest.key(), 9, none_revoked).unwrap(), given(Right::Write, 100));
         // Revoking an invitation revokes every key that it admitted.
         let is_revoked = |before: &[PeerKey], key: &PeerKey| *key == invitation.key() && before.contains(&admin.key());
         assert!(matches!(last.check(&guest.key(), 9, is_revoked), Err(CapabilityError::Revoked)));
@@ -352,7 +352,7 @@ mod tests {
     }
 
     #[test]
-    fn nobody_helps_themselves() {
+    fn forged_and_escalated_grants_are_rejected() {
         let (founder, guest, friend) = (identity(1), identity(2), identity(3));
         let own = CapabilityChain::founder(founder.key());
         let invitation = Invitation::new(&own, &founder, given(Right::Write, 100), 9).unwrap();
@@ -366,16 +366,16 @@ mod tests {
         ];
         for chain in forged.map(Result::unwrap) {
             let holder = chain.keys().last().unwrap();
-            assert!(matches!(chain.check(&holder, 9, nobody), Err(CapabilityError::Forged)), "{chain:?}");
+            assert!(matches!(chain.check(&holder, 9, none_revoked), Err(CapabilityError::Forged)), "{chain:?}");
         }
         let mut later = chain.clone();
         later.grants[1].until = 1_000;
-        assert!(matches!(later.check(&guest.key(), 9, nobody), Err(CapabilityError::Forged)));
+        assert!(matches!(later.check(&guest.key(), 9, none_revoked), Err(CapabilityError::Forged)));
     }
 
     proptest! {
         #[test]
-        fn a_pass_comes_back_and_hostile_bytes_are_refused(bytes: Vec<u8>, cut in 0_usize..200) {
+        fn a_chain_round_trips_and_malformed_bytes_are_rejected(bytes: Vec<u8>, cut in 0_usize..200) {
             fuzz_chain(&bytes);
             let chain = CapabilityChain::founder(identity(1).key()).and(&identity(1), identity(2).key(), given(Right::Read, 7), false);
             let chain = chain.unwrap();

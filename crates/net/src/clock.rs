@@ -50,29 +50,29 @@ impl RunClock {
 
 /// The clock that a protocol reads. Timers always use the [`RunClock`].
 #[derive(Debug)]
-pub(crate) enum Face {
+pub(crate) enum PeerClock {
     /// The run's time, skewed by clock faults.
     Run(Skew),
     /// Nanoseconds since the Unix epoch. It stands still after the wall clock is set back, so it is monotonic within a
     /// process.
     Epoch {
         /// The latest reading.
-        shown: Cell<u64>,
+        latest: Cell<u64>,
     },
 }
 
-impl Face {
+impl PeerClock {
     pub fn epoch() -> Self {
-        Self::Epoch { shown: Cell::new(0) }
+        Self::Epoch { latest: Cell::new(0) }
     }
 
     /// Reads the clock. `moment` must be the current run time.
-    pub fn show(&self, moment: Instant) -> Instant {
+    pub fn read(&self, moment: Instant) -> Instant {
         match self {
             Self::Run(skew) => skew.local(moment),
-            Self::Epoch { shown } => {
-                shown.set(epoch_ns().max(shown.get()));
-                Instant::from_nanos(shown.get())
+            Self::Epoch { latest } => {
+                latest.set(epoch_ns().max(latest.get()));
+                Instant::from_nanos(latest.get())
             }
         }
     }
@@ -127,22 +127,22 @@ mod tests {
         let at = |seconds: u64| Instant::from_nanos(seconds * 1_000_000_000);
         let skew = Skew::new(at(10), -2_000_000_000, 100_000);
         assert_eq!(skew.local(at(10)), at(8));
-        assert_eq!(skew.local(at(20)), at(19), "ten seconds at ten percent more");
+        assert_eq!(skew.local(at(20)), at(19), "ten seconds at a drift of ten percent");
         assert_eq!(skew.real(Duration::from_secs(11)), Duration::from_secs(10));
         assert_eq!(Skew::default().local(at(3)), at(3));
-        assert_eq!(Skew::new(at(2), -5_000_000_000, 0).local(at(3)), at(1), "it runs on from zero");
+        assert_eq!(Skew::new(at(2), -5_000_000_000, 0).local(at(3)), at(1), "the offset is clamped at time zero");
     }
 
     #[test]
-    fn the_time_of_day_never_goes_backwards() {
+    fn the_wall_clock_never_goes_backwards() {
         let now = epoch_ns();
-        let shown = Face::epoch().show(Instant::ZERO).as_nanos();
-        assert!(shown >= now && shown < now + 60_000_000_000);
+        let latest = PeerClock::epoch().read(Instant::ZERO).as_nanos();
+        assert!(latest >= now && latest < now + 60_000_000_000);
         let ahead = now + 3_600_000_000_000;
         assert_eq!(
-            Face::Epoch { shown: Cell::new(ahead) }.show(Instant::ZERO).as_nanos(),
+            PeerClock::Epoch { latest: Cell::new(ahead) }.read(Instant::ZERO).as_nanos(),
             ahead,
-            "it was set back by an hour"
+            "the wall clock was set back by an hour"
         );
     }
 }

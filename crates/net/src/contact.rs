@@ -59,7 +59,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn what_is_written_is_read() {
+    fn a_contact_round_trips_through_its_text_form() {
         for address in ["127.0.0.1:7300", "[::1]:7300"] {
             let contact = Contact { key: PeerKey([7; 32]), address: address.parse().unwrap() };
             assert_eq!(contact.to_string().parse(), Ok(contact));

@@ -35,9 +35,9 @@ pub(crate) enum Up {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub(crate) enum Down {
     /// The run began at `start_ns` on the machine's monotonic clock. `past` holds the faults injected so far.
-    Go { start_ns: u64, past: Vec<Happened> },
+    Go { start_ns: u64, past: Vec<TimedFault> },
     /// A fault that the process applies itself: a network fault, a slow peer or a skewed clock.
-    Fault(Happened),
+    Fault(TimedFault),
     /// Crashes a peer of a shared process. A dedicated process gets a signal instead.
     Crash { peerid: u32 },
     /// Boots a crashed peer of a shared process again.
@@ -52,7 +52,7 @@ pub(crate) enum Down {
 
 /// A fault and its time on the run's clock.
 #[derive(Clone, Debug, Serialize, Deserialize)]
-pub(crate) struct Happened {
+pub(crate) struct TimedFault {
     pub at: Instant,
     pub fault: Fault,
 }
@@ -122,7 +122,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn documents_come_back_and_long_ones_are_refused() {
+    async fn documents_round_trip_and_oversized_ones_are_rejected() {
         let mut wire = Vec::new();
         write(&mut wire, &Up::Failed { peerid: 3, error: "disk full".into() }).await.unwrap();
         let read_back = read::<Up>(&mut wire.as_slice(), MAX_DOCUMENT_BYTES).await.unwrap();

@@ -62,7 +62,7 @@ impl Outbox {
         let mut bytes = 0;
         let fits = self.events.iter().take(most).take_while(|event| {
             let is_room = bytes < PART_BYTES;
-            bytes += weight(event);
+            bytes += encoded_size(event);
             is_room
         });
         let rest = self.events.split_off(fits.count());
@@ -150,22 +150,22 @@ impl TraceEmitter {
 
     /// Marks the peer as done. Returns whether that is a change.
     pub fn done(&self) -> bool {
-        let mut news = false;
-        self.status(|status| news = !std::mem::replace(&mut status.done, true));
-        news
+        let mut is_change = false;
+        self.status(|status| is_change = !std::mem::replace(&mut status.done, true));
+        is_change
     }
 
     /// Records progress towards a target. Returns whether that is a change.
     pub fn target(&self, name: &str, current: u64, goal: u64) -> bool {
-        let mut news = true;
+        let mut is_change = true;
         self.status(|status| match status.targets.iter_mut().find(|target| target.0 == name) {
             Some(target) => {
-                news = (target.1, target.2) != (current, goal);
+                is_change = (target.1, target.2) != (current, goal);
                 (target.1, target.2) = (current, goal);
             }
             None => status.targets.push((name.to_string(), current, goal)),
         });
-        news
+        is_change
     }
 
     fn status(&self, change: impl FnOnce(&mut PeerStatus)) {
@@ -175,7 +175,7 @@ impl TraceEmitter {
 }
 
 /// Estimates the encoded size of an event, in bytes.
-fn weight(event: &Event) -> usize {
+fn encoded_size(event: &Event) -> usize {
     64 + event.community.len() + event.name.len() + event.text.len() + event.body.len()
 }
 
@@ -214,7 +214,7 @@ mod tests {
     }
 
     #[test]
-    fn a_full_trace_drops_and_counts_and_keeps_the_rest() {
+    fn a_full_outbox_drops_and_counts_new_events() {
         let outbox = Rc::new(RefCell::new(Outbox::new(true, "flood")));
         let emitter = emitter(&outbox, 3, 0);
         for _ in 0..MAX_WAITING_EVENTS + 5 {
@@ -233,7 +233,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_sent_at_once_fits_into_a_document() {
+    fn each_batch_of_events_fits_in_a_document() {
         let outbox = Rc::new(RefCell::new(Outbox::new(true, "flood")));
         let emitter = emitter(&outbox, 3, 0);
         for _ in 0..1_000 {
@@ -249,7 +249,7 @@ mod tests {
     }
 
     #[test]
-    fn lives_of_a_peer_never_share_an_event_id() {
+    fn incarnations_of_a_peer_never_share_an_event_id() {
         let outbox = Rc::new(RefCell::new(Outbox::new(true, "flood")));
         let first = emitter(&outbox, 3, 0).event(Instant::ZERO, Kind::Started, |_| {}).unwrap();
         let second = emitter(&outbox, 3, 1).event(Instant::ZERO, Kind::Restarted, |_| {}).unwrap();
@@ -257,7 +257,7 @@ mod tests {
     }
 
     #[test]
-    fn only_news_is_news() {
+    fn only_status_changes_are_reported() {
         let outbox = Rc::new(RefCell::new(Outbox::new(false, "flood")));
         let emitter = emitter(&outbox, 1, 0);
         assert!(
@@ -270,7 +270,7 @@ mod tests {
     }
 
     #[test]
-    fn long_contents_are_cut_at_a_letter() {
+    fn long_texts_are_truncated_at_a_character_boundary() {
         let text = brief(&"ü".repeat(500));
         assert!(text.ends_with('…') && text.len() <= MAX_TEXT + '…'.len_utf8());
         assert_eq!(brief(&Some(3)), "Some(3)");

@@ -10,7 +10,7 @@
 //! ```
 //!
 //! A stream starts with a hello, so messages need not repeat the protocol id. In a closed network a capability chain
-//! (the `pass` frame) follows. All numbers are big-endian. Decoding copies only records, and makes no allocation whose
+//! (the `Pass` frame) follows. All numbers are big-endian. Decoding copies only records, and makes no allocation whose
 //! size the sender controls.
 
 use rumormill_core::trace::EventId;
@@ -132,9 +132,9 @@ pub fn encode_pass(chain: &[u8]) -> Vec<u8> {
 
 /// Returns the frame for an encoded capability chain, with its length prefix.
 #[must_use]
-pub fn encode_chain(pass: &[u8]) -> Vec<u8> {
-    let length = pass.len() as u32 + 2;
-    [&length.to_be_bytes()[..], &[VERSION, PASS], pass].concat()
+pub fn encode_chain(chain: &[u8]) -> Vec<u8> {
+    let length = chain.len() as u32 + 2;
+    [&length.to_be_bytes()[..], &[VERSION, PASS], chain].concat()
 }
 
 /// Encodes a message's frame, with its length prefix. Records beyond [`MAX_RECORDS`] are left out.
@@ -230,9 +230,9 @@ pub fn fuzz_frame(bytes: &[u8]) {
     let again = match Frame::decode(bytes, 64 * 1024) {
         Err(_) => return,
         Ok(Frame::Hello(hello)) => hello.encode(),
-        Ok(Frame::Pass(pass)) => {
-            fuzz_chain(pass);
-            encode_chain(pass)
+        Ok(Frame::Pass(chain)) => {
+            fuzz_chain(chain);
+            encode_chain(chain)
         }
         Ok(Frame::Message { cause, records, body }) => encode_message(cause, &records, body),
     };
@@ -256,7 +256,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_message_comes_back(cause: Option<u64>, count in 0_u8..4, body in proptest::collection::vec(any::<u8>(), 0..LIMIT)) {
+        fn a_message_frame_round_trips(cause: Option<u64>, count in 0_u8..4, body in proptest::collection::vec(any::<u8>(), 0..LIMIT)) {
             let cause = cause.map(EventId);
             let records: Vec<PeerRecord> = (0..count).map(record).collect();
             let bytes = encode_message(cause, &records, &body);
@@ -266,20 +266,20 @@ mod tests {
         }
 
         #[test]
-        fn a_hello_comes_back(protocol: u32, boot: u64) {
+        fn a_hello_frame_round_trips(protocol: u32, boot: u64) {
             let hello = Hello { protocol, boot };
             let bytes = hello.encode();
             prop_assert_eq!(Frame::decode(&bytes[4..], LIMIT), Ok(Frame::Hello(hello)));
         }
 
         #[test]
-        fn a_pass_comes_back(pass in proptest::collection::vec(any::<u8>(), 0..MAX_CHAIN_BYTES)) {
-            let bytes = encode_chain(&pass);
-            prop_assert_eq!(Frame::decode(&bytes[4..], 0), Ok(Frame::Pass(&pass)));
+        fn a_capability_chain_frame_round_trips(chain in proptest::collection::vec(any::<u8>(), 0..MAX_CHAIN_BYTES)) {
+            let bytes = encode_chain(&chain);
+            prop_assert_eq!(Frame::decode(&bytes[4..], 0), Ok(Frame::Pass(&chain)));
         }
 
         #[test]
-        fn hostile_bytes_are_refused_quietly(mut bytes: Vec<u8>, head in 0_usize..3) {
+        fn decoding_arbitrary_bytes_does_not_panic(mut bytes: Vec<u8>, head in 0_usize..3) {
             let _ = Frame::decode(&bytes, LIMIT);
             // Most random bytes fail the version check, so prepend a valid header.
             bytes.splice(0..0, [VERSION, MESSAGE, 1, 1].into_iter().take(head + 2));
@@ -288,7 +288,7 @@ mod tests {
         }
 
         #[test]
-        fn every_cut_frame_is_refused(cut: prop::sample::Index) {
+        fn every_truncated_frame_is_rejected(cut: prop::sample::Index) {
             let bytes = encode_message(Some(EventId(1)), &[record(1)], &[]);
             let cut = cut.index(bytes.len() - 4);
             prop_assert!(Frame::decode(&bytes[4..4 + cut], LIMIT).is_err());
@@ -302,7 +302,7 @@ mod tests {
     }
 
     #[test]
-    fn a_forged_record_spoils_the_frame() {
+    fn a_frame_with_a_forged_record_is_rejected() {
         let mut bytes = encode_message(None, &[record(1)], &[]);
         *bytes.last_mut().unwrap() ^= 1;
         assert_eq!(Frame::decode(&bytes[4..], LIMIT), Err(FrameError::Record(RecordError::Signature)));

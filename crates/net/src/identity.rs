@@ -193,7 +193,7 @@ mod tests {
     }
 
     #[test]
-    fn a_key_is_written_and_read() {
+    fn a_key_round_trips_through_its_text_form() {
         let key = Identity::from_seed(&[7; 32]).key();
         assert_eq!(key.to_string().parse(), Ok(key));
         assert_eq!(key.to_string().len(), 64);
@@ -202,7 +202,7 @@ mod tests {
     }
 
     #[test]
-    fn a_peer_keeps_its_key_and_nobody_else_reads_it() {
+    fn a_key_is_persisted_in_a_private_file() {
         let folder = tempfile::tempdir().unwrap();
         let first = Identity::load_or_create(&folder.path().join("peer")).unwrap();
         let again = Identity::load_or_create(&folder.path().join("peer")).unwrap();
@@ -212,7 +212,7 @@ mod tests {
     }
 
     #[test]
-    fn a_damaged_key_file_is_named() {
+    fn a_malformed_key_file_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         for bytes in [&[1_u8; 31][..], &[1; 33]] {
             fs::write(folder.path().join(KEY_FILE), bytes).unwrap();

@@ -31,15 +31,15 @@ pub(crate) struct FaultInjector {
 
 /// The decision about one message.
 #[derive(Debug, PartialEq)]
-pub(crate) enum Fate {
+pub(crate) enum Decision {
     /// The message is dropped, for this reason.
     Lost(&'static str),
-    Travels(Journey),
+    Delivered(Delivery),
 }
 
 /// The timing of a message that is delivered.
 #[derive(Debug, PartialEq)]
-pub(crate) struct Journey {
+pub(crate) struct Delivery {
     pub delay: Duration,
     /// Whether later messages on the same link may overtake it.
     pub overtaken: bool,
@@ -108,18 +108,18 @@ impl FaultInjector {
     }
 
     /// Decides whether a message of `bytes` bytes from peer number `from` to `to` is delivered, and when.
-    pub fn decide(&mut self, from: u32, to: u32, bytes: usize, now: Instant) -> Fate {
+    pub fn decide(&mut self, from: u32, to: u32, bytes: usize, now: Instant) -> Decision {
         let on_link = |(senders, receivers): (&Set, &Set)| senders[from as usize] && receivers[to as usize];
         if self.partition.as_ref().is_some_and(|group_of| group_of[from as usize] != group_of[to as usize]) {
-            return Fate::Lost(CUT);
+            return Decision::Lost(CUT);
         }
         if self.cuts.iter().any(|(senders, receivers)| on_link((senders, receivers))) {
-            return Fate::Lost(CUT);
+            return Decision::Lost(CUT);
         }
         let special = self.links.iter().rev().find(|(senders, receivers, _)| on_link((senders, receivers)));
         let conditions = special.and_then(|(_, _, conditions)| *conditions).unwrap_or(self.network.conditions);
         if self.chance(conditions.loss) {
-            return Fate::Lost(LOST);
+            return Decision::Lost(LOST);
         }
         let line = self.queueing(from, 0, bytes, conditions.upload, now);
         let queued = line + self.queueing(from, to, bytes, conditions.bandwidth, now + line);
@@ -129,7 +129,7 @@ impl FaultInjector {
             delay += self.rng.between(Duration::ZERO, conditions.reordering_by);
         }
         let duplicate = self.chance(conditions.duplication).then(|| self.latency(from, to) + conditions.delay + queued);
-        Fate::Travels(Journey { delay, overtaken, duplicate })
+        Decision::Delivered(Delivery { delay, overtaken, duplicate })
     }
 
     fn chance(&mut self, probability: f64) -> bool {
@@ -188,80 +188,80 @@ mod tests {
     use rumormill_core::plan::{Matrix, Regions};
     use std::sync::Arc;
 
-    fn calm(latency: Latency, conditions: Conditions) -> FaultInjector {
+    fn injector_with(latency: Latency, conditions: Conditions) -> FaultInjector {
         FaultInjector::new(Network { latency, conditions }, 7, 10, 1)
     }
 
-    fn still() -> FaultInjector {
-        calm(Latency::Constant(Duration::ZERO), Conditions::default())
+    fn ideal() -> FaultInjector {
+        injector_with(Latency::Constant(Duration::ZERO), Conditions::default())
     }
 
-    fn decide(injector: &mut FaultInjector, from: u32, to: u32) -> Fate {
+    fn decide(injector: &mut FaultInjector, from: u32, to: u32) -> Decision {
         injector.decide(from, to, 100, Instant::ZERO)
     }
 
     fn arrives(injector: &mut FaultInjector, from: u32, to: u32) -> bool {
-        matches!(decide(injector, from, to), Fate::Travels(_))
+        matches!(decide(injector, from, to), Decision::Delivered(_))
     }
 
     #[test]
-    fn a_partition_parts_the_groups_and_the_rest_until_it_heals() {
-        let mut injector = still();
+    fn a_partition_separates_its_groups_and_the_other_peers_until_healed() {
+        let mut injector = ideal();
         let groups = vec![Peers::Numbers(vec![1, 2]), Peers::Numbers(vec![2, 3])];
         injector.apply(&Fault::Partition { groups });
         assert!(arrives(&mut injector, 1, 2) && arrives(&mut injector, 4, 9));
-        assert_eq!(decide(&mut injector, 2, 3), Fate::Lost(CUT), "2 belongs to the first group");
-        assert_eq!(decide(&mut injector, 1, 4), Fate::Lost(CUT));
+        assert_eq!(decide(&mut injector, 2, 3), Decision::Lost(CUT), "2 belongs to the first group");
+        assert_eq!(decide(&mut injector, 1, 4), Decision::Lost(CUT));
         injector.apply(&Fault::Heal);
         assert!(arrives(&mut injector, 2, 3) && arrives(&mut injector, 1, 4));
     }
 
     #[test]
-    fn a_cut_is_one_way_unless_both() {
-        let mut injector = still();
+    fn a_cut_is_one_way_unless_it_is_bidirectional() {
+        let mut injector = ideal();
         let cut = |both| Fault::Cut { from: Peers::Numbers(vec![1]), to: Peers::Numbers(vec![2]), both };
         injector.apply(&cut(false));
-        assert_eq!(decide(&mut injector, 1, 2), Fate::Lost(CUT));
+        assert_eq!(decide(&mut injector, 1, 2), Decision::Lost(CUT));
         assert!(arrives(&mut injector, 2, 1));
         injector.apply(&cut(true));
-        assert_eq!(decide(&mut injector, 2, 1), Fate::Lost(CUT));
+        assert_eq!(decide(&mut injector, 2, 1), Decision::Lost(CUT));
     }
 
     #[test]
-    fn conditions_of_a_link_replace_the_networks() {
+    fn link_conditions_override_the_network_conditions() {
         let lossy = Conditions { loss: 1.0, ..Conditions::default() };
-        let mut injector = calm(Latency::Constant(Duration::ZERO), lossy);
+        let mut injector = injector_with(Latency::Constant(Duration::ZERO), lossy);
         let (from, to) = (Peers::Numbers(vec![1]), Peers::All);
         let clear = Some(Conditions::default());
         injector.apply(&Fault::Link { from: from.clone(), to: to.clone(), conditions: clear });
         assert!(arrives(&mut injector, 1, 2));
-        assert_eq!(decide(&mut injector, 2, 1), Fate::Lost(LOST));
+        assert_eq!(decide(&mut injector, 2, 1), Decision::Lost(LOST));
         injector.apply(&Fault::Link { from, to, conditions: None });
-        assert_eq!(decide(&mut injector, 1, 2), Fate::Lost(LOST));
+        assert_eq!(decide(&mut injector, 1, 2), Decision::Lost(LOST));
         injector.apply(&Fault::Conditions(Conditions::default()));
         assert!(arrives(&mut injector, 1, 2));
     }
 
     #[test]
-    fn one_link_of_many_gets_the_networks_conditions_back() {
+    fn one_link_can_be_reset_within_a_wider_override() {
         let lossy = Some(Conditions { loss: 1.0, ..Conditions::default() });
-        let mut injector = still();
+        let mut injector = ideal();
         injector.apply(&Fault::Link { from: Peers::All, to: Peers::All, conditions: lossy });
         let (from, to) = (Peers::Numbers(vec![1]), Peers::Numbers(vec![2]));
         injector.apply(&Fault::Link { from, to, conditions: None });
         assert!(arrives(&mut injector, 1, 2));
-        assert_eq!(decide(&mut injector, 2, 1), Fate::Lost(LOST));
+        assert_eq!(decide(&mut injector, 2, 1), Decision::Lost(LOST));
     }
 
     #[test]
-    fn loss_and_duplication_come_as_often_as_asked_for() {
+    fn loss_and_duplication_occur_at_the_configured_rates() {
         let conditions = Conditions { loss: 0.3, duplication: 0.2, ..Conditions::default() };
-        let mut injector = calm(Latency::Constant(Duration::ZERO), conditions);
+        let mut injector = injector_with(Latency::Constant(Duration::ZERO), conditions);
         let (mut lost, mut doubled) = (0, 0);
         for _ in 0..20_000 {
             match decide(&mut injector, 1, 2) {
-                Fate::Lost(_) => lost += 1,
-                Fate::Travels(journey) => doubled += u32::from(journey.duplicate.is_some()),
+                Decision::Lost(_) => lost += 1,
+                Decision::Delivered(delivery) => doubled += u32::from(delivery.duplicate.is_some()),
             }
         }
         assert!((5_700..6_300).contains(&lost), "{lost} of 20000");
@@ -269,41 +269,41 @@ mod tests {
     }
 
     #[test]
-    fn a_narrow_link_makes_messages_wait_for_each_other() {
+    fn messages_queue_on_a_bandwidth_limited_link() {
         let conditions = Conditions { bandwidth: Some(8_000), ..Conditions::default() };
-        let mut injector = calm(Latency::Constant(Duration::ZERO), conditions);
+        let mut injector = injector_with(Latency::Constant(Duration::ZERO), conditions);
         for expected_ms in [100, 200, 300] {
-            let Fate::Travels(journey) = decide(&mut injector, 1, 2) else { panic!("lost") };
-            assert_eq!(journey.delay, Duration::from_millis(expected_ms));
+            let Decision::Delivered(delivery) = decide(&mut injector, 1, 2) else { panic!("lost") };
+            assert_eq!(delivery.delay, Duration::from_millis(expected_ms));
         }
-        let Fate::Travels(journey) = decide(&mut injector, 2, 1) else { panic!("lost") };
-        assert_eq!(journey.delay, Duration::from_millis(100), "the other way is another link");
+        let Decision::Delivered(delivery) = decide(&mut injector, 2, 1) else { panic!("lost") };
+        assert_eq!(delivery.delay, Duration::from_millis(100), "the opposite direction is a separate link");
     }
 
     #[test]
-    fn all_links_of_a_peer_share_its_line() {
+    fn all_links_of_a_peer_share_its_upload_bandwidth() {
         let conditions = Conditions { upload: Some(8_000), ..Conditions::default() };
-        let mut injector = calm(Latency::Constant(Duration::ZERO), conditions);
+        let mut injector = injector_with(Latency::Constant(Duration::ZERO), conditions);
         for (from, to, expected_ms) in [(1, 2, 100), (1, 3, 200), (1, 4, 300), (2, 3, 100)] {
-            let Fate::Travels(journey) = decide(&mut injector, from, to) else { panic!("lost") };
-            assert_eq!(journey.delay, Duration::from_millis(expected_ms));
+            let Decision::Delivered(delivery) = decide(&mut injector, from, to) else { panic!("lost") };
+            assert_eq!(delivery.delay, Duration::from_millis(expected_ms));
         }
     }
 
     #[test]
     fn latencies_follow_their_model() {
         let matrix = Matrix { sites: 2, round_trip_us: vec![2, 20, 40, 4] };
-        let mut injector = calm(Latency::Matrix(Arc::new(matrix)), Conditions::default());
+        let mut injector = injector_with(Latency::Matrix(Arc::new(matrix)), Conditions::default());
         assert_eq!(injector.latency(1, 2), Duration::from_micros(10));
         assert_eq!(injector.latency(2, 3), Duration::from_micros(20));
         assert_eq!(injector.latency(1, 3), Duration::from_micros(1));
         let milliseconds = [1, 80, 80, 1].map(Duration::from_millis).to_vec();
         let regions = Regions { names: vec!["a".into(), "b".into()], latency: milliseconds, jitter: 0.1 };
-        let mut injector = calm(Latency::Regions(Arc::new(regions)), Conditions::default());
+        let mut injector = injector_with(Latency::Regions(Arc::new(regions)), Conditions::default());
         assert!((80..=88).contains(&injector.latency(1, 2).as_millis()));
         let median = Duration::from_millis(50);
         let model = Latency::LogNormal { min: Duration::from_millis(5), median, sigma: 0.5 };
-        let mut injector = calm(model, Conditions::default());
+        let mut injector = injector_with(model, Conditions::default());
         let mut drawn: Vec<Duration> = (0..2_001).map(|_| injector.latency(1, 2)).collect();
         drawn.sort();
         assert!((51..=59).contains(&drawn[1_000].as_millis()), "{:?}", drawn[1_000]);

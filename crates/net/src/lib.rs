@@ -18,7 +18,6 @@
 #![cfg_attr(test, allow(clippy::unwrap_used))]
 
 mod admission;
-mod alarm;
 pub mod assignment;
 pub mod book;
 pub mod capability;
@@ -26,6 +25,7 @@ mod clock;
 pub mod cluster;
 mod contact;
 mod control;
+mod deadline_queue;
 mod disk;
 mod emitter;
 pub mod frame;
@@ -43,10 +43,10 @@ mod process;
 mod queue;
 pub mod record;
 pub mod supervisor;
+mod timer;
 mod tls;
 pub mod tracker;
 mod usage;
-mod waiting;
 
 pub use admission::AdmissionPolicy;
 pub use assignment::{Assignment, AssignmentError};

@@ -14,10 +14,10 @@ use crate::queue::Queue;
 /// A group of nodes on one thread that pass messages to each other unencoded. The semantics are those of a link: a
 /// message is sent once the preceding writes are durable, and is dropped if the receiver's inbox is full. The nodes
 /// keep their links as a fallback for when one of them leaves the group.
-pub struct Loopback<P: Protocol>(Rc<RefCell<BTreeMap<PeerId, Queue<Handed<P>>>>>);
+pub struct Loopback<P: Protocol>(Rc<RefCell<BTreeMap<PeerId, Queue<LocalMessage<P>>>>>);
 
 /// A message delivered in memory.
-pub(crate) struct Handed<P: Protocol> {
+pub(crate) struct LocalMessage<P: Protocol> {
     pub from: PeerId,
     /// Its `Sent` event.
     pub cause: Option<EventId>,
@@ -28,7 +28,7 @@ pub(crate) struct Handed<P: Protocol> {
 pub(crate) struct Port<P: Protocol> {
     me: PeerId,
     all: Loopback<P>,
-    inbox: Queue<Handed<P>>,
+    inbox: Queue<LocalMessage<P>>,
 }
 
 impl<P: Protocol> Default for Loopback<P> {
@@ -66,11 +66,11 @@ impl<P: Protocol> Port<P> {
     }
 
     /// Returns the inbox of `peer`, if that is another node of the group.
-    pub fn to(&self, peer: PeerId) -> Option<Queue<Handed<P>>> {
+    pub fn to(&self, peer: PeerId) -> Option<Queue<LocalMessage<P>>> {
         if peer == self.me { None } else { self.all.0.borrow().get(&peer).cloned() }
     }
 
-    pub fn inbox(&self) -> &Queue<Handed<P>> {
+    pub fn inbox(&self) -> &Queue<LocalMessage<P>> {
         &self.inbox
     }
 }

@@ -155,7 +155,7 @@ mod tests {
     }
 
     #[test]
-    fn an_allow_list_refuses_strangers() {
+    fn an_allow_list_refuses_unlisted_keys() {
         let [member, tracker, stranger] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]).key());
         let trust = Trust::Members { members: Arc::new(Members::new(vec![member])), tracker: Some(tracker) };
         assert!(trust.allows(&member) && trust.allows(&tracker) && !trust.allows(&stranger));
@@ -165,7 +165,7 @@ mod tests {
     }
 
     #[test]
-    fn members_come_and_go() {
+    fn members_can_be_added_replaced_and_removed() {
         let [one, two, three] = [1, 2, 3].map(|seed| Identity::from_seed(&[seed; 32]).key());
         let members = Members::new(vec![one, two]);
         assert_eq!(members.admit(7, three), None);

@@ -21,7 +21,7 @@ use tokio::time::{MissedTickBehavior, interval, timeout};
 
 use crate::assignment::{AssignedSeat, Assignment};
 use crate::clock::RunClock;
-use crate::control::{Down, Happened, MAX_DOCUMENT_BYTES, REPORT_EVERY, Up, read, write};
+use crate::control::{Down, MAX_DOCUMENT_BYTES, REPORT_EVERY, TimedFault, Up, read, write};
 use crate::emitter::Outbox;
 use crate::injector::FaultInjector;
 use crate::members::Members;
@@ -41,13 +41,13 @@ const MAX_DIALS: usize = 16;
 
 /// Maximum number of concurrent tracker registrations from one process. Hundreds at once would overflow the tracker's
 /// socket buffer, and wait for retransmissions.
-const MAX_MEETINGS: usize = 4;
+const MAX_REGISTRATIONS: usize = 4;
 
 /// How long a process may take to exit after it is told to stop.
-pub(crate) const EXIT_TIMEOUT: Duration = LEAVING.saturating_add(FLUSH_TIMEOUT);
+pub(crate) const EXIT_TIMEOUT: Duration = STOP_TIMEOUT.saturating_add(FLUSH_TIMEOUT);
 
 /// How long the peers may take to stop gracefully.
-const LEAVING: Duration = Duration::from_secs(1);
+const STOP_TIMEOUT: Duration = Duration::from_secs(1);
 
 /// How long the rest of the trace may take to reach the supervisor, which can be busy with that of many other
 /// processes.
@@ -122,7 +122,7 @@ struct Process {
     peers: Rc<RefCell<BTreeMap<u32, Running>>>,
     reports: mpsc::Sender<Up>,
     clock: RunClock,
-    past: Vec<Happened>,
+    past: Vec<TimedFault>,
 }
 
 /// A running peer of the process.
@@ -135,7 +135,7 @@ impl Process {
     async fn run(assignment: Assignment, configure: Configure<'_>) -> Result<(), PeerError> {
         let stream = TcpStream::connect(assignment.control.address).await?;
         stream.set_nodelay(true)?;
-        let (mut orders, mut control) = stream.into_split();
+        let (mut commands_in, mut control) = stream.into_split();
         let hello = &assignment.control;
         let (token, unit, generation) = (hello.token, hello.unit, hello.generation);
         write(&mut control, &Up::Hello { token, unit, generation }).await?;
@@ -147,18 +147,18 @@ impl Process {
         tokio::select! {
             prepared = process.prepare_all() => prepared?,
             // The supervisor sends nothing before the peers are ready, so this read ends only when the connection does.
-            _ = read::<Down>(&mut orders, MAX_DOCUMENT_BYTES) => return Err(PeerError::Orphaned),
+            _ = read::<Down>(&mut commands_in, MAX_DOCUMENT_BYTES) => return Err(PeerError::Orphaned),
         }
         process.report(Up::Ready).await;
         loop {
-            match read::<Down>(&mut orders, MAX_DOCUMENT_BYTES).await? {
+            match read::<Down>(&mut commands_in, MAX_DOCUMENT_BYTES).await? {
                 Some(Down::Stop) => break,
-                Some(order) => process.obey(order),
+                Some(command) => process.handle_command(command),
                 // The supervisor has closed the connection.
                 None => return Err(PeerError::Orphaned),
             }
         }
-        process.leave().await;
+        process.stop_peers().await;
         drop(process);
         // The exit code tells the supervisor that the end of the trace is missing.
         timeout(FLUSH_TIMEOUT, reporter).await.map(drop).map_err(|_| io::Error::from(io::ErrorKind::TimedOut).into())
@@ -189,7 +189,7 @@ impl Process {
             dials: Arc::new(Semaphore::new(MAX_DIALS)),
         };
         let (world, verifier) = (Rc::new(world), Rc::default());
-        let shared = Shared { assignment, world, injector, verifier, meetings: Semaphore::new(MAX_MEETINGS) };
+        let shared = Shared { assignment, world, injector, verifier, registrations: Semaphore::new(MAX_REGISTRATIONS) };
         let peers = Rc::default();
         Ok(Self { shared: Rc::new(shared), peers, reports, clock: RunClock::new(0), past: Vec::new() })
     }
@@ -211,10 +211,10 @@ impl Process {
         Ok(())
     }
 
-    fn obey(&mut self, order: Down) {
-        match order {
+    fn handle_command(&mut self, command: Down) {
+        match command {
             Down::Go { start_ns, past } => self.go(RunClock::new(start_ns), past),
-            Down::Fault(happened) => self.fault(happened),
+            Down::Fault(timed) => self.fault(timed),
             Down::Crash { peerid } => {
                 if let Some(peer) = self.peers.borrow_mut().remove(&peerid) {
                     peer.task.abort();
@@ -236,10 +236,10 @@ impl Process {
     }
 
     /// Applies the faults so far and boots the peers. The run may already be in progress.
-    fn go(&mut self, clock: RunClock, past: Vec<Happened>) {
+    fn go(&mut self, clock: RunClock, past: Vec<TimedFault>) {
         self.clock = clock;
-        for happened in past {
-            self.fault(happened);
+        for timed in past {
+            self.fault(timed);
         }
         let peerids: Vec<u32> = self.peers.borrow().keys().copied().collect();
         for peerid in peerids {
@@ -248,26 +248,25 @@ impl Process {
         spawn_local(measure(Rc::clone(&self.peers)));
     }
 
-    fn fault(&mut self, happened: Happened) {
-        self.shared.injector.borrow_mut().apply(&happened.fault);
+    fn fault(&mut self, timed: TimedFault) {
+        self.shared.injector.borrow_mut().apply(&timed.fault);
         for &peerid in self.peers.borrow().keys() {
-            if let Some(command) = self.command_of(&happened, peerid) {
+            if let Some(command) = self.command_of(&timed, peerid) {
                 self.command(peerid, command);
             }
         }
-        self.past.push(happened);
+        self.past.push(timed);
     }
 
-    fn command_of(&self, happened: &Happened, peerid: u32) -> Option<Command> {
+    fn command_of(&self, timed: &TimedFault, peerid: u32) -> Option<Command> {
         let (seed, peers) = (self.shared.world.seed, self.shared.world.members.count());
-        Command::of_fault(&happened.fault, happened.at, peerid, seed, peers)
+        Command::of_fault(&timed.fault, timed.at, peerid, seed, peers)
     }
 
     /// Boots a peer in the middle of the run.
     fn boot(&self, peerid: u32, incarnation: u32) {
         let Some(folder) = self.folder(peerid) else { return };
-        let mut commands: Vec<Command> =
-            self.past.iter().filter_map(|happened| self.command_of(happened, peerid)).collect();
+        let mut commands: Vec<Command> = self.past.iter().filter_map(|timed| self.command_of(timed, peerid)).collect();
         commands.push(Command::Go { clock: self.clock });
         let (starting, peers, reports) = (Starting::of(self), Rc::clone(&self.peers), self.reports.clone());
         spawn_local(async move {
@@ -292,15 +291,15 @@ impl Process {
     }
 
     /// Stops all peers gracefully.
-    async fn leave(&self) {
+    async fn stop_peers(&self) {
         let peers = std::mem::take(&mut *self.peers.borrow_mut());
-        let leaving = peers.into_values().map(|peer| async move {
+        let stopping = peers.into_values().map(|peer| async move {
             let _ = peer.handle.commands.send(Command::Pause(false)).await;
             let _ = peer.handle.commands.send(Command::Stop).await;
             let _ = peer.task.await;
             peer.handle.links.closed().await;
         });
-        let _ = timeout(LEAVING, join_all(leaving)).await;
+        let _ = timeout(STOP_TIMEOUT, join_all(stopping)).await;
     }
 }
 
@@ -336,7 +335,7 @@ impl Starting {
                 Ok(Ok(())) => return,
                 Ok(Err(error)) => error.to_string(),
                 // The protocol's state may be inconsistent, but it is never used again.
-                Err(panic) => format!("its protocol panicked: {}", words_of(&*panic)),
+                Err(panic) => format!("its protocol panicked: {}", panic_message(&*panic)),
             };
             let _ = reports.send(Up::Failed { peerid, error }).await;
         });
@@ -349,7 +348,7 @@ impl Starting {
 }
 
 /// Returns a panic's message.
-pub(crate) fn words_of(panic: &(dyn Any + Send)) -> &str {
+pub(crate) fn panic_message(panic: &(dyn Any + Send)) -> &str {
     let text = panic.downcast_ref::<&str>().copied();
     text.or_else(|| panic.downcast_ref::<String>().map(String::as_str)).unwrap_or("no message")
 }

@@ -13,10 +13,10 @@ use tokio::sync::Notify;
 pub(crate) struct Queue<T>(Rc<Inner<T>>);
 
 struct Inner<T> {
-    things: RefCell<VecDeque<T>>,
+    items: RefCell<VecDeque<T>>,
     limit: usize,
     /// The consumer's waker.
-    taker: RefCell<Option<Waker>>,
+    consumer: RefCell<Option<Waker>>,
     /// Notified when there is room again.
     room: Notify,
     full: Cell<bool>,
@@ -38,9 +38,9 @@ impl<T> fmt::Debug for Queue<T> {
 impl<T> Queue<T> {
     pub fn new(limit: usize) -> Self {
         Self(Rc::new(Inner {
-            things: RefCell::default(),
+            items: RefCell::default(),
             limit,
-            taker: RefCell::default(),
+            consumer: RefCell::default(),
             room: Notify::new(),
             full: Cell::new(false),
             closed: Cell::new(false),
@@ -48,31 +48,31 @@ impl<T> Queue<T> {
     }
 
     pub fn len(&self) -> usize {
-        self.0.things.borrow().len()
+        self.0.items.borrow().len()
     }
 
     /// Appends an item, or returns it if the queue is full.
-    pub fn try_put(&self, thing: T) -> Result<(), T> {
-        let mut things = self.0.things.borrow_mut();
-        if things.len() >= self.0.limit {
-            return Err(thing);
+    pub fn try_put(&self, item: T) -> Result<(), T> {
+        let mut items = self.0.items.borrow_mut();
+        if items.len() >= self.0.limit {
+            return Err(item);
         }
-        things.push_back(thing);
-        if things.len() == 1
-            && let Some(taker) = self.0.taker.take()
+        items.push_back(item);
+        if items.len() == 1
+            && let Some(consumer) = self.0.consumer.take()
         {
-            taker.wake();
+            consumer.wake();
         }
         Ok(())
     }
 
     /// Appends an item, waiting for room. Drops the item if the queue is full and closed.
-    pub async fn put(&self, mut thing: T) {
-        while let Err(back) = self.try_put(thing) {
+    pub async fn put(&self, mut item: T) {
+        while let Err(back) = self.try_put(item) {
             if self.0.closed.get() {
                 return;
             }
-            thing = back;
+            item = back;
             // No wake-up can be lost between the check and the wait, because all tasks run on one thread.
             self.0.full.set(true);
             self.0.room.notified().await;
@@ -87,36 +87,36 @@ impl<T> Queue<T> {
 
     /// Returns items that were taken to the front of the queue, even if that exceeds the limit.
     pub fn put_back(&self, back: VecDeque<T>) {
-        let mut things = self.0.things.borrow_mut();
-        let rest = std::mem::replace(&mut *things, back);
-        things.extend(rest);
+        let mut items = self.0.items.borrow_mut();
+        let rest = std::mem::replace(&mut *items, back);
+        items.extend(rest);
     }
 
     pub fn take(&self) -> Option<T> {
-        let mut things = self.0.things.borrow_mut();
-        let thing = things.pop_front();
+        let mut items = self.0.items.borrow_mut();
+        let item = items.pop_front();
         // Producers are woken only at half capacity, so that they refill in batches.
-        if self.0.full.get() && things.len() <= self.0.limit / 2 {
+        if self.0.full.get() && items.len() <= self.0.limit / 2 {
             self.0.full.set(false);
             self.0.room.notify_waiters();
         }
-        thing
+        item
     }
 
     /// Removes the first item if it satisfies `wanted`.
     pub fn take_if(&self, wanted: impl FnOnce(&T) -> bool) -> Option<T> {
-        let wants = self.0.things.borrow().front().is_some_and(wanted);
+        let wants = self.0.items.borrow().front().is_some_and(wanted);
         if wants { self.take() } else { None }
     }
 
     /// Waits until the queue is not empty. It is cancel safe.
     pub async fn filled(&self) {
         poll_fn(|cx| {
-            if !self.0.things.borrow().is_empty() {
+            if !self.0.items.borrow().is_empty() {
                 return Poll::Ready(());
             }
-            match &mut *self.0.taker.borrow_mut() {
-                Some(taker) => taker.clone_from(cx.waker()),
+            match &mut *self.0.consumer.borrow_mut() {
+                Some(consumer) => consumer.clone_from(cx.waker()),
                 none => *none = Some(cx.waker().clone()),
             }
             Poll::Pending
@@ -129,15 +129,15 @@ impl<T> Queue<T> {
     pub async fn next(&self) -> T {
         loop {
             self.filled().await;
-            if let Some(thing) = self.take() {
-                return thing;
+            if let Some(item) = self.take() {
+                return item;
             }
         }
     }
 }
 
 /// Yields to the other runnable tasks on this thread. Unlike tokio's `yield_now`, it does not poll the I/O driver.
-pub(crate) async fn give_way() {
+pub(crate) async fn yield_to_tasks() {
     let mut given = false;
     poll_fn(|cx| {
         if std::mem::replace(&mut given, true) {
@@ -157,7 +157,7 @@ mod tests {
     use tokio::time::timeout;
 
     #[tokio::test]
-    async fn things_come_out_in_order_and_the_bound_holds() {
+    async fn the_queue_is_fifo_and_bounded() {
         let queue = Queue::new(3);
         assert!((0..3).all(|number| queue.try_put(number).is_ok()));
         assert_eq!(queue.try_put(3), Err(3));
@@ -168,7 +168,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn who_finds_no_room_waits_and_nothing_is_lost() {
+    async fn producers_wait_for_room_and_lose_nothing() {
         let queue = Queue::new(8);
         let both = async {
             for source in 0..2 {
@@ -191,7 +191,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn nobody_waits_for_room_in_a_closed_queue() {
+    async fn closing_the_queue_releases_waiting_producers() {
         let queue = Queue::new(1);
         queue.put('a').await;
         let both = async { tokio::join!(timeout(Duration::from_secs(5), queue.put('b')), async { queue.close() }) };

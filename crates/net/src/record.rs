@@ -188,7 +188,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn a_record_comes_back(seed: [u8; 32], sequence: u64, addresses in addresses()) {
+        fn a_record_round_trips(seed: [u8; 32], sequence: u64, addresses in addresses()) {
             let record = PeerRecord::new(&Identity::from_seed(&seed), sequence, &addresses);
             let bytes = encoded(&record);
             prop_assert!(bytes.len() <= MAX_RECORD_BYTES);
@@ -196,7 +196,7 @@ mod tests {
         }
 
         #[test]
-        fn no_changed_byte_goes_unnoticed(at: prop::sample::Index, flip in 1_u8..) {
+        fn a_record_with_any_changed_byte_is_rejected(at: prop::sample::Index, flip in 1_u8..) {
             let record = PeerRecord::new(&Identity::from_seed(&[5; 32]), 9, &["127.0.0.1:7000".parse().unwrap()]);
             let mut bytes = encoded(&record);
             let at = at.index(bytes.len());
@@ -205,7 +205,7 @@ mod tests {
         }
 
         #[test]
-        fn a_notary_is_as_strict(at: prop::sample::Index, flip in 1_u8..) {
+        fn the_caching_verifier_rejects_a_changed_record(at: prop::sample::Index, flip in 1_u8..) {
             let verifier = RecordVerifier::default();
             let record = PeerRecord::new(&Identity::from_seed(&[5; 32]), 9, &["127.0.0.1:7000".parse().unwrap()]);
             let mut bytes = encoded(&record);
@@ -217,7 +217,7 @@ mod tests {
         }
 
         #[test]
-        fn hostile_bytes_are_refused_quietly(bytes: Vec<u8>) {
+        fn decoding_arbitrary_bytes_does_not_panic(bytes: Vec<u8>) {
             let _ = PeerRecord::decode(&bytes);
         }
     }

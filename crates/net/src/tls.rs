@@ -209,7 +209,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_key_survives_its_wrapping() {
+    fn a_key_round_trips_through_its_der_encoding() {
         let identity = Identity::from_seed(&[3; 32]);
         let certified = certified(&identity).unwrap();
         assert_eq!(key_of(certified.end_entity_cert().unwrap()), Some(identity.key()));

@@ -40,7 +40,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whatever_a_program_is_called_its_times_are_found() {
+    fn proc_files_are_parsed_for_any_command_name() {
         let stat = "4711 (a) b (c) R 1 4711 4711 0 -1 4194304 100 0 0 0 250 50 0 0 20 0 8 0 12345 1000 200 18446744073709551615";
         assert_eq!(cpu(stat), Some(Duration::from_secs(3)));
         assert_eq!((cpu("4711 (x"), cpu("")), (None, None));
@@ -50,7 +50,7 @@ mod tests {
 
     #[test]
     #[cfg(target_os = "linux")]
-    fn this_process_takes_memory_and_more_and_more_time() {
+    fn this_process_has_memory_and_increasing_cpu_time() {
         let before = usage(std::process::id()).unwrap();
         assert!(before.memory_bytes > 100_000);
         while usage(std::process::id()).unwrap().cpu == before.cpu {

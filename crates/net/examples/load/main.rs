@@ -12,7 +12,7 @@ use std::path::Path;
 use std::process::{Child, Command, Stdio};
 use std::time::{Duration, Instant};
 
-use protocol::{Ask, Load, Said, Work};
+use protocol::{Indication, Load, Request, Work};
 use rumormill_core::PeerId;
 use rumormill_net::{Identity, Indications, Member, Node, NodeHandle, NodeSettings, Usage, usage};
 use tokio::task::LocalSet;
@@ -79,8 +79,8 @@ async fn send(wanted: String) {
     let mut other = member(folder.path(), 2);
     other.addresses.push(address);
     let to = other.key.id();
-    let (node, mut said) = start(folder.path(), 1, ([127, 0, 0, 1], 0).into(), other).await;
-    assert!(matches!(said.recv().await, Some(Said::Up)));
+    let (node, mut indications) = start(folder.path(), 1, ([127, 0, 0, 1], 0).into(), other).await;
+    assert!(matches!(indications.recv().await, Some(Indication::Up)));
 
     println!("{:<38} {:>10} {:>9} {:>9} {:>9} {:>9}", "", "messages/s", "p50 µs", "p99 µs", "send µs", "receive µs");
     let row = |count, window, bytes, durable, answered| Work { to, count, window, bytes, durable, answered };
@@ -96,14 +96,14 @@ async fn send(wanted: String) {
         ("durable one way 4 kB", row(20_000, 512, 4_096, true, false)),
     ];
     for (name, work) in rows.iter().filter(|(name, _)| name.contains(&wanted)) {
-        measure(name, work, &child, &node, &mut said).await;
+        measure(name, work, &child, &node, &mut indications).await;
     }
     if "local requests 100 B, 64 at a time".contains(&wanted) {
-        call(300_000, to, &child, &node, &mut said).await;
+        call(300_000, to, &child, &node, &mut indications).await;
     }
     if "kill and restart".contains(&wanted) {
         for _ in 0..5 {
-            child = kill(child, to, (folder.path(), address), &node, &mut said).await;
+            child = kill(child, to, (folder.path(), address), &node, &mut indications).await;
         }
     }
     drop(child.stdin.take());
@@ -111,7 +111,7 @@ async fn send(wanted: String) {
 }
 
 /// Measures round trips that the application requests one by one.
-async fn call(count: u64, to: PeerId, child: &Child, node: &NodeHandle<Load>, said: &mut Indications<Load>) {
+async fn call(count: u64, to: PeerId, child: &Child, node: &NodeHandle<Load>, indications: &mut Indications<Load>) {
     let meter = Meter::new(child);
     let mut begun = vec![Instant::now(); CALLS as usize];
     let mut latencies_ns = Vec::new();
@@ -119,10 +119,10 @@ async fn call(count: u64, to: PeerId, child: &Child, node: &NodeHandle<Load>, sa
     while answered < count {
         while asked < count && asked - answered < CALLS {
             begun[(asked % CALLS) as usize] = Instant::now();
-            node.request(Ask::Call(to, asked)).await.unwrap();
+            node.request(Request::Call(to, asked)).await.unwrap();
             asked += 1;
         }
-        if let Said::Answered(number) = said.recv().await.unwrap() {
+        if let Indication::Answered(number) = indications.recv().await.unwrap() {
             latencies_ns.push(begun[(number % CALLS) as usize].elapsed().as_nanos() as u64);
             answered += 1;
         }
@@ -137,7 +137,7 @@ async fn kill(
     to: PeerId,
     (folder, address): (&Path, SocketAddr),
     node: &NodeHandle<Load>,
-    said: &mut Indications<Load>,
+    indications: &mut Indications<Load>,
 ) -> Child {
     child.kill().unwrap();
     child.wait().unwrap();
@@ -145,8 +145,8 @@ async fn kill(
     let child = receiver(folder, address);
     let started = begin.elapsed();
     loop {
-        node.request(Ask::Call(to, 0)).await.unwrap();
-        let answered = async { while !matches!(said.recv().await, Some(Said::Answered(_))) {} };
+        node.request(Request::Call(to, 0)).await.unwrap();
+        let answered = async { while !matches!(indications.recv().await, Some(Indication::Answered(_))) {} };
         if tokio::time::timeout(Duration::from_millis(5), answered).await.is_ok() {
             break;
         }
@@ -187,11 +187,11 @@ impl<'a> Meter<'a> {
 }
 
 /// Measures a workload that the protocol drives by itself.
-async fn measure(name: &str, work: &Work, child: &Child, node: &NodeHandle<Load>, said: &mut Indications<Load>) {
+async fn measure(name: &str, work: &Work, child: &Child, node: &NodeHandle<Load>, indications: &mut Indications<Load>) {
     let meter = Meter::new(child);
-    node.request(Ask::Work(work.clone())).await.unwrap();
+    node.request(Request::Work(work.clone())).await.unwrap();
     loop {
-        if let Said::Done { latencies_ns } = said.recv().await.unwrap() {
+        if let Indication::Done { latencies_ns } = indications.recv().await.unwrap() {
             return meter.print(name, work.count, &latencies_ns);
         }
     }

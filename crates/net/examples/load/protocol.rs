@@ -38,24 +38,24 @@ pub struct Load {
 #[derive(Clone, Debug, Serialize, Deserialize)]
 pub enum Message {
     /// One numbered message of the workload.
-    One { number: u64, durable: bool, answered: bool, last: bool, ballast: Ballast },
+    One { number: u64, durable: bool, answered: bool, last: bool, payload: Payload },
     /// The reply to the message with this number.
     Answer(u64),
     /// A cumulative acknowledgement: the number of messages received.
-    Come(u64),
+    Acknowledged(u64),
 }
 
 /// A payload that is serialized as one byte string, not byte by byte.
 #[derive(Clone, Debug)]
-pub struct Ballast(pub Vec<u8>);
+pub struct Payload(pub Vec<u8>);
 
-impl Serialize for Ballast {
+impl Serialize for Payload {
     fn serialize<S: serde::Serializer>(&self, serializer: S) -> Result<S::Ok, S::Error> {
         serializer.serialize_bytes(&self.0)
     }
 }
 
-impl<'de> Deserialize<'de> for Ballast {
+impl<'de> Deserialize<'de> for Payload {
     fn deserialize<D: serde::Deserializer<'de>>(deserializer: D) -> Result<Self, D::Error> {
         <&[u8]>::deserialize(deserializer).map(|bytes| Self(bytes.to_vec()))
     }
@@ -65,7 +65,7 @@ impl Wire for Message {}
 
 /// A request from the application.
 #[derive(Debug)]
-pub enum Ask {
+pub enum Request {
     /// Runs a whole workload.
     Work(Work),
     /// Sends one message to this node, which replies.
@@ -74,7 +74,7 @@ pub enum Ask {
 
 /// An indication to the application.
 #[derive(Debug)]
-pub enum Said {
+pub enum Indication {
     /// The workload has finished.
     Done {
         /// The round-trip time of each answered message, sorted.
@@ -101,9 +101,9 @@ impl Load {
         let Some(work) = &self.work else { return };
         while self.sent < work.count && self.sent - self.returned < work.window {
             let (number, last) = (self.sent, self.sent + 1 == work.count);
-            let ballast = Ballast(vec![7; work.bytes]);
+            let payload = Payload(vec![7; work.bytes]);
             self.begun[number as usize % work.window as usize] = Instant::now();
-            cx.send(work.to, Message::One { number, durable: work.durable, answered: work.answered, last, ballast });
+            cx.send(work.to, Message::One { number, durable: work.durable, answered: work.answered, last, payload });
             self.sent += 1;
         }
     }
@@ -112,7 +112,7 @@ impl Load {
         if self.work.as_ref().is_some_and(|work| work.count == self.returned) {
             self.work = None;
             self.latencies_ns.sort_unstable();
-            cx.indicate(Said::Done { latencies_ns: std::mem::take(&mut self.latencies_ns) });
+            cx.indicate(Indication::Done { latencies_ns: std::mem::take(&mut self.latencies_ns) });
         } else {
             self.fill(cx);
         }
@@ -123,14 +123,14 @@ impl Protocol for Load {
     type Config = ();
     type Message = Message;
     type Timer = ();
-    type Request = Ask;
-    type Indication = Said;
+    type Request = Request;
+    type Indication = Indication;
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
         match message {
-            Message::One { number, durable, answered, last, ballast } => {
+            Message::One { number, durable, answered, last, payload } => {
                 if durable {
-                    cx.persist(&number.to_be_bytes(), &ballast.0);
+                    cx.persist(&number.to_be_bytes(), &payload.0);
                 }
                 if number == 0 {
                     self.received = 0;
@@ -139,17 +139,17 @@ impl Protocol for Load {
                 if answered {
                     cx.send(from, Message::Answer(number));
                 } else if last || self.received.is_multiple_of(ACKNOWLEDGED_AT_ONCE) {
-                    cx.send(from, Message::Come(self.received));
+                    cx.send(from, Message::Acknowledged(self.received));
                 }
             }
-            Message::Answer(number) if self.work.is_none() => cx.indicate(Said::Answered(number)),
+            Message::Answer(number) if self.work.is_none() => cx.indicate(Indication::Answered(number)),
             Message::Answer(number) => {
                 let place = number as usize % self.begun.len();
                 self.latencies_ns.push(self.begun[place].elapsed().as_nanos() as u64);
                 self.returned += 1;
                 self.returned(cx);
             }
-            Message::Come(count) => {
+            Message::Acknowledged(count) => {
                 self.returned = count;
                 self.returned(cx);
             }
@@ -158,16 +158,16 @@ impl Protocol for Load {
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, _: PeerId, link: Link) {
         if link == Link::Up {
-            cx.indicate(Said::Up);
+            cx.indicate(Indication::Up);
         }
     }
 
-    fn on_request(&mut self, cx: &mut Context<'_, Self>, ask: Ask) {
-        let work = match ask {
-            Ask::Work(work) => work,
-            Ask::Call(to, number) => {
-                let ballast = Ballast(vec![7; 100]);
-                return cx.send(to, Message::One { number, durable: false, answered: true, last: false, ballast });
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
+        let work = match request {
+            Request::Work(work) => work,
+            Request::Call(to, number) => {
+                let payload = Payload(vec![7; 100]);
+                return cx.send(to, Message::One { number, durable: false, answered: true, last: false, payload });
             }
         };
         (self.sent, self.returned) = (0, 0);

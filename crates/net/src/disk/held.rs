@@ -18,21 +18,21 @@ impl<T> Default for Held<T> {
 }
 
 impl<T> Held<T> {
-    /// Holds `thing` until `ticket` is durable or, without a ticket, until all earlier items are released. Returns it
+    /// Holds `item` until `ticket` is durable or, without a ticket, until all earlier items are released. Returns it
     /// if it need not wait.
-    pub fn hold(&mut self, ticket: Option<u64>, thing: T) -> Option<T> {
+    pub fn hold(&mut self, ticket: Option<u64>, item: T) -> Option<T> {
         match ticket.or(self.waiting.back().map(|&(ticket, _)| ticket)) {
             Some(ticket) => {
-                self.waiting.push_back((ticket, thing));
+                self.waiting.push_back((ticket, item));
                 None
             }
-            None => Some(thing),
+            None => Some(item),
         }
     }
 
     /// Returns the next item, if its ticket is at most `durable`.
     pub fn release(&mut self, durable: u64) -> Option<T> {
-        self.waiting.pop_front_if(|(ticket, _)| *ticket <= durable).map(|(_, thing)| thing)
+        self.waiting.pop_front_if(|(ticket, _)| *ticket <= durable).map(|(_, item)| item)
     }
 
     pub fn is_empty(&self) -> bool {
@@ -49,11 +49,11 @@ mod tests {
     use super::*;
 
     #[test]
-    fn things_leave_in_order_and_never_before_their_writes() {
+    fn items_are_released_in_order_and_only_after_their_writes() {
         let mut held = Held::default();
         assert_eq!(held.hold(None, 'a'), Some('a'));
         assert_eq!(held.hold(Some(1), 'b'), None);
-        assert_eq!(held.hold(None, 'c'), None, "overtook what waits");
+        assert_eq!(held.hold(None, 'c'), None, "overtook a held item");
         assert_eq!(held.hold(Some(2), 'd'), None);
         assert_eq!(held.release(0), None);
         let released: String = std::iter::from_fn(|| held.release(1)).collect();

@@ -7,8 +7,8 @@
 
 mod compaction;
 mod held;
+mod latency;
 mod mark;
-mod pace;
 mod recovery;
 mod storage;
 
@@ -19,8 +19,8 @@ use std::time::{Duration, Instant};
 use tokio::task::JoinHandle;
 
 pub(crate) use held::Held;
+use latency::CommitLatency;
 pub(crate) use mark::forget_origin;
-use pace::Pace;
 pub(crate) use recovery::set_aside;
 pub(crate) use storage::{StorageEngine, wipe};
 
@@ -98,7 +98,7 @@ pub(crate) struct Disk {
     is_awaited: bool,
     running: Option<Running>,
     /// Recent commit latency. Present only if fast commits may run inline.
-    pace: Option<Pace>,
+    latency: Option<CommitLatency>,
     commits: u64,
     /// The number of writes in all commits so far.
     writes: u64,
@@ -125,13 +125,13 @@ impl Disk {
 
     fn of(storage: StorageEngine) -> Self {
         let (waiting, waiting_bytes, newest) = (Vec::new(), 0, 0);
-        let (running, pace, is_awaited) = (None, None, false);
-        Self { storage, waiting, waiting_bytes, newest, is_awaited, running, pace, commits: 0, writes: 0 }
+        let (running, latency, is_awaited) = (None, None, false);
+        Self { storage, waiting, waiting_bytes, newest, is_awaited, running, latency, commits: 0, writes: 0 }
     }
 
     /// Lets fast commits run inline. Only for a peer that shares its thread with few others.
-    pub fn among_few(self) -> Self {
-        Self { pace: Some(Pace::default()), ..self }
+    pub fn with_inline_commits(self) -> Self {
+        Self { latency: Some(CommitLatency::default()), ..self }
     }
 
     /// Enables key-value separation and [`compaction`], before the first write.
@@ -174,8 +174,8 @@ impl Disk {
     }
 
     /// Whether to commit the waiting writes inline. Write-behind data alone never blocks the peer.
-    fn is_quick(&self) -> bool {
-        self.is_awaited && self.pace.as_ref().is_some_and(|pace| pace.is_quick(self.waiting_bytes))
+    fn is_fast(&self) -> bool {
+        self.is_awaited && self.latency.as_ref().is_some_and(|latency| latency.is_fast(self.waiting_bytes))
     }
 
     /// Takes the waiting writes, and returns a closure that commits them and measures its own duration.
@@ -194,9 +194,9 @@ impl Disk {
     /// Never returns if there is nothing to commit. It is cancel safe.
     pub async fn committed(&mut self) -> Result<u64, DiskError> {
         if self.running.is_none() && !self.waiting.is_empty() {
-            let (ticket, bytes, is_quick) = (self.newest, self.waiting_bytes, self.is_quick());
+            let (ticket, bytes, is_fast) = (self.newest, self.waiting_bytes, self.is_fast());
             let commit = self.commit();
-            if is_quick {
+            if is_fast {
                 return self.ended(ticket, bytes, commit());
             }
             self.running = Some(Running { ticket, bytes, task: tokio::task::spawn_blocking(commit) });
@@ -211,8 +211,8 @@ impl Disk {
     /// Records the latency of a finished commit and returns its ticket.
     fn ended(&mut self, ticket: u64, bytes: usize, done: (Result<(), DiskError>, Duration)) -> Result<u64, DiskError> {
         let (result, took) = done;
-        if let Some(pace) = &mut self.pace {
-            pace.note(bytes, took);
+        if let Some(latency) = &mut self.latency {
+            latency.record(bytes, took);
         }
         result.map(|()| ticket)
     }
@@ -243,7 +243,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn what_was_committed_is_there_after_a_restart() {
+    async fn committed_writes_survive_a_restart() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap();
         assert_eq!(std::fs::read_dir(folder.path()).unwrap().count(), 0, "a peer that never writes needs no file");
@@ -259,7 +259,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn of_several_writes_to_one_key_the_last_holds() {
+    async fn the_last_write_to_a_key_wins() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap();
         let gone = |key: &[u8]| (key.to_vec(), None);
@@ -277,28 +277,28 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn a_quick_disk_commits_what_has_come_when_it_is_asked() {
+    async fn a_fast_disk_commits_all_waiting_writes_inline() {
         let folder = tempfile::tempdir().unwrap();
-        let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap().among_few();
-        disk.pace = Some(Pace::quick());
+        let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap().with_inline_commits();
+        disk.latency = Some(CommitLatency::fast());
         let tickets: Vec<u64> = (0_u8..100).map(|number| disk.write(vec![write(&[number], b"")])).collect();
         assert!(disk.busy() && disk.running.is_none());
         assert_eq!((disk.committed().await.unwrap(), disk.counts()), (tickets[99], (1, 100)));
         assert!(!disk.busy());
         let long = vec![0; 1 << 20];
         disk.write(vec![write(b"long", &long)]);
-        assert!(!disk.is_quick(), "a long one has a thread");
+        assert!(!disk.is_fast(), "a large commit runs on a thread");
         disk.committed().await.unwrap();
         assert_eq!(all(&disk, b"").len(), 101);
     }
 
     #[tokio::test]
-    async fn what_nobody_waits_for_has_a_thread_and_comes_before_what_is_waited_for() {
+    async fn write_behind_commits_on_a_thread_and_before_later_writes() {
         let folder = tempfile::tempdir().unwrap();
-        let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap().among_few();
-        disk.pace = Some(Pace::quick());
+        let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap().with_inline_commits();
+        disk.latency = Some(CommitLatency::fast());
         disk.write_behind([write(b"a", b"1"), write(b"b", b"1")]);
-        assert!(!disk.is_quick(), "else the peer would wait for it");
+        assert!(!disk.is_fast(), "write-behind must not block the peer");
         let begun = disk.committed().now_or_never();
         let ticket = disk.write([write(b"b", b"2")]);
         assert!(first(&mut disk, begun).await < ticket);
@@ -307,7 +307,7 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn writes_that_come_during_a_commit_share_the_next() {
+    async fn writes_during_a_commit_are_grouped_into_the_next() {
         let folder = tempfile::tempdir().unwrap();
         let mut disk = Disk::open(folder.path(), CACHE_BYTES).unwrap();
         let mut writes = (0_u8..100).map(|number| vec![write(&[number], b"")]);

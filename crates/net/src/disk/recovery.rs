@@ -15,7 +15,7 @@ use std::panic::{AssertUnwindSafe, catch_unwind};
 use std::path::{Path, PathBuf};
 
 use super::mark::{MARK, Mark};
-use super::storage::{FOLDER, absent_is_fine, remove};
+use super::storage::{FOLDER, ignore_not_found, remove};
 use super::{DiskError, ErrorKind, StorageEngine};
 
 /// The folder that holds the saved files while the database is being opened.
@@ -86,7 +86,7 @@ pub(super) fn open(folder: &Path, cache_bytes: usize, accepts_loss: bool) -> Res
 /// Moves the database of a stopped node out of the way, and returns its new path.
 pub(crate) fn set_aside(folder: &Path) -> io::Result<PathBuf> {
     let kept = keep(folder, &folder.join(FOLDER))?;
-    absent_is_fine(fs::remove_file(folder.join(MARK)))?;
+    ignore_not_found(fs::remove_file(folder.join(MARK)))?;
     Ok(kept)
 }
 
@@ -106,7 +106,7 @@ fn files(directory: &Path) -> io::Result<Vec<PathBuf>> {
 }
 
 /// Returns the path with the same file name in another directory.
-fn twin(file: &Path, directory: &Path) -> PathBuf {
+fn same_name_in(file: &Path, directory: &Path) -> PathBuf {
     directory.join(file.file_name().unwrap_or_default())
 }
 
@@ -118,7 +118,8 @@ fn save(folder: &Path) -> io::Result<()> {
         return Ok(());
     }
     fs::create_dir(&saving)?;
-    let copied = files(&folder.join(FOLDER))?.iter().try_for_each(|file| fs::copy(file, twin(file, &saving)).map(drop));
+    let copied =
+        files(&folder.join(FOLDER))?.iter().try_for_each(|file| fs::copy(file, same_name_in(file, &saving)).map(drop));
     copied.and_then(|()| fs::rename(&saving, folder.join(SAVED))).inspect_err(|_| drop(remove(&saving)))
 }
 
@@ -126,7 +127,7 @@ fn save(folder: &Path) -> io::Result<()> {
 fn put_back(saved: &Path, database: &Path) -> io::Result<()> {
     for file in files(saved)? {
         File::open(&file)?.sync_all()?;
-        fs::rename(&file, twin(&file, database))?;
+        fs::rename(&file, same_name_in(&file, database))?;
     }
     remove(saved)
 }
@@ -137,7 +138,7 @@ fn put_back(saved: &Path, database: &Path) -> io::Result<()> {
 fn salvage(saved: &Path, database: &Path, opens: impl Fn() -> bool) -> io::Result<bool> {
     for file in files(saved)? {
         let whole = fs::read(&file)?;
-        let cut = |length: usize| rumormill_fs::replace(&twin(&file, database), &whole[..length]);
+        let cut = |length: usize| rumormill_fs::replace(&same_name_in(&file, database), &whole[..length]);
         cut(0)?;
         if opens() {
             let (mut good, mut bad) = (0, whole.len());
@@ -194,7 +195,7 @@ mod tests {
             let Ok(storage) = open(folder.path(), 1 << 20, true) else { continue };
             let keys = keys(&storage);
             assert!(storage.is_rolled_back && keys.iter().copied().eq(0..keys.len() as u8), "byte {place}: {keys:?}");
-            assert_eq!(fs::read(twin(&journal, &folder.path().join("disk.damaged-1"))).unwrap(), bytes);
+            assert_eq!(fs::read(same_name_in(&journal, &folder.path().join("disk.damaged-1"))).unwrap(), bytes);
             rolled_back += 1;
         }
         assert!(rolled_back > 5, "{rolled_back}");

@@ -15,10 +15,10 @@ use super::{DiskError, Write};
 pub(super) const FOLDER: &str = "disk";
 
 /// The name of the database's folder while it is being removed. Its contents are garbage.
-const SCRAP: &str = "disk.scrap";
+const REMOVING: &str = "disk.scrap";
 
 /// An empty marker file that exists while the database is being created.
-const HALF: &str = "disk.half";
+const CREATING: &str = "disk.half";
 
 /// Minimum size of the memtable, in bytes.
 const MEMTABLE_BYTES_MIN: usize = 4 << 20;
@@ -59,7 +59,7 @@ impl StorageEngine {
         let path: PathBuf = folder.join(FOLDER);
         let (open, commits) = (Arc::default(), Arc::default());
         let storage = Self { path: path.into(), open, commits, cache_bytes, garbage: None, is_rolled_back: false };
-        if folder.join(HALF).exists() {
+        if folder.join(CREATING).exists() {
             wipe(folder).map_err(|error| storage.failed(error))?;
         }
         if storage.path.exists() {
@@ -92,21 +92,21 @@ impl StorageEngine {
             return Ok(open.clone());
         }
         let is_new = !self.path.exists();
-        let open = if is_new { self.make() } else { self.open_at(&self.path) };
+        let open = if is_new { self.create() } else { self.open_at(&self.path) };
         Ok(slot.insert(open.map_err(|error| self.failed(error))?).clone())
     }
 
     /// Creates an empty database. A marker file exists meanwhile, because a database whose creation was interrupted
     /// cannot be opened.
-    fn make(&self) -> Result<Open, fjall::Error> {
-        let half = self.path.with_file_name(HALF);
+    fn create(&self) -> Result<Open, fjall::Error> {
+        let marker = self.path.with_file_name(CREATING);
         let folder = self.path.parent().unwrap_or(&self.path);
         create_directories(folder)?;
         wipe(folder)?;
-        std::fs::File::create(&half)?;
+        std::fs::File::create(&marker)?;
         sync_directory(folder)?;
         let open = self.open_at(&self.path)?;
-        std::fs::remove_file(&half)?;
+        std::fs::remove_file(&marker)?;
         // If the marker reappeared after a power failure, later commits would be wiped.
         sync_directory(folder)?;
         Ok(open)
@@ -132,11 +132,11 @@ impl StorageEngine {
         let mut replaced = 0;
         for (key, value) in last_of_each(writes) {
             if self.garbage.is_some() {
-                replaced += keys.size_of(marked(&key)).map_err(|error| self.failed(error))?.map_or(0, u64::from);
+                replaced += keys.size_of(prefixed(&key)).map_err(|error| self.failed(error))?.map_or(0, u64::from);
             }
             match value {
-                Some(value) => batch.insert(&keys, marked(&key), value),
-                None => batch.remove(&keys, marked(&key)),
+                Some(value) => batch.insert(&keys, prefixed(&key), value),
+                None => batch.remove(&keys, prefixed(&key)),
             }
         }
         batch.remove(&keys, counter(*count));
@@ -152,14 +152,14 @@ impl StorageEngine {
     /// Returns the durable value of `key`.
     pub fn get(&self, key: &[u8]) -> Result<Option<Vec<u8>>, DiskError> {
         let Some(keys) = self.keys() else { return Ok(None) };
-        let value = keys.get(marked(key)).map_err(|error| self.failed(error))?;
+        let value = keys.get(prefixed(key)).map_err(|error| self.failed(error))?;
         Ok(value.map(|value| value.to_vec()))
     }
 
     /// Visits all keys that begin with `prefix`, in byte order, with their values.
     pub fn scan(&self, prefix: &[u8], visit: &mut dyn FnMut(&[u8], &[u8])) -> Result<(), DiskError> {
         let Some(keys) = self.keys() else { return Ok(()) };
-        for entry in keys.prefix(marked(prefix)) {
+        for entry in keys.prefix(prefixed(prefix)) {
             let (key, value) = entry.into_inner().map_err(|error| self.failed(error))?;
             visit(&key[1..], &value);
         }
@@ -180,7 +180,7 @@ impl std::fmt::Debug for StorageEngine {
 }
 
 /// Prefixes a key: the database allows no empty keys, and the commit counter needs a key range of its own.
-fn marked(key: &[u8]) -> Vec<u8> {
+fn prefixed(key: &[u8]) -> Vec<u8> {
     [b"k", key].concat()
 }
 
@@ -195,19 +195,19 @@ fn last_of_each(mut writes: Vec<Write>) -> impl Iterator<Item = Write> {
 
 /// Removes the database in `folder`, if there is one. It must not be open.
 pub(crate) fn wipe(folder: &Path) -> io::Result<()> {
-    let scrap = folder.join(SCRAP);
+    let scrap = folder.join(REMOVING);
     remove(&scrap)?;
     // The rename is atomic, so a crash cannot leave a partly removed database.
-    absent_is_fine(std::fs::rename(folder.join(FOLDER), &scrap))?;
+    ignore_not_found(std::fs::rename(folder.join(FOLDER), &scrap))?;
     remove(&scrap)?;
-    absent_is_fine(std::fs::remove_file(folder.join(HALF)))
+    ignore_not_found(std::fs::remove_file(folder.join(CREATING)))
 }
 
 pub(super) fn remove(folder: &Path) -> io::Result<()> {
-    absent_is_fine(std::fs::remove_dir_all(folder))
+    ignore_not_found(std::fs::remove_dir_all(folder))
 }
 
-pub(super) fn absent_is_fine(done: io::Result<()>) -> io::Result<()> {
+pub(super) fn ignore_not_found(done: io::Result<()>) -> io::Result<()> {
     match done {
         Err(error) if error.kind() == io::ErrorKind::NotFound => Ok(()),
         done => done,
@@ -249,7 +249,7 @@ mod tests {
     proptest! {
         #![proptest_config(ProptestConfig::with_cases(16))]
         #[test]
-        fn a_disk_that_is_copied_and_opened_again_holds_what_was_committed(
+        fn a_reopened_or_copied_database_has_all_committed_writes(
             commits in prop::collection::vec(
                 (prop::collection::vec((prop::collection::vec(0..3_u8, 0..3), prop::option::of(0..9_u8)), 1..9), 0..3),
                 1..12),
@@ -287,7 +287,7 @@ mod tests {
     }
 
     #[test]
-    fn a_commit_that_was_cut_short_never_was() {
+    fn a_truncated_commit_is_discarded() {
         let folder = tempfile::tempdir().unwrap();
         let write = |key: u8| vec![(vec![key], Some(vec![7; 300]))];
         let storage = StorageEngine::open(folder.path(), 1 << 20).unwrap();
@@ -310,18 +310,18 @@ mod tests {
 
     /// Simulates a kill during creation and during a wipe, with each of the database's files missing in turn.
     #[test]
-    fn a_disk_that_was_half_made_or_half_wiped_is_made_anew() {
+    fn a_partly_created_or_partly_wiped_database_is_recreated() {
         let made = tempfile::tempdir().unwrap();
         let write = || vec![(b"a".to_vec(), Some(vec![1]))];
         StorageEngine::open(made.path(), 1 << 20).unwrap().commit(write()).unwrap();
         let mut files: Vec<_> = std::fs::read_dir(made.path().join(FOLDER)).unwrap().map(Result::unwrap).collect();
         files.sort_by_key(std::fs::DirEntry::file_name);
         assert!(files.len() > 2);
-        for (missing, left) in files.iter().flat_map(|file| [(file, FOLDER), (file, SCRAP)]) {
+        for (missing, left) in files.iter().flat_map(|file| [(file, FOLDER), (file, REMOVING)]) {
             let killed = tempfile::tempdir().unwrap();
             copy(&made.path().join(FOLDER), &killed.path().join(left));
             if left == FOLDER {
-                std::fs::write(killed.path().join(HALF), b"").unwrap();
+                std::fs::write(killed.path().join(CREATING), b"").unwrap();
             }
             let missing = killed.path().join(left).join(missing.file_name());
             std::fs::remove_file(&missing).or_else(|_| std::fs::remove_dir_all(&missing)).unwrap();

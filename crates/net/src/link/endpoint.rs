@@ -22,25 +22,25 @@ const STREAM_WINDOW: u32 = 256 << 10;
 const CONNECTION_WINDOW: u32 = 512 << 10;
 
 /// The initial RTT estimate. A lost first packet is retransmitted after three times this.
-const FIRST_ROUND_TRIP: Duration = Duration::from_millis(100);
+const INITIAL_RTT: Duration = Duration::from_millis(100);
 
 /// The QUIC idle timeout.
-const SILENCE: Duration = Duration::from_secs(15);
+const IDLE_TIMEOUT: Duration = Duration::from_secs(15);
 
 const KEEP_ALIVE: Duration = Duration::from_secs(5);
 
 /// Maximum packet size over loopback, where a large packet costs hardly more than a small one.
-pub(super) const NEAR_PACKET: u16 = 16 << 10;
+pub(super) const LOOPBACK_PACKET: u16 = 16 << 10;
 
 /// A peer's QUIC configurations, for loopback and for remote addresses.
 #[derive(Clone)]
 pub(crate) struct Transport {
-    near: Ends,
-    far: Ends,
+    loopback: Configs,
+    remote: Configs,
 }
 
 #[derive(Clone)]
-struct Ends {
+struct Configs {
     client: ClientConfig,
     server: Arc<ServerConfig>,
 }
@@ -49,15 +49,15 @@ impl Transport {
     pub fn new(handshakes: &Handshakes) -> Self {
         let mut packets = MtuDiscoveryConfig::default();
         // MTU discovery sends a single large probe, because a full search would slow down short runs.
-        packets.upper_bound(NEAR_PACKET).minimum_change(NEAR_PACKET / 2);
-        let mut near = limits();
+        packets.upper_bound(LOOPBACK_PACKET).minimum_change(LOOPBACK_PACKET / 2);
+        let mut loopback = limits();
         // A batch of several large packets would exceed the operating system's limit for one send.
-        near.mtu_discovery_config(Some(packets)).enable_segmentation_offload(false);
-        Self { near: Ends::new(handshakes, near), far: Ends::new(handshakes, limits()) }
+        loopback.mtu_discovery_config(Some(packets)).enable_segmentation_offload(false);
+        Self { loopback: Configs::new(handshakes, loopback), remote: Configs::new(handshakes, limits()) }
     }
 
-    fn with(&self, other: SocketAddr) -> &Ends {
-        if other.ip().is_loopback() { &self.near } else { &self.far }
+    fn with(&self, other: SocketAddr) -> &Configs {
+        if other.ip().is_loopback() { &self.loopback } else { &self.remote }
     }
 
     /// Returns the configuration for dialling `to`.
@@ -71,7 +71,7 @@ impl Transport {
     }
 }
 
-impl Ends {
+impl Configs {
     fn new(handshakes: &Handshakes, limits: TransportConfig) -> Self {
         let limits = Arc::new(limits);
         let mut client = ClientConfig::new(Arc::clone(&handshakes.client) as _);
@@ -92,9 +92,9 @@ fn limits() -> TransportConfig {
         .send_window(CONNECTION_WINDOW.into())
         .datagram_receive_buffer_size(Some(STREAM_WINDOW as usize))
         .datagram_send_buffer_size(STREAM_WINDOW as usize)
-        .initial_rtt(FIRST_ROUND_TRIP)
+        .initial_rtt(INITIAL_RTT)
         .keep_alive_interval(Some(KEEP_ALIVE))
-        .max_idle_timeout(IdleTimeout::try_from(SILENCE).ok());
+        .max_idle_timeout(IdleTimeout::try_from(IDLE_TIMEOUT).ok());
     limits
 }
 
@@ -105,10 +105,10 @@ pub(crate) type Socket = Weak<dyn AsyncUdpSocket>;
 pub(crate) fn open(socket: UdpSocket, identity: &Identity, transport: &Transport) -> io::Result<(Endpoint, Socket)> {
     let mut config = EndpointConfig::new(Arc::new(ResetKey::of(identity)));
     config.cid_generator(|| Box::new(ConnectionIds));
-    config.max_udp_payload_size(NEAR_PACKET).map_err(io::Error::other)?;
+    config.max_udp_payload_size(LOOPBACK_PACKET).map_err(io::Error::other)?;
     let socket: Arc<dyn AsyncUdpSocket> = Arc::new(LinkSocket::new(socket)?);
     let weak = Arc::downgrade(&socket);
-    let server = ServerConfig::clone(&transport.far.server);
+    let server = ServerConfig::clone(&transport.remote.server);
     Ok((Endpoint::new_with_abstract_socket(config, Some(server), socket, Arc::new(quinn::TokioRuntime))?, weak))
 }
 

@@ -78,7 +78,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn frames_come_out_as_they_went_in_however_they_are_cut(
+        fn frames_are_reassembled_for_any_chunk_boundaries(
             frames in proptest::collection::vec(proptest::collection::vec(any::<u8>(), 0..200), 0..20),
             cuts in proptest::collection::vec(1_usize..150, 1..9),
         ) {
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn a_frame_above_the_limit_is_refused_at_its_length() {
+    fn an_oversized_frame_is_rejected_at_its_length_prefix() {
         let mut frames = Frames::new(10);
         frames.push(&mut [Bytes::from_static(&[0, 0, 0, 11])]);
         assert_eq!(frames.next(), Err(FrameError::TooLong { bytes: 11, limit: 10 }));

@@ -62,21 +62,21 @@ pub const MAX_LINKS: usize = 4_096;
 pub(crate) const TIMEOUT: Duration = Duration::from_secs(5);
 
 /// A connection that has carried no message for this long is closed.
-pub(crate) const REST: Duration = Duration::from_secs(20);
+pub(crate) const IDLE_AFTER: Duration = Duration::from_secs(20);
 
 /// The timeout of a handshake or a dial.
 pub(crate) const HANDSHAKE: Duration = Duration::from_secs(3);
 
 /// Maximum number of records that a link remembers having sent. At the limit it forgets them all.
-const MAX_TOLD: usize = 4_096;
+const MAX_SENT_RECORDS: usize = 4_096;
 
 /// The application error code with which a connection is closed. [`Refusal`] has further codes.
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
-pub(crate) enum Goodbye {
+pub(crate) enum CloseCode {
     /// The peer is stopping.
     Leaving = 0,
-    /// The connection was idle for [`REST`].
-    Resting = 1,
+    /// The connection was idle for [`IDLE_AFTER`].
+    Idle = 1,
     /// Another connection between the same peers replaced it.
     Replaced = 2,
     /// The other side sent an invalid frame or message.
@@ -87,7 +87,7 @@ pub(crate) enum Goodbye {
     Expelled = 5,
 }
 
-impl Goodbye {
+impl CloseCode {
     fn close(self, connection: &quinn::Connection, reason: &str) {
         connection.close((self as u32).into(), reason.as_bytes());
     }
@@ -114,9 +114,16 @@ pub(crate) struct Outgoing {
 /// An input from the links to the peer.
 #[derive(Debug)]
 pub(crate) enum Input {
-    Message { from: PeerId, cause: Option<EventId>, body: Bytes },
+    Message {
+        from: PeerId,
+        cause: Option<EventId>,
+        body: Bytes,
+    },
     /// A link came up or went down.
-    Link { peer: PeerId, link: Link },
+    Link {
+        peer: PeerId,
+        link: Link,
+    },
 }
 
 /// The links of one incarnation of a peer.
@@ -157,7 +164,7 @@ struct Entry {
     slot: Rc<Slot>,
     writer: AbortHandle,
     /// The records already sent over this link, by peer and sequence number.
-    told: BTreeSet<(PeerId, u64)>,
+    sent_records: BTreeSet<(PeerId, u64)>,
     /// Whether this peer has sent its own record over this link.
     introduced: bool,
 }
@@ -266,7 +273,7 @@ impl Links {
         entry.writer.abort();
         match (entry.slot.current(), self.0.trust.admission_policy()) {
             (Some(current), Some(_)) => Refusal::Revoked.close(&current.connection),
-            (Some(current), None) => Goodbye::Expelled.close(&current.connection, "no longer a member"),
+            (Some(current), None) => CloseCode::Expelled.close(&current.connection, "no longer a member"),
             (None, _) => {}
         }
     }
@@ -289,13 +296,13 @@ impl Links {
         let own = (self.0.introduces.get() && !introduced).then_some(&self.0.me);
         let mentioned = mentions.iter().filter(|&&peer| peer != to).chain(own);
         let mut records: Vec<Rc<PeerRecord>> = mentioned.filter_map(|&peer| self.0.book.gossip(peer)).collect();
-        if let Some(told) = entry.map(|entry| &mut entry.told).filter(|_| !records.is_empty()) {
-            records.retain(|record| !told.contains(&(record.id(), record.sequence())));
+        if let Some(sent_records) = entry.map(|entry| &mut entry.sent_records).filter(|_| !records.is_empty()) {
+            records.retain(|record| !sent_records.contains(&(record.id(), record.sequence())));
             records.truncate(crate::frame::MAX_RECORDS);
-            if told.len() + records.len() > MAX_TOLD {
-                told.clear();
+            if sent_records.len() + records.len() > MAX_SENT_RECORDS {
+                sent_records.clear();
             }
-            told.extend(records.iter().map(|record| (record.id(), record.sequence())));
+            sent_records.extend(records.iter().map(|record| (record.id(), record.sequence())));
         }
         encode_message(cause, records.iter().map(Rc::as_ref), body).into()
     }
@@ -345,7 +352,7 @@ impl Links {
         for (_, entry) in std::mem::take(&mut *self.0.links.borrow_mut()) {
             entry.writer.abort();
         }
-        self.0.endpoint.close((Goodbye::Leaving as u32).into(), b"leaving");
+        self.0.endpoint.close((CloseCode::Leaving as u32).into(), b"leaving");
     }
 
     /// Whether [`Links::close`] has been called.
@@ -386,7 +393,7 @@ impl Inner {
         let (queue, slot) = (Queue::new(MAX_QUEUED), Rc::new(Slot::default()));
         let writer = writer::run(Rc::clone(inner), remote, queue.clone(), Rc::clone(&slot));
         let writer = tokio::task::spawn_local(writer).abort_handle();
-        Entry { queue, slot, writer, told: BTreeSet::new(), introduced: false }
+        Entry { queue, slot, writer, sent_records: BTreeSet::new(), introduced: false }
     }
 
     fn slot(&self, remote: PeerId) -> Option<Rc<Slot>> {
@@ -410,9 +417,9 @@ impl Inner {
     }
 
     /// Forgets which records `remote` was sent, because they may have been lost with the previous connection.
-    fn forget_told(&self, remote: PeerId) {
+    fn forget_sent_records(&self, remote: PeerId) {
         if let Some(entry) = self.links.borrow_mut().get_mut(&remote) {
-            entry.told.clear();
+            entry.sent_records.clear();
             entry.introduced = false;
         }
     }
@@ -439,7 +446,7 @@ impl Inner {
             event.name = "misbehaved".into();
             event.text = format!("disconnected: {why}");
         });
-        Goodbye::Misbehaved.close(connection, why);
+        CloseCode::Misbehaved.close(connection, why);
     }
 }
 

@@ -12,7 +12,7 @@ use tokio::time::{sleep, timeout};
 
 use super::frames::Frames;
 use super::slot::{Established, Slot};
-use super::{Goodbye, HANDSHAKE, INBOX_FULL, Inner, Input, MAX_LINKS, REST, Refusal};
+use super::{CloseCode, HANDSHAKE, IDLE_AFTER, INBOX_FULL, Inner, Input, MAX_LINKS, Refusal};
 use crate::capability::{CapabilityError, MAX_CHAIN_BYTES};
 use crate::frame::{Frame, FrameError, Hello, PROTOCOL_VERSIONS, VERSION, encode_chain, limit};
 use crate::tls::remote_key;
@@ -125,7 +125,7 @@ pub(super) async fn establish(
     } else {
         exchanged
     };
-    let (sender, receiver, hello, stay) = match exchanged.flatten() {
+    let (sender, receiver, hello, valid_for) = match exchanged.flatten() {
         Ok(exchanged) => exchanged,
         Err(error) => {
             if let Some(refusal) = error.own_refusal() {
@@ -146,12 +146,12 @@ pub(super) async fn establish(
             if matches!(error, EstablishError::Version(_)) {
                 let _ = timeout(GRACE, connection.closed()).await;
             }
-            Goodbye::OtherProtocol.close(&connection, &error.to_string());
+            CloseCode::OtherProtocol.close(&connection, &error.to_string());
             return Err(error);
         }
     };
     let Some(slot) = Inner::slot_or_new(inner, remote) else {
-        Goodbye::Leaving.close(&connection, "too many links");
+        CloseCode::Leaving.close(&connection, "too many links");
         return Err(EstablishError::TooMany);
     };
     let established = Rc::new(Established {
@@ -164,16 +164,16 @@ pub(super) async fn establish(
     });
     let before = slot.current();
     if slot.offer(&established, inner.me, remote) {
-        inner.forget_told(remote);
+        inner.forget_sent_records(remote);
         // Messages from before the other side's reboot are stale. In contrast, a connection that lost to a
         // simultaneous one is read to its end.
         if let Some(before) = before.filter(|before| before.boot < hello.boot) {
-            Goodbye::Replaced.close(&before.connection, "rebooted");
+            CloseCode::Replaced.close(&before.connection, "rebooted");
         }
     } else if let Some(mut stream) = established.stream.take() {
         let _ = stream.finish();
     }
-    tokio::task::spawn_local(read(Rc::clone(inner), remote, established, receiver, stay));
+    tokio::task::spawn_local(read(Rc::clone(inner), remote, established, receiver, valid_for));
     Ok(())
 }
 
@@ -184,9 +184,9 @@ async fn exchange(
     connection: &Connection,
     key: PeerKey,
 ) -> Result<(quinn::SendStream, RecvStream, Hello, Option<Duration>), EstablishError> {
-    let (gate, mut hello) = (inner.trust.admission_policy(), inner.hello.encode());
-    if let Some(gate) = gate {
-        hello.extend(encode_chain(&gate.own().encode()));
+    let (policy, mut hello) = (inner.trust.admission_policy(), inner.hello.encode());
+    if let Some(policy) = policy {
+        hello.extend(encode_chain(&policy.own().encode()));
     }
     let mut sender = connection.open_uni().await?;
     sender.write_all(&hello).await.map_err(|_| EstablishError::NoHello)?;
@@ -202,33 +202,39 @@ async fn exchange(
         Err(FrameError::Version(version)) => return Err(EstablishError::Version(version > VERSION)),
         _ => return Err(EstablishError::NoHello),
     };
-    let Some(gate) = gate else { return Ok((sender, receiver, hello, None)) };
+    let Some(policy) = policy else { return Ok((sender, receiver, hello, None)) };
     let bytes = match (read_frame(&mut receiver, MAX_CHAIN_BYTES + 2).await, connection.close_reason()) {
         (Ok(Some(bytes)), _) => bytes,
         (_, Some(reason)) => return Err(reason.into()),
         _ => Vec::new(),
     };
-    let Ok(Frame::Pass(pass)) = Frame::decode(&bytes, 0) else { return Err(EstablishError::NoPass) };
-    let stay = gate.admit(key, pass)?;
-    Ok((sender, receiver, hello, Some(stay)))
+    let Ok(Frame::Pass(chain)) = Frame::decode(&bytes, 0) else { return Err(EstablishError::NoPass) };
+    let valid_for = policy.admit(key, chain)?;
+    Ok((sender, receiver, hello, Some(valid_for)))
 }
 
 /// Closes a connection when the other side's capability chain expires.
-async fn expire(link: &Established, stay: Option<Duration>) -> End {
-    match stay {
-        Some(stay) => sleep(stay.min(LONGEST_SLEEP)).await,
+async fn expire(link: &Established, valid_for: Option<Duration>) -> End {
+    match valid_for {
+        Some(valid_for) => sleep(valid_for.min(LONGEST_SLEEP)).await,
         None => std::future::pending().await,
     }
-    if stay.is_some_and(|stay| stay <= LONGEST_SLEEP) {
+    if valid_for.is_some_and(|valid_for| valid_for <= LONGEST_SLEEP) {
         Refusal::Expired.close(&link.connection);
     } else {
-        Goodbye::Expelled.close(&link.connection, "the capability chain must be shown again");
+        CloseCode::Expelled.close(&link.connection, "the capability chain must be shown again");
     }
     End::Lost
 }
 
 /// Reads a connection to its end.
-async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: RecvStream, stay: Option<Duration>) {
+async fn read(
+    inner: Rc<Inner>,
+    remote: PeerId,
+    link: Rc<Established>,
+    stream: RecvStream,
+    valid_for: Option<Duration>,
+) {
     let Some(slot) = inner.slot(remote) else { return };
     if slot.uses(&link) && slot.hint(Link::Up) {
         inner.inbox.put(Input::Link { peer: remote, link: Link::Up }).await;
@@ -236,7 +242,7 @@ async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: R
     let end = tokio::select! {
         end = read_stream(&inner, remote, &slot, &link, stream) => end,
         end = read_datagrams(&inner, remote, &slot, &link) => end,
-        end = expire(&link, stay) => end,
+        end = expire(&link, valid_for) => end,
         end = accept_calls(&inner, remote, &link) => end,
     };
     match end {
@@ -245,7 +251,7 @@ async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: R
         End::Finished => {
             slot.lose(&link);
             let _ = timeout(GRACE, link.connection.closed()).await;
-            Goodbye::Replaced.close(&link.connection, "stream finished");
+            CloseCode::Replaced.close(&link.connection, "stream finished");
         }
         End::NotInvited => {
             inner.note_refusal(remote, link.connection.remote_address(), Refusal::NotInvited);
@@ -257,13 +263,13 @@ async fn read(inner: Rc<Inner>, remote: PeerId, link: Rc<Established>, stream: R
             }
         }
     }
-    let resting = matches!(
+    let closed_as_idle = matches!(
         link.connection.close_reason(),
         Some(ConnectionError::ApplicationClosed(closed))
-            if closed.error_code == (Goodbye::Resting as u32).into()
+            if closed.error_code == (CloseCode::Idle as u32).into()
     );
-    let rested = resting || matches!(link.connection.close_reason(), Some(ConnectionError::LocallyClosed));
-    if slot.lose(&link) && !rested && slot.hint(Link::Down) {
+    let was_idle = closed_as_idle || matches!(link.connection.close_reason(), Some(ConnectionError::LocallyClosed));
+    if slot.lose(&link) && !was_idle && slot.hint(Link::Down) {
         inner.inbox.put(Input::Link { peer: remote, link: Link::Down }).await;
     }
 }
@@ -382,9 +388,9 @@ impl Inner {
 
     /// Whether to close this connection as idle, which only the dialling side does. A connection on which not even a
     /// keep-alive has arrived since the previous call is left to time out, so that the protocol gets [`Link::Down`].
-    pub(super) fn rests(&self, link: &Established) -> bool {
+    pub(super) fn is_idle(&self, link: &Established) -> bool {
         let received = link.connection.stats().udp_rx.datagrams;
         let is_alive = link.received.replace(received) < received;
-        is_alive && link.dialler == self.me && link.used.get().elapsed() >= REST
+        is_alive && link.dialler == self.me && link.used.get().elapsed() >= IDLE_AFTER
     }
 }

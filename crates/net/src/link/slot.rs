@@ -98,14 +98,14 @@ mod tests {
     const LARGE: PeerId = PeerId(2);
 
     #[test]
-    fn of_two_simultaneous_connections_both_sides_keep_the_same() {
+    fn both_sides_keep_the_same_of_two_simultaneous_connections() {
         // In either order of arrival, the connection dialled by the smaller id wins.
         assert!(replaces((5, 5), (LARGE, SMALL), SMALL));
         assert!(!replaces((5, 5), (SMALL, LARGE), SMALL));
     }
 
     #[test]
-    fn a_reboot_or_a_second_dial_replaces_what_was() {
+    fn a_reboot_or_a_redial_replaces_the_current_connection() {
         assert!(replaces((5, 6), (SMALL, LARGE), SMALL));
         assert!(!replaces((6, 5), (LARGE, SMALL), SMALL), "from before the reboot");
         assert!(replaces((5, 5), (LARGE, LARGE), SMALL));

@@ -17,7 +17,7 @@ use quinn::{AsyncUdpSocket, UdpPoller};
 use tokio::io::Interest;
 use tokio::io::unix::AsyncFd;
 
-use super::endpoint::NEAR_PACKET;
+use super::endpoint::LOOPBACK_PACKET;
 
 /// An upper bound on the size of a UDP packet.
 const MAX_PACKET: usize = 64 << 10;
@@ -45,7 +45,7 @@ fn watched(socket: UdpSocket, interest: Interest) -> io::Result<AsyncFd<UdpSocke
 
 impl AsyncUdpSocket for LinkSocket {
     fn create_io_poller(self: Arc<Self>) -> Pin<Box<dyn UdpPoller>> {
-        Box::pin(Room { socket: self, awaited: None })
+        Box::pin(WritePoller { socket: self, awaited: None })
     }
 
     fn try_send(&self, transmit: &Transmit<'_>) -> io::Result<()> {
@@ -91,19 +91,19 @@ impl AsyncUdpSocket for LinkSocket {
 
     fn max_receive_segments(&self) -> usize {
         // Packets coalesced by GRO are together no larger than one UDP packet.
-        self.state.gro_segments().min((MAX_PACKET / NEAR_PACKET as usize).max(1))
+        self.state.gro_segments().min((MAX_PACKET / LOOPBACK_PACKET as usize).max(1))
     }
 }
 
 /// Waits for writability after the send buffer was found full.
 #[derive(Debug)]
-struct Room {
+struct WritePoller {
     socket: Arc<LinkSocket>,
     /// A duplicate of the socket, which is registered for writability only while waiting.
     awaited: Option<AsyncFd<UdpSocket>>,
 }
 
-impl UdpPoller for Room {
+impl UdpPoller for WritePoller {
     fn poll_writable(mut self: Pin<&mut Self>, cx: &mut Context<'_>) -> Poll<io::Result<()>> {
         if !self.socket.is_full.load(Ordering::Relaxed) {
             self.awaited = None;

@@ -10,8 +10,8 @@ use tokio::sync::Semaphore;
 use tokio::task::LocalSet;
 use tokio::time::{sleep, timeout};
 
-use super::endpoint::NEAR_PACKET;
-use super::{Goodbye, Input, Links, MAX_INBOX, MAX_QUEUED, Outgoing, REST, Setup};
+use super::endpoint::LOOPBACK_PACKET;
+use super::{CloseCode, IDLE_AFTER, Input, Links, MAX_INBOX, MAX_QUEUED, Outgoing, Setup};
 use crate::book::{AddressBook, Origin};
 use crate::clock::{RunClock, monotonic_ns};
 use crate::emitter::{Outbox, TraceEmitter};
@@ -118,7 +118,7 @@ impl Side {
 }
 
 /// Dials directly, sends a hello and then `bytes`, and returns the other side's close reason.
-async fn say(from: &Side, to: &Side, protocol: &str, bytes: &[u8]) -> quinn::ConnectionError {
+async fn send_raw(from: &Side, to: &Side, protocol: &str, bytes: &[u8]) -> quinn::ConnectionError {
     let connection = from.dial(&server_name(&to.identity.key()), to).await.unwrap();
     let mut stream = connection.open_uni().await.unwrap();
     stream.write_all(&Hello { protocol: protocol_id(protocol), boot: 1 }.encode()).await.unwrap();
@@ -157,7 +157,7 @@ fn messages_arrive_in_order_and_both_ways() {
 }
 
 #[test]
-fn packets_on_one_machine_become_long_and_long_messages_arrive_whole() {
+fn the_mtu_grows_on_loopback_and_large_messages_arrive_intact() {
     local(async {
         let (one, mut two) = (side(1), side(2));
         one.knows(&two);
@@ -168,16 +168,16 @@ fn packets_on_one_machine_become_long_and_long_messages_arrive_whole() {
         }
         let link = one.links.0.slot(two.id()).unwrap().current().unwrap();
         let grown = async {
-            while link.connection.stats().path.current_mtu < NEAR_PACKET / 2 {
+            while link.connection.stats().path.current_mtu < LOOPBACK_PACKET / 2 {
                 sleep(Duration::from_millis(10)).await;
             }
         };
-        timeout(Duration::from_secs(10), grown).await.expect("its packets stay short");
+        timeout(Duration::from_secs(10), grown).await.expect("the MTU did not grow");
     });
 }
 
 #[test]
-fn two_that_dial_at_once_end_with_one_connection_and_lose_nothing() {
+fn simultaneous_dials_leave_one_connection_and_lose_no_messages() {
     local(async {
         let (mut one, mut two) = (side(1), side(2));
         one.knows(&two);
@@ -202,7 +202,7 @@ fn two_that_dial_at_once_end_with_one_connection_and_lose_nothing() {
 }
 
 #[test]
-fn who_does_not_have_the_wanted_key_is_not_talked_to() {
+fn a_dialled_peer_with_the_wrong_key_is_refused() {
     local(async {
         let (one, two, three) = (side(1), side(2), side(3));
         // Dials 3's address expecting 2's key: first directly, then through a record of 2 with that address.
@@ -212,12 +212,12 @@ fn who_does_not_have_the_wanted_key_is_not_talked_to() {
         one.book.learn(misled, Origin::Peer);
         one.send(&two, b"for two only");
         sleep(Duration::from_millis(500)).await;
-        assert!(three.inputs.take().is_none(), "3 got what was for 2");
+        assert!(three.inputs.take().is_none(), "3 received a message for 2");
     });
 }
 
 #[test]
-fn strangers_are_refused_in_the_handshake() {
+fn untrusted_keys_are_refused_in_the_handshake() {
     local(async {
         let (one, stranger) = (side(1), side_with(7, 1, Trust::Anyone));
         // In TLS 1.3 the client finishes before the server has seen its key, so the refusal comes afterwards.
@@ -230,12 +230,12 @@ fn strangers_are_refused_in_the_handshake() {
         stranger.knows(&one);
         stranger.send(&one, b"let me in");
         sleep(Duration::from_millis(500)).await;
-        assert!(one.inputs.take().is_none(), "a stranger's message was taken");
+        assert!(one.inputs.take().is_none(), "an untrusted peer's message was accepted");
     });
 }
 
 #[test]
-fn bytes_that_are_no_frame_end_the_connection_and_are_counted() {
+fn invalid_frames_close_the_connection_and_are_counted() {
     local(async {
         let (one, two) = (side(1), side(2));
         let too_long = 0x7fff_ffff_u32.to_be_bytes();
@@ -243,15 +243,15 @@ fn bytes_that_are_no_frame_end_the_connection_and_are_counted() {
         let mut old_version = encode_message(None, [], b"x");
         old_version[4] = 0;
         for (count, bytes) in (1..).zip([&too_long[..], &long_body, &old_version]) {
-            assert_eq!(code(&say(&one, &two, "test", bytes).await), Goodbye::Misbehaved as u64);
+            assert_eq!(code(&send_raw(&one, &two, "test", bytes).await), CloseCode::Misbehaved as u64);
             assert_eq!(two.counts(), (0, count));
         }
-        assert_eq!(code(&say(&one, &two, "another", b"").await), Goodbye::OtherProtocol as u64);
+        assert_eq!(code(&send_raw(&one, &two, "another", b"").await), CloseCode::OtherProtocol as u64);
     });
 }
 
 #[test]
-fn a_slow_reader_slows_the_sender_and_then_the_newest_are_dropped() {
+fn a_slow_reader_causes_back_pressure_and_then_tail_drop() {
     local(async {
         let (one, mut two) = (side(1), side(2));
         one.knows(&two);
@@ -273,7 +273,7 @@ fn a_slow_reader_slows_the_sender_and_then_the_newest_are_dropped() {
         }
         let (dropped, _) = one.counts();
         assert!(dropped > 0, "nothing was dropped: the queue has no bound");
-        assert_eq!(arrived.len() as u64 + dropped, total.into(), "some vanished without a count");
+        assert_eq!(arrived.len() as u64 + dropped, total.into(), "some messages were lost without being counted");
         assert!(arrived.is_sorted(), "out of order");
         assert_eq!(arrived[..MAX_INBOX], (0..MAX_INBOX as u32).collect::<Vec<_>>());
     });
@@ -291,13 +291,13 @@ fn a_peer_that_reboots_is_found_at_its_new_address() {
         one.send(&again, b"second");
         assert_eq!(again.message().await, Some((one.id(), b"second".to_vec())));
         while let Some(input) = two.inputs.take() {
-            assert!(matches!(input, Input::Link { .. }), "the life before got {input:?}");
+            assert!(matches!(input, Input::Link { .. }), "the previous incarnation received {input:?}");
         }
     });
 }
 
 #[test]
-fn records_of_mentioned_peers_go_along_once() {
+fn records_of_mentioned_peers_are_piggybacked_once() {
     local(async {
         let (one, mut two, mut three) = (side(1), side(2), side(3));
         one.knows(&two);
@@ -315,14 +315,14 @@ fn records_of_mentioned_peers_go_along_once() {
             })
             .collect();
         two.message().await.unwrap();
-        assert!(lengths[0] > lengths[1] + 100, "the record went along twice: {lengths:?}");
+        assert!(lengths[0] > lengths[1] + 100, "the record was piggybacked twice: {lengths:?}");
         two.send(&three, b"found you");
         assert_eq!(three.message().await, Some((two.id(), b"found you".to_vec())));
     });
 }
 
 #[test]
-fn links_hint_when_they_come_up_and_break() {
+fn links_report_when_they_go_up_and_down() {
     local(async {
         let (one, two) = (side(1), side(2));
         one.knows(&two);
@@ -353,9 +353,9 @@ fn an_unused_connection_is_closed_as_idle_only_while_its_peer_responds() {
         two.send(&one, b"pong");
         one.message().await.unwrap();
         let link = one.links.0.slot(two.id()).unwrap().current().unwrap();
-        link.used.set(tokio::time::Instant::now() - REST);
-        assert!(one.links.0.rests(&link));
+        link.used.set(tokio::time::Instant::now() - IDLE_AFTER);
+        assert!(one.links.0.is_idle(&link));
         // No packet can arrive between the two calls, as if the peer had crashed.
-        assert!(!one.links.0.rests(&link));
+        assert!(!one.links.0.is_idle(&link));
     });
 }

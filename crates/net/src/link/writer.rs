@@ -13,7 +13,7 @@ use tokio::time::{sleep, timeout};
 
 use super::reader::EstablishError;
 use super::slot::{Established, Slot};
-use super::{Goodbye, HANDSHAKE, Inner, Outgoing, REST, TIMEOUT, reader};
+use super::{CloseCode, HANDSHAKE, IDLE_AFTER, Inner, Outgoing, TIMEOUT, reader};
 use crate::book::Contact;
 use crate::queue::Queue;
 use crate::tls::server_name;
@@ -38,7 +38,7 @@ pub(super) async fn run(inner: Rc<Inner>, remote: PeerId, queue: Queue<Outgoing>
         tokio::select! {
             () = queue.filled() => writer.deliver().await,
             () = slot.changed.notified() => writer.follow(),
-            () = sleep(REST / 4), if connected && !kept => writer.rest(),
+            () = sleep(IDLE_AFTER / 4), if connected && !kept => writer.close_if_idle(),
             () = writer.reach(), if kept && !connected => {}
         }
     }
@@ -122,7 +122,7 @@ impl Writer {
         self.follow();
         let newest = self.inner.book.record(self.remote).map_or(0, |record| record.sequence());
         if let Some((link, _)) = self.using.take_if(|(link, _)| link.boot < newest) {
-            Goodbye::Replaced.close(&link.connection, "rebooted");
+            CloseCode::Replaced.close(&link.connection, "rebooted");
         }
         self.using.is_some()
     }
@@ -186,12 +186,12 @@ impl Writer {
     }
 
     /// Closes the connection if it is idle.
-    fn rest(&mut self) {
-        let rests = |link: &Established| self.inner.rests(link);
-        if self.using.as_ref().is_some_and(|(link, _)| rests(link))
+    fn close_if_idle(&mut self) {
+        let is_idle = |link: &Established| self.inner.is_idle(link);
+        if self.using.as_ref().is_some_and(|(link, _)| is_idle(link))
             && let Some((link, _)) = self.using.take()
         {
-            Goodbye::Resting.close(&link.connection, "idle");
+            CloseCode::Idle.close(&link.connection, "idle");
         }
     }
 }

@@ -17,13 +17,13 @@ use tokio::sync::{mpsc, oneshot, watch};
 use super::folder::Folder;
 use super::handle::End;
 use super::{Indications, MAX_INDICATIONS, MAX_REQUESTS, NodeError, Stopped};
-use crate::clock::{Face, RunClock, monotonic_ns};
+use crate::clock::{PeerClock, RunClock, monotonic_ns};
+use crate::deadline_queue::DeadlineQueue;
 use crate::disk::{CACHE_BYTES, Disk};
 use crate::peer::activation::{Effect, EffectBuffer};
 use crate::peer::host::NodeHost;
 use crate::peer::open_disk;
-use crate::process::words_of;
-use crate::waiting::Waiting;
+use crate::process::panic_message;
 use crate::{Identity, PeerKey};
 
 /// Maximum number of datagrams, and of calls, that share one commit.
@@ -119,15 +119,16 @@ impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<
             let failed = |error| NodeError::Socket(format!("cannot listen on UDP {}: {error}", settings.listen));
             let socket = UdpSocket::bind(settings.listen).await.map_err(failed)?;
             let address = SocketAddrV4::new(*settings.listen.ip(), socket.local_addr().map_err(failed)?.port());
-            let disk = open_disk(|| Disk::open_checked(&settings.folder, CACHE_BYTES, false)).await?.among_few();
+            let disk =
+                open_disk(|| Disk::open_checked(&settings.folder, CACHE_BYTES, false)).await?.with_inline_commits();
             let mut driver = Driver {
                 host: NodeHost::new(identity.clone(), Arc::default(), Default::default(), disk.storage().clone()),
                 me: peer_id(address),
                 seed: super::random()?,
                 activations: 0,
                 clock: RunClock::new(monotonic_ns()),
-                face: Face::epoch(),
-                timers: Waiting::default(),
+                peer_clock: PeerClock::epoch(),
+                timers: DeadlineQueue::default(),
                 effects: EffectBuffer::new(false),
                 replies: Vec::new(),
                 identity,
@@ -145,7 +146,7 @@ impl<P: Protocol<Config: Send, Indication: Send> + Send + 'static> DatagramNode<
         let thread = move || {
             let result = runtime.block_on(AssertUnwindSafe(body()).catch_unwind());
             drop((runtime, folder));
-            let result = result.unwrap_or_else(|panic| Err(NodeError::Panicked(words_of(&*panic).into())));
+            let result = result.unwrap_or_else(|panic| Err(NodeError::Panicked(panic_message(&*panic).into())));
             let _ = end.send(Some(result.map_err(Arc::new)));
         };
         std::thread::Builder::new().name("node".into()).spawn(thread).map_err(NodeError::Thread)?;
@@ -225,8 +226,8 @@ struct Driver<P: Protocol, C> {
     seed: u64,
     activations: u64,
     clock: RunClock,
-    face: Face,
-    timers: Waiting<P::Timer>,
+    peer_clock: PeerClock,
+    timers: DeadlineQueue<P::Timer>,
     /// The effects and replies of the current batch.
     effects: EffectBuffer<P>,
     replies: Vec<Reply>,
@@ -278,7 +279,7 @@ impl<P: Protocol, C: Codec<P>> Driver<P, C> {
         self.activations += 1;
         let activation = Activation {
             me: self.me,
-            now: self.face.show(now),
+            now: self.peer_clock.read(now),
             neighbors: &[],
             rng: Rng::for_activation(self.seed, self.me, self.activations),
             config: &self.config,

@@ -89,7 +89,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn one_at_a_time_and_each_boot_above_the_last() {
+    fn a_folder_is_locked_and_boot_numbers_increase() {
         let folder = tempfile::tempdir().unwrap();
         let path = folder.path().join("deep/node");
         let first = Folder::open(&path).unwrap();
@@ -104,7 +104,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_no_boot_is_named() {
+    fn an_invalid_boot_file_is_an_error() {
         let folder = tempfile::tempdir().unwrap();
         fs::write(folder.path().join(BOOT_FILE), "seven").unwrap();
         let error = Folder::open(folder.path()).unwrap().boot().unwrap_err();

@@ -46,12 +46,12 @@ use tokio::sync::{Semaphore, mpsc, oneshot, watch};
 use tokio::task::{LocalSet, spawn_local};
 
 use crate::book::AddressBook;
-use crate::clock::{Face, RunClock, monotonic_ns};
+use crate::clock::{PeerClock, RunClock, monotonic_ns};
 use crate::disk::Disk;
 use crate::frame::{Hello, protocol_id};
 use crate::members::{Members, Trust};
 use crate::peer::{Command, Handle, Peer, PeerSetup, RequestChannel, World, open_disk};
-use crate::process::words_of;
+use crate::process::panic_message;
 use crate::{Identity, Loopback, PeerKey, PeerRecord};
 
 pub use admin::{Call, DiskReader};
@@ -103,8 +103,8 @@ impl<P: Launch + 'static> Node<P> {
             book.place(member.contact());
         }
 
-        let (requests, asked) = mpsc::channel(MAX_REQUESTS);
-        let (indications, told) = mpsc::channel(settings.indications.max(1));
+        let (requests, requested) = mpsc::channel(MAX_REQUESTS);
+        let (indications, unread) = mpsc::channel(settings.indications.max(1));
         let me = identity.id();
         let world = World::<P> {
             seed: settings.seed.map_or_else(random, Ok)?,
@@ -127,14 +127,14 @@ impl<P: Launch + 'static> Node<P> {
             identity: identity.clone(),
             seat: Seat { peerid: settings.number, peers: members.highest().max(members.count()) },
             incarnation: boot,
-            disk: open_disk(open).await?.among_few().with_large_values(settings.has_large_values),
+            disk: open_disk(open).await?.with_inline_commits().with_large_values(settings.has_large_values),
             hello: Hello { protocol, boot },
             trust,
             book,
             listen: settings.listen,
             neighbors: members.ids().into_iter().filter(|&id| id != me).collect(),
-            face: Face::epoch(),
-            channel: Some(RequestChannel { requests: asked, indications }),
+            peer_clock: PeerClock::epoch(),
+            channel: Some(RequestChannel { requests: requested, indications }),
             loopback: if settings.open { Loopback::default() } else { loopback.clone() },
         };
         let (peer, inner) = Peer::assemble(setup)?;
@@ -147,8 +147,8 @@ impl<P: Launch + 'static> Node<P> {
         }
         let (end, ended) = watch::channel(None);
         let handle = NodeHandle::new(identity.key(), address, requests, inner.commands.clone(), members, ended);
-        spawn_local(live(peer, inner, folder, end));
-        Ok((handle, told))
+        spawn_local(run_to_end(peer, inner, folder, end));
+        Ok((handle, unread))
     }
 
     /// Like [`Node::start`], on a dedicated thread with its own runtime.
@@ -184,7 +184,12 @@ impl<P: Launch + 'static> Node<P> {
 }
 
 /// Runs the node until it stops, then frees its socket and folder and publishes the result.
-async fn live<P: Launch + 'static>(peer: Peer<P>, inner: Handle, folder: Folder, end: watch::Sender<handle::End>) {
+async fn run_to_end<P: Launch + 'static>(
+    peer: Peer<P>,
+    inner: Handle,
+    folder: Folder,
+    end: watch::Sender<handle::End>,
+) {
     let Handle { commands, links } = inner;
     let _ = commands.try_send(Command::Go { clock: RunClock::new(monotonic_ns()) });
     // The node's own sender would keep it alive when all handles are gone.
@@ -192,7 +197,7 @@ async fn live<P: Launch + 'static>(peer: Peer<P>, inner: Handle, folder: Folder,
     let result = match AssertUnwindSafe(peer.run()).catch_unwind().await {
         Ok(result) => result.map_err(NodeError::from),
         // The protocol's state may be inconsistent, but it is never used again.
-        Err(panic) => Err(NodeError::Panicked(words_of(&*panic).to_string())),
+        Err(panic) => Err(NodeError::Panicked(panic_message(&*panic).to_string())),
     };
     links.gone().await;
     drop(folder);

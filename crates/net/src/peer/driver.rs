@@ -21,16 +21,16 @@ use super::activation::{Effect, EffectBuffer};
 use super::host::NodeHost;
 use super::{Command, Inspected, Inspection, PeerFailure, RequestChannel, World};
 use crate::PeerKey;
-use crate::alarm::{Alarm, Sleeper};
 use crate::book::{AddressBook, Contact};
-use crate::clock::{Face, RunClock};
+use crate::clock::{PeerClock, RunClock};
+use crate::deadline_queue::DeadlineQueue;
 use crate::disk::{Disk, Held};
 use crate::emitter::{TraceEmitter, brief, name_of};
 use crate::link::{Input, Links, Outgoing};
-use crate::loopback::{Handed, Port};
+use crate::loopback::{LocalMessage, Port};
 use crate::node::{LinkStatus, NodeStatus};
-use crate::queue::{Queue, give_way};
-use crate::waiting::Waiting;
+use crate::queue::{Queue, yield_to_tasks};
+use crate::timer::{PreciseTimer, ReusableSleep};
 
 /// The components of a driver.
 pub(super) struct Parts<P: Hosted> {
@@ -47,8 +47,8 @@ pub(super) struct Parts<P: Hosted> {
     pub emitter: TraceEmitter,
     pub inbox: Queue<Input>,
     pub port: Port<P>,
-    pub orders: mpsc::Receiver<Command>,
-    pub face: Face,
+    pub command_queue: mpsc::Receiver<Command>,
+    pub peer_clock: PeerClock,
     pub channel: Option<RequestChannel<P>>,
 }
 
@@ -61,13 +61,13 @@ pub(super) struct Driver<P: Hosted> {
     pub(super) parts: Parts<P>,
     pub(super) clock: RunClock,
     activations: u64,
-    timers: Waiting<(P::Timer, Option<EventId>)>,
+    timers: DeadlineQueue<(P::Timer, Option<EventId>)>,
     /// Fires when the next protocol timer is due.
-    sleeper: Sleeper,
+    sleeper: ReusableSleep,
     /// Messages that the fault injector delays.
-    pub(super) travelling: Waiting<Outgoing>,
+    pub(super) delayed: DeadlineQueue<Outgoing>,
     /// Fires when the next delayed message is due.
-    departures: Alarm,
+    departures: PreciseTimer,
     /// The latest departure time of a message to each peer, which keeps links FIFO.
     pub(super) last_departure: BTreeMap<PeerId, Instant>,
     pub(super) held: Held<(Option<EventId>, Vec<Effect<P>>)>,
@@ -89,14 +89,14 @@ pub(super) struct Driver<P: Hosted> {
 /// An input that activates the protocol after its boot.
 enum Work<P: Hosted> {
     Input(Input),
-    Handed(Handed<P>),
+    LocalMessage(LocalMessage<P>),
     Timer(P::Timer, Option<EventId>),
     Request(P::Request),
 }
 
 /// The reason that the event loop woke up.
 enum Wake<P: Hosted> {
-    Order(Option<Command>),
+    Command(Option<Command>),
     Durable(u64),
     Departure,
     Worked,
@@ -109,7 +109,7 @@ enum Wake<P: Hosted> {
 }
 
 /// Waits until `until`, or forever if that is `None`.
-async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &mut Sleeper) {
+async fn sleep(clock: RunClock, now: Instant, until: Option<Instant>, sleeper: &mut ReusableSleep) {
     match until {
         // Returns at once if the deadline has passed. A tokio timer would fire a millisecond later, so a steady stream
         // of messages would starve it.
@@ -127,10 +127,10 @@ impl<P: Hosted + 'static> Driver<P> {
             parts,
             clock: RunClock::new(0),
             activations,
-            timers: Waiting::default(),
-            sleeper: Sleeper::default(),
-            travelling: Waiting::default(),
-            departures: Alarm::default(),
+            timers: DeadlineQueue::default(),
+            sleeper: ReusableSleep::default(),
+            delayed: DeadlineQueue::default(),
+            departures: PreciseTimer::default(),
             last_departure: BTreeMap::new(),
             held: Held::default(),
             undelivered: VecDeque::new(),
@@ -147,30 +147,30 @@ impl<P: Hosted + 'static> Driver<P> {
     /// Waits for the start of the run, boots, and runs until told to stop.
     pub async fn run(mut self) -> Result<(), PeerFailure> {
         loop {
-            match self.parts.orders.recv().await {
+            match self.parts.command_queue.recv().await {
                 Some(Command::Go { clock }) => {
                     self.clock = clock;
                     break;
                 }
                 Some(Command::Stop) | None => return Ok(()),
-                Some(other) => self.obey(other),
+                Some(other) => self.handle_command(other),
             }
         }
         self.parts.links.open(self.clock);
         self.boot()?;
         loop {
             match self.wake().await? {
-                Wake::Order(Some(Command::Stop) | None) => break,
-                Wake::Order(Some(Command::Request(text))) => self.request(&text)?,
-                Wake::Order(Some(Command::Activate(handler))) => {
+                Wake::Command(Some(Command::Stop) | None) => break,
+                Wake::Command(Some(Command::Request(text))) => self.request(&text)?,
+                Wake::Command(Some(Command::Activate(handler))) => {
                     if let Ok(handler) = handler.downcast::<super::Handler<P>>() {
                         self.activate(None, *handler)?;
                     }
                 }
-                Wake::Order(Some(order)) => self.obey(order),
+                Wake::Command(Some(command)) => self.handle_command(command),
                 Wake::Durable(ticket) => self.release(ticket).await,
                 Wake::Departure => self.depart(),
-                Wake::Room => self.tell(),
+                Wake::Room => self.deliver_indications(),
                 Wake::Worked => {
                     if let Some((_, work)) = self.working.take() {
                         self.handle(work)?;
@@ -179,12 +179,12 @@ impl<P: Hosted + 'static> Driver<P> {
                 Wake::Work(work) => {
                     self.begin(work)?;
                     self.take_requests()?;
-                    give_way().await;
+                    yield_to_tasks().await;
                 }
                 Wake::Inbox => {
                     self.take_inputs()?;
                     // Lets the links drain their queues before the next batch adds to them.
-                    give_way().await;
+                    yield_to_tasks().await;
                 }
                 Wake::Again => {}
             }
@@ -213,18 +213,18 @@ impl<P: Hosted + 'static> Driver<P> {
         }
         let (awake, heard) = (!self.paused, self.undelivered.is_empty());
         let now = self.clock.now();
-        let (clock, mut slow) = (self.clock, Sleeper::default());
+        let (clock, mut slow) = (self.clock, ReusableSleep::default());
         let worked = sleep(clock, now, self.working.as_ref().map(|(until, _)| *until), &mut slow);
-        let (next, departures) = (self.travelling.next(), &mut self.departures);
+        let (next, departures) = (self.delayed.next(), &mut self.departures);
         let departure = async move {
             match next {
                 Some(moment) if moment <= now => {}
-                Some(moment) => departures.ring(clock, moment).await,
+                Some(moment) => departures.wait_until(clock, moment).await,
                 None => pending().await,
             }
         };
         let timer = sleep(clock, now, self.timers.next(), &mut self.sleeper);
-        let Parts { orders, inbox, port, disk, channel, .. } = &mut self.parts;
+        let Parts { command_queue, inbox, port, disk, channel, .. } = &mut self.parts;
         let (requests, indications) =
             channel.as_mut().map(|channel| (&mut channel.requests, &channel.indications)).unzip();
         let request = async {
@@ -240,7 +240,7 @@ impl<P: Hosted + 'static> Driver<P> {
             }
         };
         Ok(tokio::select! {
-            order = orders.recv() => Wake::Order(order),
+            command = command_queue.recv() => Wake::Command(command),
             ticket = disk.committed() => Wake::Durable(ticket?),
             () = room, if !heard => Wake::Room,
             () = departure, if awake => Wake::Departure,
@@ -250,7 +250,7 @@ impl<P: Hosted + 'static> Driver<P> {
                 None => Wake::Again,
             },
             // A closed request channel means that the last handle was dropped, so the peer stops.
-            request = request, if idle => request.map_or(Wake::Order(None), |request| Wake::Work(Work::Request(request))),
+            request = request, if idle => request.map_or(Wake::Command(None), |request| Wake::Work(Work::Request(request))),
             () = inbox.filled(), if idle => Wake::Inbox,
             () = port.inbox().filled(), if idle => Wake::Inbox,
         })
@@ -276,8 +276,8 @@ impl<P: Hosted + 'static> Driver<P> {
     /// Returns the next message or link event, alternating between the links' inbox and the in-memory one.
     fn next_input(&self, turn: usize) -> Option<Work<P>> {
         let linked = || self.parts.inbox.take().map(Work::Input);
-        let handed = || self.parts.port.inbox().take().map(Work::Handed);
-        if turn.is_multiple_of(2) { linked().or_else(handed) } else { handed().or_else(linked) }
+        let local = || self.parts.port.inbox().take().map(Work::LocalMessage);
+        if turn.is_multiple_of(2) { linked().or_else(local) } else { local().or_else(linked) }
     }
 
     /// Handles a batch of queued requests.
@@ -304,10 +304,10 @@ impl<P: Hosted + 'static> Driver<P> {
         Ok(())
     }
 
-    fn obey(&mut self, order: Command) {
-        match order {
+    fn handle_command(&mut self, command: Command) {
+        match command {
             Command::Slow { by } => self.slow_by = by,
-            Command::Clock { skew } => self.parts.face = Face::Run(skew),
+            Command::Clock { skew } => self.parts.peer_clock = PeerClock::Run(skew),
             Command::Pause(paused) => self.paused = paused,
             Command::Admit { number, contact, answer } => {
                 self.admit(number, contact);
@@ -339,18 +339,18 @@ impl<P: Hosted + 'static> Driver<P> {
         if dialled {
             parts.links.keep(id);
         }
-        self.know_members();
+        self.update_neighbors();
     }
 
     fn expel(&mut self, key: &PeerKey) -> bool {
         let was_member = self.parts.world.members.expel(key);
         self.parts.links.expel(key.id());
-        self.know_members();
+        self.update_neighbors();
         was_member
     }
 
     /// Sets the node's neighbors to all other members.
-    fn know_members(&mut self) {
+    fn update_neighbors(&mut self) {
         let (me, ids) = (self.parts.me, self.parts.world.members.ids());
         self.parts.neighbors = ids.into_iter().filter(|&id| id != me).collect();
     }
@@ -422,8 +422,8 @@ impl<P: Hosted + 'static> Driver<P> {
                 }
             }
             // As on links, messages from non-members are ignored.
-            Work::Handed(Handed { from, .. }) if self.parts.world.members.number(from).is_none() => Ok(()),
-            Work::Handed(Handed { from, cause, message }) => self.deliver(from, cause, message, 0),
+            Work::LocalMessage(LocalMessage { from, .. }) if self.parts.world.members.number(from).is_none() => Ok(()),
+            Work::LocalMessage(LocalMessage { from, cause, message }) => self.deliver(from, cause, message, 0),
         }
     }
 
@@ -462,7 +462,7 @@ impl<P: Hosted + 'static> Driver<P> {
         let mut effects = std::mem::replace(&mut self.effects, fresh);
         let activation = Activation {
             me: parts.me,
-            now: parts.face.show(now),
+            now: parts.peer_clock.read(now),
             neighbors: &parts.neighbors,
             rng: Rng::for_activation(parts.world.seed, parts.me, self.activations),
             config: &parts.world.config,
@@ -476,7 +476,7 @@ impl<P: Hosted + 'static> Driver<P> {
             return Err(PeerFailure::Halted(why));
         }
         for (after, timer) in effects.timers.drain(..) {
-            if let Some((timer, _)) = self.timers.push(now + self.parts.face.real(after), (timer, cause)) {
+            if let Some((timer, _)) = self.timers.push(now + self.parts.peer_clock.real(after), (timer, cause)) {
                 self.note("timer queue full", || brief(&timer));
             }
         }
@@ -485,7 +485,7 @@ impl<P: Hosted + 'static> Driver<P> {
             self.parts.disk.write_behind(effects.writes.drain(..));
         }
         if ticket.is_none() && self.held.is_empty() {
-            self.grant(now, cause, effects.rest.drain(..));
+            self.apply_effects(now, cause, effects.rest.drain(..));
         } else if ticket.is_some() || !effects.rest.is_empty() {
             let back = self.held.hold(ticket, (cause, effects.rest.drain(..).collect()));
             debug_assert!(back.is_none(), "nothing holds what an activation asked for");

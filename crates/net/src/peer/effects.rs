@@ -10,10 +10,10 @@ use tokio::sync::mpsc::error::TrySendError;
 use super::activation::{Effect, Observed};
 use super::driver::{AT_ONCE, Driver};
 use crate::emitter::{brief, name_of};
-use crate::injector::Fate;
+use crate::injector::Decision;
 use crate::link::{INBOX_FULL, Input, Outgoing, QUEUE_FULL, drop_message};
-use crate::loopback::Handed;
-use crate::queue::{Queue, give_way};
+use crate::loopback::LocalMessage;
+use crate::queue::{Queue, yield_to_tasks};
 
 /// Maximum capacity that the encoding buffer retains between messages.
 const KEPT_BYTES: usize = 64 << 10;
@@ -25,20 +25,25 @@ impl<P: Hosted + 'static> Driver<P> {
         let now = self.clock.now();
         for count in 1.. {
             let Some((cause, effects)) = self.held.release(durable) else { return };
-            self.grant(now, cause, effects);
+            self.apply_effects(now, cause, effects);
             if count % AT_ONCE == 0 {
-                give_way().await;
+                yield_to_tasks().await;
             }
         }
     }
 
     /// Applies the effects of one activation.
-    pub(super) fn grant(&mut self, now: Instant, cause: Option<EventId>, effects: impl IntoIterator<Item = Effect<P>>) {
+    pub(super) fn apply_effects(
+        &mut self,
+        now: Instant,
+        cause: Option<EventId>,
+        effects: impl IntoIterator<Item = Effect<P>>,
+    ) {
         for effect in effects {
             let emitter = &self.parts.emitter;
             match effect {
-                Effect::Send { to, message } => match self.beside(to) {
-                    Some(inbox) => self.hand_over(now, cause, to, &inbox, message),
+                Effect::Send { to, message } => match self.local_inbox(to) {
+                    Some(inbox) => self.deliver_locally(now, cause, to, &inbox, message),
                     None => self.send(now, cause, to, &message),
                 },
                 Effect::Indicate(indication) => {
@@ -49,7 +54,7 @@ impl<P: Hosted + 'static> Driver<P> {
                     });
                     if self.parts.channel.is_some() {
                         self.undelivered.push_back(indication);
-                        self.tell();
+                        self.deliver_indications();
                     }
                 }
                 Effect::Progress { target, current, goal } => {
@@ -72,7 +77,7 @@ impl<P: Hosted + 'static> Driver<P> {
     }
 
     /// Passes as many indications to the application as it has room for.
-    pub(super) fn tell(&mut self) {
+    pub(super) fn deliver_indications(&mut self) {
         let Some(channel) = &self.parts.channel else { return };
         while let Some(indication) = self.undelivered.pop_front() {
             match channel.indications.try_send(indication) {
@@ -113,21 +118,21 @@ impl<P: Hosted + 'static> Driver<P> {
     }
 
     /// Returns the in-memory inbox of `peer`, if it is a member and another node on this thread.
-    fn beside(&self, peer: PeerId) -> Option<Queue<Handed<P>>> {
+    fn local_inbox(&self, peer: PeerId) -> Option<Queue<LocalMessage<P>>> {
         self.parts.port.to(peer).filter(|_| self.parts.world.members.number(peer).is_some())
     }
 
     /// Delivers a message in memory to another node on this thread.
-    fn hand_over(
+    fn deliver_locally(
         &self,
         now: Instant,
         cause: Option<EventId>,
         to: PeerId,
-        inbox: &Queue<Handed<P>>,
+        inbox: &Queue<LocalMessage<P>>,
         message: P::Message,
     ) {
         let cause = self.sent(now, cause, to, &message, &[]);
-        if let Err(Handed { message, .. }) = inbox.try_put(Handed { from: self.parts.me, cause, message }) {
+        if let Err(LocalMessage { message, .. }) = inbox.try_put(LocalMessage { from: self.parts.me, cause, message }) {
             let (frame, name) = (Bytes::new(), message.kind());
             let outgoing = Outgoing { to, frame, may_be_lost: false, sent: cause, name, bytes: 0, at: now };
             drop_message(&self.parts.emitter, self.clock, &outgoing, INBOX_FULL);
@@ -181,22 +186,22 @@ impl<P: Hosted + 'static> Driver<P> {
             return drop_for("unknown receiver; outside the simulator, ids are not peer numbers, so use cx.peer_id");
         };
         let fate = injector.borrow_mut().decide(parts.peerid, receiver, body.len(), now);
-        let journey = match fate {
-            Fate::Travels(journey) => journey,
-            Fate::Lost(why) => return drop_for(why),
+        let delivery = match fate {
+            Decision::Delivered(delivery) => delivery,
+            Decision::Lost(why) => return drop_for(why),
         };
         let frame = parts.links.frame(to, sent, mentions, body);
-        if let Some(delay) = journey.duplicate {
-            self.travel(now + delay, outgoing(frame.clone()));
+        if let Some(delay) = delivery.duplicate {
+            self.delay_until(now + delay, outgoing(frame.clone()));
         }
-        let mut departure = now + journey.delay;
-        if !journey.overtaken && !message.may_be_lost() {
+        let mut departure = now + delivery.delay;
+        if !delivery.overtaken && !message.may_be_lost() {
             let last = self.last_departure.entry(to).or_default();
             departure = departure.max(*last);
             *last = departure;
         }
         let outgoing = outgoing(frame);
-        if departure <= now { self.parts.links.send(outgoing) } else { self.travel(departure, outgoing) }
+        if departure <= now { self.parts.links.send(outgoing) } else { self.delay_until(departure, outgoing) }
     }
 
     /// Counts and traces a sent message.
@@ -226,8 +231,8 @@ impl<P: Hosted + 'static> Driver<P> {
         })
     }
 
-    fn travel(&mut self, until: Instant, message: Outgoing) {
-        if let Some(message) = self.travelling.push(until, message) {
+    fn delay_until(&mut self, until: Instant, message: Outgoing) {
+        if let Some(message) = self.delayed.push(until, message) {
             drop_message(&self.parts.emitter, self.clock, &message, QUEUE_FULL);
         }
     }
@@ -235,7 +240,7 @@ impl<P: Hosted + 'static> Driver<P> {
     /// Sends the delayed messages that are due.
     pub(super) fn depart(&mut self) {
         let now = self.clock.now();
-        while let Some(message) = self.travelling.due(now) {
+        while let Some(message) = self.delayed.due(now) {
             self.parts.links.send(message);
         }
     }

@@ -110,7 +110,7 @@ mod tests {
     use crate::disk::{CACHE_BYTES, Disk};
 
     #[test]
-    fn a_batch_vouches_for_no_forged_signature() {
+    fn batch_verification_accepts_no_forged_signature() {
         let (folder, identity) = (tempfile::tempdir().unwrap(), Identity::from_seed(&[1; 32]));
         let storage = Disk::open(folder.path(), CACHE_BYTES).unwrap().storage().clone();
         let mut host = NodeHost::new(identity.clone(), Arc::default(), AddressBook::default(), storage);

@@ -4,7 +4,7 @@ pub(crate) mod activation;
 mod driver;
 mod effects;
 pub(crate) mod host;
-mod track;
+mod tracker_client;
 
 use std::cell::RefCell;
 use std::net::SocketAddr;
@@ -19,7 +19,7 @@ use tokio::sync::{Semaphore, mpsc, oneshot};
 
 use crate::assignment::{AssignedSeat, Assignment};
 use crate::book::{AddressBook, Contact};
-use crate::clock::{Face, RunClock, Skew};
+use crate::clock::{PeerClock, RunClock, Skew};
 use crate::disk::{CACHE_BYTES, Disk, DiskError, StorageEngine};
 use crate::emitter::{Outbox, TraceEmitter};
 use crate::frame::{Hello, protocol_id};
@@ -57,29 +57,47 @@ pub(crate) struct Shared<P: Hosted> {
     pub injector: Rc<RefCell<FaultInjector>>,
     pub verifier: Rc<RecordVerifier>,
     /// Limits the number of concurrent registrations with the tracker.
-    pub meetings: Semaphore,
+    pub registrations: Semaphore,
 }
 
 /// A command to one peer.
 #[derive(Debug)]
 pub(crate) enum Command {
     /// The run has started, so the peer boots.
-    Go { clock: RunClock },
+    Go {
+        clock: RunClock,
+    },
     /// From now on every message and timer takes `by` longer.
-    Slow { by: Duration },
+    Slow {
+        by: Duration,
+    },
     /// Skews the peer's clock.
-    Clock { skew: Skew },
+    Clock {
+        skew: Skew,
+    },
     /// Pauses or resumes the peer.
     Pause(bool),
     /// A user's request.
     Request(String),
     /// Adds or updates a member, and replies once that has taken effect.
-    Admit { number: u32, contact: Contact, answer: oneshot::Sender<()> },
+    Admit {
+        number: u32,
+        contact: Contact,
+        answer: oneshot::Sender<()>,
+    },
     /// Removes a member, and then replies whether it was one.
-    Expel { key: PeerKey, answer: oneshot::Sender<bool> },
-    Status { answer: oneshot::Sender<NodeStatus> },
+    Expel {
+        key: PeerKey,
+        answer: oneshot::Sender<bool>,
+    },
+    Status {
+        answer: oneshot::Sender<NodeStatus>,
+    },
     /// Looks up these peers in the address book.
-    Contacts { peers: Vec<PeerId>, answer: oneshot::Sender<Vec<Option<Contact>>> },
+    Contacts {
+        peers: Vec<PeerId>,
+        answer: oneshot::Sender<Vec<Option<Contact>>>,
+    },
     /// Runs a function between two activations.
     Inspect(Inspection),
     /// Runs a boxed [`Handler`] of the peer's protocol as an activation.
@@ -156,7 +174,7 @@ pub(crate) struct PeerSetup<P: Hosted> {
     pub book: AddressBook,
     pub listen: SocketAddr,
     pub neighbors: Vec<PeerId>,
-    pub face: Face,
+    pub peer_clock: PeerClock,
     pub channel: Option<RequestChannel<P>>,
     /// The nodes on this thread that it reaches without links.
     pub loopback: Loopback<P>,
@@ -183,14 +201,14 @@ impl<P: Hosted + 'static> Peer<P> {
             book: book.clone(),
             listen: (shared.assignment.listen, 0).into(),
             neighbors: neighbors(&shared, seat.peerid),
-            face: Face::Run(Skew::default()),
+            peer_clock: PeerClock::Run(Skew::default()),
             channel: None,
             loopback: Loopback::default(),
         })?;
         let address = handle.links.address().map_err(PeerFailure::Address)?;
         let record = PeerRecord::new(&identity, sequence, &[address]);
-        let turn = shared.meetings.acquire().await;
-        track::meet(&handle.links, tracker.clone(), record, book, Rc::clone(&shared.verifier)).await;
+        let turn = shared.registrations.acquire().await;
+        tracker_client::register(&handle.links, tracker.clone(), record, book, Rc::clone(&shared.verifier)).await;
         drop(turn);
         Ok((peer, handle))
     }
@@ -198,12 +216,12 @@ impl<P: Hosted + 'static> Peer<P> {
     /// Opens the socket and builds the driver.
     pub fn assemble(setup: PeerSetup<P>) -> Result<(Self, Handle), PeerFailure> {
         let PeerSetup { world, identity, seat, incarnation, disk, hello, trust, book, listen, neighbors, .. } = setup;
-        let (face, channel, port) = (setup.face, setup.channel, Port::open(identity.id(), setup.loopback));
+        let (peer_clock, channel, port) = (setup.peer_clock, setup.channel, Port::open(identity.id(), setup.loopback));
         // A node's boot number is truncated: its low bits suffice to distinguish incarnations in a trace.
         let emitter =
             TraceEmitter::new(Rc::clone(&world.outbox), Arc::clone(&world.members), seat.peerid, incarnation as u32);
         let inbox = Queue::new(MAX_INBOX);
-        let (commands, orders) = mpsc::channel(MAX_COMMANDS);
+        let (commands, command_queue) = mpsc::channel(MAX_COMMANDS);
         let links = Links::bind(Setup {
             identity: identity.clone(),
             trust,
@@ -229,8 +247,8 @@ impl<P: Hosted + 'static> Peer<P> {
             emitter,
             inbox,
             port,
-            orders,
-            face,
+            command_queue,
+            peer_clock,
             channel,
         });
         Ok((Self { driver }, Handle { commands, links }))

@@ -15,7 +15,7 @@ use serde::{Deserialize, Serialize};
 use tokio::sync::mpsc;
 
 use super::child::{Exit, Running};
-use super::control::{News, ProcessIncarnation, Router};
+use super::control::{Notification, ProcessIncarnation, Router};
 use super::folder::PeersFolder;
 use super::lock;
 use super::machine::{Machine, RunSpec};
@@ -102,21 +102,21 @@ async fn serve(
     sender.send(&FromAgent::Keys(folder.keys(peers).map_err(io::Error::other)?)).await;
     let ToAgent::Run(mut run) = receiver.recv().await? else { return Err(unexpected()) };
     localize(&mut run.parameters);
-    let (tell, news) = mpsc::channel(MAX_WAITING);
+    let (tell, notifications) = mpsc::channel(MAX_WAITING);
     let router = Router::new(tell, None).map_err(io::Error::other)?;
     let mut machine = Machine::open(binary, *run, folder, listen, router).await.map_err(io::Error::other)?;
     let (processes, records) = (Processes::default(), machine.tracker.subscribe());
     let (pong, pongs) = mpsc::channel(1);
     // Orders are read even while reports cannot be sent, so that a silent coordinator is noticed.
     let error = tokio::select! {
-        Err(error) = obey(receiver, &mut machine, &processes, pong) => error,
-        never = report(sender, &processes, news, records, pongs) => never,
+        Err(error) = handle_commands(receiver, &mut machine, &processes, pong) => error,
+        never = report(sender, &processes, notifications, records, pongs) => never,
     };
     machine.shut_down().await;
     Err(error)
 }
 
-async fn obey(
+async fn handle_commands(
     receiver: &mut Receiver,
     machine: &mut Machine,
     processes: &Processes,
@@ -124,21 +124,21 @@ async fn obey(
 ) -> io::Result<std::convert::Infallible> {
     loop {
         match receiver.recv().await? {
-            ToAgent::Spawn(life, peers) => {
+            ToAgent::Spawn(incarnation, peers) => {
                 let failed = |error| io::Error::other(format!("cannot start a process: {error}"));
-                let running = machine.spawn(life, &peers).await.map_err(failed)?;
-                lock(processes).entry(life).or_default().running =
+                let running = machine.spawn(incarnation, &peers).await.map_err(failed)?;
+                lock(processes).entry(incarnation).or_default().running =
                     Some((running, peers.iter().map(|it| it.0).collect()));
             }
-            ToAgent::Signal(life, signal) => {
+            ToAgent::Signal(incarnation, signal) => {
                 let processes = lock(processes);
-                let running = processes.get(&life).and_then(|process| process.running.as_ref());
+                let running = processes.get(&incarnation).and_then(|process| process.running.as_ref());
                 if let Some(((running, _), signal)) = running.zip(Signal::from_named_raw(signal)) {
                     let _ = running.signals.try_send(signal);
                 }
             }
-            ToAgent::Command(life, command) => {
-                if let Some(commands) = lock(processes).get(&life).and_then(|it| it.commands.as_ref()) {
+            ToAgent::Command(incarnation, command) => {
+                if let Some(commands) = lock(processes).get(&incarnation).and_then(|it| it.commands.as_ref()) {
                     let _ = commands.try_send(command);
                 }
             }
@@ -153,7 +153,7 @@ async fn obey(
 async fn report(
     sender: &Sender,
     processes: &Processes,
-    mut news: mpsc::Receiver<(ProcessIncarnation, News)>,
+    mut notifications: mpsc::Receiver<(ProcessIncarnation, Notification)>,
     mut records: mpsc::UnboundedReceiver<PeerRecord>,
     mut pongs: mpsc::Receiver<FromAgent>,
 ) -> io::Error {
@@ -177,18 +177,18 @@ async fn report(
                 }
                 FromAgent::Measured(samples)
             }
-            Some((life, news)) = news.recv() => match news {
-                News::Connected(commands) => {
-                    lock(processes).entry(life).or_default().commands = Some(commands);
-                    FromAgent::Connected(life)
+            Some((incarnation, notifications)) = notifications.recv() => match notifications {
+                Notification::Connected(commands) => {
+                    lock(processes).entry(incarnation).or_default().commands = Some(commands);
+                    FromAgent::Connected(incarnation)
                 }
-                News::Report(report) => FromAgent::Report(life, report),
-                News::Closed => FromAgent::Closed(life),
-                News::Exited(exit) => {
-                    lock(processes).remove(&life);
-                    FromAgent::Exited(life, exit)
+                Notification::Report(report) => FromAgent::Report(incarnation, report),
+                Notification::Closed => FromAgent::Closed(incarnation),
+                Notification::Exited(exit) => {
+                    lock(processes).remove(&incarnation);
+                    FromAgent::Exited(incarnation, exit)
                 }
-                News::Measured(_) | News::HostLost { .. } => continue,
+                Notification::Measured(_) | Notification::HostLost { .. } => continue,
             },
         };
         sender.send(&message).await;

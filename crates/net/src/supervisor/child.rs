@@ -46,22 +46,22 @@ pub(super) struct Running {
 /// spawned it exits, which a thread of the runtime may do earlier.
 #[derive(Debug)]
 pub(super) struct Spawner {
-    births: mpsc::Sender<(Command, oneshot::Sender<io::Result<Child>>)>,
+    requests: mpsc::Sender<(Command, oneshot::Sender<io::Result<Child>>)>,
 }
 
 impl Spawner {
     /// Starts the spawning thread.
     pub fn open() -> io::Result<Self> {
-        let (births, mut waiting) = mpsc::channel::<(Command, oneshot::Sender<io::Result<Child>>)>(1);
+        let (requests, mut waiting) = mpsc::channel::<(Command, oneshot::Sender<io::Result<Child>>)>(1);
         let runtime = tokio::runtime::Handle::current();
         std::thread::Builder::new().name("rumormill-nursery".into()).spawn(move || {
             let _within = runtime.enter();
-            while let Some((mut command, born)) = waiting.blocking_recv() {
+            while let Some((mut command, spawned)) = waiting.blocking_recv() {
                 // If the requester is gone, the child is dropped, which kills it.
-                let _ = born.send(command.spawn());
+                let _ = spawned.send(command.spawn());
             }
         })?;
-        Ok(Self { births })
+        Ok(Self { requests })
     }
 
     /// Spawns a process in its own process group, so that Ctrl-C in a terminal reaches only the supervisor. The
@@ -81,9 +81,9 @@ impl Spawner {
             .stderr(Stdio::piped())
             .process_group(0)
             .kill_on_drop(true);
-        let (born, child) = oneshot::channel();
+        let (spawned, child) = oneshot::channel();
         let closed = || io::Error::other("the thread that starts processes has ended");
-        self.births.send((command, born)).await.map_err(|_| closed())?;
+        self.requests.send((command, spawned)).await.map_err(|_| closed())?;
         let mut child = child.await.map_err(|_| closed())??;
         let pid = child.id().ok_or_else(|| io::Error::other("the process exited immediately"))?;
         let (signals, wanted) = mpsc::channel(MAX_SIGNALS);
@@ -185,7 +185,7 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn only_the_end_of_what_a_child_says_is_kept() {
+    async fn only_the_tail_of_a_childs_output_is_kept() {
         let said: String = (0..100).map(|line| format!("line {line}\n")).collect();
         let kept = tail_with(said.as_bytes(), |_| {}).await;
         assert!(kept.starts_with("line 80\n") && kept.ends_with("line 99"), "{kept}");

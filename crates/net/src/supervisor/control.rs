@@ -21,7 +21,7 @@ use crate::control::{Down, MAX_DOCUMENT_BYTES, MAX_HELLO_BYTES, Up, read, write}
 const HELLO: Duration = Duration::from_secs(2);
 
 /// Maximum number of unauthenticated connections.
-const MAX_STRANGERS: usize = 256;
+const MAX_UNAUTHENTICATED: usize = 256;
 
 /// Maximum number of commands queued for one process.
 pub(super) const MAX_COMMANDS: usize = 1_024;
@@ -35,7 +35,7 @@ pub(super) struct ProcessIncarnation {
 
 /// A notification to the coordinator about a process or an agent.
 #[derive(Debug)]
-pub(super) enum News {
+pub(super) enum Notification {
     /// The process has authenticated, and takes commands on this channel.
     Connected(mpsc::Sender<Down>),
     /// The process has sent a report.
@@ -54,7 +54,7 @@ pub(super) enum News {
 #[derive(Clone, Debug)]
 pub(super) struct TraceSink {
     pub events: mpsc::Sender<Vec<Event>>,
-    pub board: Arc<SharedStatus>,
+    pub shared_status: Arc<SharedStatus>,
 }
 
 impl TraceSink {
@@ -62,7 +62,7 @@ impl TraceSink {
     pub fn send(&self, events: Vec<Event>, dropped: u64) {
         let count = events.len() as u64;
         let lost = if events.is_empty() || self.events.try_send(events).is_ok() { 0 } else { count };
-        self.board.trace_dropped.fetch_add(dropped + lost, Ordering::Relaxed);
+        self.shared_status.trace_dropped.fetch_add(dropped + lost, Ordering::Relaxed);
     }
 }
 
@@ -70,45 +70,45 @@ impl TraceSink {
 #[derive(Clone, Debug)]
 pub(super) struct Router {
     pub token: [u8; 32],
-    pub news: mpsc::Sender<(ProcessIncarnation, News)>,
-    /// If `None`, events go to `news` too, and a process is not read while that channel is full.
+    pub notifications: mpsc::Sender<(ProcessIncarnation, Notification)>,
+    /// If `None`, events go to `notifications` too, and a process is not read while that channel is full.
     pub trace: Option<TraceSink>,
 }
 
 impl Router {
     /// Creates a router with a random token.
     pub fn new(
-        news: mpsc::Sender<(ProcessIncarnation, News)>,
+        notifications: mpsc::Sender<(ProcessIncarnation, Notification)>,
         trace: Option<TraceSink>,
     ) -> Result<Self, IdentityError> {
         let mut token = [0; 32];
         getrandom::fill(&mut token).map_err(IdentityError::Randomness)?;
-        Ok(Self { token, news, trace })
+        Ok(Self { token, notifications, trace })
     }
 
     /// Accepts connections until the task is aborted.
     pub async fn serve(self, listener: TcpListener) {
-        let strangers = Arc::new(Semaphore::new(MAX_STRANGERS));
+        let unauthenticated = Arc::new(Semaphore::new(MAX_UNAUTHENTICATED));
         loop {
             let Ok((stream, _)) = listener.accept().await else {
                 // Most likely the process is out of file descriptors, and some will be freed.
                 tokio::time::sleep(Duration::from_millis(50)).await;
                 continue;
             };
-            let Ok(permit) = Arc::clone(&strangers).try_acquire_owned() else { continue };
+            let Ok(permit) = Arc::clone(&unauthenticated).try_acquire_owned() else { continue };
             let router = self.clone();
             tokio::spawn(async move {
-                let greeted = timeout(HELLO, router.greet(stream)).await;
+                let authenticated = timeout(HELLO, router.authenticate(stream)).await;
                 drop(permit);
-                if let Ok(Ok(Some((life, from, to)))) = greeted {
-                    router.attend(life, from, to).await;
+                if let Ok(Ok(Some((incarnation, from, to)))) = authenticated {
+                    router.serve_connection(incarnation, from, to).await;
                 }
             });
         }
     }
 
     /// Waits for the hello. Returns `None` unless it carries this run's token.
-    async fn greet(
+    async fn authenticate(
         &self,
         stream: TcpStream,
     ) -> io::Result<Option<(ProcessIncarnation, OwnedReadHalf, OwnedWriteHalf)>> {
@@ -122,12 +122,12 @@ impl Router {
     }
 
     /// Forwards reports and commands until the process closes its connection.
-    async fn attend(&self, life: ProcessIncarnation, mut from: OwnedReadHalf, mut to: OwnedWriteHalf) {
+    async fn serve_connection(&self, incarnation: ProcessIncarnation, mut from: OwnedReadHalf, mut to: OwnedWriteHalf) {
         let (commands, mut waiting) = mpsc::channel::<Down>(MAX_COMMANDS);
-        if self.news.send((life, News::Connected(commands))).await.is_err() {
+        if self.notifications.send((incarnation, Notification::Connected(commands))).await.is_err() {
             return;
         }
-        let speak = async {
+        let write_commands = async {
             while let Some(command) = waiting.recv().await {
                 if write(&mut to, &command).await.is_err() {
                     break;
@@ -141,7 +141,7 @@ impl Router {
                 match (up, &self.trace) {
                     (Up::Trace { events, dropped }, Some(trace)) => trace.send(events, dropped),
                     (up, _) => {
-                        if self.news.send((life, News::Report(up))).await.is_err() {
+                        if self.notifications.send((incarnation, Notification::Report(up))).await.is_err() {
                             return;
                         }
                     }
@@ -150,8 +150,8 @@ impl Router {
         };
         tokio::select! {
             () = listen => {}
-            () = speak => {}
+            () = write_commands => {}
         }
-        let _ = self.news.send((life, News::Closed)).await;
+        let _ = self.notifications.send((incarnation, Notification::Closed)).await;
     }
 }

@@ -13,17 +13,17 @@ use tokio::sync::mpsc;
 use tokio::time::{MissedTickBehavior, interval, sleep_until};
 
 use super::child::{Exit, Running};
-use super::control::{News, ProcessIncarnation, TraceSink};
+use super::control::{Notification, ProcessIncarnation, TraceSink};
 use super::hosts::Hosts;
 use super::machine::Machine;
 use super::meter::Meter;
-use super::tally::Tally;
+use super::progress::Tally;
 use super::timeline::Action;
-use super::{LaunchConfig, NetReport, Order, SharedStatus, lock};
+use super::{ControlRequest, LaunchConfig, NetReport, SharedStatus, lock};
 use crate::clock::RunClock;
-use crate::control::{Down, Happened, Up};
+use crate::control::{Down, TimedFault, Up};
+use crate::deadline_queue::DeadlineQueue;
 use crate::emitter::closing_event;
-use crate::waiting::Waiting;
 
 /// Maximum number of commands buffered for a process that is not ready yet.
 const MAX_BACKLOG: usize = 1_024;
@@ -34,21 +34,21 @@ const REFRESH: Duration = Duration::from_millis(100);
 /// The state of a run.
 pub(super) struct Coordinator {
     pub(super) launch: LaunchConfig,
-    pub(super) board: Arc<SharedStatus>,
+    pub(super) shared_status: Arc<SharedStatus>,
     pub(super) units: Vec<Unit>,
     /// Indexed by peer number minus 1.
     pub(super) peers: Vec<PeerState>,
     pub(super) tally: Tally,
-    pub(super) timeline: Waiting<Action>,
+    pub(super) timeline: DeadlineQueue<Action>,
     pub(super) clock: RunClock,
     pub(super) start_ns: u64,
     /// The faults to replay to processes that start later.
-    pub(super) past: Vec<Happened>,
+    pub(super) past: Vec<TimedFault>,
     pub(super) placement: Placement,
     pub(super) failure: Option<String>,
     pub(super) sink: TraceSink,
-    pub(super) news: mpsc::Receiver<(ProcessIncarnation, News)>,
-    pub(super) orders: mpsc::Receiver<Order>,
+    pub(super) notifications: mpsc::Receiver<(ProcessIncarnation, Notification)>,
+    pub(super) control_requests: mpsc::Receiver<ControlRequest>,
     pub(super) events: u64,
     pub(super) meter: Meter,
     /// The number of open control connections.
@@ -103,7 +103,7 @@ pub(super) struct PeerState {
 #[derive(Clone, Copy, Debug, PartialEq, Eq)]
 pub(super) enum Condition {
     /// It has never booted.
-    Unborn,
+    NotStarted,
     /// It is booting or running.
     Up,
     /// Its process has been killed but has not exited yet.
@@ -125,16 +125,16 @@ impl Coordinator {
             let next = self.timeline.next().map_or(limit, |next| next.min(limit));
             let alarm = sleep_until(self.clock.deadline(next));
             tokio::select! {
-                Some((life, news)) = self.news.recv() => self.hear(life, news).await,
-                order = self.orders.recv() => match order {
-                    Some(Order::Inject(fault, answer)) => {
+                Some((incarnation, notifications)) = self.notifications.recv() => self.handle_notification(incarnation, notifications).await,
+                control_request = self.control_requests.recv() => match control_request {
+                    Some(ControlRequest::Inject(fault, answer)) => {
                         // Replies first, so that the caller learns the fault's time before its events arrive.
                         let now = self.clock.now();
                         let _ = answer.send(now);
-                        self.carry_out(fault, now).await;
+                        self.apply_fault(fault, now).await;
                     }
-                    Some(Order::Request { peerid, text }) => self.request(peerid, text),
-                    Some(Order::Stop) | None => break (Outcome::Stopped, None),
+                    Some(ControlRequest::Request { peerid, text }) => self.request(peerid, text),
+                    Some(ControlRequest::Stop) | None => break (Outcome::Stopped, None),
                 },
                 () = alarm => {
                     while let Some(action) = self.timeline.due(self.clock.now()) {
@@ -151,7 +151,7 @@ impl Coordinator {
         self.finish().await;
         tracing::debug!(took = ?self.clock.now().since(wall), "all processes have ended");
         self.refresh(Some(outcome), error);
-        let mut report = lock(&self.board.report).clone();
+        let mut report = lock(&self.shared_status.report).clone();
         report.wall = wall.since(Instant::ZERO);
         report
     }
@@ -171,37 +171,39 @@ impl Coordinator {
                 running.map(|peerid| (peerid, self.tally.is_done(peerid), self.tally.meets_targets(peerid)));
             return Some((Outcome::TimeLimit, Outcome::waiting_for_done(&mut running)));
         }
-        let mut someone = false;
+        let mut any_complete = false;
         for peerid in 1..=self.launch.peers {
             match self.peer(peerid).condition {
-                Condition::Up if !self.launch.until_time_limit && self.tally.complete(peerid) => someone = true,
-                Condition::Down if self.gone_for_good(peerid) => {}
+                Condition::Up if !self.launch.until_time_limit && self.tally.complete(peerid) => any_complete = true,
+                Condition::Down if self.is_permanently_down(peerid) => {}
                 _ => return None,
             }
         }
-        if someone {
+        if any_complete {
             Some((Outcome::Completed, None))
         } else {
             Some((Outcome::Failed, Some("all peers are permanently down".into())))
         }
     }
 
-    fn gone_for_good(&self, peerid: u32) -> bool {
+    fn is_permanently_down(&self, peerid: u32) -> bool {
         let (seed, peers) = (self.launch.seed, self.launch.peers);
         let returns = self.peer(peerid).killed || self.timeline.iter().any(|action| action.boots(peerid, seed, peers));
         !returns || self.is_lost(self.peer(peerid).unit)
     }
 
-    async fn hear(&mut self, life: ProcessIncarnation, news: News) {
-        let index = life.unit as usize;
+    async fn handle_notification(&mut self, incarnation: ProcessIncarnation, notifications: Notification) {
+        let index = incarnation.unit as usize;
         let Some(unit) = self.units.get_mut(index) else { return };
-        let present = unit.generation == life.generation;
-        match news {
+        let present = unit.generation == incarnation.generation;
+        match notifications {
             // A status report stays valid even if its process has been killed since.
-            News::Report(Up::Status(statuses)) => statuses.into_iter().for_each(|status| self.tally.update(status)),
-            News::Measured(samples) => self.measured(samples),
-            News::HostLost { host, why } => self.lose_host(host, &why),
-            News::Closed => {
+            Notification::Report(Up::Status(statuses)) => {
+                statuses.into_iter().for_each(|status| self.tally.update(status))
+            }
+            Notification::Measured(samples) => self.measured(samples),
+            Notification::HostLost { host, why } => self.lose_host(host, &why),
+            Notification::Closed => {
                 self.connections = self.connections.saturating_sub(1);
                 if present {
                     unit.connected = false;
@@ -210,7 +212,7 @@ impl Coordinator {
                     }
                 }
             }
-            News::Connected(commands) => {
+            Notification::Connected(commands) => {
                 self.connections += 1;
                 if present {
                     unit.commands = Some(commands);
@@ -218,15 +220,17 @@ impl Coordinator {
                 }
             }
             _ if !present => {}
-            News::Report(Up::Ready) => {
+            Notification::Report(Up::Ready) => {
                 unit.ready = true;
                 self.go(index);
             }
-            News::Report(Up::Failed { peerid, error }) => self.failure = Some(format!("peer {peerid}: {error}")),
-            News::Report(Up::Hello { .. } | Up::Trace { .. }) => {}
+            Notification::Report(Up::Failed { peerid, error }) => {
+                self.failure = Some(format!("peer {peerid}: {error}"))
+            }
+            Notification::Report(Up::Hello { .. } | Up::Trace { .. }) => {}
             // Reports are still in flight, and the process's events must precede its crash in the trace.
-            News::Exited(exit) if unit.connected => unit.exit = Some(exit),
-            News::Exited(exit) => self.exited(index, exit).await,
+            Notification::Exited(exit) if unit.connected => unit.exit = Some(exit),
+            Notification::Exited(exit) => self.exited(index, exit).await,
         }
     }
 
@@ -236,8 +240,8 @@ impl Coordinator {
         let unit = &mut self.units[index];
         let missed = std::mem::take(&mut unit.backlog);
         if unit.ready {
-            unit.tell(Down::Go { start_ns, past });
-            missed.into_iter().for_each(|command| unit.tell(command));
+            unit.send_command(Down::Go { start_ns, past });
+            missed.into_iter().for_each(|command| unit.send_command(command));
         }
     }
 
@@ -252,24 +256,24 @@ impl Coordinator {
     pub(super) fn request(&mut self, peerid: u32, text: String) {
         if (1..=self.launch.peers).contains(&peerid) {
             let unit = self.peer(peerid).unit;
-            self.units[unit].tell(Down::Request { peerid, text });
+            self.units[unit].send_command(Down::Request { peerid, text });
         }
     }
 
     /// Starts the process of a unit, with those of its peers that are up.
     pub(super) async fn spawn(&mut self, index: usize) -> std::io::Result<()> {
         let unit = &self.units[index];
-        let life = ProcessIncarnation { unit: index as u32, generation: unit.generation };
+        let incarnation = ProcessIncarnation { unit: index as u32, generation: unit.generation };
         let up = unit.peers.iter().filter(|&&peerid| self.peer(peerid).condition == Condition::Up);
         let peers: Vec<(u32, u32)> = up.map(|&peerid| (peerid, self.peer(peerid).incarnation)).collect();
         let running = match &mut self.placement {
             Placement::Local(machine) => {
-                let running = machine.spawn(life, &peers).await?;
-                lock(&self.board.processes).push((running.pid, unit.peers.clone()));
-                lock(&self.board.report).pids.push(running.pid);
+                let running = machine.spawn(incarnation, &peers).await?;
+                lock(&self.shared_status.processes).push((running.pid, unit.peers.clone()));
+                lock(&self.shared_status.report).pids.push(running.pid);
                 running
             }
-            Placement::Cluster(hosts) => hosts.spawn(unit.host, life, peers),
+            Placement::Cluster(hosts) => hosts.spawn(unit.host, incarnation, peers),
         };
         self.units[index].running = Some(running);
         Ok(())
@@ -306,10 +310,10 @@ impl Coordinator {
 
     /// Updates the shared status.
     fn refresh(&self, outcome: Option<Outcome>, error: Option<String>) {
-        let mut report = lock(&self.board.report);
+        let mut report = lock(&self.shared_status.report);
         self.tally.fill(&mut report);
         report.wall = self.clock.now().since(Instant::ZERO);
-        report.trace_dropped = self.board.trace_dropped.load(Ordering::Relaxed);
+        report.trace_dropped = self.shared_status.trace_dropped.load(Ordering::Relaxed);
         report.up = self.peers.iter().filter(|peer| peer.condition == Condition::Up).count() as u32;
         report.restarts = self.units.iter().map(|unit| unit.respawns).sum();
         (report.outcome, report.error) = (outcome, error);
@@ -318,7 +322,7 @@ impl Coordinator {
 
 impl Unit {
     /// Sends a command, or buffers it until the process is ready.
-    pub fn tell(&mut self, command: Down) {
+    pub fn send_command(&mut self, command: Down) {
         match &self.commands {
             Some(commands) if self.ready => drop(commands.try_send(command)),
             _ if self.running.is_some() && self.backlog.len() < MAX_BACKLOG => self.backlog.push(command),
@@ -327,7 +331,7 @@ impl Unit {
     }
 
     /// Whether the process is dedicated to one peer.
-    pub fn lone(&self) -> bool {
+    pub fn dedicated(&self) -> bool {
         self.peers.len() == 1
     }
 }

@@ -6,7 +6,7 @@ use rustix::process::Signal;
 
 use super::coordinator::{Condition, Coordinator};
 use super::timeline::Action;
-use crate::control::{Down, Happened};
+use crate::control::{Down, TimedFault};
 
 /// Maximum number of faults that are replayed to later processes. A heal removes the link faults from them.
 const MAX_PAST: usize = 4_096;
@@ -15,7 +15,7 @@ impl Coordinator {
     /// Executes an action of the timeline.
     pub(super) async fn act(&mut self, action: Action) {
         match action {
-            Action::Fault(fault) => self.carry_out(fault, self.clock.now()).await,
+            Action::Fault(fault) => self.apply_fault(fault, self.clock.now()).await,
             Action::Leave(peerid) => self.crash(peerid),
             Action::Return(peerid, disk) => self.restart(peerid, disk).await,
             Action::Respawn(index) => {
@@ -32,7 +32,7 @@ impl Coordinator {
             match action {
                 Action::Fault(fault) if is_of_links(&fault) || fault == Fault::Heal => {
                     self.fault(Instant::ZERO, fault.name(), fault.to_string());
-                    self.remember(Happened { at: Instant::ZERO, fault });
+                    self.remember(TimedFault { at: Instant::ZERO, fault });
                 }
                 _ => _ = self.timeline.push(Instant::ZERO, action),
             }
@@ -40,20 +40,20 @@ impl Coordinator {
     }
 
     /// Applies a planned or manually injected fault.
-    pub(super) async fn carry_out(&mut self, fault: Fault, now: Instant) {
+    pub(super) async fn apply_fault(&mut self, fault: Fault, now: Instant) {
         self.fault(now, fault.name(), fault.to_string());
         match &fault {
             Fault::Crash { peers } => self.resolve(peers).into_iter().for_each(|peerid| self.crash(peerid)),
             Fault::Restart { peers, disk } => {
                 for peerid in self.resolve(peers) {
-                    if self.peer(peerid).condition != Condition::Unborn {
+                    if self.peer(peerid).condition != Condition::NotStarted {
                         self.restart(peerid, *disk).await;
                     }
                 }
             }
             Fault::Join { peers } => {
                 for peerid in self.resolve(peers) {
-                    if self.peer(peerid).condition == Condition::Unborn {
+                    if self.peer(peerid).condition == Condition::NotStarted {
                         self.boot(&[peerid], DiskFate::Kept).await;
                     }
                 }
@@ -75,16 +75,16 @@ impl Coordinator {
 
     /// Sends a fault to the processes, which apply it themselves, and remembers it for those that start later.
     fn broadcast(&mut self, fault: Fault) {
-        let happened = Happened { at: self.clock.now(), fault };
-        self.units.iter_mut().for_each(|unit| unit.tell_running(&happened));
-        self.remember(happened);
+        let timed = TimedFault { at: self.clock.now(), fault };
+        self.units.iter_mut().for_each(|unit| unit.send_if_ready(&timed));
+        self.remember(timed);
     }
 
-    fn remember(&mut self, happened: Happened) {
-        if happened.fault == Fault::Heal {
-            self.past.retain(|happened| !is_of_links(&happened.fault));
+    fn remember(&mut self, timed: TimedFault) {
+        if timed.fault == Fault::Heal {
+            self.past.retain(|timed| !is_of_links(&timed.fault));
         } else if self.past.len() < MAX_PAST {
-            self.past.push(happened);
+            self.past.push(timed);
         }
     }
 
@@ -94,11 +94,11 @@ impl Coordinator {
         if self.peer(peerid).condition != Condition::Up {
             return;
         }
-        if self.units[index].lone() {
+        if self.units[index].dedicated() {
             self.peer_mut(peerid).condition = Condition::Dying;
             self.signal(index, Signal::KILL);
         } else {
-            self.units[index].tell(Down::Crash { peerid });
+            self.units[index].send_command(Down::Crash { peerid });
             let peer = self.peer_mut(peerid);
             peer.condition = Condition::Down;
             peer.paused = false;
@@ -111,7 +111,7 @@ impl Coordinator {
         match self.peer(peerid).condition {
             Condition::Dying => self.peer_mut(peerid).again = Some(disk),
             Condition::Down => self.boot(&[peerid], disk).await,
-            Condition::Up | Condition::Unborn => {}
+            Condition::Up | Condition::NotStarted => {}
         }
     }
 
@@ -122,10 +122,10 @@ impl Coordinator {
             return;
         }
         self.peer_mut(peerid).paused = paused;
-        if self.units[index].lone() {
+        if self.units[index].dedicated() {
             self.signal(index, if paused { Signal::STOP } else { Signal::CONT });
         } else {
-            self.units[index].tell(Down::Pause { peerid, paused });
+            self.units[index].send_command(Down::Pause { peerid, paused });
         }
     }
 }
@@ -137,9 +137,9 @@ fn is_of_links(fault: &Fault) -> bool {
 
 impl super::coordinator::Unit {
     /// Sends a fault to a ready process. Other processes get it with the history once they are ready.
-    fn tell_running(&mut self, happened: &Happened) {
+    fn send_if_ready(&mut self, timed: &TimedFault) {
         if self.ready {
-            self.tell(Down::Fault(happened.clone()));
+            self.send_command(Down::Fault(timed.clone()));
         }
     }
 }

@@ -118,7 +118,7 @@ mod tests {
     use std::time::SystemTime;
 
     #[test]
-    fn folders_of_killed_supervisors_are_swept_and_no_others() {
+    fn only_folders_of_killed_supervisors_are_swept() {
         let parent = tempfile::tempdir().unwrap();
         let old = SystemTime::now() - 2 * SWEPT_AFTER;
         let (living, lock) = temporary(parent.path()).unwrap();
@@ -131,7 +131,7 @@ mod tests {
         let other = parent.path().join("rumormill-notes");
         fs::create_dir(&other).unwrap();
         sweep(parent.path());
-        assert!(!killed.path().exists(), "it stayed");
+        assert!(!killed.path().exists(), "the abandoned folder was not removed");
         assert!(living.path().exists() && young.path().exists() && other.exists());
         assert_eq!(fs::metadata(living.path()).unwrap().permissions().mode() & 0o777, 0o700);
     }

@@ -12,11 +12,11 @@ use tokio::task::JoinSet;
 
 use super::agent::{FromAgent, ToAgent};
 use super::child::Running;
-use super::control::{MAX_COMMANDS, News, ProcessIncarnation, Router};
+use super::control::{MAX_COMMANDS, Notification, ProcessIncarnation, Router};
 use super::coordinator::{Condition, Coordinator, Placement};
 use super::machine::RunSpec;
 use super::offset::ClockOffset;
-use super::{LaunchConfig, MAX_BATCHES, StartError, lock, seats};
+use super::{LaunchConfig, MAX_BATCHES, StartError, lock, placement};
 use crate::clock::monotonic_ns;
 use crate::cluster::{Agent, Receiver, Sender};
 use crate::control::{Down, Up};
@@ -50,7 +50,7 @@ impl Hosts {
         let count = agents.len();
         warn_of_partition(&agents);
         let provisions = agents.iter_mut().enumerate().map(async |(index, agent)| {
-            let peers = seats::of_host(launch.peers, index, count).collect();
+            let peers = placement::of_host(launch.peers, index, count).collect();
             match ask(agent, &ToAgent::Provision(peers, agent.address)).await? {
                 FromAgent::Keys(keys) => Ok(keys),
                 _ => Err(failed(agent, "unexpected reply".into())),
@@ -78,19 +78,23 @@ impl Hosts {
             hosts.tasks.spawn(async move {
                 let why = tokio::select! {
                     Err(error) = link.listen(agent.channel.receiver) => error.to_string(),
-                    () = link.speak(agent.channel.sender, queue) => return,
+                    () = link.write_commands(agent.channel.sender, queue) => return,
                 };
-                let _ =
-                    link.router.news.send((ProcessIncarnation::default(), News::HostLost { host: index, why })).await;
+                let _ = link
+                    .router
+                    .notifications
+                    .send((ProcessIncarnation::default(), Notification::HostLost { host: index, why }))
+                    .await;
             });
         }
         Ok(hosts)
     }
 
-    pub fn spawn(&self, host: usize, life: ProcessIncarnation, peers: Vec<(u32, u32)>) -> Running {
+    pub fn spawn(&self, host: usize, incarnation: ProcessIncarnation, peers: Vec<(u32, u32)>) -> Running {
         let outbox = &self.all[host].outbox;
-        let _ = outbox.send(ToAgent::Spawn(life, peers));
-        let signals = forward(outbox, move |signal: rustix::process::Signal| ToAgent::Signal(life, signal.as_raw()));
+        let _ = outbox.send(ToAgent::Spawn(incarnation, peers));
+        let signals =
+            forward(outbox, move |signal: rustix::process::Signal| ToAgent::Signal(incarnation, signal.as_raw()));
         // A process id means nothing on another host.
         Running { pid: 0, signals }
     }
@@ -152,7 +156,7 @@ struct Link {
 }
 
 impl Link {
-    async fn speak(&self, sender: Sender, mut queue: mpsc::UnboundedReceiver<ToAgent>) {
+    async fn write_commands(&self, sender: Sender, mut queue: mpsc::UnboundedReceiver<ToAgent>) {
         let mut pings = tokio::time::interval(PING_EVERY);
         pings.set_missed_tick_behavior(tokio::time::MissedTickBehavior::Delay);
         loop {
@@ -169,7 +173,7 @@ impl Link {
 
     async fn listen(&self, mut receiver: Receiver) -> io::Result<std::convert::Infallible> {
         loop {
-            let news = match receiver.recv().await? {
+            let notifications = match receiver.recv().await? {
                 FromAgent::Report(_, Up::Trace { events, dropped }) => {
                     self.trace(events, dropped).await;
                     continue;
@@ -183,17 +187,20 @@ impl Link {
                     lock(&self.offset).sample(sent, remote, monotonic_ns());
                     continue;
                 }
-                FromAgent::Connected(life) => {
-                    (life, News::Connected(forward(&self.outboxes[self.index], move |it| ToAgent::Command(life, it))))
-                }
-                FromAgent::Report(life, report) => (life, News::Report(report)),
-                FromAgent::Closed(life) => (life, News::Closed),
-                FromAgent::Exited(life, exit) => (life, News::Exited(exit)),
-                FromAgent::Measured(samples) => (ProcessIncarnation::default(), News::Measured(samples)),
+                FromAgent::Connected(incarnation) => (
+                    incarnation,
+                    Notification::Connected(forward(&self.outboxes[self.index], move |it| {
+                        ToAgent::Command(incarnation, it)
+                    })),
+                ),
+                FromAgent::Report(incarnation, report) => (incarnation, Notification::Report(report)),
+                FromAgent::Closed(incarnation) => (incarnation, Notification::Closed),
+                FromAgent::Exited(incarnation, exit) => (incarnation, Notification::Exited(exit)),
+                FromAgent::Measured(samples) => (ProcessIncarnation::default(), Notification::Measured(samples)),
                 FromAgent::Keys(_) => continue,
                 FromAgent::Failed(why) => return Err(io::Error::other(why)),
             };
-            self.router.news.send(news).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
+            self.router.notifications.send(notifications).await.map_err(|_| io::ErrorKind::BrokenPipe)?;
         }
     }
 
@@ -221,7 +228,7 @@ impl Coordinator {
         let Placement::Cluster(hosts) = &self.placement else { return };
         let note = |(index, host): (usize, &Host)| {
             let (peers, id) =
-                (seats::of_host(self.launch.peers, index, hosts.all.len()), self.events + 1 + index as u64);
+                (placement::of_host(self.launch.peers, index, hosts.all.len()), self.events + 1 + index as u64);
             let mut event = Event::new(EventId::new(0, id), Instant::ZERO, PeerId(0), Kind::Note);
             (event.name, event.text) =
                 ("host".into(), format!("{} has peers {} to {}", host.name, peers.start(), peers.end()));
@@ -235,10 +242,11 @@ impl Coordinator {
     pub(super) fn lose_host(&mut self, host: usize, why: &str) {
         let Placement::Cluster(hosts) = &mut self.placement else { return };
         hosts.all[host].is_lost = true;
-        let (name, peers) = (hosts.all[host].name.clone(), seats::of_host(self.launch.peers, host, hosts.all.len()));
+        let (name, peers) =
+            (hosts.all[host].name.clone(), placement::of_host(self.launch.peers, host, hosts.all.len()));
         let text = format!("host {name} was lost ({why}); peers {} to {} count as crashed", peers.start(), peers.end());
         self.fault(self.clock.now(), "host lost", text.clone());
-        lock(&self.board.report).lost_hosts.push(text);
+        lock(&self.shared_status.report).lost_hosts.push(text);
         for index in (0..self.units.len()).filter(|&index| self.units[index].host == host).collect::<Vec<_>>() {
             self.connections = self.connections.saturating_sub(self.units[index].connected.into());
             self.forget_process(index);

@@ -24,15 +24,15 @@ impl Coordinator {
     pub(super) async fn exited(&mut self, index: usize, exit: Exit) {
         self.forget_process(index);
         let peers = self.units[index].peers.clone();
-        let mut surprised = Vec::new();
+        let mut unplanned = Vec::new();
         let mut again = Vec::new();
         for &peerid in &peers {
             let peer = self.peer_mut(peerid);
             peer.paused = false;
             match peer.condition {
-                Condition::Up => surprised.push(peerid),
+                Condition::Up => unplanned.push(peerid),
                 Condition::Dying => again.extend(peer.again.take().map(|fate| (peerid, fate))),
-                Condition::Unborn | Condition::Down => continue,
+                Condition::NotStarted | Condition::Down => continue,
             }
             peer.condition = Condition::Down;
             self.crashed(peerid, &exit.how);
@@ -40,16 +40,16 @@ impl Coordinator {
         for (peerid, fate) in again {
             self.boot(&[peerid], fate).await;
         }
-        if !surprised.is_empty() {
-            self.surprise(index, &surprised, &exit);
+        if !unplanned.is_empty() {
+            self.handle_unplanned_exit(index, &unplanned, &exit);
         }
     }
 
     /// Handles an unplanned exit: fails the run or, if a signal killed the process, may schedule a restart.
-    fn surprise(&mut self, index: usize, peers: &[u32], exit: &Exit) {
+    fn handle_unplanned_exit(&mut self, index: usize, peers: &[u32], exit: &Exit) {
         let unit = &mut self.units[index];
         if !exit.signalled {
-            let words = super::last_words(&exit.stderr);
+            let words = super::stderr_suffix(&exit.stderr);
             self.failure = Some(format!("the process of {} ended ({}){words}", named(peers), exit.how));
         } else if self.launch.restart_killed && unit.respawns < MAX_RESPAWNS {
             unit.respawns += 1;
@@ -62,7 +62,7 @@ impl Coordinator {
     pub(super) fn forget_process(&mut self, index: usize) {
         let unit = &mut self.units[index];
         if let Some(running) = unit.running.take() {
-            lock(&self.board.processes).retain(|(pid, _)| *pid != running.pid);
+            lock(&self.shared_status.processes).retain(|(pid, _)| *pid != running.pid);
         }
         unit.commands = None;
         unit.connected = false;
@@ -95,7 +95,7 @@ impl Coordinator {
                 Condition::Up | Condition::Dying => continue,
                 Condition::Down if peer.incarnation + 1 >= MAX_INCARNATIONS => continue,
                 Condition::Down => peer.incarnation += 1,
-                Condition::Unborn => {}
+                Condition::NotStarted => {}
             }
             peer.condition = Condition::Up;
             peer.killed = false;
@@ -107,7 +107,7 @@ impl Coordinator {
         let index = self.peer(first).unit;
         if self.units[index].running.is_some() {
             for (peerid, incarnation) in booted {
-                self.units[index].tell(Down::Boot { peerid, incarnation });
+                self.units[index].send_command(Down::Boot { peerid, incarnation });
             }
         } else if let Err(error) = self.spawn(index).await {
             let binary = self.launch.binary.display();

@@ -13,7 +13,7 @@ use tokio::net::TcpListener;
 use tokio::task::JoinSet;
 
 use super::child::{Running, Spawner};
-use super::control::{News, ProcessIncarnation, Router};
+use super::control::{Notification, ProcessIncarnation, Router};
 use super::folder::PeersFolder;
 use super::{LaunchConfig, StartError};
 use crate::assignment::{AssignedSeat, Assignment, ControlAddress, TrackerAddress};
@@ -80,12 +80,12 @@ impl Machine {
         Ok(Self { tasks, binary, run, listen, router, control, tracker_address, spawner, tracker, folder })
     }
 
-    /// Starts a process with these peers, each with its incarnation. Its exit is reported as `News::Exited`.
-    pub async fn spawn(&mut self, life: ProcessIncarnation, peers: &[(u32, u32)]) -> io::Result<Running> {
+    /// Starts a process with these peers, each with its incarnation. Its exit is reported as `Notification::Exited`.
+    pub async fn spawn(&mut self, incarnation: ProcessIncarnation, peers: &[(u32, u32)]) -> io::Result<Running> {
         let RunSpec { args, protocol, parameters, seed, topology, network, recording, members } = self.run.clone();
         let seat =
             |&(peerid, incarnation): &(u32, u32)| AssignedSeat { peerid, incarnation, folder: self.folder.of(peerid) };
-        let ProcessIncarnation { unit, generation } = life;
+        let ProcessIncarnation { unit, generation } = incarnation;
         let assignment = Assignment {
             protocol,
             parameters,
@@ -102,10 +102,10 @@ impl Machine {
         };
         let (running, guard) = self.spawner.start(&self.binary, &args, assignment.to_bytes()).await?;
         while self.tasks.try_join_next().is_some() {}
-        let news = self.router.news.clone();
+        let notifications = self.router.notifications.clone();
         self.tasks.spawn(async move {
             let exit = guard.await;
-            let _ = news.send((life, News::Exited(exit))).await;
+            let _ = notifications.send((incarnation, Notification::Exited(exit))).await;
         });
         Ok(running)
     }

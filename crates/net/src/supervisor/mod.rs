@@ -18,10 +18,10 @@ mod incarnations;
 mod machine;
 mod meter;
 mod offset;
-mod seats;
+mod placement;
+mod progress;
 mod shutdown;
 mod start;
-mod tally;
 mod timeline;
 
 use std::collections::BTreeMap;
@@ -45,13 +45,13 @@ use crate::tracker::TrackerError;
 
 pub use agent::serve_peers;
 pub use folder::ScratchFolder;
-pub use seats::{MAX_LONE, MAX_PROCESSES};
+pub use placement::{MAX_LONE, MAX_PROCESSES};
 
 /// Maximum number of event batches queued for [`Supervisor::next_events`]. Further ones are dropped and counted.
 const MAX_BATCHES: usize = 4_096;
 
 /// Maximum number of external commands queued for the coordinator.
-const MAX_ORDERS: usize = 64;
+const MAX_CONTROL_REQUESTS: usize = 64;
 
 /// The former name of [`LaunchConfig`].
 #[deprecated(note = "renamed to `LaunchConfig`")]
@@ -173,7 +173,7 @@ pub enum StartError {
         source: io::Error,
     },
     /// A process exited before all peers had started.
-    #[error("the process of {peers} exited during startup ({how}){}", last_words(stderr))]
+    #[error("the process of {peers} exited during startup ({how}){}", stderr_suffix(stderr))]
     Died {
         /// A description of its peers.
         peers: String,
@@ -205,7 +205,7 @@ pub enum StartError {
     Stopped,
 }
 
-fn last_words(stderr: &str) -> String {
+fn stderr_suffix(stderr: &str) -> String {
     if stderr.is_empty() { String::new() } else { format!("; its last output:\n{stderr}") }
 }
 
@@ -276,8 +276,8 @@ pub struct Supervisor {
 /// A cloneable handle for observing and controlling a run.
 #[derive(Clone, Debug)]
 pub struct Remote {
-    orders: mpsc::Sender<Order>,
-    board: Arc<SharedStatus>,
+    control_requests: mpsc::Sender<ControlRequest>,
+    shared_status: Arc<SharedStatus>,
 }
 
 /// The status that the coordinator publishes to all handles.
@@ -291,7 +291,7 @@ struct SharedStatus {
 
 /// An external command to the coordinator.
 #[derive(Debug)]
-enum Order {
+enum ControlRequest {
     /// Injects a fault and replies with its time.
     Inject(Fault, oneshot::Sender<Instant>),
     Request {
@@ -319,12 +319,12 @@ impl Supervisor {
     /// # Errors
     /// As [`Supervisor::start`], and when a host is lost.
     pub async fn start_on(launch: LaunchConfig, agents: Vec<Agent>) -> Result<Self, StartError> {
-        let (orders, inbox) = mpsc::channel(MAX_ORDERS);
+        let (control_requests, inbox) = mpsc::channel(MAX_CONTROL_REQUESTS);
         let (sink, events) = mpsc::channel(MAX_BATCHES);
         let (tell, report) = watch::channel(None);
-        let board = Arc::new(SharedStatus::default());
-        let remote = Remote { orders, board: Arc::clone(&board) };
-        let coordinator = coordinator::Coordinator::start(launch, agents, board, inbox, sink).await?;
+        let shared_status = Arc::new(SharedStatus::default());
+        let remote = Remote { control_requests, shared_status: Arc::clone(&shared_status) };
+        let coordinator = coordinator::Coordinator::start(launch, agents, shared_status, inbox, sink).await?;
         let coordinator = tokio::spawn(async move {
             let report = coordinator.run().await;
             tell.send_replace(Some(report));
@@ -386,18 +386,18 @@ impl Remote {
     /// Injects a fault now. Returns the time of its event in the trace, or `None` if the run is over.
     pub async fn inject(&self, fault: Fault) -> Option<Instant> {
         let (answer, happened) = oneshot::channel();
-        self.orders.send(Order::Inject(fault, answer)).await.ok()?;
+        self.control_requests.send(ControlRequest::Inject(fault, answer)).await.ok()?;
         happened.await.ok()
     }
 
     /// Sends a user's request to one peer's protocol: see [`rumormill_core::Launch::request`].
     pub async fn request(&self, peerid: u32, text: String) {
-        let _ = self.orders.send(Order::Request { peerid, text }).await;
+        let _ = self.control_requests.send(ControlRequest::Request { peerid, text }).await;
     }
 
     /// Stops the run.
     pub async fn stop(&self) {
-        let _ = self.orders.send(Order::Stop).await;
+        let _ = self.control_requests.send(ControlRequest::Stop).await;
     }
 
     /// Returns the ids of the running processes.
@@ -409,13 +409,13 @@ impl Remote {
     /// Returns the id and the peers of each running process.
     #[must_use]
     pub fn processes(&self) -> Vec<(u32, Vec<u32>)> {
-        lock(&self.board.processes).clone()
+        lock(&self.shared_status.processes).clone()
     }
 
     /// Returns the state of the run, which is at most 100 ms old.
     #[must_use]
     pub fn report(&self) -> NetReport {
-        lock(&self.board.report).clone()
+        lock(&self.shared_status.report).clone()
     }
 }
 

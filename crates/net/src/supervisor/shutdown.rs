@@ -6,7 +6,7 @@ use rustix::process::Signal;
 use tokio::time::{Instant, timeout_at};
 
 use super::child::Exit;
-use super::control::News;
+use super::control::Notification;
 use super::coordinator::{Condition, Coordinator, Placement, named};
 use crate::control::{Down, Up};
 use crate::process::EXIT_TIMEOUT;
@@ -28,7 +28,7 @@ impl Coordinator {
             if let Some(exit) = self.units[index].exit.take() {
                 self.reap(index, exit, &mut unclean);
             } else if self.units[index].ready {
-                self.units[index].tell(Down::Stop);
+                self.units[index].send_command(Down::Stop);
             } else {
                 self.signal(index, Signal::KILL);
             }
@@ -63,17 +63,21 @@ impl Coordinator {
     async fn drain(&mut self, timeout: Duration, unclean: &mut Vec<(usize, String)>) {
         let mut deadline = Instant::now() + timeout;
         while self.connections > 0 || self.units.iter().any(|unit| unit.running.is_some()) {
-            let Ok(Some((life, news))) = timeout_at(deadline, self.news.recv()).await else { break };
-            if matches!(news, News::Exited(_) | News::Closed) {
+            let Ok(Some((incarnation, notifications))) = timeout_at(deadline, self.notifications.recv()).await else {
+                break;
+            };
+            if matches!(notifications, Notification::Exited(_) | Notification::Closed) {
                 deadline = Instant::now() + timeout;
             }
-            match news {
-                News::Exited(exit) => self.reap(life.unit as usize, exit, unclean),
-                News::Report(Up::Status(statuses)) => statuses.into_iter().for_each(|status| self.tally.update(status)),
-                News::Connected(_) => self.connections += 1,
-                News::Closed => self.connections = self.connections.saturating_sub(1),
-                News::HostLost { host, why } => self.lose_host(host, &why),
-                News::Report(_) | News::Measured(_) => {}
+            match notifications {
+                Notification::Exited(exit) => self.reap(incarnation.unit as usize, exit, unclean),
+                Notification::Report(Up::Status(statuses)) => {
+                    statuses.into_iter().for_each(|status| self.tally.update(status))
+                }
+                Notification::Connected(_) => self.connections += 1,
+                Notification::Closed => self.connections = self.connections.saturating_sub(1),
+                Notification::HostLost { host, why } => self.lose_host(host, &why),
+                Notification::Report(_) | Notification::Measured(_) => {}
             }
         }
     }

@@ -8,35 +8,36 @@ use tokio::sync::mpsc;
 use tokio::time::timeout_at;
 
 use super::child::Exit;
-use super::control::{News, ProcessIncarnation, Router, TraceSink};
+use super::control::{Notification, ProcessIncarnation, Router, TraceSink};
 use super::coordinator::{Condition, Coordinator, PeerState, Placement, Unit, named};
 use super::folder::PeersFolder;
 use super::hosts::Hosts;
 use super::machine::{Machine, RunSpec};
-use super::tally::Tally;
-use super::{LaunchConfig, Order, SharedStatus, StartError, seats, timeline};
+use super::progress::Tally;
+use super::{ControlRequest, LaunchConfig, SharedStatus, StartError, placement, timeline};
 use crate::clock::{RunClock, monotonic_ns};
 use crate::cluster::Agent;
 use crate::control::Up;
 
 /// Maximum number of notifications queued for the coordinator. At the limit, processes wait.
-const MAX_NEWS: usize = 1_024;
+const MAX_NOTIFICATIONS: usize = 1_024;
 
 impl Coordinator {
     /// Starts all processes, and returns once all peers have registered and the run's clock has started.
     pub async fn start(
         launch: LaunchConfig,
         agents: Vec<Agent>,
-        board: Arc<SharedStatus>,
-        orders: mpsc::Receiver<Order>,
+        shared_status: Arc<SharedStatus>,
+        control_requests: mpsc::Receiver<ControlRequest>,
         events: mpsc::Sender<Vec<Event>>,
     ) -> Result<Self, StartError> {
         let (hosts, mut units) = (agents.len().max(1), Vec::new());
         for host in 0..hosts {
-            let seats = seats::assign(&launch, seats::of_host(launch.peers, host, hosts))?;
+            let seats = placement::assign(&launch, placement::of_host(launch.peers, host, hosts))?;
             units.extend(seats.into_iter().map(|peers| Unit { peers, host, ..Unit::default() }));
         }
-        let ((tell, news), sink) = (mpsc::channel(MAX_NEWS), TraceSink { events, board: Arc::clone(&board) });
+        let ((tell, notifications), sink) =
+            (mpsc::channel(MAX_NOTIFICATIONS), TraceSink { events, shared_status: Arc::clone(&shared_status) });
         let router = Router::new(tell, Some(sink.clone()))?;
         let placement = if agents.is_empty() {
             let folder = PeersFolder::create(launch.folder.as_deref())?;
@@ -60,18 +61,18 @@ impl Coordinator {
             meter: super::meter::Meter::default(),
             connections: 0,
             launch,
-            board,
+            shared_status,
             placement,
             sink,
-            news,
-            orders,
+            notifications,
+            control_requests,
         };
-        coordinator.gather().await?;
+        coordinator.start_processes().await?;
         Ok(coordinator)
     }
 
     /// Spawns the processes of the initial peers, and starts the run when all are ready.
-    async fn gather(&mut self) -> Result<(), StartError> {
+    async fn start_processes(&mut self) -> Result<(), StartError> {
         let time_limit = Duration::from_secs(15) + Duration::from_millis(200) * self.launch.peers.min(1_000);
         let started = tokio::time::Instant::now();
         let mut deadline = started + time_limit;
@@ -84,19 +85,19 @@ impl Coordinator {
         }
         while let Some(waiting) = self.units.iter().position(|unit| unit.running.is_some() && !unit.ready) {
             let heard = tokio::select! {
-                heard = timeout_at(deadline, self.news.recv()) => heard,
-                order = self.orders.recv() => match order {
-                    Some(Order::Stop) | None => return Err(StartError::Stopped),
+                heard = timeout_at(deadline, self.notifications.recv()) => heard,
+                control_request = self.control_requests.recv() => match control_request {
+                    Some(ControlRequest::Stop) | None => return Err(StartError::Stopped),
                     Some(_) => continue,
                 },
             };
             match heard {
-                Ok(Some((life, news))) => {
+                Ok(Some((incarnation, notifications))) => {
                     // A busy machine is slow, but has not failed while processes still become ready.
-                    if matches!(news, News::Connected(_) | News::Report(Up::Ready)) {
+                    if matches!(notifications, Notification::Connected(_) | Notification::Report(Up::Ready)) {
                         deadline = tokio::time::Instant::now() + time_limit;
                     }
-                    self.greet(life, news)?;
+                    self.handle_startup_notification(incarnation, notifications)?;
                 }
                 Ok(None) | Err(_) => {
                     let ready = self.units.iter().filter(|unit| unit.ready).count();
@@ -117,23 +118,27 @@ impl Coordinator {
     }
 
     /// Handles a notification that arrives before the run has begun.
-    fn greet(&mut self, life: ProcessIncarnation, news: News) -> Result<(), StartError> {
-        let Some(unit) = self.units.get_mut(life.unit as usize) else { return Ok(()) };
-        match news {
-            News::Connected(commands) => {
+    fn handle_startup_notification(
+        &mut self,
+        incarnation: ProcessIncarnation,
+        notifications: Notification,
+    ) -> Result<(), StartError> {
+        let Some(unit) = self.units.get_mut(incarnation.unit as usize) else { return Ok(()) };
+        match notifications {
+            Notification::Connected(commands) => {
                 self.connections += 1;
                 unit.commands = Some(commands);
                 unit.connected = true;
             }
-            News::Report(Up::Ready) => unit.ready = true,
-            News::Exited(Exit { how, stderr, .. }) => {
+            Notification::Report(Up::Ready) => unit.ready = true,
+            Notification::Exited(Exit { how, stderr, .. }) => {
                 let peers = named(&unit.peers);
                 return Err(StartError::Died { peers, how, stderr });
             }
-            News::HostLost { host, why } => {
+            Notification::HostLost { host, why } => {
                 return Err(StartError::Host { host: self.placement.name(host).into(), why });
             }
-            News::Report(_) | News::Closed | News::Measured(_) => {}
+            Notification::Report(_) | Notification::Closed | Notification::Measured(_) => {}
         }
         Ok(())
     }
@@ -145,8 +150,8 @@ fn states(seats: &[Unit], joiners: &[u32], peers: u32) -> Vec<PeerState> {
         seated.peers.iter().for_each(|&peerid| units[peerid as usize - 1] = unit);
     }
     let state = |(unit, peerid): (usize, u32)| {
-        let unborn = joiners.binary_search(&peerid).is_ok();
-        let condition = if unborn { Condition::Unborn } else { Condition::Up };
+        let is_late_joiner = joiners.binary_search(&peerid).is_ok();
+        let condition = if is_late_joiner { Condition::NotStarted } else { Condition::Up };
         PeerState { unit, incarnation: 0, condition, paused: false, again: None, killed: false }
     };
     units.into_iter().zip(1..).map(state).collect()

@@ -6,7 +6,7 @@ use rumormill_core::plan::{Churn, DiskFate, Fault, Plan};
 use rumormill_core::rng::mix;
 use rumormill_core::{Instant, Rng};
 
-use crate::waiting::Waiting;
+use crate::deadline_queue::DeadlineQueue;
 
 /// Maximum number of incarnations of one churning peer.
 const MAX_INCARNATIONS: usize = 1_000;
@@ -38,8 +38,8 @@ impl Action {
 }
 
 /// Returns the schedule of a plan's faults and churn.
-pub(super) fn of(plan: &Plan, seed: u64, peers: u32) -> Waiting<Action> {
-    let mut timeline = Waiting::default();
+pub(super) fn of(plan: &Plan, seed: u64, peers: u32) -> DeadlineQueue<Action> {
+    let mut timeline = DeadlineQueue::default();
     let mut add = |at: Duration, action| drop(timeline.push(Instant::ZERO + at, action));
     for timed in plan.schedule() {
         add(timed.at, Action::Fault(timed.fault.clone()));
@@ -121,12 +121,12 @@ mod tests {
             }
             here = !here;
         }
-        assert!(here, "gone for good");
+        assert!(here, "the peer never returned");
         assert!((30..70).contains(&leaves), "{leaves} absences in 100 s");
     }
 
     #[test]
-    fn actions_know_whom_they_boot() {
+    fn an_action_reports_which_peers_it_boots() {
         let restart = Fault::Restart { peers: Peers::Numbers(vec![2]), disk: DiskFate::Lost };
         assert!(Action::Fault(restart.clone()).boots(2, 1, 5) && !Action::Fault(restart).boots(3, 1, 5));
         assert!(Action::Return(4, DiskFate::Kept).boots(4, 1, 5));

@@ -28,7 +28,7 @@ use crate::{Identity, PeerRecord};
 use registry::{Registry, SWEEP_EVERY};
 
 pub use registry::MAX_REGISTERED;
-pub(crate) use wire::{TalkError, read_records, write_records};
+pub(crate) use wire::{ConnectionFailure, read_records, write_records};
 
 /// How long a peer may take to register.
 const REGISTRATION: std::time::Duration = std::time::Duration::from_secs(5);
@@ -142,7 +142,7 @@ async fn serve(endpoint: Endpoint, shared: Arc<Shared>) {
         }
         let shared = Arc::clone(&shared);
         tokio::spawn(async move {
-            if let Err(error) = attend(incoming, &shared).await {
+            if let Err(error) = serve_peer(incoming, &shared).await {
                 tracing::debug!(%error, "a peer left the tracker");
             }
         });
@@ -150,40 +150,44 @@ async fn serve(endpoint: Endpoint, shared: Arc<Shared>) {
 }
 
 /// Registers one peer, and sends it all records until it disconnects.
-async fn attend(incoming: quinn::Incoming, shared: &Shared) -> Result<(), TalkError> {
+async fn serve_peer(incoming: quinn::Incoming, shared: &Shared) -> Result<(), ConnectionFailure> {
     let registration = async {
         let connection = incoming.await?;
         let (sender, mut receiver) = connection.accept_bi().await?;
         let records = read_records(&mut receiver, PeerRecord::decode).await?;
-        Ok::<_, TalkError>((connection, sender, records))
+        Ok::<_, ConnectionFailure>((connection, sender, records))
     };
     let (connection, sender, records) =
-        tokio::time::timeout(REGISTRATION, registration).await.map_err(|_| TalkError::Silent)??;
-    let [record] = <[PeerRecord; 1]>::try_from(records).map_err(|_| TalkError::NotItsRecord)?;
+        tokio::time::timeout(REGISTRATION, registration).await.map_err(|_| ConnectionFailure::Silent)??;
+    let [record] = <[PeerRecord; 1]>::try_from(records).map_err(|_| ConnectionFailure::NotItsRecord)?;
     if remote_key(&connection) != Some(record.key()) {
-        return Err(TalkError::NotItsRecord);
+        return Err(ConnectionFailure::NotItsRecord);
     }
-    let (id, line) = (record.id(), connection.stable_id());
+    let (id, connection_id) = (record.id(), connection.stable_id());
     if let Some(subscriber) = shared.subscriber.get() {
         let _ = subscriber.send(record.clone());
     }
-    if !shared.registry().register(record, line, shared.now()) {
-        return Err(TalkError::TooMany);
+    if !shared.registry().register(record, connection_id, shared.now()) {
+        return Err(ConnectionFailure::TooMany);
     }
     shared.grew.send_modify(|count| *count += 1);
-    let left = tell(&connection, sender, shared).await;
-    shared.registry().lost(id, line, shared.now());
+    let left = stream_records(&connection, sender, shared).await;
+    shared.registry().lost(id, connection_id, shared.now());
     left
 }
 
 /// Streams all current and future records to a peer until its connection closes.
-async fn tell(connection: &Connection, mut sender: SendStream, shared: &Shared) -> Result<(), TalkError> {
+async fn stream_records(
+    connection: &Connection,
+    mut sender: SendStream,
+    shared: &Shared,
+) -> Result<(), ConnectionFailure> {
     let mut growth = shared.grew.subscribe();
-    let mut told = None;
+    let mut sent = None;
     loop {
         growth.mark_unchanged();
-        let (batch, last) = shared.registry().after(told.unwrap_or(0));
-        if batch.is_empty() && told.is_some() {
+        let (batch, last) = shared.registry().after(sent.unwrap_or(0));
+        if batch.is_empty() && sent.is_some() {
             tokio::select! {
                 // This cannot fail, because the sender lives as long as the tracker.
                 _ = growth.changed() => {}
@@ -192,6 +196,6 @@ async fn tell(connection: &Connection, mut sender: SendStream, shared: &Shared) 
             continue;
         }
         write_records(&mut sender, &batch).await?;
-        told = Some(last);
+        sent = Some(last);
     }
 }

@@ -15,11 +15,11 @@ pub const MAX_REGISTERED: usize = 65_536;
 pub(super) const MAX_BATCH: usize = 256;
 
 /// A peer counts as alive while it is connected. After losing its connection, it has this long to reconnect.
-const SILENCE: Duration = Duration::from_secs(5);
+const RECONNECT_TIMEOUT: Duration = Duration::from_secs(5);
 
 const RULES: Rules = Rules {
-    silence: SILENCE,
-    reported_silence: SILENCE,
+    silence: RECONNECT_TIMEOUT,
+    reported_silence: RECONNECT_TIMEOUT,
     remember: Duration::from_secs(300),
     members_max: MAX_REGISTERED,
 };
@@ -32,9 +32,9 @@ const REPORTER: &str = "the tracker, because its connection broke";
 
 /// The tracker's data about a member.
 #[derive(Clone, Debug, Default)]
-struct Seat {
+struct Entry {
     /// The key of its record in `Registry::records`.
-    place: u64,
+    position: u64,
     /// The id of its open connection, which shows that it is alive.
     connection: Option<usize>,
 }
@@ -42,7 +42,7 @@ struct Seat {
 /// The members, and the latest record of each in order of registration.
 #[derive(Debug)]
 pub(super) struct Registry {
-    table: MembershipTable<PeerId, Seat>,
+    table: MembershipTable<PeerId, Entry>,
     records: BTreeMap<u64, PeerRecord>,
     last: u64,
 }
@@ -58,8 +58,8 @@ impl Registry {
     /// Returns false if there are too many peers.
     pub fn register(&mut self, record: PeerRecord, connection: usize, now: Instant) -> bool {
         let id = record.id();
-        let before = self.table.members().get(&id).map(|member| member.about.place);
-        let known = before.and_then(|place| self.records.get(&place)).map(PeerRecord::sequence);
+        let before = self.table.members().get(&id).map(|member| member.about.position);
+        let known = before.and_then(|position| self.records.get(&position)).map(PeerRecord::sequence);
         if known.is_some_and(|known| known > record.sequence()) {
             return true;
         }
@@ -69,9 +69,9 @@ impl Registry {
             return true;
         }
         self.last += 1;
-        member.about.place = self.last;
-        if let Some(place) = before {
-            self.records.remove(&place);
+        member.about.position = self.last;
+        if let Some(position) = before {
+            self.records.remove(&position);
         }
         self.records.insert(self.last, record);
         true
@@ -94,18 +94,18 @@ impl Registry {
             .filter(|member| member.about.connection.is_some())
             .for_each(|member| member.heard(now));
         for id in self.table.sweep(now) {
-            if let Some(Seat { place, .. }) = self.table.probed(&id, false, now) {
-                self.records.remove(&place);
+            if let Some(Entry { position, .. }) = self.table.probed(&id, false, now) {
+                self.records.remove(&position);
             }
         }
     }
 
-    /// Returns up to one batch of the records registered after position `place`, and the position of the last one.
-    pub fn after(&self, place: u64) -> (Vec<PeerRecord>, u64) {
-        let mut last = place;
-        let batch = self.records.range(place + 1..).take(MAX_BATCH);
-        let records = batch.map(|(&place, record)| {
-            last = place;
+    /// Returns up to one batch of the records registered after `position`, and the position of the last one.
+    pub fn after(&self, position: u64) -> (Vec<PeerRecord>, u64) {
+        let mut last = position;
+        let batch = self.records.range(position + 1..).take(MAX_BATCH);
+        let records = batch.map(|(&position, record)| {
+            last = position;
             record.clone()
         });
         (records.collect(), last)
@@ -128,46 +128,46 @@ mod tests {
     }
 
     /// Advances time, sweeping at the tracker's interval.
-    fn pass(registry: &mut Registry, seconds: std::ops::Range<u64>) {
+    fn advance(registry: &mut Registry, seconds: std::ops::Range<u64>) {
         seconds.step_by(SWEEP_EVERY.as_secs() as usize).for_each(|second| registry.sweep(at(second)));
     }
 
     #[test]
-    fn who_follows_the_registry_hears_the_latest_of_everybody() {
+    fn a_follower_gets_the_latest_record_of_each_peer() {
         let mut registry = Registry::default();
         assert!(registry.register(record(1, 1), 1, at(0)) && registry.register(record(2, 1), 2, at(0)));
-        let (first, place) = registry.after(0);
+        let (first, position) = registry.after(0);
         assert_eq!(first, [record(1, 1), record(2, 1)]);
         assert!(registry.register(record(1, 2), 3, at(0)) && registry.register(record(2, 1), 4, at(0)));
-        let (then, place) = registry.after(place);
-        assert_eq!(then, [record(1, 2)], "only what is new");
-        assert_eq!(registry.after(place), (vec![], place));
-        assert_eq!(registry.after(0).0, [record(2, 1), record(1, 2)], "one record of each");
+        let (then, position) = registry.after(position);
+        assert_eq!(then, [record(1, 2)], "only new records");
+        assert_eq!(registry.after(position), (vec![], position));
+        assert_eq!(registry.after(0).0, [record(2, 1), record(1, 2)], "one record for each peer");
     }
 
     #[test]
-    fn a_peer_lives_while_its_connection_lasts_and_is_gone_when_it_does_not_come_back() {
+    fn a_peer_is_removed_only_if_it_disconnects_and_does_not_reconnect() {
         let mut registry = Registry::default();
         for seed in 1..=5 {
             registry.register(record(seed, 1), seed.into(), at(0));
         }
-        pass(&mut registry, 0..1_000);
-        assert_eq!(registry.after(0).0.len(), 5, "whoever is connected stays, also in silence");
+        advance(&mut registry, 0..1_000);
+        assert_eq!(registry.after(0).0.len(), 5, "connected peers stay registered while idle");
         let dead = record(3, 1).id();
         registry.lost(dead, 3, at(1_000));
         assert_eq!(registry.table.members()[&dead].standing, MemberState::Suspect);
-        pass(&mut registry, 1_000..1_004);
-        assert_eq!(registry.after(0).0.len(), 5, "it may come back");
-        pass(&mut registry, 1_004..1_010);
+        advance(&mut registry, 1_000..1_004);
+        assert_eq!(registry.after(0).0.len(), 5, "the peer may still reconnect");
+        advance(&mut registry, 1_004..1_010);
         assert!(!registry.after(0).0.contains(&record(3, 1)) && registry.table.gone().contains_key(&dead));
-        let (_, place) = registry.after(0);
+        let (_, position) = registry.after(0);
         assert!(registry.register(record(3, 2), 6, at(1_020)));
-        assert_eq!(registry.after(place).0, [record(3, 2)], "others hear that it is back");
+        assert_eq!(registry.after(position).0, [record(3, 2)], "other peers get its new record");
         assert!(registry.table.gone().is_empty());
     }
 
     #[test]
-    fn an_old_connection_and_an_old_record_say_nothing_of_a_new_life() {
+    fn a_stale_connection_or_record_does_not_affect_a_new_incarnation() {
         let mut registry = Registry::default();
         let id = record(1, 1).id();
         registry.register(record(1, 1), 1, at(0));

@@ -8,7 +8,7 @@ use crate::{PeerRecord, RecordError};
 
 /// An error on a connection between a peer and the tracker.
 #[derive(Debug, thiserror::Error)]
-pub(crate) enum TalkError {
+pub(crate) enum ConnectionFailure {
     #[error("the tracker's stream ended: {0}")]
     Read(#[from] quinn::ReadExactError),
     #[error("{0} records in one batch")]
@@ -47,12 +47,12 @@ pub(crate) async fn write_records(to: &mut SendStream, records: &[PeerRecord]) -
 pub(crate) async fn read_records(
     from: &mut RecvStream,
     check: impl Fn(&[u8]) -> Result<PeerRecord, RecordError>,
-) -> Result<Vec<PeerRecord>, TalkError> {
+) -> Result<Vec<PeerRecord>, ConnectionFailure> {
     let mut count = [0; 2];
     from.read_exact(&mut count).await?;
     let count = u16::from_be_bytes(count);
     if usize::from(count) > MAX_BATCH {
-        return Err(TalkError::Batch(count));
+        return Err(ConnectionFailure::Batch(count));
     }
     let mut records = Vec::with_capacity(count.into());
     let mut bytes = [0; MAX_RECORD_BYTES];

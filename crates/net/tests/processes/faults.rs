@@ -74,7 +74,7 @@ async fn nothing_crosses_a_partition_until_it_heals() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn crashed_peers_come_back_with_the_disk_that_the_plan_leaves_them() {
+async fn crashed_peers_restart_with_a_kept_or_an_empty_disk() {
     let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
     // The boot note is emitted only once the boot's write is durable.
     let trace = until(&mut supervisor, &[&booted(2), &booted(3)]).await;
@@ -84,16 +84,16 @@ async fn crashed_peers_come_back_with_the_disk_that_the_plan_leaves_them() {
     let (report, trace) = finish_after(trace, supervisor).await;
     assert_completed(&report);
     assert_eq!(notes(&trace, 1, "boot "), ["1"]);
-    assert_eq!(notes(&trace, 2, "boot "), ["1", "2"], "what was durable is gone");
-    assert_eq!(notes(&trace, 3, "boot "), ["1", "1"], "the disk was to be empty");
+    assert_eq!(notes(&trace, 2, "boot "), ["1", "2"], "durable data was lost");
+    assert_eq!(notes(&trace, 3, "boot "), ["1", "1"], "the disk was not erased");
     for number in [2, 3] {
         let all: Vec<&Event> = by(&trace, number).collect();
         assert!(all.is_sorted_by_key(|event| event.id), "the events of peer {number} are out of order");
-        let life: Vec<Kind> = by(&trace, number)
+        let kinds: Vec<Kind> = by(&trace, number)
             .map(|event| event.kind)
             .filter(|kind| matches!(kind, Kind::Started | Kind::Crashed | Kind::Restarted | Kind::Stopped))
             .collect();
-        assert_eq!(life, [Kind::Started, Kind::Crashed, Kind::Restarted, Kind::Stopped]);
+        assert_eq!(kinds, [Kind::Started, Kind::Crashed, Kind::Restarted, Kind::Stopped]);
     }
     assert_eq!(report.pids.len(), 5);
     assert_eq!(report.restarts, 0, "the plan's own restarts are not counted");
@@ -125,7 +125,7 @@ async fn a_run_survives_the_kill_of_a_peer_and_completes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_paused_process_is_stopped_and_goes_on() {
+async fn a_paused_process_is_stopped_until_it_is_resumed() {
     let supervisor = Supervisor::start(probes(60, |launch| {
         launch.plan.faults = vec![at(0.3, Fault::Pause { peers: peer(2) }), at(1.3, Fault::Resume { peers: peer(2) })];
     }))
@@ -145,7 +145,7 @@ async fn a_paused_process_is_stopped_and_goes_on() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn messages_are_lost_and_late_as_asked_for() {
+async fn messages_are_dropped_and_delayed_as_configured() {
     let (report, trace) = run(probes(60, |launch| {
         let delay = Duration::from_millis(100);
         launch.plan.network.conditions = Conditions { loss: 0.3, delay, ..Conditions::default() };
@@ -185,7 +185,7 @@ async fn numbers_map_to_ids_and_a_send_to_an_unknown_id_says_why_it_is_dropped()
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_message_above_the_limit_never_leaves() {
+async fn an_oversized_message_is_dropped_at_the_sender() {
     let (report, trace) = run(probes(10, |launch| {
         launch.parameters.0.insert("oversized".into(), Value::Flag(true));
     }))
@@ -211,7 +211,7 @@ async fn a_late_peer_joins_and_the_run_waits_for_it() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn slow_peers_are_slow_and_wrong_clocks_are_wrong() {
+async fn slowdowns_and_clock_skew_take_effect() {
     let (report, trace) = run(probes(20, |launch| {
         launch.until_time_limit = true;
         launch.time_limit = 2 * SECOND;
@@ -233,7 +233,7 @@ async fn slow_peers_are_slow_and_wrong_clocks_are_wrong() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn peers_of_a_shared_process_crash_freeze_and_boot_by_hand() {
+async fn peers_of_a_shared_process_can_be_crashed_paused_and_restarted() {
     let mut supervisor = Supervisor::start(probes(100, |launch| launch.peers_per_process = 3)).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;
@@ -245,7 +245,7 @@ async fn peers_of_a_shared_process_crash_freeze_and_boot_by_hand() {
     remote.inject(Fault::Resume { peers: peer(3) }).await;
     let (report, trace) = finish_after(trace, supervisor).await;
     assert_completed(&report);
-    assert_eq!(report.pids.len(), 1, "the process went on");
+    assert_eq!(report.pids.len(), 1, "the process was not restarted");
     let boots = notes(&trace, 2, "boot ");
     assert_eq!(boots, ["1", "2"]);
     let faults = of(&trace, Kind::Fault);
@@ -258,7 +258,7 @@ async fn peers_of_a_shared_process_crash_freeze_and_boot_by_hand() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_is_done_by_hand_happens_at_the_time_that_it_says() {
+async fn injected_faults_take_effect_at_the_returned_time() {
     let mut supervisor = Supervisor::start(probes(100, |_| {})).await.unwrap();
     let remote = supervisor.remote();
     let trace = until(&mut supervisor, &[&booted(1), &booted(2), &booted(3)]).await;
@@ -277,14 +277,14 @@ async fn what_is_done_by_hand_happens_at_the_time_that_it_says() {
         let theirs = |event: &&&Event| event.peer.0 == to && event.other == Some(PeerId(from));
         delivered.iter().filter(between).filter(theirs).count()
     };
-    assert_eq!(arrived(1, 2), 0, "the way is cut");
-    assert!(arrived(2, 1) > 0, "the way back is not");
+    assert_eq!(arrived(1, 2), 0, "this direction is cut");
+    assert!(arrived(2, 1) > 0, "the opposite direction is not cut");
     assert_eq!([1, 2, 3].map(|number| notes(&trace, number, "asked for ").concat()), ["tea", "", "tea"]);
     assert_eq!(remote.inject(Fault::Heal).await, None, "the run is over");
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_protocol_that_panics_fails_the_run_with_its_words() {
+async fn a_protocol_panic_fails_the_run_with_its_message() {
     let supervisor = Supervisor::start(probes(1_000, |_| {})).await.unwrap();
     supervisor.remote().request(2, "a panic".into()).await;
     let (report, _) = finish(supervisor).await;
@@ -294,7 +294,7 @@ async fn a_protocol_that_panics_fails_the_run_with_its_words() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn at_the_end_a_slow_peer_keeps_its_trace_and_a_killed_one_has_crashed() {
+async fn at_shutdown_a_slow_peer_keeps_its_trace_and_a_killed_one_counts_as_crashed() {
     let mut supervisor = Supervisor::start(probes(1_000_000, |_| {})).await.unwrap();
     let started = |peer| move |event: &Event| event.kind == Kind::Delivered && event.peer == PeerId(peer);
     let trace = until(&mut supervisor, &[&started(1), &started(2), &started(3)]).await;
@@ -311,7 +311,7 @@ async fn at_the_end_a_slow_peer_keeps_its_trace_and_a_killed_one_has_crashed() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn peers_come_and_go_by_a_schedule_and_the_run_completes_after() {
+async fn a_run_completes_after_scheduled_churn() {
     let second = |seconds: f64| Duration::from_secs_f64(seconds);
     let (report, trace) = run(flood(5, 60, |launch| {
         let absences =
@@ -326,7 +326,7 @@ async fn peers_come_and_go_by_a_schedule_and_the_run_completes_after() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_run_does_not_wait_for_peers_that_are_gone_for_good() {
+async fn a_run_does_not_wait_for_permanently_crashed_peers() {
     let (report, trace) = run(flood(4, 30, |launch| {
         launch.plan.faults = vec![at(0.2, Fault::Crash { peers: peer(4) })];
     }))

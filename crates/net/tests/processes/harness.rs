@@ -41,7 +41,7 @@ pub async fn run(launch: LaunchConfig) -> (NetReport, Vec<Event>) {
 pub async fn until(supervisor: &mut Supervisor, conditions: &[&dyn Fn(&Event) -> bool]) -> Vec<Event> {
     let mut trace = Vec::new();
     while !conditions.iter().all(|holds| trace.iter().any(holds)) {
-        trace.extend(supervisor.next_events().await.expect("the run ended before"));
+        trace.extend(supervisor.next_events().await.expect("the run ended before the conditions were met"));
     }
     trace
 }

@@ -1,10 +1,10 @@
 //! Tests with real processes and sockets. The peer processes run this test binary's [`peer_process`].
 #![allow(clippy::unwrap_used)]
 
-mod beside;
 mod faults;
 mod harness;
-mod life;
+mod lifecycle;
+mod loopback;
 mod nodes;
 mod ping;
 mod probe;

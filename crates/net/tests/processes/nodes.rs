@@ -8,11 +8,11 @@ use rumormill_net::{Identity, Member, Node, NodeError, NodeSettings, RequestErro
 use rumormill_test_kit::reserve_address;
 use tokio::time::timeout;
 
-use crate::ping::{Ask, Ping, Said};
-use crate::system::{FOLDER, Process, Side, System, local};
+use crate::ping::{Indication, Ping, Request};
+use crate::system::{FOLDER, Process, System, TestNode, local};
 
 #[test]
-fn three_nodes_talk_each_with_each() {
+fn three_nodes_exchange_messages_pairwise() {
     local(async {
         let system = System::new(3);
         let mut sides = Vec::new();
@@ -47,7 +47,7 @@ fn three_nodes_talk_each_with_each() {
 }
 
 #[test]
-fn a_node_keeps_its_disk_and_its_clock_goes_on() {
+fn a_restarted_node_keeps_its_disk_and_its_clock_advances() {
     local(async {
         let system = System::new(2);
         let mut one = system.start(1).await;
@@ -69,7 +69,7 @@ fn a_node_keeps_its_disk_and_its_clock_goes_on() {
 }
 
 #[test]
-fn who_is_not_there_yet_is_dialled_until_it_is() {
+fn an_absent_member_is_redialled_until_it_starts() {
     local(async {
         let system = System::new(2);
         let mut one = system.start(1).await;
@@ -100,14 +100,14 @@ fn node_process() {
         })
         .collect();
     local(async {
-        let mut side = Side::start(settings).await;
+        let mut side = TestNode::start(settings).await;
         println!("booted {}", side.boot().await.0);
-        while side.said.recv().await.is_some() {}
+        while side.indications.recv().await.is_some() {}
     });
 }
 
 #[test]
-fn who_is_killed_keeps_what_it_answered_and_is_reachable_again() {
+fn a_killed_node_keeps_acknowledged_writes_and_is_reachable_again() {
     local(async {
         let system = System::new(2);
         let mut one = system.start(1).await;
@@ -120,14 +120,14 @@ fn who_is_killed_keeps_what_it_answered_and_is_reachable_again() {
             }
             two.kill();
             let (again, remembered) = Process::start(&system);
-            assert!(remembered >= answered + 4, "round {round}: an answer outran its write");
+            assert!(remembered >= answered + 4, "round {round}: a reply was sent before its write was durable");
             two = again;
         }
     });
 }
 
 #[test]
-fn who_is_killed_is_found_again_though_it_dials_nobody() {
+fn a_killed_node_that_cannot_dial_is_reconnected_after_its_restart() {
     local(async {
         let mut system = System::new(2);
         let mut one = system.start(1).await;
@@ -144,7 +144,7 @@ fn who_is_killed_is_found_again_though_it_dials_nobody() {
 }
 
 #[test]
-fn another_key_at_the_address_of_a_member_is_not_talked_to() {
+fn another_key_at_a_members_address_is_refused() {
     local(async {
         let mut system = System::new(3);
         // Node 3 listens at node 2's address.
@@ -152,24 +152,25 @@ fn another_key_at_the_address_of_a_member_is_not_talked_to() {
         let mut one = system.start(1).await;
         let mut three = system.start(3).await;
         assert!(one.link(system.id(3), Link::Up).await);
-        one.node.request(Ask::Ping(system.id(2), 1)).await.unwrap();
-        let pong = async { one.hear(|said| matches!(said, Said::Pong { .. }).then_some(())).await };
+        one.node.request(Request::Ping(system.id(2), 1)).await.unwrap();
+        let pong =
+            async { one.wait_for(|indications| matches!(indications, Indication::Pong { .. }).then_some(())).await };
         assert!(timeout(Duration::from_millis(600), pong).await.is_err(), "3 answered for 2");
         assert!(three.ping(system.id(1), 1).await.is_some());
     });
 }
 
 #[test]
-fn who_is_no_member_is_refused_until_admitted_and_after_being_expelled() {
+fn a_peer_is_refused_before_admission_and_after_removal() {
     local(async {
         let system = System::new(2);
         let mut settings = system.settings(1);
         settings.members.clear();
-        let mut one = Side::start(settings).await;
+        let mut one = TestNode::start(settings).await;
         let mut two = system.start(2).await;
-        two.node.request(Ask::Ping(system.id(1), 1)).await.unwrap();
-        let up = two.hear(|said| matches!(said, Said::Pong { .. }).then_some(()));
-        assert!(timeout(Duration::from_millis(600), up).await.is_err(), "a stranger was answered");
+        two.node.request(Request::Ping(system.id(1), 1)).await.unwrap();
+        let up = two.wait_for(|indications| matches!(indications, Indication::Pong { .. }).then_some(()));
+        assert!(timeout(Duration::from_millis(600), up).await.is_err(), "a non-member got a reply");
         assert_eq!((one.node.id_of(2), one.node.expel(system.member(2).key).await), (None, Ok(false)));
 
         one.node.admit(system.member(2).clone()).await.unwrap();
@@ -177,31 +178,31 @@ fn who_is_no_member_is_refused_until_admitted_and_after_being_expelled() {
         assert!(two.link(system.id(1), Link::Up).await);
         assert!(two.ping(system.id(1), 2).await.is_some());
         assert!(one.ping(system.id(2), 3).await.is_some());
-        let neighbors = |said| match said {
-            Said::Neighbors(ids) => Some(ids),
+        let neighbors = |indications| match indications {
+            Indication::Neighbors(ids) => Some(ids),
             _ => None,
         };
-        one.node.request(Ask::Neighbors).await.unwrap();
-        assert_eq!(one.hear(neighbors).await.unwrap(), [system.id(2)]);
+        one.node.request(Request::Neighbors).await.unwrap();
+        assert_eq!(one.wait_for(neighbors).await.unwrap(), [system.id(2)]);
 
         assert_eq!(one.node.expel(system.member(2).key).await, Ok(true));
         assert!(two.link(system.id(1), Link::Down).await);
-        one.node.request(Ask::Neighbors).await.unwrap();
-        assert_eq!(one.hear(neighbors).await.unwrap(), []);
-        two.node.request(Ask::Ping(system.id(1), 4)).await.unwrap();
-        let pong = two.hear(|said| matches!(said, Said::Pong { .. }).then_some(()));
-        assert!(timeout(Duration::from_millis(600), pong).await.is_err(), "the expelled was answered");
+        one.node.request(Request::Neighbors).await.unwrap();
+        assert_eq!(one.wait_for(neighbors).await.unwrap(), []);
+        two.node.request(Request::Ping(system.id(1), 4)).await.unwrap();
+        let pong = two.wait_for(|indications| matches!(indications, Indication::Pong { .. }).then_some(()));
+        assert!(timeout(Duration::from_millis(600), pong).await.is_err(), "a removed member got a reply");
     });
 }
 
 #[test]
-fn an_open_node_answers_whoever_comes() {
+fn an_open_node_accepts_any_peer() {
     local(async {
         let system = System::new(2);
         let mut settings = system.settings(1);
         settings.members.clear();
         settings.open = true;
-        let _one = Side::start(settings).await;
+        let _one = TestNode::start(settings).await;
         assert_eq!(system.start(2).await.ping(system.id(1), 1).await, Some(1));
     });
 }
@@ -216,14 +217,14 @@ fn a_burst_of_requests_and_answers_overflows_no_link() {
         // The burst of requests, and of the replies that one commit releases, exceeds a link's queue capacity.
         let count = rumormill_net::node::MAX_REQUESTS as u64;
         for number in 1..=count {
-            one.node.try_request(Ask::Ping(system.id(2), number)).unwrap();
+            one.node.try_request(Request::Ping(system.id(2), number)).unwrap();
         }
         for wanted in 1..=count {
-            let pong = |said| match said {
-                Said::Pong { number, .. } => Some(number),
+            let pong = |indications| match indications {
+                Indication::Pong { number, .. } => Some(number),
                 _ => None,
             };
-            assert_eq!(one.hear(pong).await, Some(wanted));
+            assert_eq!(one.wait_for(pong).await, Some(wanted));
         }
         let status = two.node.status().await.unwrap();
         assert_eq!((status.dropped, status.writes), (0, count));
@@ -232,7 +233,7 @@ fn a_burst_of_requests_and_answers_overflows_no_link() {
 }
 
 #[test]
-fn a_member_that_lost_its_folder_comes_back_with_another_key() {
+fn a_member_that_lost_its_folder_rejoins_with_a_new_key() {
     local(async {
         let mut system = System::new(2);
         let mut one = system.start(1).await;
@@ -250,7 +251,7 @@ fn a_member_that_lost_its_folder_comes_back_with_another_key() {
 }
 
 #[test]
-fn a_folder_is_for_one_node_and_says_whose_it_is() {
+fn a_folder_in_use_is_refused_with_its_owners_process_id() {
     local(async {
         let system = System::new(2);
         let (_two, _) = Process::start(&system);
@@ -286,39 +287,39 @@ fn members_that_contradict_each_other_or_the_node_are_refused() {
 }
 
 #[test]
-fn a_layer_above_that_does_not_listen_stops_the_node_and_nothing_is_lost() {
+fn unread_indications_block_the_node_and_none_is_lost() {
     local(async {
         let system = System::new(1);
         let mut one = system.start(1).await;
         one.boot().await;
         for _ in 0..3 {
-            one.node.request(Ask::Chatter(3_000)).await.unwrap();
+            one.node.request(Request::Chatter(3_000)).await.unwrap();
         }
         tokio::time::sleep(Duration::from_millis(100)).await;
         // The node has handled two requests and the third is queued. The request queue has its own bound.
         let mut waiting = 0;
-        while one.node.try_request(Ask::Chatter(0)).is_ok() {
+        while one.node.try_request(Request::Chatter(0)).is_ok() {
             waiting += 1;
         }
         assert!((1..=rumormill_net::node::MAX_REQUESTS).contains(&waiting), "{waiting}");
-        assert!(matches!(one.node.try_request(Ask::Neighbors), Err(RequestError::Full(Ask::Neighbors))));
+        assert!(matches!(one.node.try_request(Request::Neighbors), Err(RequestError::Full(Request::Neighbors))));
         for number in (0..3).flat_map(|_| 0..3_000) {
-            assert_eq!(one.said.recv().await, Some(Said::Chatter(number)));
+            assert_eq!(one.indications.recv().await, Some(Indication::Chatter(number)));
         }
     });
 }
 
 #[test]
-fn a_node_stops_though_messages_wait_for_it_and_frees_its_port() {
+fn a_node_with_a_full_inbox_stops_and_frees_its_port() {
     local(async {
         let system = System::new(2);
         let one = system.start(1).await;
         let mut two = system.start(2).await;
         assert!(two.link(system.id(1), Link::Up).await);
         // Node 1's indication queue is full, so it takes no messages and its inbox fills.
-        one.node.request(Ask::Chatter(10_000)).await.unwrap();
+        one.node.request(Request::Chatter(10_000)).await.unwrap();
         for number in 0..4_000 {
-            two.node.request(Ask::Ping(system.id(1), number)).await.unwrap();
+            two.node.request(Request::Ping(system.id(1), number)).await.unwrap();
         }
         tokio::time::sleep(Duration::from_millis(200)).await;
         one.node.stop().await.unwrap();
@@ -328,45 +329,45 @@ fn a_node_stops_though_messages_wait_for_it_and_frees_its_port() {
 }
 
 #[test]
-fn a_node_stops_when_asked_when_nobody_holds_it_and_when_it_panics() {
+fn a_node_stops_on_request_on_drop_and_on_panic() {
     local(async {
         let system = System::new(1);
         let one = system.start(1).await;
         one.node.stop().await.unwrap();
-        assert!(one.node.request(Ask::Neighbors).await.is_err());
-        assert!(matches!(one.node.try_request(Ask::Neighbors), Err(RequestError::Stopped(_))));
+        assert!(one.node.request(Request::Neighbors).await.is_err());
+        assert!(matches!(one.node.try_request(Request::Neighbors), Err(RequestError::Stopped(_))));
         assert!(one.node.admit(system.member(1).clone()).await.is_err());
 
-        let Side { node, mut said } = system.start(1).await;
+        let TestNode { node, mut indications } = system.start(1).await;
         drop(node);
-        while said.recv().await.is_some() {}
+        while indications.recv().await.is_some() {}
 
         let one = loop {
             // The previous node may still be releasing its folder.
             match Node::<Ping>::start(system.settings(1), ()).await {
-                Ok((node, said)) => break Side { node, said },
+                Ok((node, indications)) => break TestNode { node, indications },
                 Err(error) => assert!(matches!(error, NodeError::InUse { .. }), "{error}"),
             }
             tokio::time::sleep(Duration::from_millis(10)).await;
         };
-        one.node.request(Ask::Panic).await.unwrap();
+        one.node.request(Request::Panic).await.unwrap();
         let error = one.node.ended().await.unwrap_err();
         assert_eq!(error.to_string(), "the protocol panicked: as asked");
     });
 }
 
 #[test]
-fn a_node_on_its_own_thread_is_used_from_others() {
+fn a_node_on_its_own_thread_can_be_used_from_other_threads() {
     let system = System::new(2);
     let runtime = tokio::runtime::Builder::new_multi_thread().worker_threads(2).enable_all().build().unwrap();
     runtime.block_on(async {
-        let (node, said) = Node::<Ping>::start_on_thread(system.settings(1), ()).await.unwrap();
-        let mut one = Side { node, said };
+        let (node, indications) = Node::<Ping>::start_on_thread(system.settings(1), ()).await.unwrap();
+        let mut one = TestNode { node, indications };
         let (other, _said) = Node::<Ping>::start_on_thread(system.settings(2), ()).await.unwrap();
         let (to, asker) = (system.id(2), one.node.clone());
-        tokio::spawn(async move { asker.request(Ask::Ping(to, 7)).await }).await.unwrap().unwrap();
-        let pong = Said::Pong { from: to, number: 7, answered: 1 };
-        assert!(one.hear(|said| (said == pong).then_some(())).await.is_some());
+        tokio::spawn(async move { asker.request(Request::Ping(to, 7)).await }).await.unwrap().unwrap();
+        let pong = Indication::Pong { from: to, number: 7, answered: 1 };
+        assert!(one.wait_for(|indications| (indications == pong).then_some(())).await.is_some());
         other.stop().await.unwrap();
         one.node.stop().await.unwrap();
         let refused =

@@ -16,7 +16,10 @@ pub struct Ping {
 pub enum Message {
     Ping(u64),
     /// The reply, sent once the ping's count is durable.
-    Pong { number: u64, answered: u64 },
+    Pong {
+        number: u64,
+        answered: u64,
+    },
 }
 
 impl Wire for Message {
@@ -30,7 +33,7 @@ impl Wire for Message {
 
 /// A request from the application.
 #[derive(Debug)]
-pub enum Ask {
+pub enum Request {
     /// Pings this node.
     Ping(PeerId, u64),
     /// Emits this many indications at once.
@@ -43,11 +46,19 @@ pub enum Ask {
 
 /// An indication to the application.
 #[derive(Clone, Debug, PartialEq, Eq)]
-pub enum Said {
+pub enum Indication {
     /// The node has booted, with the count of answered pings that it found on its disk.
-    Booted { number: u32, answered: u64, at: Instant },
+    Booted {
+        number: u32,
+        answered: u64,
+        at: Instant,
+    },
     /// A pong arrived from a node that has answered `answered` pings in total.
-    Pong { from: PeerId, number: u64, answered: u64 },
+    Pong {
+        from: PeerId,
+        number: u64,
+        answered: u64,
+    },
     Link(PeerId, Link),
     /// One indication of a burst.
     Chatter(u64),
@@ -68,13 +79,13 @@ impl Protocol for Ping {
     type Config = ();
     type Message = Message;
     type Timer = ();
-    type Request = Ask;
-    type Indication = Said;
+    type Request = Request;
+    type Indication = Indication;
 
     fn on_start(&mut self, cx: &mut Context<'_, Self>) {
         let stored = cx.stored(ANSWERED).and_then(|bytes| Some(u64::from_be_bytes(bytes.try_into().ok()?)));
         self.answered = stored.unwrap_or(0);
-        cx.indicate(Said::Booted { number: self.number, answered: self.answered, at: cx.now });
+        cx.indicate(Indication::Booted { number: self.number, answered: self.answered, at: cx.now });
     }
 
     fn on_message(&mut self, cx: &mut Context<'_, Self>, from: PeerId, message: Message) {
@@ -84,20 +95,20 @@ impl Protocol for Ping {
                 cx.persist(ANSWERED, &self.answered.to_be_bytes());
                 cx.send(from, Message::Pong { number, answered: self.answered });
             }
-            Message::Pong { number, answered } => cx.indicate(Said::Pong { from, number, answered }),
+            Message::Pong { number, answered } => cx.indicate(Indication::Pong { from, number, answered }),
         }
     }
 
-    fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Ask) {
+    fn on_request(&mut self, cx: &mut Context<'_, Self>, request: Request) {
         match request {
-            Ask::Ping(to, number) => cx.send(to, Message::Ping(number)),
-            Ask::Chatter(count) => (0..count).for_each(|number| cx.indicate(Said::Chatter(number))),
-            Ask::Neighbors => cx.indicate(Said::Neighbors(cx.neighbors.to_vec())),
-            Ask::Panic => panic!("as asked"),
+            Request::Ping(to, number) => cx.send(to, Message::Ping(number)),
+            Request::Chatter(count) => (0..count).for_each(|number| cx.indicate(Indication::Chatter(number))),
+            Request::Neighbors => cx.indicate(Indication::Neighbors(cx.neighbors.to_vec())),
+            Request::Panic => panic!("as asked"),
         }
     }
 
     fn on_link(&mut self, cx: &mut Context<'_, Self>, peer: PeerId, link: Link) {
-        cx.indicate(Said::Link(peer, link));
+        cx.indicate(Indication::Link(peer, link));
     }
 }

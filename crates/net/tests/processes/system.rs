@@ -11,15 +11,15 @@ use tempfile::TempDir;
 use tokio::task::LocalSet;
 use tokio::time::timeout;
 
-use crate::ping::{Ask, Ping, Said};
+use crate::ping::{Indication, Ping, Request};
 
 /// The environment variable that passes a child process its folder.
 pub const FOLDER: &str = "RUMORMILL_TEST_NODE";
 
 /// A node's handle and its indications.
-pub struct Side {
+pub struct TestNode {
     pub node: NodeHandle<Ping>,
-    pub said: Indications<Ping>,
+    pub indications: Indications<Ping>,
 }
 
 /// A system of nodes, each with a folder and a port.
@@ -54,22 +54,22 @@ impl System {
         settings
     }
 
-    pub async fn start(&self, number: u32) -> Side {
-        Side::start(self.settings(number)).await
+    pub async fn start(&self, number: u32) -> TestNode {
+        TestNode::start(self.settings(number)).await
     }
 }
 
-impl Side {
+impl TestNode {
     pub async fn start(settings: NodeSettings) -> Self {
-        let (node, said) = Node::start(settings, ()).await.unwrap();
-        Self { node, said }
+        let (node, indications) = Node::start(settings, ()).await.unwrap();
+        Self { node, indications }
     }
 
     /// Waits for the next indication that `choose` maps to `Some`.
-    pub async fn hear<T>(&mut self, mut choose: impl FnMut(Said) -> Option<T>) -> Option<T> {
+    pub async fn wait_for<T>(&mut self, mut choose: impl FnMut(Indication) -> Option<T>) -> Option<T> {
         let search = async {
             loop {
-                if let Some(found) = choose(self.said.recv().await?) {
+                if let Some(found) = choose(self.indications.recv().await?) {
                     return Some(found);
                 }
             }
@@ -78,21 +78,21 @@ impl Side {
     }
 
     pub async fn boot(&mut self) -> (u64, rumormill_core::Instant) {
-        let booted = |said| match said {
-            Said::Booted { answered, at, .. } => Some((answered, at)),
+        let booted = |indications| match indications {
+            Indication::Booted { answered, at, .. } => Some((answered, at)),
             _ => None,
         };
-        self.hear(booted).await.unwrap()
+        self.wait_for(booted).await.unwrap()
     }
 
     /// Pings a node, and returns the number of pings that it has answered.
     pub async fn ping(&mut self, to: PeerId, wanted: u64) -> Option<u64> {
-        self.node.request(Ask::Ping(to, wanted)).await.unwrap();
-        let pong = |said| match said {
-            Said::Pong { from, number, answered } if (from, number) == (to, wanted) => Some(answered),
+        self.node.request(Request::Ping(to, wanted)).await.unwrap();
+        let pong = |indications| match indications {
+            Indication::Pong { from, number, answered } if (from, number) == (to, wanted) => Some(answered),
             _ => None,
         };
-        self.hear(pong).await
+        self.wait_for(pong).await
     }
 
     /// Pings until a pong arrives, because messages on a dead connection are lost. `first` must exceed all earlier ping
@@ -101,10 +101,10 @@ impl Side {
     /// It gives up after 100 pings, before the 15 s idle timeout would replace a dead connection anyway.
     pub async fn reach(&mut self, to: PeerId, first: u64) -> u64 {
         for number in first..first + 100 {
-            self.node.request(Ask::Ping(to, number)).await.unwrap();
-            let pong = self.hear(|said| match said {
+            self.node.request(Request::Ping(to, number)).await.unwrap();
+            let pong = self.wait_for(|indications| match indications {
                 // A pong to any of these pings counts.
-                Said::Pong { from, number, answered } if from == to && number >= first => Some(answered),
+                Indication::Pong { from, number, answered } if from == to && number >= first => Some(answered),
                 _ => None,
             });
             if let Ok(Some(answered)) = timeout(Duration::from_millis(100), pong).await {
@@ -115,7 +115,7 @@ impl Side {
     }
 
     pub async fn link(&mut self, peer: PeerId, wanted: Link) -> bool {
-        self.hear(|said| (said == Said::Link(peer, wanted)).then_some(())).await.is_some()
+        self.wait_for(|indications| (indications == Indication::Link(peer, wanted)).then_some(())).await.is_some()
     }
 }
 

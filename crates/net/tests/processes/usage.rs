@@ -29,12 +29,12 @@ async fn processes_are_measured_once_a_second_until_they_end() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn the_first_bytes_of_what_is_sent_are_kept() {
+async fn the_first_bytes_of_each_sent_message_are_recorded() {
     let (_, trace) = run(flood(3, 5, |_| {})).await;
     let sent = of(&trace, Kind::Sent);
     assert!(!sent.is_empty());
     for event in sent {
         assert_eq!(event.body.len() as u64, event.bytes.min(BODY_BYTES_MAX as u64), "{event:?}");
     }
-    assert!(of(&trace, Kind::Delivered).iter().all(|event| event.body.is_empty()), "once is enough");
+    assert!(of(&trace, Kind::Delivered).iter().all(|event| event.body.is_empty()), "only sends record the body");
 }

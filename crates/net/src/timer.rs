@@ -11,11 +11,11 @@ use crate::clock::RunClock;
 /// A tokio timer that stays armed when a wait is cancelled and then repeated with the same deadline. Rearming it for
 /// every message would take longer than handling most messages.
 #[derive(Debug, Default)]
-pub(crate) struct Sleeper {
+pub(crate) struct ReusableSleep {
     sleep: Option<(Instant, Pin<Box<Sleep>>)>,
 }
 
-impl Sleeper {
+impl ReusableSleep {
     /// Waits until at least `at`, which must be in the future.
     pub async fn until(&mut self, clock: RunClock, at: Instant) {
         let (set_for, sleep) = self.sleep.get_or_insert_with(|| (at, Box::pin(sleep_until(clock.deadline(at)))));
@@ -30,21 +30,21 @@ impl Sleeper {
 
 /// A precise timer with one deadline at a time.
 #[derive(Debug, Default)]
-pub(crate) struct Alarm {
+pub(crate) struct PreciseTimer {
     #[cfg(target_os = "linux")]
     timer: Option<linux::Timer>,
 }
 
-impl Alarm {
+impl PreciseTimer {
     /// Waits until `at`, which must be in the future.
-    pub async fn ring(&mut self, clock: RunClock, at: Instant) {
+    pub async fn wait_until(&mut self, clock: RunClock, at: Instant) {
         #[cfg(target_os = "linux")]
         {
             if self.timer.is_none() {
                 self.timer = linux::Timer::new().ok();
             }
             if let Some(timer) = &mut self.timer
-                && timer.ring(clock.monotonic_ns(at)).await.is_ok()
+                && timer.wait_until(clock.monotonic_ns(at)).await.is_ok()
             {
                 return;
             }
@@ -82,7 +82,7 @@ mod linux {
             Ok(Self { fd: AsyncFd::new(fd)?, set_for: 0 })
         }
 
-        pub async fn ring(&mut self, at_ns: u64) -> io::Result<()> {
+        pub async fn wait_until(&mut self, at_ns: u64) -> io::Result<()> {
             // Waits are often cancelled and repeated with the same deadline, which needs no system call.
             if self.set_for != at_ns {
                 let at = Timespec { tv_sec: (at_ns / 1_000_000_000) as i64, tv_nsec: (at_ns % 1_000_000_000) as _ };
@@ -112,9 +112,9 @@ mod tests {
     use super::*;
 
     #[tokio::test]
-    async fn a_sleeper_wakes_for_the_last_moment_it_was_told() {
+    async fn a_reused_sleep_follows_its_latest_deadline() {
         let clock = RunClock::new(crate::clock::monotonic_ns());
-        let mut sleeper = Sleeper::default();
+        let mut sleeper = ReusableSleep::default();
         let later = |ms| clock.now() + Duration::from_millis(ms);
         let long = later(60_000);
         for _ in 0..3 {
@@ -128,15 +128,15 @@ mod tests {
     }
 
     #[tokio::test]
-    async fn it_rings_at_the_last_moment_it_was_set_for_and_never_early() {
+    async fn a_precise_timer_follows_its_latest_deadline_and_never_fires_early() {
         let clock = RunClock::new(crate::clock::monotonic_ns());
-        let mut alarm = Alarm::default();
+        let mut timer = PreciseTimer::default();
         let later = |ms| clock.now() + Duration::from_millis(ms);
         // The first wait is cancelled, and the following ones have earlier deadlines.
-        assert!(tokio::time::timeout(Duration::from_millis(5), alarm.ring(clock, later(60_000))).await.is_err());
+        assert!(tokio::time::timeout(Duration::from_millis(5), timer.wait_until(clock, later(60_000))).await.is_err());
         for ms in [3, 1, 2] {
             let at = later(ms);
-            alarm.ring(clock, at).await;
+            timer.wait_until(clock, at).await;
             assert!(clock.now() >= at);
         }
     }

@@ -7,28 +7,28 @@ use rumormill_net::{Loopback, Node, NodeSettings};
 use rumormill_test_kit::reserve_address;
 use tokio::time::timeout;
 
-use crate::ping::{Ask, Ping, Said};
-use crate::system::{Side, System, local};
+use crate::ping::{Indication, Ping, Request};
+use crate::system::{System, TestNode, local};
 
-async fn beside(loopback: &Loopback<Ping>, settings: NodeSettings) -> Side {
-    let (node, said) = Node::start_beside(loopback, settings, ()).await.unwrap();
-    Side { node, said }
+async fn start_in(loopback: &Loopback<Ping>, settings: NodeSettings) -> TestNode {
+    let (node, indications) = Node::start_beside(loopback, settings, ()).await.unwrap();
+    TestNode { node, indications }
 }
 
 #[test]
-fn nodes_of_one_thread_need_no_link_and_no_answer_outruns_its_write() {
+fn nodes_on_one_thread_bypass_links_and_reply_only_after_durable_writes() {
     local(async {
         let (system, loopback) = (System::new(2), Loopback::default());
-        let mut one = beside(&loopback, system.settings(1)).await;
-        let _two = beside(&loopback, system.settings(2)).await;
+        let mut one = start_in(&loopback, system.settings(1)).await;
+        let _two = start_in(&loopback, system.settings(2)).await;
         for number in 1..=5 {
             assert_eq!(one.ping(system.id(2), number).await, Some(number));
             // A copy of the folder is what a crash at this moment would leave.
             let copy = system.folder.path().join(format!("copy-{number}"));
             let copied = Command::new("cp").arg("-r").arg(system.folder.path().join("2")).arg(&copy).status();
             assert!(copied.unwrap().success());
-            let mut left = Side::start(NodeSettings::new("ping", copy, 2, reserve_address())).await;
-            assert_eq!(left.boot().await.0, number, "an answer outran its write");
+            let mut left = TestNode::start(NodeSettings::new("ping", copy, 2, reserve_address())).await;
+            assert_eq!(left.boot().await.0, number, "a reply was sent before its write was durable");
         }
         let status = one.node.status().await.unwrap();
         assert_eq!((status.sent, status.sent_bytes, status.delivered, status.dropped), (5, 0, 5, 0));
@@ -36,27 +36,27 @@ fn nodes_of_one_thread_need_no_link_and_no_answer_outruns_its_write() {
 }
 
 #[test]
-fn beside_each_other_too_only_members_talk() {
+fn in_memory_delivery_is_restricted_to_members() {
     local(async {
         let (system, loopback) = (System::new(2), Loopback::default());
-        let mut one = beside(&loopback, system.settings(1)).await;
-        let mut two = beside(&loopback, system.settings(2)).await;
+        let mut one = start_in(&loopback, system.settings(1)).await;
+        let mut two = start_in(&loopback, system.settings(2)).await;
         assert!(two.ping(system.id(1), 1).await.is_some());
         assert_eq!(one.node.expel(system.member(2).key).await, Ok(true));
         for (side, to) in [(&mut one, 2), (&mut two, 1)] {
-            side.node.request(Ask::Ping(system.id(to), 2)).await.unwrap();
-            let pong = side.hear(|said| matches!(said, Said::Pong { .. }).then_some(()));
-            assert!(timeout(Duration::from_millis(100), pong).await.is_err(), "{to} was heard");
+            side.node.request(Request::Ping(system.id(to), 2)).await.unwrap();
+            let pong = side.wait_for(|indications| matches!(indications, Indication::Pong { .. }).then_some(()));
+            assert!(timeout(Duration::from_millis(100), pong).await.is_err(), "{to} replied");
         }
     });
 }
 
 #[test]
-fn who_is_no_longer_beside_a_node_is_found_by_its_link() {
+fn a_node_that_leaves_the_loopback_is_reached_over_its_link() {
     local(async {
         let (system, loopback) = (System::new(2), Loopback::default());
-        let mut one = beside(&loopback, system.settings(1)).await;
-        let two = beside(&loopback, system.settings(2)).await;
+        let mut one = start_in(&loopback, system.settings(1)).await;
+        let two = start_in(&loopback, system.settings(2)).await;
         assert_eq!(one.ping(system.id(2), 1).await, Some(1));
         two.node.stop().await.unwrap();
         let _two = system.start(2).await;

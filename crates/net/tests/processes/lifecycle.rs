@@ -32,7 +32,7 @@ async fn ten_processes_flood_a_hundred_messages() {
     let sent: BTreeSet<EventId> = of(&trace, Kind::Sent).iter().map(|event| event.id).collect();
     let delivered = of(&trace, Kind::Delivered);
     assert!(delivered.len() >= 900, "{} deliveries", delivered.len());
-    assert!(delivered.iter().all(|event| sent.contains(&event.cause.unwrap())), "a delivery without its sending");
+    assert!(delivered.iter().all(|event| sent.contains(&event.cause.unwrap())), "a delivery without its send");
     assert_eq!(report.messages.sent as usize, sent.len());
 }
 
@@ -45,7 +45,7 @@ async fn peers_share_processes() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_run_stops_when_told_or_when_its_time_is_up() {
+async fn a_run_stops_on_request_or_at_its_time_limit() {
     let endless = |launch: &mut rumormill_net::LaunchConfig| launch.until_time_limit = true;
     let supervisor = Supervisor::start(flood(3, 1, endless)).await.unwrap();
     supervisor.stop().await;
@@ -61,7 +61,7 @@ async fn a_run_stops_when_told_or_when_its_time_is_up() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_supervisor_that_is_dropped_leaves_nobody() {
+async fn dropping_the_supervisor_ends_all_processes() {
     let supervisor = Supervisor::start(flood(3, 1, |launch| launch.until_time_limit = true)).await.unwrap();
     let pids = supervisor.pids();
     assert_eq!(pids.len(), 3);
@@ -70,7 +70,7 @@ async fn a_supervisor_that_is_dropped_leaves_nobody() {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn a_supervisor_that_is_killed_leaves_nobody_not_even_stopped_ones() {
+async fn killing_the_supervisor_ends_all_processes_including_stopped_ones() {
     let mut supervisor = Command::new(std::env::current_exe().unwrap())
         .args(["supervisor_process", "--exact", "--ignored", "--nocapture"])
         .env("RUMORMILL_TEST_SUPERVISOR", "1")
@@ -78,8 +78,9 @@ async fn a_supervisor_that_is_killed_leaves_nobody_not_even_stopped_ones() {
         .spawn()
         .unwrap();
     let lines = BufReader::new(supervisor.stdout.take().unwrap()).lines();
-    let said = lines.map_while(Result::ok).find_map(|line| line.split_once("pids ").map(|(_, pids)| pids.to_string()));
-    let pids: Vec<u32> = said.unwrap().split(' ').map(|pid| pid.parse().unwrap()).collect();
+    let indications =
+        lines.map_while(Result::ok).find_map(|line| line.split_once("pids ").map(|(_, pids)| pids.to_string()));
+    let pids: Vec<u32> = indications.unwrap().split(' ').map(|pid| pid.parse().unwrap()).collect();
     assert_eq!(pids.len(), 4);
     assert!(pids.iter().all(|&pid| alive(pid)));
     let stopped = rustix::process::Pid::from_raw(pids[0] as i32).unwrap();
@@ -99,7 +100,7 @@ async fn all_exit(pids: &[u32]) {
 }
 
 #[tokio::test(flavor = "multi_thread", worker_threads = 2)]
-async fn what_prevents_a_start_is_said() {
+async fn startup_errors_name_their_cause() {
     let error = Supervisor::start(flood(2, 1, |launch| launch.binary = "/no/such/program".into())).await.unwrap_err();
     assert!(matches!(error, StartError::Spawn { .. }), "{error}");
 

@@ -10,7 +10,7 @@ pub(crate) const MAX_WAITING: usize = 1 << 18;
 
 /// A queue ordered by deadline. Items with the same deadline are FIFO.
 #[derive(Debug)]
-pub(crate) struct Waiting<T> {
+pub(crate) struct DeadlineQueue<T> {
     heap: BinaryHeap<Reverse<Entry<T>>>,
     next: u64,
 }
@@ -18,22 +18,22 @@ pub(crate) struct Waiting<T> {
 #[derive(Debug)]
 struct Entry<T> {
     at: (Instant, u64),
-    thing: T,
+    item: T,
 }
 
-impl<T> Default for Waiting<T> {
+impl<T> Default for DeadlineQueue<T> {
     fn default() -> Self {
         Self { heap: BinaryHeap::new(), next: 0 }
     }
 }
 
-impl<T> Waiting<T> {
-    /// Schedules `thing` for `at`, or returns it if the queue is full.
-    pub fn push(&mut self, at: Instant, thing: T) -> Option<T> {
+impl<T> DeadlineQueue<T> {
+    /// Schedules `item` for `at`, or returns it if the queue is full.
+    pub fn push(&mut self, at: Instant, item: T) -> Option<T> {
         if self.heap.len() >= MAX_WAITING {
-            return Some(thing);
+            return Some(item);
         }
-        self.heap.push(Reverse(Entry { at: (at, self.next), thing }));
+        self.heap.push(Reverse(Entry { at: (at, self.next), item }));
         self.next += 1;
         None
     }
@@ -45,7 +45,7 @@ impl<T> Waiting<T> {
 
     /// Iterates over all items, in arbitrary order.
     pub fn iter(&self) -> impl Iterator<Item = &T> {
-        self.heap.iter().map(|Reverse(entry)| &entry.thing)
+        self.heap.iter().map(|Reverse(entry)| &entry.item)
     }
 
     /// Removes the first item if it is due at `now`.
@@ -53,7 +53,7 @@ impl<T> Waiting<T> {
         if self.next()? > now {
             return None;
         }
-        self.heap.pop().map(|Reverse(entry)| entry.thing)
+        self.heap.pop().map(|Reverse(entry)| entry.item)
     }
 }
 
@@ -82,10 +82,10 @@ mod tests {
     use super::*;
 
     #[test]
-    fn things_come_out_in_time_and_in_order() {
-        let mut waiting = Waiting::default();
-        for (at, thing) in [(20, 'c'), (10, 'a'), (20, 'd'), (10, 'b'), (30, 'e')] {
-            assert!(waiting.push(Instant::from_nanos(at), thing).is_none());
+    fn items_are_ordered_by_deadline_and_then_by_insertion() {
+        let mut waiting = DeadlineQueue::default();
+        for (at, item) in [(20, 'c'), (10, 'a'), (20, 'd'), (10, 'b'), (30, 'e')] {
+            assert!(waiting.push(Instant::from_nanos(at), item).is_none());
         }
         assert_eq!(waiting.due(Instant::from_nanos(9)), None);
         let due: String = std::iter::from_fn(|| waiting.due(Instant::from_nanos(20))).collect();
@@ -94,8 +94,8 @@ mod tests {
     }
 
     #[test]
-    fn the_bound_holds() {
-        let mut waiting = Waiting::default();
+    fn a_full_queue_rejects_items() {
+        let mut waiting = DeadlineQueue::default();
         for _ in 0..MAX_WAITING {
             assert!(waiting.push(Instant::ZERO, ()).is_none());
         }

@@ -105,14 +105,14 @@ mod tests {
     }
 
     #[test]
-    fn a_new_life_has_met_nothing_and_what_was_sent_stays_sent() {
+    fn a_new_incarnation_resets_progress_and_keeps_the_counters() {
         let mut tally = Tally::new(2);
         tally.update(status(0, true, 5, 10));
         assert!(tally.complete(1) && !tally.complete(2));
         tally.begin(1, 1);
         assert!(!tally.complete(1));
         tally.update(status(0, true, 5, 11));
-        assert!(!tally.complete(1), "a report of the life before");
+        assert!(!tally.complete(1), "a report of the previous incarnation");
         tally.update(status(1, true, 4, 3));
         assert!(!tally.complete(1), "done, but with a target not met");
         tally.update(status(1, true, 5, 4));

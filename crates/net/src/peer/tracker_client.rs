@@ -11,24 +11,24 @@ use crate::book::{AddressBook, Origin};
 use crate::link::Links;
 use crate::record::RecordVerifier;
 use crate::tls::server_name;
-use crate::tracker::{self, TalkError};
+use crate::tracker::{self, ConnectionFailure};
 
 /// The delay before the tracker is dialled again.
 const RETRY: Duration = Duration::from_millis(200);
 
 /// Registers with the tracker and returns after its first response. A background task keeps receiving records until the
 /// peer's links are closed.
-pub(super) async fn meet(
+pub(super) async fn register(
     links: &Links,
     tracker: TrackerAddress,
     record: PeerRecord,
     book: AddressBook,
     verifier: Rc<RecordVerifier>,
 ) {
-    let (met, mut has_met) = watch::channel(false);
+    let (registered, mut has_registered) = watch::channel(false);
     let links = links.clone();
     tokio::task::spawn_local(async move {
-        while let Err(error) = follow(&links, &tracker, &record, (&book, &verifier), &met).await {
+        while let Err(error) = follow(&links, &tracker, &record, (&book, &verifier), &registered).await {
             if links.are_closed() {
                 return;
             }
@@ -36,7 +36,7 @@ pub(super) async fn meet(
             tokio::time::sleep(RETRY).await;
         }
     });
-    let _ = has_met.wait_for(|met| *met).await;
+    let _ = has_registered.wait_for(|registered| *registered).await;
 }
 
 /// Registers, and receives records until the connection to the tracker is lost.
@@ -45,8 +45,8 @@ async fn follow(
     tracker: &TrackerAddress,
     record: &PeerRecord,
     (book, verifier): (&AddressBook, &RecordVerifier),
-    met: &watch::Sender<bool>,
-) -> Result<(), TalkError> {
+    registered: &watch::Sender<bool>,
+) -> Result<(), ConnectionFailure> {
     let (endpoint, transport) = links.endpoint();
     let name = server_name(&tracker.key);
     let connection = endpoint.connect_with(transport.client(tracker.address), tracker.address, &name)?.await?;
@@ -56,6 +56,6 @@ async fn follow(
         for record in tracker::read_records(&mut receiver, |bytes| verifier.decode(bytes)).await? {
             book.learn(record, Origin::Tracker);
         }
-        met.send_replace(true);
+        registered.send_replace(true);
     }
 }

@@ -25,24 +25,24 @@ pub(super) fn assign(launch: &LaunchConfig, share: RangeInclusive<u32>) -> Resul
     if peers == 0 {
         return Err(StartError::NoPeers);
     }
-    let mut lone = lone(&launch.plan, launch.seed, peers);
-    lone.retain(|peer| share.contains(peer));
-    if lone.len() > MAX_LONE {
-        lone.clear();
+    let mut dedicated = dedicated(&launch.plan, launch.seed, peers);
+    dedicated.retain(|peer| share.contains(peer));
+    if dedicated.len() > MAX_LONE {
+        dedicated.clear();
     }
-    let sharing = share.size_hint().0 - lone.len();
-    let processes = lone.len() + sharing.div_ceil(each as usize);
+    let sharing = share.size_hint().0 - dedicated.len();
+    let processes = dedicated.len() + sharing.div_ceil(each as usize);
     if processes > MAX_PROCESSES {
         return Err(StartError::TooMany { peers, peers_per_process: each, processes });
     }
-    let others: Vec<u32> = share.filter(|peer| !lone.contains(peer)).collect();
+    let others: Vec<u32> = share.filter(|peer| !dedicated.contains(peer)).collect();
     let shared = others.chunks(each as usize).map(<[u32]>::to_vec);
-    Ok(shared.chain(lone.iter().map(|&peer| vec![peer])).collect())
+    Ok(shared.chain(dedicated.iter().map(|&peer| vec![peer])).collect())
 }
 
 /// Returns the peers that the plan crashes, restarts, pauses, starts late or churns.
-fn lone(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
-    let mut lone = BTreeSet::new();
+fn dedicated(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
+    let mut dedicated = BTreeSet::new();
     for timed in &plan.faults {
         if let Fault::Crash { peers: some }
         | Fault::Restart { peers: some, .. }
@@ -50,17 +50,17 @@ fn lone(plan: &Plan, seed: u64, peers: u32) -> BTreeSet<u32> {
         | Fault::Resume { peers: some }
         | Fault::Join { peers: some } = &timed.fault
         {
-            lone.extend(some.resolve(seed, peers));
+            dedicated.extend(some.resolve(seed, peers));
         }
     }
     match &plan.churn {
-        Some(Churn::Exponential { peers: some, .. }) => lone.extend(some.resolve(seed, peers)),
+        Some(Churn::Exponential { peers: some, .. }) => dedicated.extend(some.resolve(seed, peers)),
         Some(Churn::Schedule { absences, .. }) => {
-            lone.extend(absences.iter().map(|&(peer, ..)| peer).filter(|peer| (1..=peers).contains(peer)));
+            dedicated.extend(absences.iter().map(|&(peer, ..)| peer).filter(|peer| (1..=peers).contains(peer)));
         }
         _ => {}
     }
-    lone
+    dedicated
 }
 
 #[cfg(test)]
@@ -95,7 +95,7 @@ mod tests {
     }
 
     #[test]
-    fn when_all_of_many_crash_they_still_share() {
+    fn crashing_peers_share_processes_if_there_are_too_many() {
         let seats = assign(&LaunchConfig { plan: crash(Peers::All), ..launch(200, 20) }).unwrap();
         assert_eq!(seats.len(), 10);
         let seats = assign(&LaunchConfig { plan: crash(Peers::All), ..launch(20, 20) }).unwrap();
@@ -103,7 +103,7 @@ mod tests {
     }
 
     #[test]
-    fn impossible_numbers_are_refused() {
+    fn zero_peers_and_too_many_processes_are_rejected() {
         assert!(matches!(assign(&launch(0, 1)), Err(StartError::NoPeers)));
         let error = assign(&launch(1_000_000, 10)).unwrap_err();
         assert!(matches!(error, StartError::TooMany { processes: 100_000, .. }), "{error}");
