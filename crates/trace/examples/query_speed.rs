@@ -14,13 +14,13 @@ fn main() {
     let run = timed("open", || Run::at(&folder).unwrap());
     println!("{} events of {} peers", run.len(), run.file().peers);
     let whole = timed("spacetime, the whole run", || run.spacetime(&SpacetimeQuery::default()));
-    tell(&whole);
+    print_summary(&whole);
     let middle = whole.to.as_nanos() / 2;
     for events in [1_000_000, 100_000, 10_000, 1_000] {
         let half = (u128::from(whole.to.as_nanos()) * events / u128::from(2 * run.len())) as u64;
         let (from, to) = (Some(Instant::from_nanos(middle - half)), Some(Instant::from_nanos(middle + half)));
         let span = SpacetimeQuery { from, to, ..SpacetimeQuery::default() };
-        tell(&timed(&format!("spacetime, about {events} events"), || run.spacetime(&span)));
+        print_summary(&timed(&format!("spacetime, about {events} events"), || run.spacetime(&span)));
     }
     let id = some_event(&run, middle);
     timed("find one event", || run.find(&[id]));
@@ -44,7 +44,7 @@ fn timed<T>(what: &str, work: impl FnOnce() -> T) -> T {
     done
 }
 
-fn tell(answer: &Spacetime) {
+fn print_summary(answer: &Spacetime) {
     let shown = match &answer.picture {
         Picture::Detail { events, messages } => format!("{} events, {} messages", events.len(), messages.len()),
         Picture::Density(density) => format!("{} of {} messages", density.messages.len(), density.messages_of),

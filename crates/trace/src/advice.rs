@@ -3,7 +3,7 @@
 use std::io::{Error, ErrorKind};
 
 /// Returns the remedy to suggest for an I/O error.
-pub(crate) fn next_step(error: &Error) -> &'static str {
+pub(crate) fn remedy(error: &Error) -> &'static str {
     match error.kind() {
         ErrorKind::StorageFull | ErrorKind::QuotaExceeded | ErrorKind::FileTooLarge => {
             "free some space, record elsewhere with --record DIR, or do not record with --no-record"

@@ -295,7 +295,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn an_event_comes_back_and_long_text_is_cut_at_a_character() {
+    fn an_event_round_trips_and_long_text_is_truncated_at_a_character_boundary() {
         let mut event = Event::new(EventId::new(3, 7), Instant::from_nanos(5), PeerId(3), Kind::Note);
         event.name = Cow::Borrowed("greeting");
         (event.text, event.body) = ("é".repeat(TEXT_MAX), vec![7; BODY_BYTES_MAX + 1]);
@@ -310,7 +310,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lost_message_knows_its_direction_wherever_it_was_lost() {
+    fn a_drop_has_the_right_direction_at_either_end() {
         let mut event = Event::new(EventId::new(3, 7), Instant::ZERO, PeerId(3), Kind::Dropped);
         event.other = Some(PeerId(4));
         let mut direction = |cause| {

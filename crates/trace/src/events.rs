@@ -8,7 +8,7 @@ use rumormill_core::trace::Event;
 
 use crate::batch::{Batch, EventRef};
 use crate::run::Segment;
-use crate::segment::{Need, ReadError, SegmentReader};
+use crate::segment::{Projection, ReadError, SegmentReader};
 
 /// Maximum number of segments that are merged at once. Those of a live run overlap by a second; if more than this many
 /// overlap, events come in the order of their segments.
@@ -18,7 +18,7 @@ const OPEN_MAX: usize = 16;
 /// reading continues with the others.
 pub struct Events {
     segments: Arc<[Segment]>,
-    need: Need,
+    projection: Projection,
     /// Earlier events are skipped.
     since: Instant,
     /// The first segment that has not been opened yet.
@@ -51,21 +51,21 @@ impl EventPosition {
 
 impl Events {
     pub(crate) fn new(segments: Arc<[Segment]>) -> Self {
-        Self::since(segments, Need::ALL, Instant::ZERO)
+        Self::since(segments, Projection::ALL, Instant::ZERO)
     }
 
     /// Reads the events from `since` on, decoding only the needed columns.
-    pub(crate) fn since(segments: Arc<[Segment]>, need: Need, since: Instant) -> Self {
-        Self { segments, need, since, waiting: 0, open: Vec::new(), count: 0, error: None }
+    pub(crate) fn since(segments: Arc<[Segment]>, projection: Projection, since: Instant) -> Self {
+        Self { segments, projection, since, waiting: 0, open: Vec::new(), count: 0, error: None }
     }
 
     pub(crate) fn from_place(segments: Arc<[Segment]>, place: &EventPosition) -> Self {
         let (mut open, mut error) = (Vec::new(), None);
         for &(number, rows) in &place.open {
             let Some(segment) = segments.iter().find(|segment| segment.number == number) else { continue };
-            match Cursor::open(segment, rows, Need::ALL) {
+            match Cursor::open(segment, rows, Projection::ALL) {
                 Ok(cursor) => open.extend(cursor),
-                Err(_) if segment.is_gone() => {}
+                Err(_) if segment.is_evicted() => {}
                 Err(why) => error = Some(why),
             }
         }
@@ -117,7 +117,7 @@ impl Events {
         if let Some(error) = self.error.take() {
             return Some(Err(error));
         }
-        if let Some(spent) = self.open.iter().position(Cursor::is_spent) {
+        if let Some(spent) = self.open.iter().position(Cursor::is_exhausted) {
             let more = self.open[spent].refill();
             if !matches!(more, Ok(true)) {
                 self.open.remove(spent);
@@ -130,11 +130,11 @@ impl Events {
             let earliest = (0..self.open.len()).min_by_key(|&index| self.open[index].time());
             let is_due = |first| earliest.is_none_or(|index| Some(first) <= self.open[index].time());
             match self.segments.get(self.waiting) {
-                Some(segment) if self.open.len() < OPEN_MAX && is_due(segment.stamp.first) => {
+                Some(segment) if self.open.len() < OPEN_MAX && is_due(segment.info.first) => {
                     self.waiting += 1;
-                    match Cursor::open_at(segment, self.since, self.need) {
+                    match Cursor::open_at(segment, self.since, self.projection) {
                         Ok(cursor) => self.open.extend(cursor),
-                        Err(_) if segment.is_gone() => {}
+                        Err(_) if segment.is_evicted() => {}
                         Err(error) => return Some(Err(error)),
                     }
                 }
@@ -174,18 +174,18 @@ struct Cursor {
 
 impl Cursor {
     /// Opens a cursor at the segment's first event at or after `since`. Returns `None` if there is none.
-    fn open_at(segment: &Segment, since: Instant, need: Need) -> Result<Option<Self>, ReadError> {
-        if segment.stamp.last < since {
+    fn open_at(segment: &Segment, since: Instant, projection: Projection) -> Result<Option<Self>, ReadError> {
+        if segment.info.last < since {
             return Ok(None);
         }
-        let rows = if segment.stamp.first < since { rows_before(segment, since)? } else { 0 };
-        Self::open(segment, rows, need)
+        let rows = if segment.info.first < since { rows_before(segment, since)? } else { 0 };
+        Self::open(segment, rows, projection)
     }
 
     /// Opens a cursor after the segment's first `rows` events. Returns `None` if there are no more.
-    fn open(segment: &Segment, rows: u64, need: Need) -> Result<Option<Self>, ReadError> {
+    fn open(segment: &Segment, rows: u64, projection: Projection) -> Result<Option<Self>, ReadError> {
         let path: &Path = &segment.path;
-        let mut reader = SegmentReader::open(path, need)?;
+        let mut reader = SegmentReader::open(path, projection)?;
         reader.skip(rows).map_err(|why| ReadError { path: path.into(), why })?;
         let mut cursor =
             Self { number: segment.number, path: path.into(), reader, before: rows, batch: Batch::default(), next: 0 };
@@ -199,7 +199,7 @@ impl Cursor {
         Ok(!self.batch.is_empty())
     }
 
-    fn is_spent(&self) -> bool {
+    fn is_exhausted(&self) -> bool {
         self.next == self.batch.len()
     }
 
@@ -215,6 +215,6 @@ impl Cursor {
 
 /// Returns the number of events before `moment`. They form a prefix, because a segment is sorted by time.
 fn rows_before(segment: &Segment, moment: Instant) -> Result<u64, ReadError> {
-    let times = SegmentReader::open(&segment.path, Need::TIMES)?;
+    let times = SegmentReader::open(&segment.path, Projection::TIMES)?;
     times.rows_before(moment).map_err(|why| ReadError { path: segment.path.clone(), why })
 }

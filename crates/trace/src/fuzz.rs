@@ -3,13 +3,13 @@
 use bytes::Bytes;
 
 use crate::batch::Batch;
-use crate::segment::{Need, SegmentReader};
+use crate::segment::{Projection, SegmentReader};
 use crate::{PATTERN_BYTES_MAX, Pattern, RunFile};
 
 /// Parses `bytes` as a `run.json` and as a segment, which must terminate in bounded memory and never panic.
 pub fn fuzz_read(bytes: &[u8]) {
     let _ = RunFile::parse(bytes);
-    let Ok(mut reader) = SegmentReader::new(Bytes::copy_from_slice(bytes), Need::ALL) else { return };
+    let Ok(mut reader) = SegmentReader::new(Bytes::copy_from_slice(bytes), Projection::ALL) else { return };
     let mut batch = Batch::default();
     while let Ok(()) = reader.read(&mut batch) {
         if batch.is_empty() {

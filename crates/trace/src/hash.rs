@@ -60,11 +60,11 @@ mod tests {
     use std::collections::HashSet;
 
     #[test]
-    fn numbers_next_to_each_other_do_not_meet() {
+    fn consecutive_ids_rarely_collide() {
         let keyed = Keyed::default();
         let ids = (1..100_u64).flat_map(|peer| (0..100).map(move |count| peer << 40 | count));
         let hashes: HashSet<u64> = ids.map(|id| keyed.hash_one(id) >> 48 << 8 | keyed.hash_one(id) & 0xff).collect();
         assert!(hashes.len() > 9_800, "{}", hashes.len());
-        assert_ne!(Keyed::default().hash_one(1_u64), keyed.hash_one(1_u64), "another key each time");
+        assert_ne!(Keyed::default().hash_one(1_u64), keyed.hash_one(1_u64), "each map has its own key");
     }
 }

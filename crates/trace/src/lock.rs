@@ -60,7 +60,7 @@ mod tests {
     }
 
     #[test]
-    fn a_lock_file_left_behind_is_not_a_lock() {
+    fn a_stale_lock_file_is_not_held() {
         let folder = tempfile::tempdir().unwrap();
         std::fs::write(path(folder.path()), "").unwrap();
         assert!(!is_held(folder.path()));

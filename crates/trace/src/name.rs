@@ -46,7 +46,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_name_is_safe_anywhere_and_taken_ones_are_numbered() {
+    fn names_are_sanitized_and_duplicates_are_numbered() {
         let name = name("2026-11-20T03:31:07Z", "../my flood", 42);
         assert_eq!(name, "2026-11-20T03-31-07Z----my-flood-42");
         assert!(is_plain(&name) && is_plain("my run"));

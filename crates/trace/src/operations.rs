@@ -161,7 +161,7 @@ mod tests {
     }
 
     #[test]
-    fn completions_find_their_invocations() {
+    fn completions_are_paired_with_their_invocations() {
         let mut all = Operations::new(3);
         add(&mut all, 1, INVOKED, 1, "evicted");
         add(&mut all, 1, INVOKED, 7, "get a\t0.25");

@@ -9,10 +9,10 @@ use std::time::{Duration, Instant, SystemTime};
 use rumormill_core::chart::Chart;
 use rumormill_core::trace::{Event, Sink};
 
-use crate::advice::next_step;
+use crate::advice::remedy;
 use crate::batch::Batch;
 use crate::lock::Lock;
-use crate::report::{Counted, page};
+use crate::report::{Aggregates, page};
 use crate::retention::Retention;
 use crate::segment::{EVENTS_MAX, TEXT_BYTES_MAX, file_name, write_segment};
 use crate::{Build, Machine, Mode, Run, RunFile, State, name};
@@ -30,7 +30,7 @@ const SEGMENTS_MANY: u32 = 1000;
 #[non_exhaustive]
 pub enum RecordError {
     /// The run's folder cannot be created.
-    #[error("{}: cannot create the run's folder: {source}; {}", path.display(), next_step(source))]
+    #[error("{}: cannot create the run's folder: {source}; {}", path.display(), remedy(source))]
     Folder {
         /// The folder that contains the runs.
         path: PathBuf,
@@ -38,7 +38,7 @@ pub enum RecordError {
         source: Arc<io::Error>,
     },
     /// A file cannot be written.
-    #[error("{}: cannot write: {source}; {}", path.display(), next_step(source))]
+    #[error("{}: cannot write: {source}; {}", path.display(), remedy(source))]
     Write {
         /// The file.
         path: PathBuf,
@@ -97,10 +97,10 @@ impl Recorder {
 
     fn create_with(runs: &Path, file: RunFile, waits: bool) -> Result<Self, RecordError> {
         let started = name::rfc3339(SystemTime::now());
-        let wish = name::name(&started, &file.experiment, file.seed);
+        let preferred_name = name::name(&started, &file.experiment, file.seed);
         let failed = |source| RecordError::Folder { path: runs.into(), source: Arc::new(source) };
         std::fs::create_dir_all(runs).map_err(failed)?;
-        let (folder, name) = name::make_folder(runs, &wish).map_err(failed)?;
+        let (folder, name) = name::make_folder(runs, &preferred_name).map_err(failed)?;
         let file = RunFile {
             format: RunFile::FORMAT,
             name,
@@ -179,7 +179,7 @@ impl Recorder {
     /// When a file cannot be written, or an earlier write failed. Even then, `run.json` marks the run as ended if
     /// possible.
     pub fn finish(mut self, file: RunFile) -> Result<RunFile, RecordError> {
-        let Written { mut counted, forgotten } = self.close().unwrap_or_default();
+        let Written { mut aggregates, forgotten } = self.close().unwrap_or_default();
         let (dropped, error) = {
             let open = self.queue.lock();
             (open.dropped, open.error.clone())
@@ -192,7 +192,7 @@ impl Recorder {
             build: self.file.build.clone(),
             host: self.file.host.clone(),
             state: State::Ended,
-            trace_events: counted.tally.events().saturating_sub(forgotten),
+            trace_events: aggregates.tally.events().saturating_sub(forgotten),
             trace_dropped: file.trace_dropped + dropped,
             trace_bytes_max: self.file.trace_bytes_max,
             trace_forgotten: forgotten,
@@ -201,7 +201,7 @@ impl Recorder {
         };
         // The report is written first, so that a run marked as ended has one.
         let run = if file.violations.is_empty() { None } else { Run::at(&self.folder).ok() };
-        let report = page(&file, &mut counted, &[], run.as_ref());
+        let report = page(&file, &mut aggregates, &[], run.as_ref());
         let written = write_file(self.folder.join("report.html"), report.as_bytes());
         let written = written.and(write_run_file(&self.folder, &file));
         match error {
@@ -321,16 +321,16 @@ impl Open {
 /// The totals of the writer thread.
 #[derive(Default)]
 struct Written {
-    counted: Counted,
+    aggregates: Aggregates,
     /// The number of events that retention removed.
     forgotten: u64,
 }
 
 /// The writer thread: writes segments until the queue is closed, and aggregates their events.
 fn write_segments(queue: &EventQueue, folder: &Path, with_bodies: bool, mut limit: Option<Retention>) -> Written {
-    let _bell = PanicGuard { queue, folder };
+    let _guard = PanicGuard { queue, folder };
     let mut batch = Batch::default();
-    let (mut counted, mut number) = (Counted::default(), 0);
+    let (mut aggregates, mut number) = (Aggregates::default(), 0);
     while queue.take(&mut batch, if number < SEGMENTS_MANY { AGE_MAX } else { AGE_MAX_LONG }) {
         batch.sort();
         let path = folder.join(file_name(number));
@@ -339,7 +339,7 @@ fn write_segments(queue: &EventQueue, folder: &Path, with_bodies: bool, mut limi
             queue.fail(RecordError::Write { path, source: Arc::new(source) });
             break;
         }
-        counted.add_all(&batch);
+        aggregates.add_all(&batch);
         if let Some(Err(source)) = limit.as_mut().map(|limit| limit.add(number)) {
             queue.fail(RecordError::Write { path: folder.into(), source: Arc::new(source) });
             break;
@@ -347,7 +347,7 @@ fn write_segments(queue: &EventQueue, folder: &Path, with_bodies: bool, mut limi
         number += 1;
         batch.clear();
     }
-    Written { counted, forgotten: limit.map_or(0, |limit| limit.forgotten) }
+    Written { aggregates, forgotten: limit.map_or(0, |limit| limit.forgotten) }
 }
 
 /// Wakes the run if the writer thread panics, so that the run does not block forever.

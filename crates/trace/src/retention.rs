@@ -10,7 +10,7 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, Kind};
 
 use crate::batch::Batch;
-use crate::segment::{Need, SegmentReader, file_name, write_segment};
+use crate::segment::{Projection, SegmentReader, file_name, write_segment};
 
 /// Each eviction frees one part in this many of the limit. Evictions should be rare, because live readers must restart.
 const PARTS: u64 = 8;
@@ -42,7 +42,7 @@ impl Retention {
         let bytes = fs::metadata(self.path(number))?.len();
         self.segments.push_back((number, bytes));
         self.bytes += bytes;
-        if self.bytes <= self.bytes_max { Ok(()) } else { self.forget() }
+        if self.bytes <= self.bytes_max { Ok(()) } else { self.evict() }
     }
 
     fn path(&self, number: u32) -> PathBuf {
@@ -51,18 +51,18 @@ impl Retention {
 
     /// Evicts the oldest segments, overwriting the last of them with the retained state. This leaves no gap in the
     /// segment numbers, and a crash midway can duplicate events but not lose retained ones.
-    fn forget(&mut self) -> io::Result<()> {
-        let (mut going, mut holding) = (Vec::new(), RetainedState::default());
+    fn evict(&mut self) -> io::Result<()> {
+        let (mut evicted, mut retained) = (Vec::new(), RetainedState::default());
         while self.bytes > self.bytes_max - self.bytes_max / PARTS && self.segments.len() > 1 {
             let Some((number, bytes)) = self.segments.pop_front() else { break };
-            self.forgotten += holding.read(&self.path(number));
+            self.forgotten += retained.read(&self.path(number));
             self.bytes -= bytes;
-            going.push(number);
+            evicted.push(number);
         }
-        let Some(last) = going.pop() else { return Ok(()) };
-        let kept = holding.batch();
+        let Some(last) = evicted.pop() else { return Ok(()) };
+        let kept = retained.batch();
         if kept.is_empty() {
-            going.push(last);
+            evicted.push(last);
         } else {
             write_segment(&self.path(last), &kept, false)?;
             self.forgotten -= kept.len() as u64;
@@ -70,7 +70,7 @@ impl Retention {
             self.segments.push_front((last, bytes));
             self.bytes += bytes;
         }
-        going.into_iter().try_for_each(|number| fs::remove_file(self.path(number)))
+        evicted.into_iter().try_for_each(|number| fs::remove_file(self.path(number)))
     }
 }
 
@@ -92,7 +92,7 @@ impl RetainedState {
     /// Applies a segment's events and returns their number. Unreadable events are skipped, as a later reader would do.
     fn read(&mut self, path: &Path) -> u64 {
         let (mut batch, mut count) = (Batch::default(), 0);
-        let Ok(mut reader) = SegmentReader::open(path, Need::ALL) else { return 0 };
+        let Ok(mut reader) = SegmentReader::open(path, Projection::ALL) else { return 0 };
         while reader.read(&mut batch).is_ok() && !batch.is_empty() {
             count += batch.len() as u64;
             let matters = |kind| {
@@ -149,7 +149,7 @@ mod tests {
     }
 
     #[test]
-    fn the_oldest_go_first_and_what_still_holds_stays() {
+    fn the_oldest_segments_are_evicted_and_their_state_is_retained() {
         let folder = tempfile::tempdir().unwrap();
         let file = RunFile { trace_bytes_max: Some(40_000), ..RunFile::default() };
         fs::write(folder.path().join("run.json"), serde_json::to_vec(&file).unwrap()).unwrap();

@@ -12,7 +12,7 @@ use crate::disk::read_bounded;
 use crate::events::{EventPosition, Events};
 use crate::list::list;
 use crate::query::SegmentIndex;
-use crate::segment::{self, Need, ReadError, SegmentInfo};
+use crate::segment::{self, Projection, ReadError, SegmentInfo};
 use crate::{RunFile, State, lock, name};
 
 /// A recorded run, or one that is being recorded.
@@ -30,22 +30,22 @@ pub struct Run {
 pub(crate) struct Segment {
     pub(crate) number: u32,
     pub(crate) path: PathBuf,
-    pub(crate) stamp: SegmentInfo,
+    pub(crate) info: SegmentInfo,
     /// The ranges of its event ids, built at the first lookup.
     pub(crate) segment_index: OnceLock<Arc<SegmentIndex>>,
     /// Whether the recording has a size limit, so that the segment may be evicted while it is read.
-    may_go: bool,
+    may_be_evicted: bool,
 }
 
 impl Segment {
     /// Returns the sort key.
     pub(crate) fn key(&self) -> (Instant, u32) {
-        (self.stamp.first, self.number)
+        (self.info.first, self.number)
     }
 
     /// Whether retention has evicted the segment.
-    pub(crate) fn is_gone(&self) -> bool {
-        self.may_go && !self.path.exists()
+    pub(crate) fn is_evicted(&self) -> bool {
+        self.may_be_evicted && !self.path.exists()
     }
 }
 
@@ -144,8 +144,8 @@ impl Run {
     fn find_segments(&mut self) -> Option<Instant> {
         let paths = segment_paths(&self.folder);
         // After an eviction the first segment has been rewritten with the retained state, so it is read again.
-        let may_go = self.file.trace_bytes_max.is_some();
-        let first = paths.first().filter(|_| may_go).map_or(0, |(number, _)| *number);
+        let may_be_evicted = self.file.trace_bytes_max.is_some();
+        let first = paths.first().filter(|_| may_be_evicted).map_or(0, |(number, _)| *number);
         if self.segments.iter().any(|segment| segment.number < first) {
             self.segments = self.segments.iter().filter(|segment| segment.number > first).cloned().collect();
         }
@@ -154,12 +154,12 @@ impl Run {
         let mut new = Vec::new();
         for (number, path) in paths.into_iter().filter(|(number, _)| !known.contains(number)) {
             match SegmentInfo::read(&path) {
-                Ok(stamp) => new.push(Segment { number, path, stamp, segment_index: OnceLock::new(), may_go }),
+                Ok(info) => new.push(Segment { number, path, info, segment_index: OnceLock::new(), may_be_evicted }),
                 Err(ReadError { why, .. }) => damage.push(Damage { file: segment::file_name(number), why }),
             }
         }
         self.damage = damage;
-        let first = new.iter().map(|segment| segment.stamp.first).min();
+        let first = new.iter().map(|segment| segment.info.first).min();
         if first.is_some() {
             new.extend(self.segments.iter().cloned());
             new.sort_by_key(Segment::key);
@@ -189,7 +189,7 @@ impl Run {
     /// Returns the number of events according to the footers of the readable segments.
     #[must_use]
     pub fn len(&self) -> u64 {
-        self.segments.iter().map(|segment| segment.stamp.events).sum()
+        self.segments.iter().map(|segment| segment.info.events).sum()
     }
 
     /// Whether the run has no events.
@@ -211,8 +211,8 @@ impl Run {
     }
 
     /// Returns the events from `since` on, decoding only the needed columns.
-    pub(crate) fn walk(&self, need: Need, since: Instant) -> Events {
-        Events::since(Arc::clone(&self.segments), need, since)
+    pub(crate) fn events_since(&self, projection: Projection, since: Instant) -> Events {
+        Events::since(Arc::clone(&self.segments), projection, since)
     }
 
     /// Returns the events from a position that [`Events::place`] returned.

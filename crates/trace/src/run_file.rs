@@ -377,7 +377,7 @@ mod tests {
     use rumormill_core::Value;
 
     #[test]
-    fn what_is_written_is_read() {
+    fn a_run_file_round_trips_through_json() {
         let file = RunFile {
             name: "2026-11-20T03-31-07Z-flood-42".into(),
             parameters: Parameters([("messages".to_string(), Value::PerPeer([100, 0, 0].into()))].into()),
@@ -392,7 +392,7 @@ mod tests {
     }
 
     #[test]
-    fn a_newer_format_is_named_and_unknown_fields_are_passed_over() {
+    fn a_newer_format_is_rejected_and_unknown_fields_are_ignored() {
         let newer = RunFile::parse(br#"{"format": 2, "peers": {"now": "a map"}}"#).unwrap_err();
         assert!(newer.contains("format 2 by a newer version"), "{newer}");
         assert_eq!(RunFile::parse(br#"{"format": 1, "peers": 7, "later": [1]}"#).unwrap().peers, 7);
@@ -400,7 +400,7 @@ mod tests {
     }
 
     #[test]
-    fn few_bytes_cannot_ask_for_much_memory() {
+    fn a_small_file_cannot_force_a_large_allocation() {
         let entries: Vec<String> = (0..1000).map(|n| format!(r#""p{n}":{{"per_peer":[[0,16000000]]}}"#)).collect();
         let hostile = format!(r#"{{"format":1,"parameters":{{{}}}}}"#, entries.join(","));
         let error = RunFile::parse(hostile.as_bytes()).unwrap_err();

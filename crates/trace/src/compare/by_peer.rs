@@ -95,8 +95,8 @@ pub(super) fn compare(left: &Run, right: &Run) -> Comparison {
     while open != [false; 2] {
         // Advances the run that is behind, which keeps the buffers small.
         let side = if open[0] && (counts[0] <= counts[1] || !open[1]) { Side::Left } else { Side::Right };
-        let walk = if side == Side::Left { &mut lefts } else { &mut rights };
-        match walk.next() {
+        let scan = if side == Side::Left { &mut lefts } else { &mut rights };
+        match scan.next() {
             None => open[side as usize] = false,
             Some(event) => {
                 counts[side as usize] += 1;
@@ -160,9 +160,9 @@ impl Table {
 
 /// Returns the events with these ids, in the run's order.
 fn find(run: &Run, ids: &mut Vec<EventId>) -> Vec<Event> {
-    let (mut walk, mut found) = (Scan::new(run), Vec::new());
+    let (mut scan, mut found) = (Scan::new(run), Vec::new());
     while !ids.is_empty() {
-        let Some(event) = walk.next() else { break };
+        let Some(event) = scan.next() else { break };
         if let Some(place) = ids.iter().position(|&id| id == event.id) {
             ids.swap_remove(place);
             found.push(event.to_event());

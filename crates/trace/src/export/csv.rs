@@ -6,9 +6,9 @@ use std::io::{self, Write};
 use super::escape;
 use crate::scan::Scan;
 
-pub(super) fn write(walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(scan: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     out.write_all(b"id,time_ns,peer,community,kind,other,cause,name,value,goal,bytes,text\r\n")?;
-    while let Some(event) = walk.next() {
+    while let Some(event) = scan.next() {
         write!(
             out,
             "{},{},{},{},{},{},{},{},{},{},{},{}\r\n",

@@ -7,8 +7,8 @@ use super::graph::Graph;
 use crate::RunFile;
 use crate::scan::Scan;
 
-pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
-    let graph = Graph::of(walk);
+pub(super) fn write(file: &RunFile, scan: &mut Scan, out: &mut impl Write) -> io::Result<()> {
+    let graph = Graph::of(scan);
     writeln!(out, "digraph {} {{", escape::dot(&file.name))?;
     writeln!(out, "  node [shape=circle fontname=\"sans-serif\"];")?;
     writeln!(out, "  edge [fontname=\"sans-serif\" fontsize=9];")?;

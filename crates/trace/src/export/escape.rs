@@ -25,7 +25,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn every_format_has_its_own_dangers() {
+    fn each_format_escapes_its_special_characters() {
         let wild = "a<b> & \"c\", 'd'\n;#{}\\ \u{1}é";
         assert_eq!(json(wild), r#""a<b> & \"c\", 'd'\n;#{}\\ \u0001é""#);
         assert_eq!(dot("a\"b\\c\nd"), r#""a\"b\\c d""#);

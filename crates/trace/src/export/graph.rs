@@ -27,9 +27,9 @@ pub(super) struct Peer {
 }
 
 impl Graph {
-    pub(super) fn of(walk: &mut Scan) -> Self {
+    pub(super) fn of(scan: &mut Scan) -> Self {
         let (mut peers, mut links) = (BTreeMap::<u64, Peer>::new(), Links::new(LINKS_MAX));
-        while let Some(event) = walk.next() {
+        while let Some(event) = scan.next() {
             links.add(&event);
             if event.peer == PeerId(0) {
                 continue;
@@ -48,7 +48,7 @@ impl Graph {
         }
         if links.uncounted > 0 {
             let note = format!("{} messages beyond the first {LINKS_MAX} links are omitted", links.uncounted);
-            walk.notes.push(note);
+            scan.notes.push(note);
         }
         Self { peers, links }
     }

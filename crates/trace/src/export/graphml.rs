@@ -21,8 +21,8 @@ const KEYS: [(&str, &str, &str); 10] = [
     ("edge", "bytes", "long"),
 ];
 
-pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
-    let graph = Graph::of(walk);
+pub(super) fn write(file: &RunFile, scan: &mut Scan, out: &mut impl Write) -> io::Result<()> {
+    let graph = Graph::of(scan);
     writeln!(out, r#"<?xml version="1.0" encoding="UTF-8"?>"#)?;
     writeln!(out, r#"<graphml xmlns="http://graphml.graphdrawing.org/xmlns">"#)?;
     for (owner, name, kind) in KEYS {

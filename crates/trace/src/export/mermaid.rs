@@ -17,9 +17,9 @@ const MESSAGES_MAX: usize = 200;
 /// Maximum number of notes for faults, crashes and restarts.
 const NOTES_MAX: usize = 100;
 
-pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(file: &RunFile, scan: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     let mut diagram = Diagram::default();
-    while let Some(event) = walk.next() {
+    while let Some(event) = scan.next() {
         diagram.add(&event);
     }
     writeln!(out, "%% {}", escape::line(&file.name))?;
@@ -31,7 +31,7 @@ pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io
             diagram.left_out
         );
         writeln!(out, "%% {sentence}")?;
-        walk.notes.push(sentence);
+        scan.notes.push(sentence);
     }
     writeln!(out, "sequenceDiagram")?;
     let peers = if diagram.peers.is_empty() { BTreeSet::from([1]) } else { diagram.peers };

@@ -106,16 +106,16 @@ pub struct Exported {
 /// # Errors
 /// When `out` cannot be written. Unreadable parts of the run are skipped and noted.
 pub fn export(run: &Run, format: Format, out: &mut dyn Write) -> io::Result<Exported> {
-    let mut walk = Scan::new(run);
+    let mut scan = Scan::new(run);
     let mut out = BufWriter::with_capacity(1 << 16, out);
     match format {
-        Format::Perfetto => perfetto::write(run.file(), &mut walk, &mut out),
-        Format::Shiviz => shiviz::write(&mut walk, &mut out),
-        Format::Graphml => graphml::write(run.file(), &mut walk, &mut out),
-        Format::Dot => dot::write(run.file(), &mut walk, &mut out),
-        Format::Csv => csv::write(&mut walk, &mut out),
-        Format::Mermaid => mermaid::write(run.file(), &mut walk, &mut out),
+        Format::Perfetto => perfetto::write(run.file(), &mut scan, &mut out),
+        Format::Shiviz => shiviz::write(&mut scan, &mut out),
+        Format::Graphml => graphml::write(run.file(), &mut scan, &mut out),
+        Format::Dot => dot::write(run.file(), &mut scan, &mut out),
+        Format::Csv => csv::write(&mut scan, &mut out),
+        Format::Mermaid => mermaid::write(run.file(), &mut scan, &mut out),
     }?;
     out.flush()?;
-    Ok(Exported { events: walk.count, notes: walk.notes })
+    Ok(Exported { events: scan.count, notes: scan.notes })
 }

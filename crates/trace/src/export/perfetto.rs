@@ -16,13 +16,13 @@ use crate::scan::Scan;
 const PEERS: u32 = 1;
 const NETWORK: u32 = 2;
 
-pub(super) fn write(file: &RunFile, walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(file: &RunFile, scan: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     writeln!(out, r#"{{"displayTimeUnit":"ms","otherData":{{"run":{}}},"traceEvents":["#, json(&file.name))?;
     let title = json(&format!("{}, seed {}", file.experiment, file.seed));
     write!(out, r#"{{"ph":"M","pid":{PEERS},"name":"process_name","args":{{"name":{title}}}}}"#)?;
     write!(out, ",\n{{\"ph\":\"M\",\"pid\":{NETWORK},\"name\":\"process_name\",\"args\":{{\"name\":\"network\"}}}}")?;
     let mut known = HashSet::new();
-    while let Some(event) = walk.next() {
+    while let Some(event) = scan.next() {
         if event.peer != PeerId(0) && known.insert(event.peer) {
             name_track(event.peer.0, out)?;
         }

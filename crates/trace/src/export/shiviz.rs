@@ -21,11 +21,11 @@ const ENTRIES_MAX: usize = 5_000_000;
 /// A vector clock, keyed by peer number.
 type Clock = BTreeMap<u64, u64>;
 
-pub(super) fn write(walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
+pub(super) fn write(scan: &mut Scan, out: &mut impl Write) -> io::Result<()> {
     writeln!(out, "(?<host>\\S*) (?<clock>{{.*}}) (?<time>\\S*)\\n(?<event>.*)\n")?;
     let mut clocks = Clocks::default();
     let (mut written, mut left_out) = (0, 0);
-    while let Some(event) = walk.next() {
+    while let Some(event) = scan.next() {
         if event.peer == PeerId(0) || event.kind == Kind::Progress {
             continue;
         }
@@ -43,7 +43,7 @@ pub(super) fn write(walk: &mut Scan, out: &mut impl Write) -> io::Result<()> {
         write_event(&event, out)?;
     }
     if left_out > 0 {
-        walk.notes.push(format!("the first {written} events; the other {left_out} are omitted"));
+        scan.notes.push(format!("the first {written} events; the other {left_out} are omitted"));
     }
     Ok(())
 }

@@ -36,7 +36,7 @@ pub(super) struct InFlight {
     /// Deliveries whose send has not been reported yet.
     early: FastMap<EventId, Instant>,
     /// The number of messages evicted from `sent`.
-    pub(super) given_up: u64,
+    pub(super) evicted: u64,
 }
 
 /// Messages that one peer sent at the same time.
@@ -71,7 +71,7 @@ impl InFlight {
             return None;
         }
         if self.sent.len() == IN_FLIGHT_MAX {
-            self.give_up();
+            self.evict_oldest();
         }
         self.sent.insert(sent, at);
         None
@@ -101,16 +101,16 @@ impl InFlight {
 
     /// Frees the tables after the last message.
     pub(super) fn close(&mut self) {
-        *self = Self { given_up: self.given_up, ..Self::default() };
+        *self = Self { evicted: self.evicted, ..Self::default() };
     }
 
-    fn give_up(&mut self) {
+    fn evict_oldest(&mut self) {
         let mut times: Vec<Instant> = self.sent.values().copied().collect();
         let middle = times.len() / 2;
         let (.., &mut median, _) = times.select_nth_unstable(middle);
         let before = self.sent.len();
         self.sent.retain(|_, &mut sent| sent > median);
-        self.given_up += (before - self.sent.len()) as u64;
+        self.evicted += (before - self.sent.len()) as u64;
     }
 }
 
@@ -206,7 +206,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn only_the_first_arrival_counts_and_an_early_one_waits() {
+    fn only_the_first_arrival_counts_and_it_may_precede_the_send() {
         let mut messages = InFlight::default();
         let [one, other] = [EventId::new(1, 1), EventId::new(1, 2)];
         let at = Instant::from_nanos;
@@ -217,19 +217,19 @@ mod tests {
     }
 
     #[test]
-    fn messages_that_never_arrive_make_room_in_the_end() {
+    fn undelivered_messages_are_evicted_at_the_limit() {
         let mut messages = InFlight::default();
         // The first is a burst.
         for count in 0..=IN_FLIGHT_MAX as u64 + 1 {
             messages.leave(EventId::new(1, count), Instant::from_nanos(count));
         }
-        assert!((messages.sent.len(), messages.given_up) == (IN_FLIGHT_MAX / 2, IN_FLIGHT_MAX as u64 / 2 + 1));
-        assert!(messages.arrive(EventId::new(1, IN_FLIGHT_MAX as u64), Instant::MAX).is_some(), "the newest stay");
+        assert!((messages.sent.len(), messages.evicted) == (IN_FLIGHT_MAX / 2, IN_FLIGHT_MAX as u64 / 2 + 1));
+        assert!(messages.arrive(EventId::new(1, IN_FLIGHT_MAX as u64), Instant::MAX).is_some(), "the newest are kept");
     }
 
     proptest! {
         #[test]
-        fn figures_are_those_of_the_sorted_times(times in prop::collection::vec(0..=2_000_000_000_000_u64, 1..300)) {
+        fn percentiles_match_those_of_the_sorted_samples(times in prop::collection::vec(0..=2_000_000_000_000_u64, 1..300)) {
             let mut latencies = Latencies::default();
             times.iter().for_each(|&nanos| latencies.add(nanos));
             let mut times = times;
@@ -238,10 +238,10 @@ mod tests {
             prop_assert_eq!(histogram.n as usize, times.len());
             prop_assert_eq!(histogram.buckets.iter().map(|bucket| bucket.2).sum::<u64>(), histogram.n);
             prop_assert_eq!((histogram.min, histogram.max), (seconds(times[0]), seconds(times[times.len() - 1])));
-            for (quantile, told) in [(0.5, histogram.p50), (0.9, histogram.p90), (0.99, histogram.p99)] {
+            for (quantile, reported) in [(0.5, histogram.p50), (0.9, histogram.p90), (0.99, histogram.p99)] {
                 let place = (quantile * times.len() as f64).ceil() as usize - 1;
                 let true_one = seconds(times[place]);
-                prop_assert!((told - true_one).abs() <= true_one * 0.002 + 1e-9, "{}: {} for {}", quantile, told, true_one);
+                prop_assert!((reported - true_one).abs() <= true_one * 0.002 + 1e-9, "{}: {} for {}", quantile, reported, true_one);
             }
         }
     }

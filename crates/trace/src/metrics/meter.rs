@@ -32,14 +32,14 @@ pub struct Meter {
     pub(super) last: Instant,
     pub(super) events: u64,
     pub(super) kinds: MessageKinds,
-    pub(super) under_way: InFlight,
+    pub(super) messages_in_flight: InFlight,
     /// The changes in the number of messages in flight.
     pub(super) in_flight: TrackId,
     pub(super) peers: Peers,
     pub(super) targets: Vec<Target>,
     /// The number of tracked pairs of a peer and a target.
-    followed: usize,
-    pub(super) unfollowed: u64,
+    tracked: usize,
+    pub(super) untracked: u64,
     pub(super) lost: Vec<(String, TrackId)>,
     pub(super) indicated: Vec<(String, TrackId)>,
     pub(super) gauges: Vec<Gauge>,
@@ -66,10 +66,10 @@ impl Default for Meter {
             tracks,
             last: Instant::ZERO,
             events: 0,
-            under_way: InFlight::default(),
+            messages_in_flight: InFlight::default(),
             targets: Vec::new(),
-            followed: 0,
-            unfollowed: 0,
+            tracked: 0,
+            untracked: 0,
             lost: Vec::new(),
             indicated: Vec::new(),
             gauges: Vec::new(),
@@ -102,7 +102,7 @@ impl Meter {
     pub fn close(&mut self) {
         let Self { targets, tracks, .. } = self;
         targets.iter_mut().for_each(|target| target.close(tracks));
-        self.under_way.close();
+        self.messages_in_flight.close();
         self.peers.close();
     }
 
@@ -131,8 +131,8 @@ impl Meter {
     /// See [`PeerTable::touch`](crate::peer_table::PeerTable::touch).
     pub(crate) fn touch(&self, row: &Row) {
         match row.kind {
-            Kind::Sent => self.under_way.touch(row.id),
-            Kind::Delivered => self.under_way.touch(row.cause.unwrap_or_default()),
+            Kind::Sent => self.messages_in_flight.touch(row.id),
+            Kind::Delivered => self.messages_in_flight.touch(row.cause.unwrap_or_default()),
             Kind::Progress => {
                 self.peers.touch(row.peer);
                 self.targets.iter().take(2).for_each(|target| target.touch(row.peer));
@@ -166,12 +166,12 @@ impl Meter {
 
     fn leave(&mut self, event: &EventRef<'_>) {
         let column = self.tracks.column(event.time);
-        let given_up = self.under_way.given_up;
-        let arrived = self.under_way.leave(event.id, event.time);
-        let given_up = self.under_way.given_up - given_up;
+        let evicted = self.messages_in_flight.evicted;
+        let arrived = self.messages_in_flight.leave(event.id, event.time);
+        let evicted = self.messages_in_flight.evicted - evicted;
         let kind = self.kinds.of(&mut self.tracks, event.name);
         kind.count(&mut self.tracks, column, Direction::Sent, event.bytes);
-        self.tracks.add(self.in_flight, column, 1.0 - given_up as f64);
+        self.tracks.add(self.in_flight, column, 1.0 - evicted as f64);
         if let Some(arrived) = arrived {
             let arrived = arrived.max(event.time);
             let column = self.tracks.column(arrived);
@@ -184,7 +184,7 @@ impl Meter {
         let column = self.tracks.column(event.time);
         let kind = self.kinds.of(&mut self.tracks, event.name);
         kind.count(&mut self.tracks, column, direction, event.bytes);
-        if let Some(left) = event.cause.and_then(|sent| self.under_way.arrive(sent, event.time)) {
+        if let Some(left) = event.cause.and_then(|sent| self.messages_in_flight.arrive(sent, event.time)) {
             self.tracks.add(self.in_flight, column, -1.0);
             if direction == Direction::Delivered {
                 kind.time(&mut self.tracks, column, event.time.as_nanos().saturating_sub(left.as_nanos()));
@@ -200,14 +200,14 @@ impl Meter {
                 self.targets.push(Target::new(event.name, &mut self.tracks));
                 self.targets.len() - 1
             }
-            None => return self.unfollowed += 1,
+            None => return self.untracked += 1,
         };
-        let (target, is_room) = (&mut self.targets[place], self.followed < PEERS_MAX);
+        let (target, is_room) = (&mut self.targets[place], self.tracked < PEERS_MAX);
         let moved = target.move_to(&mut self.tracks, event.time, event.peer, (event.value, event.goal), is_room);
         match moved {
             Moved::Known { .. } => {}
-            Moved::New => self.followed += 1,
-            Moved::Unfollowed => return self.unfollowed += 1,
+            Moved::New => self.tracked += 1,
+            Moved::Untracked => return self.untracked += 1,
         }
         let is_unmet = event.value < event.goal;
         if is_unmet != (moved == Moved::Known { was_met: false }) {
@@ -225,12 +225,12 @@ impl Meter {
                 self.gauges.push(Gauge { name: event.name.into(), readings: HashMap::new(), sum, most });
                 self.gauges.len() - 1
             }
-            None => return self.unfollowed += 1,
+            None => return self.untracked += 1,
         };
         let readings = &mut self.gauges[place].readings;
         let source = event.other.unwrap_or(event.peer);
         if readings.len() >= SOURCES_MAX && !readings.contains_key(&source) {
-            return self.unfollowed += 1;
+            return self.untracked += 1;
         }
         readings.insert(source, event.value);
         self.gauges[place].write(&mut self.tracks, column);

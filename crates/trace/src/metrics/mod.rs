@@ -108,11 +108,11 @@ impl Meter {
     /// Aggregates all readable events of a recording.
     #[must_use]
     pub fn of(run: &Run) -> Self {
-        let (mut walk, mut meter) = (Scan::new(run), Self::default());
-        while let Some(event) = walk.next() {
+        let (mut scan, mut meter) = (Scan::new(run), Self::default());
+        while let Some(event) = scan.next() {
             meter.take(&event);
         }
-        meter.notes(walk.notes);
+        meter.notes(scan.notes);
         meter
     }
 }

@@ -14,14 +14,14 @@ pub(super) const PEERS_MAX: usize = 2_000_000;
 #[derive(Clone, Debug)]
 pub(super) struct Peers {
     states: PeerTable<Option<Condition>>,
-    followed: usize,
+    tracked: usize,
     up: u64,
     done: u64,
     /// The changes in these two counts.
     pub(super) up_track: TrackId,
     pub(super) done_track: TrackId,
     /// The number of peers beyond the limit.
-    pub(super) unfollowed: u64,
+    pub(super) untracked: u64,
 }
 
 #[derive(Clone, Copy, Debug, Default, PartialEq)]
@@ -33,7 +33,7 @@ struct Condition {
 impl Peers {
     pub(super) fn new(tracks: &mut Tracks) -> Self {
         let [up_track, done_track] = [Fold::Sum; 2].map(|fold| tracks.open(fold));
-        Self { states: PeerTable::default(), followed: 0, up: 0, done: 0, up_track, done_track, unfollowed: 0 }
+        Self { states: PeerTable::default(), tracked: 0, up: 0, done: 0, up_track, done_track, untracked: 0 }
     }
 
     pub(super) fn up(&self) -> u64 {
@@ -50,11 +50,11 @@ impl Peers {
     }
 
     pub(super) fn change(&mut self, tracks: &mut Tracks, time: Instant, peer: PeerId, kind: Kind) {
-        let is_followed = self.update(tracks, time, peer, |Condition { up, done }| {
+        let is_tracked = self.update(tracks, time, peer, |Condition { up, done }| {
             let up = matches!(kind, Kind::Started | Kind::Restarted) || up && kind == Kind::Done;
             Condition { up, done: done.after(kind) }
         });
-        self.unfollowed += u64::from(!is_followed && kind == Kind::Started);
+        self.untracked += u64::from(!is_tracked && kind == Kind::Started);
     }
 
     /// Records that one of the peer's targets has changed between met and unmet.
@@ -74,11 +74,11 @@ impl Peers {
         peer: PeerId,
         change: impl FnOnce(Condition) -> Condition,
     ) -> bool {
-        if self.followed >= PEERS_MAX && self.states.get(peer).is_none_or(Option::is_none) {
+        if self.tracked >= PEERS_MAX && self.states.get(peer).is_none_or(Option::is_none) {
             return false;
         }
         let state = self.states.entry(peer);
-        self.followed += usize::from(state.is_none());
+        self.tracked += usize::from(state.is_none());
         let before = state.unwrap_or_default();
         let now = *state.insert(change(before));
         for (total, track, was, is) in [

@@ -22,13 +22,13 @@ impl Meter {
         let step_ns = self.tracks.step_ns();
         let used = (to.as_nanos() / step_ns) as usize + 1;
         let factor = used.div_ceil(width.clamp(1, WIDTH_MAX));
-        let page = Page { meter: self, factor, count: used.div_ceil(factor), dt: step_ns as f64 * factor as f64 / 1e9 };
+        let view = View { meter: self, factor, count: used.div_ceil(factor), dt: step_ns as f64 * factor as f64 / 1e9 };
         Metrics {
             from: 0.0,
             to: to.as_secs_f64(),
-            dt: page.dt,
+            dt: view.dt,
             events: self.events,
-            series: page.series(),
+            series: view.series(),
             histograms: self.histograms(),
             notes: self.all_notes(),
         }
@@ -44,26 +44,26 @@ impl Meter {
     fn all_notes(&self) -> Vec<String> {
         let mut notes = self.notes.clone();
         let further = [
-            (self.under_way.given_up, "messages never arrived and are no longer counted as in flight"),
-            (self.unfollowed, "updates of further targets and gauges are not tracked"),
+            (self.messages_in_flight.evicted, "messages never arrived and are no longer counted as in flight"),
+            (self.untracked, "updates of further targets and gauges are not tracked"),
         ];
         notes.extend(further.iter().filter(|(n, _)| *n > 0).map(|(n, what)| format!("{n} {what}")));
-        if self.peers.unfollowed > 0 {
-            notes.push(format!("{} peers beyond the first {PEERS_MAX} are not tracked", self.peers.unfollowed));
+        if self.peers.untracked > 0 {
+            notes.push(format!("{} peers beyond the first {PEERS_MAX} are not tracked", self.peers.untracked));
         }
         notes
     }
 }
 
 /// A view of the meter's tracks at the requested resolution.
-struct Page<'a> {
+struct View<'a> {
     meter: &'a Meter,
     factor: usize,
     count: usize,
     dt: f64,
 }
 
-impl Page<'_> {
+impl View<'_> {
     fn series(&self) -> Vec<Series> {
         let mut series = Vec::new();
         self.messages(&mut series);
@@ -91,7 +91,7 @@ impl Page<'_> {
             for direction in Direction::ALL {
                 let (id, name) = named(direction.name(), what, "");
                 let all = self.all(|kind| track(kind, direction));
-                series.push(plot(&id, &name, unit, group, SeriesKind::Rate, self.a_second(all)));
+                series.push(plot(&id, &name, unit, group, SeriesKind::Rate, self.per_second(all)));
             }
             for kind in self.meter.kinds.all() {
                 for direction in Direction::ALL {
@@ -104,8 +104,15 @@ impl Page<'_> {
             let (id, name) = (format!("lost_why:{why}"), format!("lost: {why}"));
             series.push(plot(&id, &name, "messages/s", "messages", SeriesKind::Rate, self.rate(*track)));
         }
-        let under_way = self.level(self.meter.in_flight);
-        series.push(plot("in_flight", "messages in flight", "messages", "messages", SeriesKind::Count, under_way));
+        let messages_in_flight = self.level(self.meter.in_flight);
+        series.push(plot(
+            "in_flight",
+            "messages in flight",
+            "messages",
+            "messages",
+            SeriesKind::Count,
+            messages_in_flight,
+        ));
     }
 
     fn latencies(&self, series: &mut Vec<Series>) {
@@ -172,10 +179,10 @@ impl Page<'_> {
 
     /// Converts each column's count to a rate per second.
     fn rate(&self, track: TrackId) -> Vec<Option<f64>> {
-        self.a_second(self.raw(track))
+        self.per_second(self.raw(track))
     }
 
-    fn a_second(&self, counts: Vec<f64>) -> Vec<Option<f64>> {
+    fn per_second(&self, counts: Vec<f64>) -> Vec<Option<f64>> {
         counts.into_iter().map(|count| Some(count / self.dt)).collect()
     }
 

@@ -41,7 +41,7 @@ pub(super) enum Moved {
     /// The peer is tracked from now on.
     New,
     /// There is no room to track the peer.
-    Unfollowed,
+    Untracked,
 }
 
 impl Target {
@@ -70,7 +70,7 @@ impl Target {
         }
         let now = Progress { value, is_met: value >= goal };
         if !is_room && self.peers.get(peer).is_none_or(Option::is_none) {
-            return Moved::Unfollowed;
+            return Moved::Untracked;
         }
         let (before, moved) = match self.peers.entry(peer).replace(now) {
             Some(known) => (known, Moved::Known { was_met: known.is_met }),

@@ -104,7 +104,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_is_lost_however_long_the_run(times in prop::collection::vec(0..=u64::MAX, 1..200), factor in 1..9_usize) {
+        fn merging_buckets_preserves_all_counts(times in prop::collection::vec(0..=u64::MAX, 1..200), factor in 1..9_usize) {
             let mut tracks = Tracks::default();
             let (count, reading) = (tracks.open(Fold::Sum), tracks.open(Fold::Last));
             let mut times = times;

@@ -6,7 +6,7 @@ use rumormill_core::trace::EventId;
 use crate::Run;
 use crate::batch::Batch;
 use crate::run::Segment;
-use crate::segment::{Need, SegmentReader};
+use crate::segment::{Projection, SegmentReader};
 
 /// Maximum number of steps buffered while merging segments. Those of a live run overlap by seconds; if more steps than
 /// this overlap, they come in the order of their segments.
@@ -34,15 +34,15 @@ pub(super) struct Backwards<'a> {
 impl<'a> Backwards<'a> {
     /// Starts at the last event at or before `until`.
     pub(super) fn new(run: &'a Run, until: Instant) -> Self {
-        let segments = (0..).zip(run.segments()).filter(|(_, segment)| segment.stamp.first <= until);
+        let segments = (0..).zip(run.segments()).filter(|(_, segment)| segment.info.first <= until);
         let mut waiting: Vec<(u32, &Segment)> = segments.collect();
-        waiting.sort_by_key(|(_, segment)| segment.stamp.last);
+        waiting.sort_by_key(|(_, segment)| segment.info.last);
         Self { until, waiting, steps: Vec::new() }
     }
 
     /// Reads a segment's steps, up to any corruption.
     fn read(&mut self, place: u32, segment: &Segment) {
-        let Ok(mut reader) = SegmentReader::open(&segment.path, Need::CAUSES) else { return };
+        let Ok(mut reader) = SegmentReader::open(&segment.path, Projection::CAUSES) else { return };
         let (mut batch, mut row) = (Batch::default(), 0);
         while reader.read(&mut batch).is_ok() && !batch.is_empty() {
             for event in &batch.rows {
@@ -63,7 +63,7 @@ impl Iterator for Backwards<'_> {
     fn next(&mut self) -> Option<Step> {
         while let Some(&(place, segment)) = self.waiting.last() {
             let has_room = self.steps.len() < WAITING_MAX;
-            if self.steps.last().is_some_and(|step| !has_room || step.time > segment.stamp.last) {
+            if self.steps.last().is_some_and(|step| !has_room || step.time > segment.info.last) {
                 break;
             }
             self.waiting.pop();

@@ -12,7 +12,7 @@ use crate::Run;
 use crate::batch::EventRef;
 use crate::events::Events;
 use crate::run::Segment;
-use crate::segment::Need;
+use crate::segment::Projection;
 
 /// Maximum number of states over all charts of a run. Further ones are ignored.
 const STATES_MAX: usize = 1_000;
@@ -80,15 +80,15 @@ impl Run {
     /// Returns the charts after all events up to and including `until`, or at the end of the run.
     #[must_use]
     pub fn charts(&self, until: Option<Instant>) -> Charts {
-        let mut watch = Watch::default();
-        each(self, Need::STATES, Instant::ZERO, |event| {
+        let mut builder = ChartBuilder::default();
+        each(self, Projection::STATES, Instant::ZERO, |event| {
             if until.is_some_and(|until| event.time > until) {
                 return ControlFlow::Break(());
             }
-            watch.take(event);
+            builder.take(event);
             ControlFlow::Continue(())
         });
-        watch.charts()
+        builder.charts()
     }
 }
 
@@ -99,7 +99,7 @@ impl Run {
 /// [`Run::charts`] on the finished run does not have this limitation.
 #[derive(Default)]
 pub struct ChartsSoFar {
-    watch: Watch,
+    builder: ChartBuilder,
     /// The first segment that has not been read.
     next: u32,
 }
@@ -110,11 +110,11 @@ impl ChartsSoFar {
         let new: Arc<[Segment]> =
             run.segments().iter().filter(|segment| segment.number >= self.next).cloned().collect();
         self.next = new.iter().map(|segment| segment.number + 1).max().unwrap_or(self.next);
-        each_of(Events::since(new, Need::STATES, Instant::ZERO), |event| {
-            self.watch.take(event);
+        each_of(Events::since(new, Projection::STATES, Instant::ZERO), |event| {
+            self.builder.take(event);
             ControlFlow::Continue(())
         });
-        self.watch.charts()
+        self.builder.charts()
     }
 }
 
@@ -198,11 +198,11 @@ impl Numbers {
 
 /// Builds charts from a stream of events.
 #[derive(Default)]
-struct Watch {
+struct ChartBuilder {
     numbers: Numbers,
     states: Vec<Tally>,
     transitions: BTreeMap<(u32, u32), BTreeMap<String, u64>>,
-    peers: BTreeMap<u32, Walker>,
+    peers: BTreeMap<u32, PeerStates>,
     /// Recent faults and requests, which belong to no peer.
     of_run: VecDeque<(EventId, String)>,
 }
@@ -214,40 +214,40 @@ struct Tally {
     /// The number of entries that followed no exit in the same activation.
     begun: u64,
     /// The states that were active at every entry, in order of entry. It is `None` before the first entry.
-    around: Option<Vec<u32>>,
+    ancestors: Option<Vec<u32>>,
 }
 
 /// The tracked state of one peer.
 #[derive(Default)]
-struct Walker {
+struct PeerStates {
     active: Vec<u32>,
     /// The cause of the last exit, and the state that was exited.
     left: Option<(Option<EventId>, u32)>,
     recent: VecDeque<(EventId, String)>,
     /// The peer's last indication, which is how an external chart reports an event that it raised itself.
-    said: Option<(EventId, String)>,
+    last_indication: Option<(EventId, String)>,
 }
 
-impl Watch {
+impl ChartBuilder {
     fn take(&mut self, event: &EventRef<'_>) {
         let peer = event.id.peerid();
         match event.kind {
             Kind::Entered => self.enter(event),
             Kind::Exited => self.exit(event),
             Kind::Crashed | Kind::Stopped => {
-                if let Some(walker) = self.peers.get_mut(&peer) {
-                    (walker.active, walker.left) = (Vec::new(), None);
+                if let Some(peer_states) = self.peers.get_mut(&peer) {
+                    (peer_states.active, peer_states.left) = (Vec::new(), None);
                 }
             }
             Kind::Indicated => {
-                if let Some(walker) = self.peers.get_mut(&peer) {
-                    walker.said = Some((event.id, event.name.to_owned()));
+                if let Some(peer_states) = self.peers.get_mut(&peer) {
+                    peer_states.last_indication = Some((event.id, event.name.to_owned()));
                 }
             }
             Kind::Fault if peer == 0 => remember(&mut self.of_run, event),
             Kind::Delivered | Kind::Timer | Kind::Fault | Kind::Started | Kind::Restarted => {
-                if let Some(walker) = self.peers.get_mut(&peer) {
-                    remember(&mut walker.recent, event);
+                if let Some(peer_states) = self.peers.get_mut(&peer) {
+                    remember(&mut peer_states.recent, event);
                 }
             }
             _ => {}
@@ -264,20 +264,20 @@ impl Watch {
 
     fn enter(&mut self, event: &EventRef<'_>) {
         let Some(state) = self.state(event) else { return };
-        let walker = self.peers.entry(event.id.peerid()).or_default();
-        walker.active.retain(|&active| active != state);
+        let peer_states = self.peers.entry(event.id.peerid()).or_default();
+        peer_states.active.retain(|&active| active != state);
         let tally = &mut self.states[state as usize];
         tally.entered += 1;
-        match &mut tally.around {
-            Some(around) => around.retain(|outer| walker.active.contains(outer)),
-            None => tally.around = Some(walker.active.clone()),
+        match &mut tally.ancestors {
+            Some(ancestors) => ancestors.retain(|outer| peer_states.active.contains(outer)),
+            None => tally.ancestors = Some(peer_states.active.clone()),
         }
-        walker.active.push(state);
-        match walker.left.filter(|&(cause, _)| cause == event.cause) {
+        peer_states.active.push(state);
+        match peer_states.left.filter(|&(cause, _)| cause == event.cause) {
             None => tally.begun += 1,
             Some((_, from)) => {
                 let trigger = event.cause.and_then(|cause| {
-                    let mut recent = walker.recent.iter().chain(&self.of_run).chain(&walker.said);
+                    let mut recent = peer_states.recent.iter().chain(&self.of_run).chain(&peer_states.last_indication);
                     recent.find(|(id, _)| *id == cause).map(|(_, name)| name.clone())
                 });
                 let is_known = self.transitions.contains_key(&(from, state));
@@ -291,9 +291,9 @@ impl Watch {
 
     fn exit(&mut self, event: &EventRef<'_>) {
         let Some(state) = self.state(event) else { return };
-        let walker = self.peers.entry(event.id.peerid()).or_default();
-        walker.active.retain(|&active| active != state);
-        walker.left = Some((event.cause, state));
+        let peer_states = self.peers.entry(event.id.peerid()).or_default();
+        peer_states.active.retain(|&active| active != state);
+        peer_states.left = Some((event.cause, state));
     }
 
     fn charts(&self) -> Charts {
@@ -304,7 +304,7 @@ impl Watch {
         let name = |state: u32| names[state as usize].1.to_owned();
         let full = |state: &u32| (names[*state as usize].0.to_owned(), name(*state));
         let mut now = vec![0; names.len()];
-        self.peers.values().flat_map(|walker| &walker.active).for_each(|&state| now[state as usize] += 1);
+        self.peers.values().flat_map(|peer_states| &peer_states.active).for_each(|&state| now[state as usize] += 1);
         let mut charts: BTreeMap<&str, SeenChart> = BTreeMap::new();
         for (number, tally) in (0..).zip(&self.states) {
             let community = names[number as usize].0;
@@ -312,7 +312,7 @@ impl Watch {
                 charts.entry(community).or_insert_with(|| SeenChart { name: community.into(), ..Default::default() });
             chart.states.push(SeenState {
                 name: name(number),
-                parent: tally.around.iter().flatten().next_back().map(|&outer| name(outer)),
+                parent: tally.ancestors.iter().flatten().next_back().map(|&outer| name(outer)),
                 peers_now: now[number as usize],
                 entered: tally.entered,
             });
@@ -333,7 +333,7 @@ impl Watch {
                 chart.transitions.push(SeenTransition { from: name(from), to: name(to), count, triggers });
             }
         }
-        let peers = self.peers.iter().map(|(&peer, walker)| (peer, walker.active.iter().map(full).collect()));
+        let peers = self.peers.iter().map(|(&peer, peer_states)| (peer, peer_states.active.iter().map(full).collect()));
         Charts { peers: peers.collect(), charts: charts.into_values().collect() }
     }
 }

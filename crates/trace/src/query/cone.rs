@@ -10,7 +10,7 @@ use rumormill_core::view::INVOKED;
 use super::backwards::Backwards;
 use super::peers::PerPeer;
 use super::{count, each};
-use crate::segment::Need;
+use crate::segment::Projection;
 use crate::{Operations, Run};
 
 /// Maximum number of events in a causal chain. A longer one keeps its last events.
@@ -67,7 +67,7 @@ fn origin(run: &Run, path: &[Event]) -> usize {
     // The activation that completes one operation may begin the next.
     let completed = Operations::id_of(last).filter(|_| last.name != INVOKED);
     let mut began = None;
-    each(run, Need::OPERATIONS, first.time, |event| {
+    each(run, Projection::OPERATIONS, first.time, |event| {
         if event.kind == Kind::Note && event.name == INVOKED && (event.time, event.id) <= (last.time, last.id) {
             let index = path.iter().rposition(|step| Some(step.id) == event.cause);
             let is_own = completed == Some(event.value) && event.id.peerid() == last.id.peerid();
@@ -131,7 +131,7 @@ fn future(run: &Run, event: &Event) -> Frontier {
         let mut most = PerPeer::default();
         let mut is_late = false;
         events = 0;
-        each(run, Need::CAUSES, event.time, |step| {
+        each(run, Projection::CAUSES, event.time, |step| {
             let (peer, number) = (step.id.peerid(), count(step.id) + 1);
             if step.cause.is_some_and(|cause| is_future(&edge, cause)) && !is_future(&edge, step.id) && peer > 0 {
                 edge.set(peer, number);

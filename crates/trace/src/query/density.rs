@@ -9,7 +9,7 @@ use super::each;
 use super::messages::{Message, Messages};
 use super::spacetime::{AROUND_EVENTS, Rows, Scope};
 use crate::Run;
-use crate::segment::Need;
+use crate::segment::Projection;
 
 /// Maximum number of sampled messages.
 const SAMPLE_MAX: usize = 2_000;
@@ -47,7 +47,7 @@ pub(super) fn density(run: &Run, scope: Scope, rows: &Rows, row_count: usize, co
         marks_of: 0,
     };
     let (mut after, mut marks) = (0, Vec::<EventId>::new());
-    each(run, Need::NAMED, scope.from, |event| {
+    each(run, Projection::NAMED, scope.from, |event| {
         if event.time > scope.to {
             after += 1;
             if !messages.is_open() || after > AROUND_EVENTS {

@@ -9,7 +9,7 @@ use super::count;
 use crate::Run;
 use crate::batch::Batch;
 use crate::run::Segment;
-use crate::segment::{Need, SegmentReader};
+use crate::segment::{Projection, SegmentReader};
 
 /// Maximum number of ids in one lookup.
 pub const FIND_MAX: usize = 1000;
@@ -24,12 +24,12 @@ const BUCKETS: usize = 256;
 
 impl SegmentIndex {
     fn of(ids: &[EventId]) -> Self {
-        let mut boards = [(u64::MAX, 0); BUCKETS];
+        let mut buckets = [(u64::MAX, 0); BUCKETS];
         for &id in ids {
-            let (least, most) = &mut boards[id.peerid() as usize % BUCKETS];
+            let (least, most) = &mut buckets[id.peerid() as usize % BUCKETS];
             (*least, *most) = ((*least).min(count(id)), (*most).max(count(id)));
         }
-        Self(boards)
+        Self(buckets)
     }
 
     fn may_have(&self, id: EventId) -> bool {
@@ -42,7 +42,7 @@ impl Segment {
     /// Returns the event ids in row order, up to any corruption.
     fn ids(&self) -> Vec<EventId> {
         let mut ids = Vec::new();
-        let Ok(mut reader) = SegmentReader::open(&self.path, Need::IDS) else { return ids };
+        let Ok(mut reader) = SegmentReader::open(&self.path, Projection::IDS) else { return ids };
         let mut batch = Batch::default();
         while reader.read(&mut batch).is_ok() && !batch.is_empty() {
             ids.extend(batch.rows.iter().map(|row| row.id));
@@ -88,7 +88,7 @@ impl Run {
         let mut events = HashMap::with_capacity(sorted.len());
         for rows in sorted.chunk_by(|left, right| left.0 == right.0) {
             let Some(segment) = self.segments().get(rows[0].0 as usize) else { continue };
-            let Ok(mut reader) = SegmentReader::open(&segment.path, Need::ALL) else { continue };
+            let Ok(mut reader) = SegmentReader::open(&segment.path, Projection::ALL) else { continue };
             let (mut batch, mut passed) = (Batch::default(), 0);
             for &place in rows {
                 let read = reader.skip(u64::from(place.1 - passed)).and_then(|()| reader.read_some(&mut batch, 1));

@@ -11,7 +11,7 @@ use super::each;
 use crate::Run;
 use crate::batch::EventRef;
 use crate::hash::FastMap;
-use crate::segment::Need;
+use crate::segment::Projection;
 
 /// Maximum number of messages that are timed in each direction. The latest are kept.
 pub const LINK_TIMES_MAX: usize = 200_000;
@@ -49,7 +49,7 @@ impl Run {
     #[must_use]
     pub fn link_times(&self, one: u32, other: u32, until: Instant) -> [LinkTimes; 2] {
         let (mut there, mut back) = (Direction::default(), Direction::default());
-        each(self, Need::MESSAGES, Instant::ZERO, |event| {
+        each(self, Projection::MESSAGES, Instant::ZERO, |event| {
             if event.time > until {
                 return ControlFlow::Break(());
             }

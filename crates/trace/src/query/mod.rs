@@ -39,11 +39,11 @@ pub use spacetime::{COLUMNS_MAX, EVENTS_SHOWN_MAX, Picture, ROWS_MAX, Spacetime,
 use crate::Run;
 use crate::batch::EventRef;
 use crate::events::Events;
-use crate::segment::Need;
+use crate::segment::Projection;
 
 /// Visits the events from `since` on in time order, until `visit` breaks.
-fn each(run: &Run, need: Need, since: Instant, visit: impl FnMut(&EventRef<'_>) -> ControlFlow<()>) {
-    each_of(run.walk(need, since), visit);
+fn each(run: &Run, projection: Projection, since: Instant, visit: impl FnMut(&EventRef<'_>) -> ControlFlow<()>) {
+    each_of(run.events_since(projection, since), visit);
 }
 
 fn each_of(mut events: Events, mut visit: impl FnMut(&EventRef<'_>) -> ControlFlow<()>) {

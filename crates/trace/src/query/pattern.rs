@@ -111,7 +111,7 @@ impl Pattern {
 
 impl Part {
     /// Whether the event matches. It may have one of the `renamed` labels instead of the name.
-    pub(super) fn fits(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
+    pub(super) fn matches(&self, event: &EventRef<'_>, renamed: &[&str]) -> bool {
         let is = |peer: u64, wanted: u32| peer == u64::from(wanted);
         self.kind.is_none_or(|kind| event.kind == kind)
             && self.peer.is_none_or(|peer| is(event.peer.0, peer))
@@ -327,7 +327,7 @@ mod tests {
     }
 
     #[test]
-    fn searches_say_what_they_mean() {
+    fn patterns_are_parsed_into_their_parts() {
         let pattern = Pattern::parse(EXAMPLE).unwrap();
         assert_eq!((pattern.first.kind, pattern.first.name.as_deref()), (Some(Kind::Sent), Some("push")));
         let follow = pattern.second.unwrap();
@@ -342,7 +342,7 @@ mod tests {
     }
 
     #[test]
-    fn what_is_wrong_is_told_with_its_place() {
+    fn syntax_errors_report_their_column() {
         assert_eq!(error(""), (1, "expected an event kind, a name or a \"text\", but the pattern ends".into()));
         assert_eq!(error("sent push then within 2s").0, 16);
         assert_eq!(error("sent push then \"é").0, 16);
@@ -360,7 +360,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_text_is_a_search_that_comes_back_or_an_error_within_it(
+        fn any_text_round_trips_or_fails_at_a_valid_column(
             words in prop::collection::vec(prop_oneof![
                 Just("sent".to_string()), Just("then".into()), Just("not".into()), Just("followed".into()),
                 Just("by".into()), Just("within".into()), Just("2s".into()), Just("on".into()), Just("any".into()),

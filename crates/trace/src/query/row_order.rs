@@ -118,7 +118,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn every_peer_has_one_row_and_arrows_get_no_longer_by_exchanges(
+        fn every_peer_has_one_row_and_swaps_never_lengthen_arrows(
             links in prop::collection::btree_map((1_u32..30, 1_u32..30), 1_u64..100, 0..60)
         ) {
             let weights: Weights =
@@ -128,7 +128,7 @@ mod tests {
             let mut sorted = order.clone();
             sorted.sort_unstable();
             prop_assert_eq!(&sorted, &peers);
-            prop_assert_eq!(arrange(&peers, &weights), order.clone(), "always the same");
+            prop_assert_eq!(arrange(&peers, &weights), order.clone(), "the order is deterministic");
             let linked = super::links(&peers, &weights);
             let inserted: Vec<u32> = insert(&linked).into_iter().map(|place| peers[place]).collect();
             prop_assert!(length(&order, &weights) <= length(&inserted, &weights));

@@ -10,7 +10,7 @@ use rumormill_core::trace::{Event, EventId};
 use super::pattern::{Follow, Part, Pattern};
 use super::{count, each, labels};
 use crate::batch::EventRef;
-use crate::segment::Need;
+use crate::segment::Projection;
 use crate::{Run, State};
 
 /// Maximum number of results of a search.
@@ -61,17 +61,17 @@ impl SearchQuery {
     }
 
     /// Returns the columns needed to evaluate the pattern.
-    fn need(&self) -> Need {
+    fn projection(&self) -> Projection {
         let second = self.pattern.second.as_ref().map(|follow| &follow.part);
         let parts = || [Some(&self.pattern.first), second].into_iter().flatten();
         if parts().any(|part| !part.texts.is_empty()) {
-            Need::TEXTS
+            Projection::TEXTS
         } else if parts().any(|part| part.name.is_some()) {
-            Need::NAMED
+            Projection::NAMED
         } else if parts().any(|part| part.kind.is_some() || part.other.is_some()) {
-            Need::MESSAGES
+            Projection::MESSAGES
         } else {
-            Need::CAUSES
+            Projection::CAUSES
         }
     }
 }
@@ -84,10 +84,10 @@ impl Run {
         let mut search = Search::new(query);
         let since = query.after.and_then(|id| self.find(&[id]).pop()).map(|event| event.time);
         // If the cursor's event no longer exists, the search starts from the beginning.
-        search.passes = since.and(query.after);
+        search.cursor = since.and(query.after);
         let from = since.unwrap_or_default().max(query.from.unwrap_or_default());
         let (mut scanned, mut is_cut) = (0, false);
-        each(self, query.need(), from, |event| {
+        each(self, query.projection(), from, |event| {
             if query.to.is_some_and(|to| event.time > to) {
                 return ControlFlow::Break(());
             }
@@ -127,7 +127,7 @@ struct Search<'a> {
     follow_renamed: Vec<&'static str>,
     cause: Option<EventId>,
     /// The pagination cursor, until the scan has passed it.
-    passes: Option<EventId>,
+    cursor: Option<EventId>,
     found: Vec<Hit>,
     /// Matches of the first part, in order, that are unresolved or queued behind an unresolved one.
     waiting: VecDeque<Waiting>,
@@ -142,13 +142,13 @@ struct Search<'a> {
 struct Waiting {
     id: EventId,
     time: Instant,
-    fate: Resolution,
+    resolution: Resolution,
 }
 
 enum Resolution {
     Open,
     Followed(EventId, Instant),
-    Given,
+    NotFollowed,
 }
 
 impl<'a> Search<'a> {
@@ -160,7 +160,7 @@ impl<'a> Search<'a> {
             first_renamed: labels::renamed(first),
             follow_renamed: second.as_ref().map(|follow| labels::renamed(&follow.part)).unwrap_or_default(),
             cause: query.cause,
-            passes: None,
+            cursor: None,
             found: Vec::new(),
             waiting: VecDeque::new(),
             left: 0,
@@ -173,11 +173,11 @@ impl<'a> Search<'a> {
         self.last = Some(event.id);
         self.expire(event.time);
         self.follow(event);
-        let is_first = self.first.fits(event, &self.first_renamed)
+        let is_first = self.first.matches(event, &self.first_renamed)
             && self.cause.is_none_or(|cause| event.cause == Some(cause))
-            && self.passes.is_none();
-        if self.passes == Some(event.id) {
-            self.passes = None;
+            && self.cursor.is_none();
+        if self.cursor == Some(event.id) {
+            self.cursor = None;
         }
         if !is_first {
             return;
@@ -187,17 +187,19 @@ impl<'a> Search<'a> {
             return;
         };
         if self.waiting.len() == WAITING_MAX {
-            self.waiting[0].fate = Resolution::Given;
+            self.waiting[0].resolution = Resolution::NotFollowed;
             self.emit_resolved();
         }
         let number = self.left + self.waiting.len() as u64;
         self.open.entry(key(follow, event)).or_default().push(number);
-        self.waiting.push_back(Waiting { id: event.id, time: event.time, fate: Resolution::Open });
+        self.waiting.push_back(Waiting { id: event.id, time: event.time, resolution: Resolution::Open });
     }
 
     /// Resolves the pending matches that this event follows.
     fn follow(&mut self, event: &EventRef<'_>) {
-        let Some(follow) = self.follow.filter(|follow| follow.part.fits(event, &self.follow_renamed)) else { return };
+        let Some(follow) = self.follow.filter(|follow| follow.part.matches(event, &self.follow_renamed)) else {
+            return;
+        };
         let Some(open) = self.open.get_mut(&key(follow, event)) else { return };
         let (left, waiting) = (self.left, &mut self.waiting);
         open.retain(|&number| {
@@ -209,8 +211,8 @@ impl<'a> Search<'a> {
             } else {
                 event.time > first.time
             };
-            if is_after && matches!(first.fate, Resolution::Open) {
-                first.fate = Resolution::Followed(event.id, event.time);
+            if is_after && matches!(first.resolution, Resolution::Open) {
+                first.resolution = Resolution::Followed(event.id, event.time);
             }
             !is_after
         });
@@ -227,8 +229,8 @@ impl<'a> Search<'a> {
         let is_over = |first: &Waiting| first.time.as_nanos().saturating_add(within) < now.as_nanos();
         // The queue is in time order, so the expired matches form a prefix.
         for first in self.waiting.iter_mut().take_while(|first| is_over(first)) {
-            if matches!(first.fate, Resolution::Open) {
-                first.fate = Resolution::Given;
+            if matches!(first.resolution, Resolution::Open) {
+                first.resolution = Resolution::NotFollowed;
             }
         }
         self.emit_resolved();
@@ -237,8 +239,8 @@ impl<'a> Search<'a> {
     /// Resolves all pending matches as not followed, at the end of the run.
     fn end(&mut self) {
         for first in &mut self.waiting {
-            if matches!(first.fate, Resolution::Open) {
-                first.fate = Resolution::Given;
+            if matches!(first.resolution, Resolution::Open) {
+                first.resolution = Resolution::NotFollowed;
             }
         }
         self.emit_resolved();
@@ -247,12 +249,12 @@ impl<'a> Search<'a> {
     /// Emits the results that no unresolved match precedes.
     fn emit_resolved(&mut self) {
         let is_absent = self.follow.is_some_and(|follow| follow.is_absent);
-        while let Some(first) = self.waiting.pop_front_if(|first| !matches!(first.fate, Resolution::Open)) {
+        while let Some(first) = self.waiting.pop_front_if(|first| !matches!(first.resolution, Resolution::Open)) {
             self.left += 1;
             let hit = (first.id, first.time);
-            match first.fate {
+            match first.resolution {
                 Resolution::Followed(id, time) if !is_absent => self.found.push((hit, Some((id, time)))),
-                Resolution::Given if is_absent => self.found.push((hit, None)),
+                Resolution::NotFollowed if is_absent => self.found.push((hit, None)),
                 _ => {}
             }
         }

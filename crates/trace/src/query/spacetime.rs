@@ -14,7 +14,7 @@ use super::peers::PerPeer;
 use super::row_order::{ARRANGED_MAX, Weights, arrange};
 use crate::Run;
 use crate::hash::FastMap;
-use crate::segment::Need;
+use crate::segment::Projection;
 
 /// Maximum number of rows in a diagram.
 pub const ROWS_MAX: usize = 500;
@@ -127,7 +127,7 @@ impl Scope {
     fn new(run: &Run, query: &SpacetimeQuery) -> Self {
         let bits = query.kinds.iter().fold(0, |bits, &kind| bits | 1 << kind as u32);
         let kinds = if bits == 0 { u32::MAX } else { bits };
-        let last = run.segments().iter().map(|segment| segment.stamp.last).max().unwrap_or_default();
+        let last = run.segments().iter().map(|segment| segment.info.last).max().unwrap_or_default();
         let from = query.from.unwrap_or_default();
         Self { from, to: query.to.unwrap_or(last).max(from), kinds }
     }
@@ -183,7 +183,7 @@ impl Counts {
         let (mut events, mut of_run, mut highest) = (PerPeer::default(), 0, 0);
         // The key has the lower peer number in its high half, and the higher number in its low half.
         let mut pairs: FastMap<u64, u64> = FastMap::default();
-        each(run, Need::MESSAGES, scope.from, |event| {
+        each(run, Projection::MESSAGES, scope.from, |event| {
             if event.time > scope.to {
                 return ControlFlow::Break(());
             }
@@ -263,7 +263,7 @@ impl Counts {
 /// Returns the events in the range at the peers shown, and the run-wide ones.
 fn events(run: &Run, scope: Scope, rows: &Rows) -> Vec<Event> {
     let mut events = Vec::new();
-    each(run, Need::ALL, scope.from, |event| {
+    each(run, Projection::ALL, scope.from, |event| {
         if event.time > scope.to {
             return ControlFlow::Break(());
         }
@@ -280,7 +280,7 @@ fn events(run: &Run, scope: Scope, rows: &Rows) -> Vec<Event> {
 fn messages(run: &Run, scope: Scope, rows: &Rows) -> Vec<Message> {
     let mut messages = Messages::new(rows, EVENTS_SHOWN_MAX);
     let mut after = 0;
-    each(run, Need::NAMED, before(run, scope.from), |event| {
+    each(run, Projection::NAMED, before(run, scope.from), |event| {
         if event.time > scope.to {
             after += 1;
             if !messages.is_open() || after > AROUND_EVENTS {
@@ -299,11 +299,11 @@ fn messages(run: &Run, scope: Scope, rows: &Rows) -> Vec<Message> {
 /// events earlier, or the start of the run.
 pub(super) fn before(run: &Run, moment: Instant) -> Instant {
     let mut left = AROUND_EVENTS;
-    let earlier = run.segments().iter().rev().skip_while(|segment| segment.stamp.last >= moment);
+    let earlier = run.segments().iter().rev().skip_while(|segment| segment.info.last >= moment);
     for segment in earlier {
-        left = left.saturating_sub(segment.stamp.events);
+        left = left.saturating_sub(segment.info.events);
         if left == 0 {
-            return segment.stamp.first.min(moment);
+            return segment.info.first.min(moment);
         }
     }
     Instant::ZERO

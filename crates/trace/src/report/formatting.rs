@@ -56,7 +56,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn figures_read_well() {
+    fn numbers_are_formatted_with_separators_and_units() {
         assert_eq!([0, 999, 1000, 1_234_567].map(count), ["0", "999", "1,000", "1,234,567"]);
         assert_eq!([0.0, 0.42, 12.34, 0.000_005, 123.4].map(seconds), ["0 s", "420 ms", "12.3 s", "5 µs", "123 s"]);
         assert_eq!([12, 1234, 5_000_000].map(bytes), ["12 B", "1.23 kB", "5 MB"]);

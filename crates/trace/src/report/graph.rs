@@ -114,13 +114,13 @@ mod tests {
     }
 
     #[test]
-    fn few_peers_are_drawn_one_by_one_and_many_as_a_density() {
+    fn few_peers_are_drawn_individually_and_many_as_a_heat_map() {
         let few = draw(&ring(10), 10);
         assert_eq!((few.matches("<circle").count(), few.matches('Q').count()), (10, 10));
         assert!(few.contains("10 links;"));
         let many = draw(&ring(100_000), 100_000);
         assert!(!many.contains("<circle") && many.contains("100,000 links; senders are rows"));
         assert!(many.len() < 20_000, "{}", many.len());
-        assert_eq!(draw(&ring(10), 0), "", "links of peers that there are not");
+        assert_eq!(draw(&ring(10), 0), "", "links between nonexistent peers");
     }
 }

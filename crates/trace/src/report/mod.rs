@@ -28,27 +28,27 @@ const COLUMNS: usize = 120;
 /// Renders a self-contained HTML report. The recorder writes one when a run ends, so this is for interrupted runs.
 #[must_use]
 pub fn report(run: &Run) -> String {
-    let (mut walk, mut counted) = (Scan::new(run), Counted::default());
-    while let Some(event) = walk.next() {
-        counted.add(&event);
+    let (mut scan, mut aggregates) = (Scan::new(run), Aggregates::default());
+    while let Some(event) = scan.next() {
+        aggregates.add(&event);
     }
-    page(run.file(), &mut counted, &walk.notes, Some(run))
+    page(run.file(), &mut aggregates, &scan.notes, Some(run))
 }
 
 /// The streaming aggregates from which a report is rendered.
 #[derive(Default)]
-pub(crate) struct Counted {
+pub(crate) struct Aggregates {
     pub(crate) tally: Tally,
     meter: Meter,
 }
 
-impl Counted {
+impl Aggregates {
     pub(crate) fn add(&mut self, event: &EventRef<'_>) {
         self.tally.add(event);
         self.meter.take(event);
     }
 
-    /// Like [`Counted::add`] for each event, but faster where the peers do not fit into the cache.
+    /// Like [`Aggregates::add`] for each event, but faster where the peers do not fit into the cache.
     pub(crate) fn add_all(&mut self, batch: &Batch) {
         for rows in batch.rows.chunks(128) {
             for row in rows {
@@ -61,12 +61,12 @@ impl Counted {
 }
 
 /// Renders the report for a run with this outcome. `run` provides the events for the diagrams of violations.
-pub(crate) fn page(file: &RunFile, counted: &mut Counted, damage: &[String], run: Option<&Run>) -> String {
-    let mut summary = counted.tally.summary();
+pub(crate) fn page(file: &RunFile, aggregates: &mut Aggregates, damage: &[String], run: Option<&Run>) -> String {
+    let mut summary = aggregates.tally.summary();
     summary.notes.splice(0..0, damage.iter().cloned());
-    let metrics = counted.meter.metrics(COLUMNS, None);
+    let metrics = aggregates.meter.metrics(COLUMNS, None);
     let violations = failure::sections(file, run);
-    Page { file, summary, metrics, links: counted.tally.links(), violations }.to_string()
+    Page { file, summary, metrics, links: aggregates.tally.links(), violations }.to_string()
 }
 
 struct Page<'a> {

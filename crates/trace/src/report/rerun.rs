@@ -61,7 +61,7 @@ mod tests {
     use serde_json::json;
 
     #[test]
-    fn a_shell_gets_exactly_what_was_asked() {
+    fn rerun_commands_are_quoted_for_the_shell() {
         let file = RunFile {
             name: "a-flood-7".into(),
             experiment: "flood".into(),

@@ -206,16 +206,16 @@ impl Column<Texts> {
         Ok(self.advance()?.map_or(&[], |place| self.values.bytes(place)))
     }
 
-    /// Maps the next row's text to a code with `mean`, which is called once for each dictionary entry and epoch.
+    /// Maps the next row's text to a code with `code_of`, which is called once for each dictionary entry and epoch.
     pub(super) fn code(
         &mut self,
         epoch: u64,
-        mut mean: impl FnMut(&str) -> Result<u32, String>,
+        mut code_of: impl FnMut(&str) -> Result<u32, String>,
     ) -> Result<u32, String> {
-        let Some(place) = self.advance()? else { return mean("") };
+        let Some(place) = self.advance()? else { return code_of("") };
         let values = &mut self.values;
         if !values.is_in_dictionary {
-            return mean(values.text(place)?);
+            return code_of(values.text(place)?);
         }
         if values.epoch != epoch || values.codes.is_empty() {
             values.codes.clear();
@@ -224,7 +224,7 @@ impl Column<Texts> {
         }
         let index = values.indices[place] as usize;
         if values.codes[index] == UNKNOWN {
-            values.codes[index] = mean(values.text(place)?)?;
+            values.codes[index] = code_of(values.text(place)?)?;
         }
         Ok(values.codes[index])
     }

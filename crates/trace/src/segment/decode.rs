@@ -123,13 +123,13 @@ mod tests {
 
     /// The examples come from Parquet's documentation.
     #[test]
-    fn the_documents_examples_decode() {
+    fn the_examples_of_the_parquet_specification_decode() {
         let mut values = Vec::new();
         hybrid(&mut Thrift(&[0x03, 0b1000_1000, 0b1100_0110, 0b1111_1010]), 3, 8, &mut values).unwrap();
         assert_eq!(values, [0, 1, 2, 3, 4, 5, 6, 7]);
         values.clear();
         hybrid(&mut Thrift(&[0x0a, 0x07]), 3, 4, &mut values).unwrap();
-        assert_eq!(values, [7, 7, 7, 7], "a run of five, of which four are wanted");
+        assert_eq!(values, [7, 7, 7, 7], "four values from a run of five");
 
         // 1, 2, 3, 4, 5: the first value is 1, the minimum delta is 1, and the bit width is 0.
         let mut values = Vec::new();
@@ -144,7 +144,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_give_the_values_asked_for_or_none(bytes: Vec<u8>, width in 0_u32..=32, count in 0_usize..5000) {
+        fn arbitrary_bytes_decode_to_the_requested_count_or_fail(bytes: Vec<u8>, width in 0_u32..=32, count in 0_usize..5000) {
             let (mut small, mut large, mut places) = (Vec::new(), Vec::new(), Vec::new());
             if hybrid(&mut Thrift(&bytes), width, count, &mut small).is_some() {
                 prop_assert_eq!(small.len(), count);

@@ -6,8 +6,8 @@ use rumormill_core::trace::{EventId, Kind};
 use rumormill_core::{Instant, PeerId};
 
 use super::column::{Column, Numbers, Texts, Values};
-use super::read::Places;
-use super::{COLUMNS, Need};
+use super::read::ColumnIndices;
+use super::{COLUMNS, Projection};
 use crate::batch::{Batch, Names, Row};
 
 /// Maximum number of events that are decoded at once.
@@ -35,7 +35,12 @@ pub(super) struct Group {
 }
 
 impl Group {
-    pub(super) fn open(file: &Bytes, group: &RowGroupMetaData, places: &Places, need: Need) -> Result<Self, String> {
+    pub(super) fn open(
+        file: &Bytes,
+        group: &RowGroupMetaData,
+        places: &ColumnIndices,
+        projection: Projection,
+    ) -> Result<Self, String> {
         fn open<V: Values>(
             file: &Bytes,
             group: &RowGroupMetaData,
@@ -43,7 +48,7 @@ impl Group {
         ) -> Result<Option<Column<V>>, String> {
             place.map(|place| Column::open(file, group.column(place))).transpose()
         }
-        let place = |index: usize| need.has(index).then_some(places.all[index]);
+        let place = |index: usize| projection.has(index).then_some(places.all[index]);
         let numbers = |index| open::<Numbers>(file, group, place(index));
         let texts = |index| open::<Texts>(file, group, place(index));
         Ok(Self {
@@ -60,7 +65,7 @@ impl Group {
             goal: numbers(9)?,
             bytes: numbers(10)?,
             text: texts(11)?,
-            body: open::<Texts>(file, group, places.body.filter(|_| need.has(COLUMNS.len())))?,
+            body: open::<Texts>(file, group, places.body.filter(|_| projection.has(COLUMNS.len())))?,
         })
     }
 

@@ -78,9 +78,9 @@ const BODY: Column = column("body", Shape::Bytes, true);
 
 /// A projection: the set of columns to read. The fields for the others keep their defaults.
 #[derive(Clone, Copy, Debug)]
-pub(crate) struct Need(u16);
+pub(crate) struct Projection(u16);
 
-impl Need {
+impl Projection {
     pub(crate) const ALL: Self = Self(u16::MAX);
     pub(crate) const TIMES: Self = Self(1 << 1);
     pub(crate) const IDS: Self = Self(1);
@@ -134,7 +134,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn the_schema_is_sound_and_names_come_back() {
+    fn the_schemas_build_and_file_names_round_trip() {
         assert_eq!(SCHEMA.get_fields().len(), COLUMNS.len());
         assert_eq!(SCHEMA_WITH_BODY.get_fields().len(), COLUMNS.len() + 1);
         assert_eq!(number(&file_name(0)), Some(0));

@@ -33,14 +33,14 @@ pub(super) enum Encoding {
 /// The remaining pages of a column.
 pub(super) struct Pages {
     rest: Bytes,
-    unpacker: Option<Decompressor<'static>>,
+    decompressor: Option<Decompressor<'static>>,
 }
 
 /// A page header.
 struct Header {
     is_dictionary: bool,
-    unpacked: usize,
-    packed: usize,
+    uncompressed: usize,
+    compressed: usize,
     count: usize,
     encoding: Encoding,
 }
@@ -52,12 +52,12 @@ impl Pages {
         let range = usize::try_from(start).ok().zip(end.and_then(|end| usize::try_from(end).ok()));
         let (start, end) =
             range.filter(|&(start, end)| start <= end && end <= file.len()).ok_or("a column lies outside the file")?;
-        let unpacker = match chunk.compression() {
+        let decompressor = match chunk.compression() {
             Compression::UNCOMPRESSED => None,
             Compression::ZSTD(_) => Some(Decompressor::new().map_err(|error| error.to_string())?),
             other => return Err(format!("compressed with {other}; only zstd is supported")),
         };
-        Ok(Self { rest: file.slice(start..end), unpacker })
+        Ok(Self { rest: file.slice(start..end), decompressor })
     }
 
     /// Skips whole data pages of up to `rows` rows in total, and returns their row count. Stops at a dictionary page.
@@ -68,7 +68,7 @@ impl Pages {
             if header.is_dictionary || skipped + header.count > rows {
                 break;
             }
-            self.rest.advance(length + header.packed);
+            self.rest.advance(length + header.compressed);
             skipped += header.count;
         }
         Ok(skipped)
@@ -79,7 +79,7 @@ impl Pages {
         let mut reader = Thrift(&self.rest);
         let header = Header::read(&mut reader)?;
         let length = self.rest.len() - reader.0.len();
-        if header.packed > reader.0.len() {
+        if header.compressed > reader.0.len() {
             return Err("a page is longer than its column".into());
         }
         Ok((header, length))
@@ -91,14 +91,14 @@ impl Pages {
         }
         let (header, length) = self.peek()?;
         self.rest.advance(length);
-        let packed = self.rest.split_to(header.packed);
-        let bytes = match &mut self.unpacker {
-            None => packed.to_vec(),
-            Some(unpacker) => unpacker
-                .decompress(&packed, header.unpacked)
+        let compressed = self.rest.split_to(header.compressed);
+        let bytes = match &mut self.decompressor {
+            None => compressed.to_vec(),
+            Some(decompressor) => decompressor
+                .decompress(&compressed, header.uncompressed)
                 .map_err(|error| format!("cannot decompress a page: {error}"))?,
         };
-        if bytes.len() != header.unpacked {
+        if bytes.len() != header.uncompressed {
             return Err("a page's length does not match its header".into());
         }
         let Header { is_dictionary, count, encoding, .. } = header;
@@ -126,13 +126,13 @@ impl Header {
         };
         let header = Self {
             is_dictionary,
-            unpacked: size(page.ints[2])?,
-            packed: size(page.ints[3])?,
+            uncompressed: size(page.ints[2])?,
+            compressed: size(page.ints[3])?,
             count: size(details[1])?,
             encoding,
         };
-        if header.unpacked > BYTES_MAX || header.count > VALUES_MAX {
-            let (values, bytes) = (header.count, header.unpacked);
+        if header.uncompressed > BYTES_MAX || header.count > VALUES_MAX {
+            let (values, bytes) = (header.count, header.uncompressed);
             return Err(format!(
                 "a page of {values} values in {bytes} bytes; the limit is {VALUES_MAX} in {BYTES_MAX}"
             ));
@@ -146,7 +146,7 @@ mod tests {
     use super::*;
 
     /// Encodes a page header. `field` is the id of the nested header that holds `count` and `encoding`.
-    fn header(kind: u8, unpacked: u64, packed: u64, field: u8, count: u64, encoding: u8) -> Vec<u8> {
+    fn header(kind: u8, uncompressed: u64, compressed: u64, field: u8, count: u64, encoding: u8) -> Vec<u8> {
         let varint = |value: u64| {
             let (mut value, mut bytes) = (value << 1, Vec::new());
             while value >= 0x80 {
@@ -156,20 +156,25 @@ mod tests {
             bytes.push(value as u8);
             bytes
         };
-        let parts =
-            [vec![0x15, kind << 1, 0x15], varint(unpacked), vec![0x15], varint(packed), vec![(field - 3) << 4 | 12]];
+        let parts = [
+            vec![0x15, kind << 1, 0x15],
+            varint(uncompressed),
+            vec![0x15],
+            varint(compressed),
+            vec![(field - 3) << 4 | 12],
+        ];
         [parts.concat(), vec![0x15], varint(count), vec![0x15, encoding << 1, 0, 0]].concat()
     }
 
     fn error(bytes: Vec<u8>) -> String {
-        let mut pages = Pages { rest: bytes.into(), unpacker: None };
+        let mut pages = Pages { rest: bytes.into(), decompressor: None };
         pages.next().err().unwrap()
     }
 
     #[test]
-    fn pages_come_one_after_the_other_and_each_lie_is_named() {
+    fn pages_are_read_in_order_and_invalid_headers_are_reported() {
         let bytes = [header(2, 8, 8, 7, 1, 0), vec![7; 8], header(0, 3, 3, 5, 9, 8), vec![1; 3]].concat();
-        let mut pages = Pages { rest: bytes.into(), unpacker: None };
+        let mut pages = Pages { rest: bytes.into(), decompressor: None };
         let dictionary = pages.next().unwrap().unwrap();
         assert_eq!((dictionary.is_dictionary, dictionary.count, dictionary.encoding), (true, 1, Encoding::Plain));
         let page = pages.next().unwrap().unwrap();

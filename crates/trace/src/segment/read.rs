@@ -16,7 +16,7 @@ use parquet::file::statistics::Statistics;
 use rumormill_core::Instant;
 
 use super::group::Group;
-use super::{BODY, COLUMNS, Column, Need, Shape};
+use super::{BODY, COLUMNS, Column, Projection, Shape};
 use crate::batch::Batch;
 use crate::disk::read_bounded;
 
@@ -58,8 +58,8 @@ impl SegmentInfo {
     /// Reads only the footer of the segment at `path`.
     pub(crate) fn read(path: &Path) -> Result<Self, ReadError> {
         let file = File::open(path).map_err(|cause| cause.to_string());
-        let stamp = file.and_then(|file| Ok(Self::of(&Footer::new(file)?)));
-        stamp.map_err(|why| ReadError { path: path.into(), why })
+        let info = file.and_then(|file| Ok(Self::of(&Footer::new(file)?)));
+        info.map_err(|why| ReadError { path: path.into(), why })
     }
 
     fn of<R: ChunkReader + 'static>(footer: &Footer<R>) -> Self {
@@ -85,28 +85,28 @@ impl SegmentInfo {
 pub(crate) struct SegmentReader {
     footer: Footer<Bytes>,
     bytes: Bytes,
-    need: Need,
+    projection: Projection,
     next_group: usize,
     group: Option<Group>,
 }
 
 impl SegmentReader {
-    pub(crate) fn open(path: &Path, need: Need) -> Result<Self, ReadError> {
+    pub(crate) fn open(path: &Path, projection: Projection) -> Result<Self, ReadError> {
         let bytes = read_bounded(path, FILE_BYTES_MAX).map_err(|cause| cause.to_string());
-        let reader = bytes.and_then(|bytes| Self::new(bytes.into(), need));
+        let reader = bytes.and_then(|bytes| Self::new(bytes.into(), projection));
         reader.map_err(|why| ReadError { path: path.into(), why })
     }
 
     /// Creates a reader of a segment that is in memory.
-    pub(crate) fn new(bytes: Bytes, need: Need) -> Result<Self, String> {
-        Ok(Self { footer: Footer::new(bytes.clone())?, bytes, need, next_group: 0, group: None })
+    pub(crate) fn new(bytes: Bytes, projection: Projection) -> Result<Self, String> {
+        Ok(Self { footer: Footer::new(bytes.clone())?, bytes, projection, next_group: 0, group: None })
     }
 
     /// Returns the number of events before `moment`.
     pub(crate) fn rows_before(&self, moment: Instant) -> Result<u64, String> {
         let mut rows = 0;
         for metadata in self.footer.file.metadata().row_groups() {
-            let before = self.open_group(metadata, Need::TIMES)?.rows_before(moment)? as u64;
+            let before = self.open_group(metadata, Projection::TIMES)?.rows_before(moment)? as u64;
             rows += before;
             if before < metadata.num_rows() as u64 {
                 break;
@@ -115,8 +115,8 @@ impl SegmentReader {
         Ok(rows)
     }
 
-    fn open_group(&self, metadata: &RowGroupMetaData, need: Need) -> Result<Group, String> {
-        Group::open(&self.bytes, metadata, &self.footer.places, need)
+    fn open_group(&self, metadata: &RowGroupMetaData, projection: Projection) -> Result<Group, String> {
+        Group::open(&self.bytes, metadata, &self.footer.places, projection)
     }
 
     /// Skips the next `rows` events.
@@ -132,7 +132,7 @@ impl SegmentReader {
             if metadata.num_rows() as usize <= left {
                 left -= metadata.num_rows() as usize;
             } else {
-                self.group = Some(self.open_group(metadata, self.need)?);
+                self.group = Some(self.open_group(metadata, self.projection)?);
             }
         }
         Ok(())
@@ -154,7 +154,7 @@ impl SegmentReader {
                 break;
             }
             let Some(metadata) = self.footer.file.metadata().row_groups().get(self.next_group) else { break };
-            self.group = Some(self.open_group(metadata, self.need)?);
+            self.group = Some(self.open_group(metadata, self.projection)?);
             self.next_group += 1;
         }
         Ok(())
@@ -164,11 +164,11 @@ impl SegmentReader {
 /// A file's parsed footer, with the indices of the trace's columns.
 struct Footer<R: ChunkReader> {
     file: SerializedFileReader<R>,
-    places: Places,
+    places: ColumnIndices,
 }
 
 /// The index of each of the trace's columns in a file.
-pub(super) struct Places {
+pub(super) struct ColumnIndices {
     pub(super) all: [usize; COLUMNS.len()],
     pub(super) body: Option<usize>,
 }
@@ -194,7 +194,7 @@ impl<R: ChunkReader + 'static> Footer<R> {
 }
 
 /// Finds the trace's columns. The file may have them in any order, and others too.
-fn places<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<Places, String> {
+fn places<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<ColumnIndices, String> {
     let schema = file.metadata().file_metadata().schema_descr();
     let place = |Column { name, shape, .. }: &Column| {
         let Some(place) = schema.columns().iter().position(|column| column.path().parts() == [*name]) else {
@@ -211,11 +211,11 @@ fn places<R: ChunkReader + 'static>(file: &SerializedFileReader<R>) -> Result<Pl
     for (found, column) in all.iter_mut().zip(&COLUMNS) {
         *found = place(column)?.ok_or_else(|| format!("not a trace segment: the column {} is missing", column.name))?;
     }
-    Ok(Places { all, body: place(&BODY)? })
+    Ok(ColumnIndices { all, body: place(&BODY)? })
 }
 
 /// Whether the row group's counts are safe to pass to the Parquet library.
-fn is_valid(group: &RowGroupMetaData, places: &Places) -> bool {
+fn is_valid(group: &RowGroupMetaData, places: &ColumnIndices) -> bool {
     let columns = group.columns();
     (0..=ROWS_MAX).contains(&group.num_rows())
         && places.all.iter().chain(&places.body).all(|&place| {

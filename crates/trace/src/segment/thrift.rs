@@ -156,7 +156,7 @@ mod tests {
     use proptest::prelude::*;
 
     #[test]
-    fn a_page_header_is_read_and_what_is_not_needed_is_passed_over() {
+    fn a_page_header_is_parsed_and_unused_fields_are_skipped() {
         // 1: 0, 2: 80, 3: 60, 5: {1: 10, 2: 8, 5: {1: binary "ab", 2: true}, 6: [1, 2] as bytes}, 20: 1.5
         let double = 1.5_f64.to_le_bytes();
         let mut bytes = vec![0x15, 0, 0x15, 0xa0, 0x01, 0x15, 0x78, 0x2c];
@@ -169,7 +169,7 @@ mod tests {
         assert_eq!((page.ints[1], page.ints[2], page.ints[3]), (Some(0), Some(80), Some(60)));
         let (place, details) = page.inner.unwrap();
         assert_eq!((place, details[1], details[2], details[3]), (5, Some(10), Some(8), None));
-        assert_eq!(reader.0, [0xff], "what comes behind is left");
+        assert_eq!(reader.0, [0xff], "trailing bytes are not consumed");
         for end in 0..bytes.len() - 1 {
             assert!(Thrift(&bytes[..end]).read().is_none(), "cut at {end}");
         }
@@ -177,7 +177,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn any_bytes_are_a_struct_or_none(bytes: Vec<u8>) {
+        fn parsing_arbitrary_bytes_does_not_panic(bytes: Vec<u8>) {
             let _ = Thrift(&bytes).read();
         }
     }

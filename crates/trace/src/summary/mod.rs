@@ -115,12 +115,12 @@ impl Summary {
     /// Summarizes all readable events of a run.
     #[must_use]
     pub fn of(run: &Run) -> Self {
-        let (mut walk, mut tally) = (Scan::new(run), Tally::default());
-        while let Some(event) = walk.next() {
+        let (mut scan, mut tally) = (Scan::new(run), Tally::default());
+        while let Some(event) = scan.next() {
             tally.add(&event);
         }
         let mut summary = tally.summary();
-        summary.notes.splice(0..0, walk.notes);
+        summary.notes.splice(0..0, scan.notes);
         summary
     }
 

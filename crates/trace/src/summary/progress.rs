@@ -21,9 +21,9 @@ pub(super) struct Progress {
     /// When each peer last became done.
     done_at: PeerTable<Instant>,
     targets: Vec<(String, PeerTable<Option<PeerTarget>>)>,
-    followed: usize,
+    tracked: usize,
     /// The number of updates of targets beyond [`TARGETS_MAX`].
-    pub(super) unfollowed: u64,
+    pub(super) untracked: u64,
 }
 
 #[derive(Clone, Copy)]
@@ -74,11 +74,11 @@ impl Progress {
     fn move_target(&mut self, event: &EventRef<'_>) -> (bool, bool) {
         let index = self.targets.iter().position(|(name, _)| name == event.name);
         let known = index.and_then(|index| *self.targets[index].1.get(event.peer)?);
-        if known.is_none() && self.followed >= TARGETS_MAX {
-            self.unfollowed += 1;
+        if known.is_none() && self.tracked >= TARGETS_MAX {
+            self.untracked += 1;
             return (false, false);
         }
-        self.followed += usize::from(known.is_none());
+        self.tracked += usize::from(known.is_none());
         let index = index.unwrap_or_else(|| {
             self.targets.push((event.name.into(), PeerTable::default()));
             self.targets.len() - 1

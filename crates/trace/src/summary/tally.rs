@@ -144,7 +144,7 @@ impl Tally {
     }
 
     fn notes(&self) -> Vec<String> {
-        let (links, targets) = (self.links.uncounted, self.progress.unfollowed);
+        let (links, targets) = (self.links.uncounted, self.progress.untracked);
         [
             (links, format!("{links} messages beyond the first {LINKS_MAX} links are not counted by link")),
             (targets, format!("{targets} target updates of further peers are not tracked")),

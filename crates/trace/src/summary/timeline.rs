@@ -110,7 +110,7 @@ mod tests {
 
     proptest! {
         #[test]
-        fn nothing_is_lost_however_long_the_run(times in prop::collection::vec(0..=u64::MAX, 0..300)) {
+        fn merging_buckets_preserves_all_counts(times in prop::collection::vec(0..=u64::MAX, 0..300)) {
             let mut timeline = Timeline::default();
             for &time in &times {
                 timeline.add(Instant::from_nanos(time), Kind::Sent);

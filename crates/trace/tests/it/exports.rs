@@ -12,18 +12,18 @@ use rumormill_trace::{Format, Parent, Recorder, Run, RunFile, Summary, Violation
 use serde_json::Value;
 
 /// Builds a synthetic run event by event.
-struct Story {
+struct RunBuilder {
     events: Vec<Event>,
     counts: BTreeMap<u32, u64>,
 }
 
-impl Story {
+impl RunBuilder {
     fn new() -> Self {
         Self { events: Vec::new(), counts: BTreeMap::new() }
     }
 
     /// Adds an event and returns its id.
-    fn tell(&mut self, ms: u64, peer: u32, kind: Kind, change: impl FnOnce(&mut Event)) -> EventId {
+    fn add(&mut self, ms: u64, peer: u32, kind: Kind, change: impl FnOnce(&mut Event)) -> EventId {
         let count = self.counts.entry(peer).or_default();
         *count += 1;
         let id = EventId::new(peer, *count);
@@ -41,13 +41,13 @@ impl Story {
             event.other = Some(PeerId(other.into()));
             event.bytes = 40;
         };
-        let sent = self.tell(ms, from, Kind::Sent, |event| about(event, to));
+        let sent = self.add(ms, from, Kind::Sent, |event| about(event, to));
         match delay {
-            Some(delay) => self.tell(ms + delay, to, Kind::Delivered, |event| {
+            Some(delay) => self.add(ms + delay, to, Kind::Delivered, |event| {
                 about(event, from);
                 event.cause = Some(sent);
             }),
-            None => self.tell(ms, from, Kind::Dropped, |event| {
+            None => self.add(ms, from, Kind::Dropped, |event| {
                 about(event, to);
                 event.cause = Some(sent);
                 event.text = "loss".into();
@@ -77,30 +77,30 @@ impl Story {
 }
 
 /// Builds a run of three peers with one lost message and one crash, in which all peers finish.
-fn story() -> Story {
-    let mut story = Story::new();
+fn scenario() -> RunBuilder {
+    let mut scenario = RunBuilder::new();
     for peer in 1..=3 {
-        story.tell(0, peer, Kind::Started, |_| {});
+        scenario.add(0, peer, Kind::Started, |_| {});
     }
-    story.message(0, 1, 2, Some(20));
-    story.message(0, 1, 3, None);
-    story.tell(0, 0, Kind::Fault, |event| {
+    scenario.message(0, 1, 2, Some(20));
+    scenario.message(0, 1, 3, None);
+    scenario.add(0, 0, Kind::Fault, |event| {
         event.name = Cow::Borrowed("partition");
         event.text = "1 | 2, 3".into();
     });
-    story.message(20, 2, 3, Some(15));
-    story.tell(100, 3, Kind::Crashed, |_| {});
-    story.tell(200, 3, Kind::Restarted, |_| {});
-    story.message(210, 2, 3, Some(5));
+    scenario.message(20, 2, 3, Some(15));
+    scenario.add(100, 3, Kind::Crashed, |_| {});
+    scenario.add(200, 3, Kind::Restarted, |_| {});
+    scenario.message(210, 2, 3, Some(5));
     for (peer, ms) in [(1, 300), (2, 310), (3, 480)] {
-        story.tell(ms, peer, Kind::Progress, |event| {
+        scenario.add(ms, peer, Kind::Progress, |event| {
             event.name = Cow::Borrowed("messages");
             (event.value, event.goal) = (4, 4);
         });
-        story.tell(ms, peer, Kind::Done, |_| {});
+        scenario.add(ms, peer, Kind::Done, |_| {});
     }
-    story.events.sort_by_key(|event| event.time);
-    story
+    scenario.events.sort_by_key(|event| event.time);
+    scenario
 }
 
 fn exported(run: &Run, format: Format) -> String {
@@ -122,8 +122,8 @@ fn assert_golden(name: &str, text: &str) {
 }
 
 #[test]
-fn every_format_looks_as_it_did() {
-    let (_runs, run) = story().record();
+fn every_format_matches_its_golden_file() {
+    let (_runs, run) = scenario().record();
     for format in Format::ALL {
         assert_golden(&format!("flood.{}", format.extension()), &exported(&run, format));
         assert_eq!(format.name().parse(), Ok(format));
@@ -132,8 +132,8 @@ fn every_format_looks_as_it_did() {
 }
 
 #[test]
-fn perfetto_gets_a_track_a_peer_and_an_arrow_a_delivery() {
-    let (_runs, run) = story().record();
+fn perfetto_has_a_track_per_peer_and_an_arrow_per_delivery() {
+    let (_runs, run) = scenario().record();
     let trace: serde_json::Value = serde_json::from_str(&exported(&run, Format::Perfetto)).unwrap();
     let events = trace["traceEvents"].as_array().unwrap();
     let count = |key: &str, value: &str| events.iter().filter(|event| event[key] == value).count();
@@ -142,14 +142,14 @@ fn perfetto_gets_a_track_a_peer_and_an_arrow_a_delivery() {
         events.iter().filter(|event| event[end] == true).map(|event| event["bind_id"].to_string()).collect()
     };
     let (left, arrived) = (ids("flow_out"), ids("flow_in"));
-    assert_eq!((left.len(), arrived.len()), (4, 3), "four left, three arrived");
+    assert_eq!((left.len(), arrived.len()), (4, 3), "four sent, three delivered");
     assert!(arrived.is_subset(&left));
 }
 
 /// Checks the fields that the Trace Event Format requires for each kind of event.
 #[test]
-fn perfetto_keeps_the_rules_of_the_format() {
-    let (_runs, run) = story().record();
+fn perfetto_conforms_to_the_trace_event_format() {
+    let (_runs, run) = scenario().record();
     let trace: serde_json::Value = serde_json::from_str(&exported(&run, Format::Perfetto)).unwrap();
     let number = |event: &serde_json::Value, key: &str| event[key].as_f64().unwrap_or_else(|| panic!("{key}: {event}"));
     let (mut slices, mut flows) = (0, BTreeMap::new());
@@ -178,12 +178,12 @@ fn perfetto_keeps_the_rules_of_the_format() {
             other => panic!("no such phase: {other}"),
         }
     }
-    assert_eq!((slices, flows.len()), (11, 4), "starts, a restart, sendings, deliveries");
+    assert_eq!((slices, flows.len()), (11, 4), "starts, a restart, sends and deliveries");
 }
 
 #[test]
-fn shiviz_clocks_grow_by_one_and_only_know_what_was_heard() {
-    let (_runs, run) = story().record();
+fn shiviz_vector_clocks_increment_by_one_and_respect_causality() {
+    let (_runs, run) = scenario().record();
     let log = exported(&run, Format::Shiviz);
     let mut lines = log.lines();
     assert!(lines.next().unwrap().contains("(?<host>") && lines.next().unwrap().is_empty());
@@ -201,7 +201,7 @@ fn shiviz_clocks_grow_by_one_and_only_know_what_was_heard() {
 
 #[test]
 fn graphml_counts_by_link() {
-    let (_runs, run) = story().record();
+    let (_runs, run) = scenario().record();
     let text = exported(&run, Format::Graphml);
     let graph = roxmltree::Document::parse(&text).unwrap();
     let edges: Vec<_> = graph
@@ -221,12 +221,12 @@ fn graphml_counts_by_link() {
 }
 
 #[test]
-fn mermaid_says_what_it_leaves_out() {
-    let mut story = Story::new();
+fn mermaid_reports_omitted_messages() {
+    let mut scenario = RunBuilder::new();
     for number in 0..250 {
-        story.message(number, 1 + number as u32 % 2, 2 - number as u32 % 2, Some(0));
+        scenario.message(number, 1 + number as u32 % 2, 2 - number as u32 % 2, Some(0));
     }
-    let (_runs, run) = story.record();
+    let (_runs, run) = scenario.record();
     let mut out = Vec::new();
     let notes = export(&run, Format::Mermaid, &mut out).unwrap().notes;
     let diagram = String::from_utf8(out).unwrap();
@@ -236,8 +236,8 @@ fn mermaid_says_what_it_leaves_out() {
 }
 
 #[test]
-fn a_summary_counts_what_happened() {
-    let (_runs, run) = story().record();
+fn a_summary_counts_events_messages_targets_and_faults() {
+    let (_runs, run) = scenario().record();
     let summary = Summary::of(&run);
     assert_eq!((summary.peers, summary.done, summary.notes.len()), (3, 3, 0));
     assert_eq!((summary.first_delivery_s, summary.last_delivery_s, summary.last_s), (Some(0.02), Some(0.215), 0.48));
@@ -256,18 +256,18 @@ fn a_summary_counts_what_happened() {
 }
 
 #[test]
-fn a_peer_that_crashed_is_not_done_until_it_says_so_again() {
-    let mut story = story();
-    story.tell(490, 2, Kind::Crashed, |_| {});
-    let (_runs, run) = story.record();
+fn a_crashed_peer_no_longer_counts_as_done() {
+    let mut scenario = scenario();
+    scenario.add(490, 2, Kind::Crashed, |_| {});
+    let (_runs, run) = scenario.record();
     let summary = Summary::of(&run);
     assert_eq!(summary.done, 2);
     assert_eq!((summary.slowest[0].peer, summary.slowest[0].done_s), (2, None));
 }
 
 #[test]
-fn the_report_is_one_sound_page() {
-    let (_runs, run) = story().record();
+fn the_report_is_complete_and_self_contained() {
+    let (_runs, run) = scenario().record();
     let page = fs::read_to_string(run.folder().join("report.html")).unwrap();
     assert!(page.contains("3 of 3 peers are done after 500 ms."), "{page}");
     assert!(page.contains("Flood &lt;community&gt;"));
@@ -295,14 +295,15 @@ fn the_report_is_one_sound_page() {
 
 #[test]
 fn a_report_shows_what_led_to_a_violation_and_how_to_repeat_the_run() {
-    let story = story();
+    let scenario = scenario();
     let runs = tempfile::tempdir().unwrap();
     let mut recorder =
         Recorder::create(runs.path(), RunFile { experiment: "flood".into(), peers: 3, ..RunFile::default() }).unwrap();
-    story.events.iter().for_each(|event| recorder.event(event));
+    scenario.events.iter().for_each(|event| recorder.event(event));
     let folder = recorder.folder().to_path_buf();
     // The delivery from peer 2 to peer 3 at 35 ms.
-    let arrived = story.events.iter().find(|event| event.kind == Kind::Delivered && event.peer == PeerId(3)).unwrap();
+    let arrived =
+        scenario.events.iter().find(|event| event.kind == Kind::Delivered && event.peer == PeerId(3)).unwrap();
     let violation = Violation {
         property: "never <told>".into(),
         at_s: 0.035,
@@ -333,15 +334,15 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(48))]
 
     #[test]
-    fn no_text_breaks_out_of_any_format(name: String, text: String, community: String) {
-        let mut story = story();
-        story.message(490, 1, 2, None);
-        for event in &mut story.events {
+    fn arbitrary_text_is_escaped_in_every_format(name: String, text: String, community: String) {
+        let mut scenario = scenario();
+        scenario.message(490, 1, 2, None);
+        for event in &mut scenario.events {
             event.name = Cow::Owned(name.clone());
             event.text.clone_from(&text);
             event.community = Cow::Owned(community.clone());
         }
-        let (_runs, run) = story.record();
+        let (_runs, run) = scenario.record();
         let trace: serde_json::Value = serde_json::from_str(&exported(&run, Format::Perfetto)).unwrap();
         let texts: Vec<_> = trace["traceEvents"].as_array().unwrap().iter().filter_map(|event| event["args"]["text"].as_str()).collect();
         prop_assert!(texts.iter().all(|&found| found == text));
@@ -351,7 +352,7 @@ proptest! {
 
         let table = exported(&run, Format::Csv);
         let rows: Vec<csv::StringRecord> = csv::Reader::from_reader(table.as_bytes()).records().map(Result::unwrap).collect();
-        prop_assert_eq!(rows.len(), story.events.len());
+        prop_assert_eq!(rows.len(), scenario.events.len());
         let is_inert = |cell: &str, text: &str| match text.trim_start().starts_with(['=', '+', '-', '@']) {
             true if !text.parse().is_ok_and(f64::is_finite) => cell == format!("'{text}"),
             _ => cell == text,
@@ -360,7 +361,7 @@ proptest! {
 
         // Each step takes one line, so no text has introduced a line break.
         let diagram = exported(&run, Format::Mermaid);
-        let steps = story.events.iter().filter(|event| {
+        let steps = scenario.events.iter().filter(|event| {
             matches!(event.kind, Kind::Delivered | Kind::Dropped | Kind::Crashed | Kind::Restarted | Kind::Fault)
         });
         prop_assert_eq!(diagram.lines().count(), 1 + 1 + 3 + steps.count());
@@ -369,14 +370,14 @@ proptest! {
         prop_assert!(log.lines().skip(2).step_by(2).all(|line| line.starts_with("peer")), "{}", log);
 
         let page = fs::read_to_string(run.folder().join("report.html")).unwrap();
-        prop_assert_eq!(page.matches('<').count(), fs::read_to_string(plain(&story).1.folder().join("report.html")).unwrap().matches('<').count());
+        prop_assert_eq!(page.matches('<').count(), fs::read_to_string(plain(&scenario).1.folder().join("report.html")).unwrap().matches('<').count());
     }
 }
 
 /// Records the same run with texts that need no escaping.
-fn plain(story: &Story) -> (tempfile::TempDir, Run) {
-    let mut plain = Story::new();
-    plain.events.clone_from(&story.events);
+fn plain(scenario: &RunBuilder) -> (tempfile::TempDir, Run) {
+    let mut plain = RunBuilder::new();
+    plain.events.clone_from(&scenario.events);
     for event in &mut plain.events {
         event.name = Cow::Borrowed("name");
         event.text = "text".into();

@@ -58,7 +58,7 @@ fn values(metrics: &Metrics, id: &str) -> Vec<Option<f64>> {
 struct Naive {
     up: BTreeSet<PeerId>,
     done: BTreeSet<PeerId>,
-    under_way: BTreeMap<EventId, Instant>,
+    in_flight: BTreeMap<EventId, Instant>,
     latencies: Vec<u64>,
     targets: BTreeMap<PeerId, u64>,
     unmet: BTreeSet<(PeerId, String)>,
@@ -84,9 +84,9 @@ impl Naive {
                 self.done.remove(&event.peer);
             }
             Kind::Done => _ = self.done.insert(event.peer),
-            Kind::Sent => _ = self.under_way.insert(event.id, event.time),
+            Kind::Sent => _ = self.in_flight.insert(event.id, event.time),
             Kind::Delivered | Kind::Dropped => {
-                let left = self.under_way.remove(&event.cause.unwrap());
+                let left = self.in_flight.remove(&event.cause.unwrap());
                 self.latencies.extend(
                     left.filter(|_| event.kind == Kind::Delivered).map(|left| event.time.as_nanos() - left.as_nanos()),
                 );
@@ -114,7 +114,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn metrics_are_what_the_events_say(seeds in seeds(400), width in 1..800_usize) {
+    fn metrics_match_the_reference_model(seeds in seeds(400), width in 1..800_usize) {
         let events = events(&seeds);
         let mut meter = Meter::default();
         events.iter().for_each(|event| meter.add(event));
@@ -141,21 +141,21 @@ proptest! {
                     prop_assert_eq!((rate * metrics.dt).round() as u64, count(column, kind, Some("pull"), |_| 1));
                 }
             }
-            for (id, level) in [("up", naive.up.len()), ("done", naive.done()), ("in_flight", naive.under_way.len())] {
+            for (id, level) in [("up", naive.up.len()), ("done", naive.done()), ("in_flight", naive.in_flight.len())] {
                 prop_assert_eq!(values(&metrics, id)[column], Some(level as f64), "{} in column {}", id, column);
             }
             for figure in ["min", "median", "max"] {
-                let told = values(&metrics, &format!("target:push:{figure}")).get(column).copied().flatten();
-                prop_assert_eq!(told, naive.target(figure), "{} in column {}", figure, column);
+                let reported = values(&metrics, &format!("target:push:{figure}")).get(column).copied().flatten();
+                prop_assert_eq!(reported, naive.target(figure), "{} in column {}", figure, column);
             }
             for figure in ["sum", "met"] {
-                if let Some(told) = values(&metrics, &format!("target:push:{figure}")).get(column) {
-                    prop_assert_eq!(*told, Some(naive.target(figure).unwrap_or(0.0)), "{} in column {}", figure, column);
+                if let Some(reported) = values(&metrics, &format!("target:push:{figure}")).get(column) {
+                    prop_assert_eq!(*reported, Some(naive.target(figure).unwrap_or(0.0)), "{} in column {}", figure, column);
                 }
             }
         }
-        let told = metrics.histograms.first().map_or(0, |histogram| histogram.n);
-        prop_assert_eq!(told as usize, naive.latencies.len());
+        let reported = metrics.histograms.first().map_or(0, |histogram| histogram.n);
+        prop_assert_eq!(reported as usize, naive.latencies.len());
         if let Some(histogram) = metrics.histograms.first() {
             let longest = *naive.latencies.iter().max().unwrap() as f64 / 1e9;
             prop_assert_eq!((histogram.max, histogram.name.as_str()), (longest, "all messages"));
@@ -163,7 +163,7 @@ proptest! {
     }
 
     #[test]
-    fn the_table_holds_the_same_numbers(seeds in seeds(200)) {
+    fn the_csv_table_matches_the_series(seeds in seeds(200)) {
         let mut meter = Meter::default();
         events(&seeds).iter().for_each(|event| meter.add(event));
         let metrics = meter.metrics(50, None);
@@ -179,8 +179,8 @@ proptest! {
                 match series.values[row] {
                     None => prop_assert_eq!(&record[place + 1], ""),
                     Some(value) => {
-                        let told: f64 = record[place + 1].parse().unwrap();
-                        prop_assert!((told - value).abs() <= value.abs() * 1e-9, "{}: {} for {}", series.id, told, value);
+                        let reported: f64 = record[place + 1].parse().unwrap();
+                        prop_assert!((reported - value).abs() <= value.abs() * 1e-9, "{}: {} for {}", series.id, reported, value);
                     }
                 }
             }
@@ -188,7 +188,7 @@ proptest! {
     }
 
     #[test]
-    fn a_planted_difference_is_found_where_it_is(seeds in seeds(200), place: prop::sample::Index, what in 0..4_u8) {
+    fn an_injected_difference_is_found_at_its_position(seeds in seeds(200), place: prop::sample::Index, what in 0..4_u8) {
         let left = events(&seeds);
         prop_assume!(!left.is_empty());
         let place = place.index(left.len());
@@ -211,7 +211,7 @@ proptest! {
     }
 
     #[test]
-    fn of_a_real_run_the_first_step_of_a_peer_that_differs_is_found(seeds in seeds(200), place: prop::sample::Index, shift in 1..1000_u64) {
+    fn a_comparison_with_a_real_run_finds_a_peers_first_differing_step(seeds in seeds(200), place: prop::sample::Index, shift in 1..1000_u64) {
         // Different times, sizes and texts must not count as a difference.
         let left = events(&seeds);
         let mut right = left.clone();
@@ -237,8 +237,8 @@ proptest! {
         let before: Vec<EventId> =
             steps.iter().filter(|&&step| step < place && left[step].peer == left[place].peer).map(|&step| left[step].id).collect();
         prop_assert_eq!(difference.n as usize, before.len());
-        let told: Vec<EventId> = difference.before.iter().map(|event| event.id).collect();
-        prop_assert_eq!(&told, &before[before.len().saturating_sub(5)..]);
+        let reported: Vec<EventId> = difference.before.iter().map(|event| event.id).collect();
+        prop_assert_eq!(&reported, &before[before.len().saturating_sub(5)..]);
     }
 }
 
@@ -253,7 +253,7 @@ fn record(runs: &std::path::Path, events: &[Event], mode: Mode) -> Run {
 }
 
 #[test]
-fn readings_of_processes_add_up_and_end_with_their_process() {
+fn gauge_readings_are_summed_and_end_with_their_process() {
     let mut meter = Meter::default();
     let mut read = |ms: u64, peer: u64, kind: Kind, value: u64| {
         let mut event = Event::new(EventId(ms), Instant::from_nanos(ms * 1_000_000), PeerId(0), kind);
@@ -277,7 +277,7 @@ fn readings_of_processes_add_up_and_end_with_their_process() {
 }
 
 #[test]
-fn however_many_names_there_are_memory_is_bounded() {
+fn memory_is_bounded_for_any_number_of_names() {
     let mut meter = Meter::default();
     for count in 0..10_000_u64 {
         for kind in [Kind::Sent, Kind::Indicated, Kind::Progress, Kind::Measured] {

@@ -73,7 +73,7 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(64))]
 
     #[test]
-    fn every_event_comes_back_in_the_order_of_time(mut events in prop::collection::vec(any_event(), 0..200)) {
+    fn all_events_are_read_back_in_time_order(mut events in prop::collection::vec(any_event(), 0..200)) {
         let runs = tempfile::tempdir().unwrap();
         let folder = record(runs.path(), &events);
         events.sort_by_key(|event| event.time);
@@ -119,7 +119,7 @@ proptest! {
 }
 
 #[test]
-fn many_segments_are_one_run() {
+fn a_run_is_read_across_several_segments() {
     let runs = tempfile::tempdir().unwrap();
     let events: Vec<Event> = (0..450_000).map(|count| event(1 + count as u32 % 7, count, count / 3)).collect();
     let folder = record(runs.path(), &events);
@@ -131,7 +131,7 @@ fn many_segments_are_one_run() {
 }
 
 #[test]
-fn much_text_closes_segments_early_and_comes_back() {
+fn large_texts_close_segments_early_and_are_read_back() {
     let runs = tempfile::tempdir().unwrap();
     let text = |count: u64| format!("{count:06}").repeat(1365);
     let events: Vec<Event> = (0..6000).map(|count| Event { text: text(count), ..event(1, count, count) }).collect();
@@ -141,7 +141,7 @@ fn much_text_closes_segments_early_and_comes_back() {
 }
 
 #[test]
-fn a_run_can_be_read_while_it_goes_on() {
+fn a_run_can_be_read_while_it_is_recorded() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = Recorder::create(runs.path(), header(Mode::Processes)).unwrap();
     let folder = recorder.folder().to_path_buf();
@@ -166,7 +166,7 @@ fn a_run_can_be_read_while_it_goes_on() {
 }
 
 #[test]
-fn a_recorder_that_is_let_go_leaves_complete_segments() {
+fn a_dropped_recorder_leaves_complete_segments() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = Recorder::create(runs.path(), header(Mode::Sim)).unwrap();
     let folder = recorder.folder().to_path_buf();
@@ -215,7 +215,7 @@ fn record_until_killed(runs: &Path) {
 }
 
 #[test]
-fn a_damaged_segment_is_named_and_the_others_are_read() {
+fn a_damaged_segment_is_reported_and_the_others_are_read() {
     let runs = tempfile::tempdir().unwrap();
     let events: Vec<Event> = (0..450_000).map(|count| event(1, count, count)).collect();
     let folder = record(runs.path(), &events);
@@ -235,7 +235,7 @@ fn a_damaged_segment_is_named_and_the_others_are_read() {
 }
 
 #[test]
-fn damage_within_a_segment_is_an_error_and_reading_goes_on_behind_it() {
+fn a_corrupt_page_is_an_error_and_reading_continues_with_the_next_segment() {
     let runs = tempfile::tempdir().unwrap();
     let events: Vec<Event> = (0..250_000).map(|count| event(1, count, count)).collect();
     let folder = record(runs.path(), &events);
@@ -249,7 +249,7 @@ fn damage_within_a_segment_is_an_error_and_reading_goes_on_behind_it() {
 }
 
 #[test]
-fn a_run_that_is_none_is_a_sentence() {
+fn missing_and_malformed_runs_are_errors() {
     let runs = tempfile::tempdir().unwrap();
     let error = |run: &str| Run::open(run, runs.path()).unwrap_err();
     assert!(matches!(error("nowhere"), OpenError::NotFound { .. }));
@@ -261,7 +261,7 @@ fn a_run_that_is_none_is_a_sentence() {
     }
     fs::create_dir(runs.path().join("mine")).unwrap();
     let listed = list(runs.path());
-    assert_eq!(listed.len(), 3, "a folder without run.json is no run");
+    assert_eq!(listed.len(), 3, "a folder without run.json is not a run");
     assert!(listed.iter().all(|listed| listed.run.is_err()));
     assert!(matches!(delete("mine", runs.path()), Err(DeleteError::NotFound { .. })));
     assert!(matches!(delete("../mine", runs.path()), Err(DeleteError::NotFound { .. })));
@@ -281,7 +281,7 @@ fn the_newest_run_comes_first() {
 }
 
 #[test]
-fn a_folder_that_cannot_be_made_is_an_error_that_says_what_to_do() {
+fn a_failure_to_create_the_folder_suggests_a_remedy() {
     let place = tempfile::tempdir().unwrap();
     fs::write(place.path().join("file"), "").unwrap();
     let error = Recorder::create(&place.path().join("file"), header(Mode::Sim)).err().unwrap();
@@ -290,7 +290,7 @@ fn a_folder_that_cannot_be_made_is_an_error_that_says_what_to_do() {
 }
 
 #[test]
-fn a_folder_that_is_removed_ends_the_recording_and_not_the_run() {
+fn removing_the_folder_ends_the_recording_but_not_the_run() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = Recorder::create(runs.path(), header(Mode::Sim)).unwrap();
     fs::remove_dir_all(recorder.folder()).unwrap();
@@ -305,7 +305,7 @@ fn a_folder_that_is_removed_ends_the_recording_and_not_the_run() {
 }
 
 #[test]
-fn reading_goes_on_from_any_place() {
+fn reading_resumes_from_any_position() {
     let runs = tempfile::tempdir().unwrap();
     // The second segment begins in the middle of the first.
     let mut events: Vec<Event> = (0..250_000).map(|count| event(1 + count as u32 % 7, count, count)).collect();
@@ -329,7 +329,7 @@ fn reading_goes_on_from_any_place() {
 }
 
 #[test]
-fn a_run_that_goes_on_shows_its_new_segments() {
+fn refreshing_a_live_run_finds_its_new_segments() {
     let runs = tempfile::tempdir().unwrap();
     let mut recorder = Recorder::create(runs.path(), header(Mode::Sim)).unwrap();
     let mut run = Run::at(recorder.folder()).unwrap();
@@ -345,13 +345,13 @@ fn a_run_that_goes_on_shows_its_new_segments() {
 }
 
 #[test]
-fn bodies_have_a_column_in_runs_of_real_peers_alone() {
+fn only_runs_of_real_peers_have_a_body_column() {
     let runs = tempfile::tempdir().unwrap();
     let holds_column = |folder: &Path| {
         let segment = fs::read(folder.join("events-00000.parquet")).unwrap();
         segment.windows(4).any(|bytes| bytes == b"body")
     };
-    assert!(!holds_column(&record(runs.path(), &[event(1, 1, 5)])), "a simulation can make them again");
+    assert!(!holds_column(&record(runs.path(), &[event(1, 1, 5)])), "a simulation can reproduce the bodies");
     let mut recorder = Recorder::create(runs.path(), header(Mode::Processes)).unwrap();
     let folder = recorder.folder().to_path_buf();
     let file = recorder.file().clone();

@@ -8,9 +8,9 @@ use super::{file_name, recorded};
 
 /// Builds a list of events.
 #[derive(Default)]
-struct Tape(Vec<Event>);
+struct EventList(Vec<Event>);
 
-impl Tape {
+impl EventList {
     fn write(&mut self, time: u64, peer: u32, kind: Kind, name: &'static str, cause: Option<EventId>) -> EventId {
         let count = self.0.iter().filter(|event| event.id.peerid() == peer).count() as u64;
         let mut event = Event::new(EventId::new(peer, count), Instant::from_nanos(time), PeerId(peer.into()), kind);
@@ -20,25 +20,32 @@ impl Tape {
     }
 
     /// Adds a timer event that makes the peer exit and enter these states.
-    fn turn(&mut self, time: u64, peer: u32, trigger: &'static str, left: &[&'static str], entered: &[&'static str]) {
+    fn transition(
+        &mut self,
+        time: u64,
+        peer: u32,
+        trigger: &'static str,
+        left: &[&'static str],
+        entered: &[&'static str],
+    ) {
         let cause = Some(self.write(time, peer, Kind::Timer, trigger, None));
         left.iter().for_each(|state| _ = self.write(time, peer, Kind::Exited, state, cause));
         entered.iter().for_each(|state| _ = self.write(time, peer, Kind::Entered, state, cause));
     }
 }
 
-fn lights() -> Tape {
-    let mut tape = Tape::default();
+fn lights() -> EventList {
+    let mut list = EventList::default();
     for peer in 1..=3 {
-        tape.turn(0, peer, "start", &[], &["on", "red"]);
+        list.transition(0, peer, "start", &[], &["on", "red"]);
     }
-    tape.turn(10, 1, "tick", &["red"], &["green"]);
-    tape.turn(10, 2, "tick", &["red"], &["green"]);
-    tape.turn(20, 1, "tick", &["green"], &["red"]);
-    tape.turn(30, 1, "push", &["red"], &["green"]);
-    tape.turn(40, 2, "cut", &["green", "on"], &["off"]);
-    tape.write(50, 3, Kind::Crashed, "", None);
-    tape
+    list.transition(10, 1, "tick", &["red"], &["green"]);
+    list.transition(10, 2, "tick", &["red"], &["green"]);
+    list.transition(20, 1, "tick", &["green"], &["red"]);
+    list.transition(30, 1, "push", &["red"], &["green"]);
+    list.transition(40, 2, "cut", &["green", "on"], &["off"]);
+    list.write(50, 3, Kind::Crashed, "", None);
+    list
 }
 
 fn now(chart: &SeenChart) -> Vec<(&str, u64)> {
@@ -46,7 +53,7 @@ fn now(chart: &SeenChart) -> Vec<(&str, u64)> {
 }
 
 #[test]
-fn a_chart_is_what_peers_tell_of_their_states() {
+fn a_chart_is_reconstructed_from_entries_and_exits() {
     let (_runs, run, _) = recorded(&lights().0, 2);
     let charts = run.charts(None);
     let [chart] = charts.charts.as_slice() else { panic!("{charts:?}") };
@@ -70,7 +77,7 @@ fn a_chart_is_what_peers_tell_of_their_states() {
 }
 
 #[test]
-fn a_run_that_is_followed_is_read_once() {
+fn incremental_charts_read_each_segment_once() {
     let (_runs, mut run, _) = recorded(&lights().0, 3);
     let whole = run.charts(None);
     let [first, second, third] = [0, 1, 2].map(|number| run.folder().join(file_name(number)));
@@ -88,7 +95,7 @@ fn a_run_that_is_followed_is_read_once() {
 }
 
 #[test]
-fn a_chart_of_the_past_knows_nothing_of_later() {
+fn a_chart_at_a_given_time_ignores_later_events() {
     let (_runs, run, _) = recorded(&lights().0, 1);
     let charts = run.charts(Some(Instant::from_nanos(10)));
     assert_eq!(now(&charts.charts[0]), [("on", 3), ("red", 1), ("green", 2)]);
@@ -96,7 +103,7 @@ fn a_chart_of_the_past_knows_nothing_of_later() {
 }
 
 #[test]
-fn what_a_protocol_publishes_is_there_before_anybody_was() {
+fn a_published_chart_adds_unvisited_states_and_transitions() {
     let (_runs, run, _) = recorded(&lights().0, 1);
     let mut chart = run.charts(Some(Instant::ZERO)).charts.remove(0);
     let published = chart::Chart::new("lights", "on").state("on").state_in("on", "red").state_in("on", "green");
@@ -109,14 +116,14 @@ fn what_a_protocol_publishes_is_there_before_anybody_was() {
 }
 
 #[test]
-fn who_is_in_a_state_is_in_those_around_it() {
-    let mut tape = Tape::default();
-    let cause = Some(tape.write(0, 1, Kind::Started, "", None));
-    tape.write(1, 1, Kind::Entered, "red", cause);
-    let said = Some(tape.write(2, 1, Kind::Indicated, "tick", None));
-    tape.write(2, 1, Kind::Exited, "red", said);
-    tape.write(2, 1, Kind::Entered, "green", said);
-    let (_runs, run, _) = recorded(&tape.0, 1);
+fn the_ancestors_of_an_active_state_are_active() {
+    let mut list = EventList::default();
+    let cause = Some(list.write(0, 1, Kind::Started, "", None));
+    list.write(1, 1, Kind::Entered, "red", cause);
+    let said = Some(list.write(2, 1, Kind::Indicated, "tick", None));
+    list.write(2, 1, Kind::Exited, "red", said);
+    list.write(2, 1, Kind::Entered, "green", said);
+    let (_runs, run, _) = recorded(&list.0, 1);
     let mut charts = run.charts(None);
     assert_eq!(charts.charts[0].transitions[0].triggers, [("tick".to_string(), 1)]);
     let mut published = chart::Chart::new("lights", "on").state("on").state_in("on", "red").state_in("on", "green");

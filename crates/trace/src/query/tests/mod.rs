@@ -65,7 +65,7 @@ prop_compose! {
 }
 
 /// Generates a run with delivered, dropped, duplicated and undelivered messages, other events, and many equal times.
-fn made_up(steps: &[Step], latency: u64) -> Vec<Event> {
+fn generate(steps: &[Step], latency: u64) -> Vec<Event> {
     let (mut time, mut counts, mut events) = (0, BTreeMap::<u32, u64>::new(), Vec::<Event>::new());
     let mut last: BTreeMap<u32, EventId> = BTreeMap::new();
     let mut sent: Vec<Event> = Vec::new();

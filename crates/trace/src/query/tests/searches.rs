@@ -7,13 +7,13 @@ use rumormill_core::PeerId;
 use rumormill_core::trace::{Event, EventId, Kind};
 
 use super::super::*;
-use super::{made_up, recorded, steps};
+use super::{generate, recorded, steps};
 
 const PARTS: [&str; 8] =
     ["sent", "delivered push", "push", "dropped peer 3", "\"TEXT 1\"", "sent digest \"text\"", "timer tick", "crashed"];
 
 /// The reference implementation of `PARTS[part]`, which does not use the parser.
-fn fits(part: usize, event: &Event) -> bool {
+fn matches(part: usize, event: &Event) -> bool {
     let is = |kind| event.kind == kind;
     match part {
         0 => is(Kind::Sent),
@@ -35,14 +35,14 @@ fn followed(
     within: Option<u64>,
     any: bool,
 ) -> Vec<(EventId, Option<EventId>)> {
-    let firsts = events.iter().enumerate().filter(|(_, event)| fits(first, event));
+    let firsts = events.iter().enumerate().filter(|(_, event)| matches(first, event));
     let pairs = firsts.map(|(place, event)| {
         let follows = |later: &&Event| {
             let same = later.id.peerid() == event.id.peerid();
             let is_after = if same { count(later.id) > count(event.id) } else { any && later.time > event.time };
             is_after
                 && within.is_none_or(|within| later.time.as_nanos() - event.time.as_nanos() <= within)
-                && fits(second, later)
+                && matches(second, later)
         };
         (event.id, events[place..].iter().find(follows).map(|later| later.id))
     });
@@ -71,23 +71,23 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
 
     #[test]
-    fn a_search_finds_what_is_there(
+    fn a_search_finds_every_matching_event(
         steps in steps(), segments in 1_usize..4, part in 0..PARTS.len(), limit in 1_usize..20, from in 0_u64..300,
     ) {
-        let (_runs, run, events) = recorded(&made_up(&steps, 1), segments);
+        let (_runs, run, events) = recorded(&generate(&steps, 1), segments);
         let mut query = SearchQuery::new(Pattern::parse(PARTS[part]).unwrap());
         (query.limit, query.from) = (limit, Some(Instant::from_nanos(from)));
-        let expected = events.iter().filter(|event| fits(part, event) && event.time.as_nanos() >= from);
+        let expected = events.iter().filter(|event| matches(part, event) && event.time.as_nanos() >= from);
         let expected: Vec<_> = expected.map(|event| (event.id, None)).collect();
         prop_assert_eq!(page_by_page(&run, query), expected);
     }
 
     #[test]
-    fn a_pattern_finds_what_follows_and_what_does_not(
+    fn followed_and_not_followed_patterns_match_the_model(
         steps in steps(), segments in 1_usize..4, first in 0..PARTS.len(), second in 0..PARTS.len(),
         within in prop::option::of(0_u64..200), any: bool, is_absent: bool, limit in 1_usize..30,
     ) {
-        let (_runs, run, events) = recorded(&made_up(&steps, 1), segments);
+        let (_runs, run, events) = recorded(&generate(&steps, 1), segments);
         let pattern = Pattern {
             second: Some(Follow {
                 part: Pattern::parse(PARTS[second]).unwrap().first,
@@ -105,8 +105,8 @@ proptest! {
     }
 
     #[test]
-    fn what_an_event_led_to_at_once_is_found(steps in steps(), chosen: prop::sample::Index) {
-        let (_runs, run, events) = recorded(&made_up(&steps, 1), 1);
+    fn a_search_by_cause_finds_the_direct_effects(steps in steps(), chosen: prop::sample::Index) {
+        let (_runs, run, events) = recorded(&generate(&steps, 1), 1);
         prop_assume!(!events.is_empty());
         let cause = Some(events[chosen.index(events.len())].id);
         let query = SearchQuery { cause, ..SearchQuery::new(Pattern::of(Part::default())) };
@@ -116,7 +116,7 @@ proptest! {
 }
 
 #[test]
-fn a_peer_is_found_among_those_that_others_know() {
+fn a_number_matches_only_a_whole_peer_of_a_relation() {
     let knows = |peer: u32, count, text: &str| {
         let mut event = Event::new(EventId::new(peer, count), Instant::ZERO, PeerId(peer.into()), Kind::Related);
         (event.name, event.text) = ("finger".into(), text.into());

@@ -7,7 +7,7 @@ use rumormill_core::trace::{Event, EventId, Kind};
 use rumormill_core::{Instant, PeerId};
 
 use super::super::*;
-use super::{made_up, recorded, steps};
+use super::{generate, recorded, steps};
 
 /// Computes an event's causal past naively, by following causes and each peer's program order.
 fn past_of(events: &[Event], id: EventId) -> BTreeSet<EventId> {
@@ -41,17 +41,17 @@ proptest! {
     #![proptest_config(ProptestConfig::with_cases(96))]
 
     #[test]
-    fn a_link_knows_how_long_its_messages_took(
+    fn link_latencies_match_the_model(
         steps in steps(), latency in 0_u64..9, segments in 1_usize..4, until in 0_u64..2_000,
     ) {
-        let (_runs, run, mut events) = recorded(&made_up(&steps, latency), segments);
+        let (_runs, run, mut events) = recorded(&generate(&steps, latency), segments);
         let until = Instant::from_nanos(until);
         events.retain(|event| event.time <= until);
         for (from, to) in [(1, 2), (3, 3), (6, 5)] {
             let [there, back] = run.link_times(from, to, until);
-            for (told, from, to) in [(&there, from, to), (&back, to, from)] {
+            for (reported, from, to) in [(&there, from, to), (&back, to, from)] {
                 // For messages to the sender itself, both directions are the same.
-                if from == to && std::ptr::eq(told, &back) {
+                if from == to && std::ptr::eq(reported, &back) {
                     continue;
                 }
                 let (from, to) = (u64::from(from), u64::from(to));
@@ -59,11 +59,11 @@ proptest! {
                     let is_it = |event: &&Event| (event.kind, event.peer.0, event.other) == (kind, peer, Some(PeerId(other)));
                     events.iter().filter(is_it).count() as u64
                 };
-                prop_assert_eq!(told.sent, count(Kind::Sent, from, to));
-                prop_assert_eq!(told.delivered, count(Kind::Delivered, to, from));
-                prop_assert_eq!(told.lost, count(Kind::Dropped, to, from));
+                prop_assert_eq!(reported.sent, count(Kind::Sent, from, to));
+                prop_assert_eq!(reported.delivered, count(Kind::Delivered, to, from));
+                prop_assert_eq!(reported.lost, count(Kind::Dropped, to, from));
                 let times = times_of(&events, from, to);
-                let took = told.took.as_ref().map(|took| {
+                let took = reported.took.as_ref().map(|took| {
                     (took.measured, [took.least, took.median, took.most].map(|span| span.as_nanos() as u64))
                 });
                 let expected = times.last().map(|&most| (times.len() as u64, [times[0], times[(times.len() - 1) / 2], most]));
@@ -73,10 +73,10 @@ proptest! {
     }
 
     #[test]
-    fn a_cone_is_what_happened_before_and_after(
+    fn a_cone_matches_the_happened_before_relation(
         steps in steps(), segments in 1_usize..4, chosen: prop::sample::Index,
     ) {
-        let events = made_up(&steps, 0);
+        let events = generate(&steps, 0);
         prop_assume!(!events.is_empty());
         let (_runs, run, events) = recorded(&events, segments);
         let id = events[chosen.index(events.len())].id;
@@ -107,11 +107,11 @@ proptest! {
     }
 
     #[test]
-    fn a_span_shows_its_events_and_messages(
+    fn a_time_range_shows_its_events_and_messages(
         steps in steps(), segments in 1_usize..4, span in (0_u64..900, 0_u64..900), explicit: bool, limit in 1_usize..200,
     ) {
         let (from, to) = (span.0.min(span.1), span.0.max(span.1));
-        let (_runs, run, events) = recorded(&made_up(&steps, 1), segments);
+        let (_runs, run, events) = recorded(&generate(&steps, 1), segments);
         let query = SpacetimeQuery {
             from: Some(Instant::from_nanos(from)),
             to: Some(Instant::from_nanos(to)),
@@ -147,8 +147,8 @@ proptest! {
                 expected.push((event.id, None, false));
             }
             // Duplicates that arrive after the range are not reported.
-            let is_told = |(at, end): &(usize, &&Event)| *at == 0 || end.time.as_nanos() <= to;
-            let ends = ends.iter().enumerate().filter(is_told).map(|(_, end)| end);
+            let is_reported = |(at, end): &(usize, &&Event)| *at == 0 || end.time.as_nanos() <= to;
+            let ends = ends.iter().enumerate().filter(is_reported).map(|(_, end)| end);
             for end in ends.filter(|end| left <= to && end.time.as_nanos() >= from) {
                 expected.push((event.id, Some(end.id), end.kind == Kind::Dropped));
             }
@@ -186,7 +186,7 @@ proptest! {
 
     #[test]
     fn events_are_found_by_their_ids(steps in steps(), segments in 1_usize..4, wanted: Vec<prop::sample::Index>) {
-        let (_runs, run, events) = recorded(&made_up(&steps, 1), segments);
+        let (_runs, run, events) = recorded(&generate(&steps, 1), segments);
         prop_assume!(!events.is_empty());
         let mut wanted: Vec<&Event> = wanted.iter().map(|index| &events[index.index(events.len())]).collect();
         let mut seen = BTreeSet::new();

@@ -7,7 +7,7 @@ use std::fmt::{self, Display};
 use rumormill_core::Instant;
 use rumormill_core::trace::Kind;
 
-use super::select::{Message, Story};
+use super::select::{Evidence, Message};
 use super::{describe, operation_words, time_words};
 use crate::export::xml;
 
@@ -24,21 +24,21 @@ const LETTER: f64 = 6.0;
 const COLOURS: usize = 4;
 
 pub(super) struct Diagram<'a> {
-    story: &'a Story,
+    evidence: &'a Evidence,
     /// The distinct times in order.
     times: Vec<Instant>,
 }
 
 impl<'a> Diagram<'a> {
     /// Returns `None` if there is nothing to draw.
-    pub fn new(story: &'a Story) -> Option<Self> {
-        let messages = story.messages.values().flat_map(|it| [Some(&it.sent), it.end.as_ref()]).flatten();
-        let operations = story.operations.iter().flat_map(|it| [Some(it.invoked), it.completed]).flatten();
+    pub fn new(evidence: &'a Evidence) -> Option<Self> {
+        let messages = evidence.messages.values().flat_map(|it| [Some(&it.sent), it.end.as_ref()]).flatten();
+        let operations = evidence.operations.iter().flat_map(|it| [Some(it.invoked), it.completed]).flatten();
         let mut times: BTreeSet<Instant> = messages.map(|event| event.time).chain(operations.map(|it| it.1)).collect();
         let first = *times.first()?;
-        let marks = story.steps.iter().chain(&story.lifecycle).chain(&story.focus);
+        let marks = evidence.steps.iter().chain(&evidence.lifecycle).chain(&evidence.focus);
         times.extend(marks.map(|event| event.time).filter(|&time| time > first));
-        Some(Self { story, times: times.into_iter().collect() })
+        Some(Self { evidence, times: times.into_iter().collect() })
     }
 
     fn x(&self, time: Instant) -> f64 {
@@ -47,22 +47,23 @@ impl<'a> Diagram<'a> {
     }
 
     fn lanes_top(&self) -> f64 {
-        4.0 + BAR_ROW * self.story.operations.len() as f64
+        4.0 + BAR_ROW * self.evidence.operations.len() as f64
     }
 
     fn y(&self, peer: u64) -> Option<f64> {
-        let row = self.story.peers.iter().position(|&known| known == peer)?;
+        let row = self.evidence.peers.iter().position(|&known| known == peer)?;
         Some(self.lanes_top() + PEER_ROW * (row as f64 + 0.6))
     }
 
     fn colour(&self, operation: Option<usize>) -> String {
-        let focus = self.story.focus.as_ref().map(|focus| focus.id);
-        let is_culprit = |index: &usize| self.story.operations[*index].completed.is_some_and(|it| Some(it.0) == focus);
+        let focus = self.evidence.focus.as_ref().map(|focus| focus.id);
+        let is_culprit =
+            |index: &usize| self.evidence.operations[*index].completed.is_some_and(|it| Some(it.0) == focus);
         operation.filter(|index| !is_culprit(index)).map_or("culprit".into(), |index| format!("c{}", index % COLOURS))
     }
 
     fn operations(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        for (row, operation) in self.story.operations.iter().enumerate() {
+        for (row, operation) in self.evidence.operations.iter().enumerate() {
             let (event, y) = (operation.completed.unwrap_or(operation.invoked).0.0, 4.0 + BAR_ROW * row as f64);
             let left = self.x(operation.invoked.1);
             let width = (operation.completed.map_or(RIGHT, |(_, time)| self.x(time)) - left).max(3.0);
@@ -104,7 +105,7 @@ impl<'a> Diagram<'a> {
             " lost" => write!(f, r#"<path class="cross" d="M{:.1} {:.1}l6 6m0 -6l-6 6"/>"#, to_x - 3.0, to_y - 3.0)?,
             _ => {}
         }
-        if self.story.messages.len() <= 12 {
+        if self.evidence.messages.len() <= 12 {
             write!(
                 f,
                 r#"<text x="{:.1}" y="{:.1}">{}</text>"#,
@@ -117,9 +118,9 @@ impl<'a> Diagram<'a> {
     }
 
     fn marks(&self, f: &mut fmt::Formatter<'_>, bottom: f64) -> fmt::Result {
-        let story = self.story;
+        let evidence = self.evidence;
         let is_mark = |kind| kind != Kind::Delivered;
-        let marks = story.steps.iter().filter(|step| is_mark(step.kind)).chain(&story.lifecycle);
+        let marks = evidence.steps.iter().filter(|step| is_mark(step.kind)).chain(&evidence.lifecycle);
         for event in marks.filter(|event| event.time >= self.times[0]) {
             let (x, title) = (self.x(event.time), describe(event));
             let (class, path) = match (event.kind, self.y(event.peer.0)) {
@@ -135,7 +136,7 @@ impl<'a> Diagram<'a> {
                 xml(&title)
             )?;
         }
-        match story.focus.as_ref().and_then(|focus| Some((focus, self.y(focus.peer.0)?))) {
+        match evidence.focus.as_ref().and_then(|focus| Some((focus, self.y(focus.peer.0)?))) {
             Some((focus, y)) => {
                 let (id, x) = (focus.id.0, self.x(focus.time));
                 write!(f, r#"<path class="here" data-event="{id}" d="M{x:.1} {:.1}l7 7l-7 7l-7 -7z"/>"#, y - 7.0)
@@ -147,10 +148,10 @@ impl<'a> Diagram<'a> {
 
 impl Display for Diagram<'_> {
     fn fmt(&self, f: &mut fmt::Formatter<'_>) -> fmt::Result {
-        let bottom = self.lanes_top() + PEER_ROW * self.story.peers.len() as f64;
+        let bottom = self.lanes_top() + PEER_ROW * self.evidence.peers.len() as f64;
         let label = "The operations and messages that led to the violation";
         write!(f, r#"<svg viewBox="0 0 {WIDTH} {}" role="img" aria-label="{label}">"#, bottom + 20.0)?;
-        for (peer, y) in self.story.peers.iter().filter_map(|&peer| Some((peer, self.y(peer)?))) {
+        for (peer, y) in self.evidence.peers.iter().filter_map(|&peer| Some((peer, self.y(peer)?))) {
             write!(f, r#"<path class="lane" data-peer="{peer}" d="M{LEFT} {y:.1}H{RIGHT}"/>"#)?;
             write!(f, r#"<text x="{}" y="{:.1}" text-anchor="end">peer {peer}</text>"#, LEFT - 6.0, y + 4.0)?;
         }
@@ -166,7 +167,7 @@ impl Display for Diagram<'_> {
             )?;
         }
         self.operations(f)?;
-        self.story.messages.values().try_for_each(|message| self.message(f, message))?;
+        self.evidence.messages.values().try_for_each(|message| self.message(f, message))?;
         self.marks(f, bottom)?;
         f.write_str("</svg>")
     }

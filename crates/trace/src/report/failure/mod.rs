@@ -12,7 +12,7 @@ use super::formatting::seconds;
 use crate::export::xml;
 use crate::{Operation, Run, RunFile, Violation};
 use diagram::Diagram;
-use select::Story;
+use select::Evidence;
 
 /// The number of violations that a report explains; it only lists the others.
 const EXPLAINED_MAX: usize = 5;
@@ -33,9 +33,9 @@ impl Run {
     /// Explains one of this run's violations. A violation that names operations as `#ID` gets those as its witness.
     #[must_use]
     pub fn explain(&self, violation: &Violation) -> Explanation {
-        let story = Story::of(self, violation);
-        let html = section(violation, &story);
-        Explanation { event: story.focus.map(|focus| focus.id), peers: story.peers.into_iter().collect(), html }
+        let evidence = Evidence::of(self, violation);
+        let html = section(violation, &evidence);
+        Explanation { event: evidence.focus.map(|focus| focus.id), peers: evidence.peers.into_iter().collect(), html }
     }
 }
 
@@ -43,27 +43,27 @@ impl Run {
 pub(super) fn sections(file: &RunFile, run: Option<&Run>) -> String {
     let html = |(index, violation)| match run.filter(|_| index < EXPLAINED_MAX) {
         Some(run) => run.explain(violation).html,
-        None => section(violation, &Story::default()),
+        None => section(violation, &Evidence::default()),
     };
     file.violations.iter().enumerate().map(html).collect()
 }
 
-fn section(violation: &Violation, story: &Story) -> String {
-    let at = seconds(story.focus.as_ref().map_or(violation.at_s, |focus| focus.time.as_secs_f64()));
+fn section(violation: &Violation, evidence: &Evidence) -> String {
+    let at = seconds(evidence.focus.as_ref().map_or(violation.at_s, |focus| focus.time.as_secs_f64()));
     let peer = if violation.peer == 0 { String::new() } else { format!(" at peer {}", violation.peer) };
     let mut html = format!(
         "<section class=\"failure\"><h2><span class=\"violated\">◆ {}</span> violated at {at}{peer}</h2>\n<p class=\"cause\">{}</p>\n",
         xml(&violation.property),
         xml(&violation.text)
     );
-    if let Some(diagram) = Diagram::new(story) {
+    if let Some(diagram) = Diagram::new(evidence) {
         let caption = "Events are in order from left to right, evenly spaced. A cross is a lost message or a crash, \
                        and a dashed line a fault.";
         let _ = writeln!(html, "<figure>{diagram}<figcaption>{caption}</figcaption></figure>");
     }
-    let steps = story.steps.iter().map(|event| (event.time, event.id, describe(event)));
+    let steps = evidence.steps.iter().map(|event| (event.time, event.id, describe(event)));
     let mut steps: Vec<_> = steps.collect();
-    for operation in &story.operations {
+    for operation in &evidence.operations {
         let Operation { peer, id, text, result, invoked, .. } = operation;
         steps.push((invoked.1, invoked.0, format!("peer {peer} begins #{id}: {text}")));
         steps.extend(
@@ -72,12 +72,12 @@ fn section(violation: &Violation, story: &Story) -> String {
     }
     steps.sort();
     html += "<ol>";
-    if story.earlier_faults > 0 {
-        let _ = write!(html, "<li><time>…</time> earlier faults: {}</li>", story.earlier_faults);
+    if evidence.earlier_faults > 0 {
+        let _ = write!(html, "<li><time>…</time> earlier faults: {}</li>", evidence.earlier_faults);
     }
     for (time, event, text) in steps {
         let class =
-            if story.focus.as_ref().is_some_and(|focus| focus.id == event) { " class=\"violated\"" } else { "" };
+            if evidence.focus.as_ref().is_some_and(|focus| focus.id == event) { " class=\"violated\"" } else { "" };
         let _ = writeln!(
             html,
             "<li{class} data-event=\"{}\"><time>{}</time> {}</li>",

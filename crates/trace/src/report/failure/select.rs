@@ -24,7 +24,7 @@ const SHORT_TRACE: u64 = 1_000_000;
 
 /// The parts of a trace that explain a violation.
 #[derive(Default)]
-pub(super) struct Story {
+pub(super) struct Evidence {
     /// The event that shows the violation: for a history, the last completion of its witness.
     pub focus: Option<Event>,
     pub peers: BTreeSet<u64>,
@@ -47,9 +47,9 @@ pub(super) struct Message {
     pub operation: Option<usize>,
 }
 
-impl Story {
+impl Evidence {
     pub fn of(run: &Run, violation: &Violation) -> Self {
-        let mut story = Self::default();
+        let mut evidence = Self::default();
         let ids = named_operations(&violation.text);
         let mut named = named_peers(&violation.text);
         named.extend(Some(u64::from(violation.peer)).filter(|&peer| peer > 0));
@@ -61,7 +61,7 @@ impl Story {
             let is_named = named.contains(&event.peer.0);
             match event.kind {
                 Kind::Violated if event.name == violation.property => {
-                    story.focus = Some(event);
+                    evidence.focus = Some(event);
                     break;
                 }
                 _ if operation.is_some_and(|id| ids.contains(&id)) => operations.add(&event),
@@ -78,30 +78,30 @@ impl Story {
             }
         }
         roles.last.retain(|event| !has_roles || event.kind == Kind::Note);
-        story.operations = operations.iter().map(|(.., operation)| operation.clone()).collect();
-        let completions = story.operations.iter().filter_map(|operation| operation.completed);
+        evidence.operations = operations.iter().map(|(.., operation)| operation.clone()).collect();
+        let completions = evidence.operations.iter().filter_map(|operation| operation.completed);
         let focus = violation.event.or(completions.max_by_key(|&(_, time)| time).map(|(event, _)| event));
         if let Some(focus) = focus.and_then(|focus| run.find(&[focus]).pop()) {
-            story.focus = Some(focus);
+            evidence.focus = Some(focus);
         }
-        if story.operations.is_empty() && violation.event.is_some() {
-            story.steps = focus.map(|focus| story.add_chain(run, focus)).unwrap_or_default();
+        if evidence.operations.is_empty() && violation.event.is_some() {
+            evidence.steps = focus.map(|focus| evidence.add_chain(run, focus)).unwrap_or_default();
             // Adds the causal chains by which the other peers reached their roles.
             let latest: BTreeMap<u64, EventId> = roles.last.iter().map(|role| (role.peer.0, role.id)).collect();
             for role in latest.into_values().filter(|_| run.len() <= SHORT_TRACE).take(3) {
-                story.add_chain(run, role);
+                evidence.add_chain(run, role);
             }
-        } else if story.operations.is_empty() {
+        } else if evidence.operations.is_empty() {
             let sent = run.find(&lost.last.iter().filter_map(|event| event.cause).collect::<Vec<_>>());
-            story.add_messages(sent.iter().chain(&lost.last));
+            evidence.add_messages(sent.iter().chain(&lost.last));
         }
-        let end = story.focus.as_ref().map_or(Instant::MAX, |focus| focus.time);
-        story.earlier_faults = faults.count - faults.last.len();
-        story.steps.extend(faults.last.into_iter().chain(roles.last).filter(|event| event.time <= end));
-        story.steps.sort_by_key(|event| (event.time, event.id));
-        story.steps.dedup_by_key(|event| event.id);
-        story.follow_operations(run, end, named);
-        story
+        let end = evidence.focus.as_ref().map_or(Instant::MAX, |focus| focus.time);
+        evidence.earlier_faults = faults.count - faults.last.len();
+        evidence.steps.extend(faults.last.into_iter().chain(roles.last).filter(|event| event.time <= end));
+        evidence.steps.sort_by_key(|event| (event.time, event.id));
+        evidence.steps.dedup_by_key(|event| event.id);
+        evidence.follow_operations(run, end, named);
+        evidence
     }
 
     /// Adds the messages on the causal chain of an event, and returns the steps other than sends.
@@ -198,7 +198,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn a_text_names_peers_and_operations() {
+    fn peers_and_operations_are_parsed_from_a_violations_text() {
         assert!(
             named_peers("peers 1, 2 and 4 lead term 7; peer 9: 3 entries; peer 5's log")
                 .into_iter()
