@@ -180,7 +180,7 @@ mod tests {
     }
 
     #[test]
-    fn records_come_back() {
+    fn records_round_trip() {
         let mut records = Vec::new();
         let count = read("store", &backup()[..], |key, value| {
             records.push((key, value));
@@ -201,7 +201,7 @@ mod tests {
     }
 
     #[test]
-    fn other_files_are_named() {
+    fn other_kinds_versions_and_files_are_rejected() {
         assert!(error("ring", &backup()).contains("backup of a store, not of a ring"));
         assert!(error("store", b"rumormill store backup 2\n").contains("format 2"));
         assert!(error("store", b"PK").contains("not a file that `rumormill store backup` wrote"));

@@ -68,28 +68,34 @@ mod tests {
     }
 
     /// Sends `text`, and returns all that the server sends until it closes the connection.
-    async fn said(stream: &mut TcpStream, text: &str) -> String {
+    async fn exchange(stream: &mut TcpStream, text: &str) -> String {
         stream.write_all(text.as_bytes()).await.unwrap();
-        let mut said = String::new();
-        tokio::time::timeout(50 * SHORT, stream.read_to_string(&mut said)).await.expect("it ends").unwrap();
-        said
+        let mut exchange = String::new();
+        tokio::time::timeout(50 * SHORT, stream.read_to_string(&mut exchange))
+            .await
+            .expect("the server closes the connection")
+            .unwrap();
+        exchange
     }
 
     #[tokio::test]
-    async fn a_client_that_dawdles_is_left() {
+    async fn slow_and_idle_clients_are_disconnected() {
         let address = echo(9).await;
         let connect = async || TcpStream::connect(address).await.unwrap();
         let complete = "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 4\r\n\r\nwell";
-        assert!(said(&mut connect().await, complete).await.ends_with("well"), "and when it then says nothing more");
+        assert!(
+            exchange(&mut connect().await, complete).await.ends_with("well"),
+            "an idle connection is closed after the response"
+        );
         for head in ["", "POST / HTTP/1.1\r\nHo"] {
-            said(&mut connect().await, head).await;
+            exchange(&mut connect().await, head).await;
         }
-        let body = said(&mut connect().await, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nwell").await;
+        let body = exchange(&mut connect().await, "POST / HTTP/1.1\r\nHost: x\r\nContent-Length: 9\r\n\r\nwell").await;
         assert!(body.starts_with("HTTP/1.1 408 ") && body.contains("did not arrive within"), "{body}");
     }
 
     #[tokio::test]
-    async fn further_connections_wait_to_be_taken() {
+    async fn connections_beyond_the_limit_wait_to_be_accepted() {
         let address = echo(1).await;
         let mut first = TcpStream::connect(address).await.unwrap();
         let mut second = TcpStream::connect(address).await.unwrap();
@@ -97,8 +103,8 @@ mod tests {
         second.write_all(last.as_bytes()).await.unwrap();
         let mut byte = [0];
         let early = tokio::time::timeout(SHORT / 2, second.read(&mut byte)).await;
-        assert!(early.is_err(), "the first has the only place");
-        said(&mut first, last).await;
-        assert!(said(&mut second, "").await.ends_with("well"));
+        assert!(early.is_err(), "the first connection holds the only permit");
+        exchange(&mut first, last).await;
+        assert!(exchange(&mut second, "").await.ends_with("well"));
     }
 }

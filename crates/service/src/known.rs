@@ -29,7 +29,7 @@ mod tests {
     use super::*;
 
     #[test]
-    fn whom_it_knew_it_knows_again() {
+    fn saved_contacts_are_loaded_again() {
         let folder = tempfile::tempdir().unwrap();
         assert_eq!(load(folder.path(), "ring"), []);
         let contact = |port| Contact { key: PeerKey([port as u8; 32]), address: ([127, 0, 0, 1], port).into() };

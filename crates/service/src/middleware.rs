@@ -81,7 +81,7 @@ mod tests {
 
     use super::*;
 
-    fn welcome(method: Method, lines: &[(&'static str, &'static str)]) -> bool {
+    fn allows(method: Method, lines: &[(&'static str, &'static str)]) -> bool {
         let headers = lines
             .iter()
             .map(|&(name, value)| (HeaderName::from_static(name), HeaderValue::from_bytes(value.as_bytes()).unwrap()));
@@ -89,7 +89,7 @@ mod tests {
     }
 
     #[test]
-    fn programs_and_own_pages_come_in() {
+    fn programs_and_same_origin_pages_are_allowed() {
         for lines in [
             &[][..],
             &[("host", "127.0.0.1:80")],
@@ -99,14 +99,14 @@ mod tests {
             &[("host", "localhost"), ("origin", "http://localhost"), ("sec-fetch-site", "same-origin")],
             &[("host", "localhost"), ("sec-fetch-site", "none")],
         ] {
-            assert!(welcome(Method::PUT, lines), "{lines:?}");
+            assert!(allows(Method::PUT, lines), "{lines:?}");
         }
         let followed = [("host", "localhost"), ("sec-fetch-site", "cross-site"), ("sec-fetch-mode", "navigate")];
-        assert!(welcome(Method::GET, &followed));
+        assert!(allows(Method::GET, &followed));
     }
 
     #[test]
-    fn pages_of_other_sites_do_not() {
+    fn cross_site_requests_are_refused() {
         for lines in [
             &[("host", "shop.example:80")][..],
             &[("host", "shop.example:80"), ("origin", "http://shop.example:80")],
@@ -121,7 +121,7 @@ mod tests {
             &[("host", "localhost"), ("sec-fetch-site", "same-site"), ("sec-fetch-mode", "no-cors")],
             &[("host", "localhost"), ("sec-fetch-site", "cross-site"), ("sec-fetch-mode", "navigate")],
         ] {
-            assert!(!welcome(Method::POST, lines), "{lines:?}");
+            assert!(!allows(Method::POST, lines), "{lines:?}");
         }
     }
 }

@@ -9,14 +9,14 @@ use tokio::net::{TcpListener, TcpStream};
 const PAUSE: Duration = Duration::from_millis(50);
 
 /// The idle time before TCP keepalive probes, as in Redis, so that a vanished client's connection is freed.
-const ALIVE_AFTER: Duration = Duration::from_secs(300);
+const KEEPALIVE_AFTER: Duration = Duration::from_secs(300);
 
 /// Accepts the next connection, retrying after errors.
 pub async fn accept(listener: &TcpListener) -> TcpStream {
     loop {
         match listener.accept().await {
             Ok((stream, _)) => {
-                let alive = TcpKeepalive::new().with_time(ALIVE_AFTER);
+                let alive = TcpKeepalive::new().with_time(KEEPALIVE_AFTER);
                 let set = stream.set_nodelay(true).and_then(|()| SockRef::from(&stream).set_tcp_keepalive(&alive));
                 if let Err(error) = set {
                     // The client has already disconnected, which the first read will report.

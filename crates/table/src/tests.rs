@@ -45,7 +45,7 @@ fn quotes_hold_separators_quotes_and_line_breaks() {
 }
 
 #[test]
-fn what_is_not_a_table_is_refused_with_its_line() {
+fn malformed_input_is_rejected_with_its_line_number() {
     for text in ["a,b\n1,\"x\n2,y\n", "a,b\r\n1,\"x\r\n2,\"y, The\"\r\n"] {
         assert_eq!(rows(text.as_bytes()).unwrap_err(), "line 2: expected a closing quote, found none");
     }
